@@ -118,6 +118,8 @@ export const MARK_NAMES = [
   'silent member left',
   'state hash differs',
   'state rebuilt from a peer',
+  'large command streamed',
+  'sweep finished',
   'watch at compactRevision with tombstone',
   'watcher unsynced and synced again',
   'write of an expired session rejected',

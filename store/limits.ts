@@ -4,8 +4,12 @@ export const STORE_LIMITS = {
   operationsPerTxnMax: 128,
   /** Operations in all branches together. Bounds each member's work; etcd has no such limit. */
   operationsInAllMax: 1_024,
-  /** Keys in the ranges of a transaction that writes, reads and deletions alike. */
+  /** Keys that a transaction that writes may compare, read, or delete with their values. */
   rangeKeysPerTxnMax: 500_000,
+  /** What it may read of those ranges. Later entries, and so reads, wait for that. */
+  readBytesPerTxnMax: 256 * 1024 * 1024,
+  /** What it may return, and what it may overwrite. Every member holds that in memory. */
+  heldBytesPerTxnMax: 64 * 1024 * 1024,
   /** The total size of one request, including keys and values. */
   requestBytesMax: 1_572_864,
   keyBytesMax: 64 * 1024,

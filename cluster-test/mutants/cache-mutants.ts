@@ -49,8 +49,8 @@ export const HOT_RANGE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: hotRanges,
-        old: `this.#store.openWatch(range, (validAt + 1) as Revision, sink)`,
-        new: `this.#store.openWatch(range, 0 as Revision, sink)`,
+        old: `this.#store.openWatch(range, (validAt + 1) as Revision,`,
+        new: `this.#store.openWatch(range, 0 as Revision,`,
       },
     ],
     killers: [HOT_RANGES],

@@ -9,7 +9,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/apply/evaluate.ts',
-        old: `refusedByAlarms(state.alarms, command)`,
+        old: `refusedByAlarms(alarms, command)`,
         new: `refusedByAlarms([], command)`,
       },
     ],

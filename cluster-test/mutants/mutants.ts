@@ -13,6 +13,7 @@ import { READ_MUTANTS } from './read-mutants';
 import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
+import { SWEEP_MUTANTS } from './sweep-mutants';
 
 /** What `npm run mutants` runs, unless `--only` narrows it. */
 export const MUTANTS: readonly Mutant[] = [
@@ -21,6 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...READ_MUTANTS,
   ...LOG_MUTANTS,
   ...STORE_MUTANTS,
+  ...SWEEP_MUTANTS,
   ...OVERLAY_MUTANTS,
   ...HOT_RANGE_MUTANTS,
   ...AUTH_MUTANTS,

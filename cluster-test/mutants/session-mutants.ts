@@ -73,9 +73,9 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     name: 'session: a repeat is evaluated on the present state',
     rule: 'S54',
     patches: patch(
-      'store/state/read/replay-txn.ts',
-      `await state.ranges.get(key, revision);`,
-      `await state.ranges.get(key);`,
+      'store/state/read/stream-txn.ts',
+      `ranges.get(key, revision)`,
+      `ranges.get(key)`,
     ),
     killers: [RESULTS, sim()],
   },

@@ -25,12 +25,12 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/state-store.ts',
-        old: `    await this.#options.faults('applyBeforeBatch');`,
+        old: `    await faults('applyBeforeBatch');`,
         new:
           `    const ahead = this.#engine.batch();\n` +
-          `    putApplied(new RecordWriter(), ahead, applied);\n` +
+          `    putApplied(new RecordWriter(), ahead, batch.position.applied);\n` +
           `    await ahead.write({ sync: false });\n` +
-          `    await this.#options.faults('applyBeforeBatch');`,
+          `    await faults('applyBeforeBatch');`,
       },
       {
         file: 'store/state/state-store.ts',
@@ -234,10 +234,11 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/state-store.ts',
-        old: `    await this.#options.faults('applyBeforeBatch');`,
+        old: `    await faults('applyBeforeBatch');`,
         new:
-          `    if (last.index > 20) batch.delete(journalKey(last.index - 20));\n` +
-          `    await this.#options.faults('applyBeforeBatch');`,
+          `    const { index } = batch.position.applied;\n` +
+          `    if (index > 20) batch.records.delete(journalKey(index - 20));\n` +
+          `    await faults('applyBeforeBatch');`,
       },
       {
         file: 'store/state/state-store.ts',

@@ -64,7 +64,7 @@ export async function eventually<T>(
 /** Where and how `keelson up` runs. */
 export interface ProcessClusterOptions {
   /** By default a temporary directory, which `destroy` removes. */
-  readonly dataDir?: string;
+  readonly dataDir?: string | undefined;
   /** The script; by default the built one. */
   readonly command?: string;
   /** A Node.js and its flags; by default this one, with source maps. */

@@ -28,6 +28,8 @@ export interface CheckedSnapshot {
  * The idle timeout. A replica first confirms its state with the leader, maybe after an election.
  */
 const SILENCE_MS = 20_000;
+/** Ten minutes. */
+const SWEEP_ATTEMPTS_MAX = 60;
 
 /** Saves a snapshot from the first endpoint that delivers a complete one. */
 export async function downloadSnapshot(
@@ -59,7 +61,7 @@ async function saveFrom(
   { network, clock, serializable, onProgress }: SaveOptions,
 ): Promise<CheckedSnapshot> {
   const options = { network, clock, address, serializable, silenceMs: SILENCE_MS };
-  const reading = await openRemoteSnapshot(options);
+  const reading = await openAfterSweeps(options);
   try {
     const head = { madeMs: clock.wallMs(), header: reading.header };
     const check = new SnapshotCheck(reading.header);
@@ -67,6 +69,20 @@ async function saveFrom(
     return { file: { path, bytes, madeMs: head.madeMs }, check };
   } finally {
     reading.close();
+  }
+}
+
+/** A replica that is finishing a large delete waits a while, and then rejects the request (S9). */
+async function openAfterSweeps(
+  options: Parameters<typeof openRemoteSnapshot>[0],
+): Promise<SnapshotReading> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await openRemoteSnapshot(options);
+    } catch (error) {
+      const isSweeping = isStoreError(error) && error.details['reason'] === 'sweep';
+      if (!isSweeping || attempt === SWEEP_ATTEMPTS_MAX) throw error;
+    }
   }
 }
 

@@ -1,4 +1,4 @@
-/** Checks a stopped member's WAL and state for corruption. Repairs nothing. */
+/** Checks a stopped member's WAL and state for corruption. Repairs nothing, but finishes sweeps. */
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { inspectLog, type LogReport } from '../../raft';
@@ -59,6 +59,7 @@ async function verifyState(
     if (engine.getSync(META_KEYS.applied) === undefined)
       throw damagedState('the database is empty');
     const store = await StateStore.open({ engine, clusterId });
+    await store.sweeper.finish();
     const { keys } = await readAll(store, onProgress);
     const installedIndex = store.installedSnapshot()?.index ?? 0;
     return { index: store.applied().index, installedIndex, revision: store.revision(), keys };

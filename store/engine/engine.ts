@@ -98,8 +98,8 @@ export interface KvEngine {
   checkFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
   /** The same for the files that were read or merged since the last call. One call at a time. */
   checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
-  /** The approximate storage size. */
-  sizeBytes(): Promise<number>;
+  /** The approximate storage size. That of a range may lack the writes since the last flush. */
+  sizeBytes(range?: EngineRange): Promise<number>;
   /** May be called twice. Does not flush. */
   close(): Promise<void>;
 }
@@ -110,13 +110,21 @@ export async function readAll(
   range: EngineRange,
   options: EngineIterateOptions = {},
 ): Promise<EngineEntry[]> {
-  const iterator = engine.iterate(range, options);
   const entries: EngineEntry[] = [];
+  for await (const chunk of chunksOf(engine.iterate(range, options))) entries.push(...chunk);
+  return entries;
+}
+
+/** Yields an iterator's chunks, and closes it when the loop ends. */
+export async function* chunksOf(
+  iterator: EngineIterator,
+  count = 1000,
+): AsyncGenerator<readonly EngineEntry[]> {
   try {
     for (;;) {
-      const chunk = await iterator.next(1000);
-      if (chunk.length === 0) return entries;
-      for (const entry of chunk) entries.push(entry);
+      const chunk = await iterator.next(count);
+      if (chunk.length === 0) return;
+      yield chunk;
     }
   } finally {
     await iterator.close();

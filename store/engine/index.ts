@@ -3,10 +3,13 @@
  * by `bin` and tests alone.
  */
 export {
+  chunksOf,
   readAll,
   type EngineBatch,
   type EngineEntry,
+  type EngineIterateOptions,
   type EngineIterator,
+  type EngineRange,
   type EngineSnapshot,
   type KvEngine,
 } from './engine';

@@ -146,6 +146,8 @@ class LevelEngine implements KvEngine {
   readonly #options: LevelEngineOptions;
   readonly #guard: LevelGuard | undefined;
   #unflushedBytes = 0;
+  /** Written before the running flush began, and perhaps not in a table yet. */
+  #flushingBytes = 0;
   #unsyncedBytes = 0;
   #writesInFlight = 0;
   /** Set during a flush that overlaps writes: checks whether the flush has finished. */
@@ -258,11 +260,13 @@ class LevelEngine implements KvEngine {
     await this.#database.del(FLUSH_KEY, { sync: true } as object);
     const compacted = this.#database.compactRange(EMPTY_RANGE_KEY, EMPTY_RANGE_KEY);
     await Promise.race([compacted, this.#newLog(before)]);
+    this.#flushingBytes = this.#unflushedBytes;
     this.#unflushedBytes = 0;
     this.#unsyncedBytes = 0;
     onRoom();
     await Promise.race([compacted, this.#endOf(before)]);
     this.#lookForEnd = undefined;
+    this.#flushingBytes = 0;
   }
 
   /** Resolves once LevelDB writes to a new log; never, if that is unobservable or takes long. */
@@ -305,9 +309,14 @@ class LevelEngine implements KvEngine {
     await this.#database.compactRange(start, end);
   }
 
-  async sizeBytes(): Promise<number> {
+  async sizeBytes(range?: EngineRange): Promise<number> {
+    if (range !== undefined) {
+      return this.#database.approximateSize(range.start, range.end ?? FLUSH_KEY);
+    }
+    // Read first: a flush that ends meanwhile must count twice rather than not at all.
+    const inMemory = this.#unflushedBytes + this.#flushingBytes;
     const tables = await this.#database.approximateSize(new Uint8Array(0), FLUSH_KEY);
-    return tables + this.#unflushedBytes;
+    return tables + inMemory;
   }
 
   async close(): Promise<void> {

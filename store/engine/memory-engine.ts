@@ -228,9 +228,10 @@ export class MemoryEngine implements KvEngine {
     return Promise.resolve(0);
   }
 
-  sizeBytes(): Promise<number> {
+  sizeBytes(range?: EngineRange): Promise<number> {
+    const pairs = this.#pairs.entries({ from: range?.start, to: range?.end });
     let bytes = 0;
-    for (const [key, value] of this.#pairs.entries()) bytes += key.length + value.length;
+    for (const [key, value] of pairs) bytes += key.length + value.length;
     return Promise.resolve(bytes);
   }
 

@@ -19,7 +19,7 @@ export function openLocalWatch(
   options: WatchOptions,
 ): KvWatch {
   const { startRevision = 0 as Revision, signal } = options;
-  const watch = new LocalWatch(host);
+  const watch = new LocalWatch(host, options.fragments === true);
   if (signal?.aborted === true) {
     watch.close();
     return watch;
@@ -30,13 +30,15 @@ export function openLocalWatch(
 }
 
 class LocalWatch implements KvWatch, WatchSink {
+  readonly takesParts: boolean;
   readonly #host: LocalWatchHost;
   readonly #queue: BoundedQueue<WatchBatch>;
   #handle: WatchHandle | undefined;
   #isRefused = false;
   #isClosed = false;
 
-  constructor(host: LocalWatchHost) {
+  constructor(host: LocalWatchHost, takesParts: boolean) {
+    this.takesParts = takesParts;
     this.#host = host;
     // A full queue rejects the batch. The store offers it again after `resume` (S33, S38).
     this.#queue = new BoundedQueue({

@@ -3,12 +3,14 @@
  * reader. One loop reads history for all lagging watchers, and dispatch never blocks on a watcher
  * (S38).
  */
+import { assert } from '../../base/assert';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
-import type { ApplyOutcome, EventReader } from '../state';
-import { checkWatch, WatchHub, type Watcher } from '../watch';
+import { sweepTouches } from '../mvcc';
+import type { ApplyOutcome, EventReader, SweepObstacle } from '../state';
+import { checkWatch, WatchHub, type CatchUp, type Watcher } from '../watch';
 import type { WatchHandle, WatchSink, WatchSource } from '../wire';
 
 /** Limits of one history read, small enough to let other work run in between. */
@@ -16,10 +18,13 @@ const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000 } as const;
 
 /** What a feed needs of the store. */
 export interface WatchFeedState {
-  readonly events: Pick<EventReader, 'read'>;
+  readonly events: Pick<EventReader, 'read'> & Partial<Pick<EventReader, 'readPart'>>;
   revision(): Revision;
   compactRevision(): Revision;
 }
+
+type Published = Pick<ApplyOutcome, 'changes' | 'revision' | 'compactRevision'> &
+  Partial<Pick<ApplyOutcome, 'sweeps'>>;
 
 /** The dependencies and settings of a {@link WatchFeed}. */
 export interface WatchFeedOptions {
@@ -40,6 +45,8 @@ export class WatchFeed implements WatchSource {
   readonly #state: WatchFeedState;
   readonly #hub: WatchHub;
   readonly #sinks = new Map<Watcher, WatchSink>();
+  /** The watchers that wait for a sweep, by its revision. */
+  readonly #postponed = new Map<Revision, ReadonlySet<Watcher>>();
   #compactRevision: Revision;
   /** The store's revision when a watch last started in the past. */
   #replayEnd = 0;
@@ -77,7 +84,13 @@ export class WatchFeed implements WatchSource {
   }
 
   /** Sends an applied batch's events to the synced watchers, once reads can see the batch. */
-  publish(outcome: Pick<ApplyOutcome, 'changes' | 'revision' | 'compactRevision'>): void {
+  publish(outcome: Published): void {
+    const { sweeps = [] } = outcome;
+    if (sweeps.length > 0) {
+      const isAffected = (range: KeyRange): boolean =>
+        sweeps.some((each) => sweepTouches(each, range));
+      this.#hub.fallBehind(isAffected, outcome.revision);
+    }
     this.#hub.publish(outcome.changes, outcome.revision);
     if (outcome.compactRevision > this.#compactRevision) {
       this.#compactRevision = outcome.compactRevision;
@@ -117,6 +130,7 @@ export class WatchFeed implements WatchSource {
       startRevision: start,
       filter,
       sink: {
+        takesParts: sink.takesParts,
         push: (batch) => sink.offer(batch),
         pushCompacted: (compactRevision) => {
           if (opened.watcher !== undefined) this.#sinks.delete(opened.watcher);
@@ -199,11 +213,8 @@ export class WatchFeed implements WatchSource {
       const next = this.#hub.nextCatchUp();
       if (next === undefined || this.#isStopped) return;
       try {
-        const slice = await this.#state.events.read(next.fromRevision, SLICE);
-        this.#hub.provide(next.fromRevision, slice.throughRevision, slice.changes);
         // An in-memory engine does no I/O, so a long replay would block the event loop.
-        const remaining = this.#replayEnd - slice.throughRevision;
-        if (remaining > SLICE.eventsMax) await delay(this.#options.clock, 0);
+        if ((await this.#readSlice(next)) === 'muchLeft') await delay(this.#options.clock, 0);
       } catch (error) {
         // A compaction overtook the read. The hub ends the watchers that are too far behind.
         if (!isStoreError(error) || error.code !== 'STORE_COMPACTED') throw error;
@@ -211,6 +222,40 @@ export class WatchFeed implements WatchSource {
         this.#hub.compact(this.#compactRevision);
       }
     }
+  }
+
+  async #readSlice({ fromRevision, isInParts }: CatchUp): Promise<'muchLeft' | undefined> {
+    const slice = isInParts ? undefined : await this.#state.events.read(fromRevision, SLICE);
+    if (slice === undefined || slice.obstacle?.kind === 'large') {
+      const wanted = this.#hub.nextPart(fromRevision);
+      const part = await this.#state.events.readPart?.(wanted);
+      assert(part !== undefined, 'a history that has large revisions reads them in parts');
+      wanted.provide(part);
+      return 'muchLeft';
+    }
+    if (slice.obstacle === undefined) {
+      this.#hub.provide(fromRevision, slice.throughRevision, slice.changes);
+    } else this.#awaitSweep(fromRevision, slice.obstacle);
+    return this.#replayEnd - slice.throughRevision > SLICE.eventsMax ? 'muchLeft' : undefined;
+  }
+
+  /** The watchers that a sweep affects wait for it, without delaying the others (S9). */
+  #awaitSweep(revision: Revision, sweep: SweepObstacle): void {
+    const waiting = this.#hub.postpone(revision, sweep.touches);
+    if (waiting.length === 0) return;
+    const known = this.#postponed.get(revision);
+    this.#postponed.set(revision, new Set([...(known ?? []), ...waiting]));
+    if (known !== undefined) return;
+    sweep.finish().then(
+      () => {
+        for (const watcher of this.#postponed.get(revision) ?? []) this.#hub.unblock(watcher);
+        this.#postponed.delete(revision);
+        this.#readLater();
+      },
+      (error: unknown) => {
+        if (!this.#isStopped) this.#options.fail(error);
+      },
+    );
   }
 }
 

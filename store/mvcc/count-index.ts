@@ -93,6 +93,19 @@ export class CountIndex {
     }
   }
 
+  /** Drops the counts of the blocks that overlap a range, so that their keys are read again. */
+  forget({ start, end }: KeyRange): void {
+    const first = this.#find(bytesId(start));
+    const last = end === undefined ? this.#blocks.length - 1 : this.#find(bytesId(end));
+    const block = {
+      start: (this.#blocks[first] as Block).start,
+      count: undefined,
+      isWanted: false,
+    };
+    for (const old of this.#blocks.splice(first, last - first + 1, block)) this.#due.delete(old);
+    this.#due.add(block);
+  }
+
   /** Plans a count of the range at the current revision. */
   plan({ start, end }: KeyRange): CountPlan {
     const unread: KeyRange[] = [];

@@ -15,23 +15,28 @@ export {
   addToStateHash,
   CurrentRecordMaker,
   decodeCurrent,
+  removeFromStateHash,
   type CurrentRecord,
 } from './current-column';
-export { decodeHistory } from './history';
+export { decodeHistory, putSuperseded } from './history';
 export { beginJournal, decodeJournal } from './journal';
 export {
   currentBounds,
   currentKey,
+  currentKeyOfShadow,
   historyBounds,
   historyKey,
   journalKey,
   keyOfCurrent,
   leaseIdOfKey,
   leaseAttachmentBounds,
+  leaseAttachmentKey,
   NAMESPACE,
   namespaceBounds,
   revisionBounds,
   revisionLogKey,
+  shadowBounds,
+  sweepKey,
   type Bounds,
 } from './keyspace';
 export {
@@ -77,19 +82,39 @@ export {
   type Configuration,
   type FlushedRecord,
 } from './meta';
-export { isInRange, isReadOnly, joinRanges, needsOfTxn, ReadSet, type RangeNeed } from './read-set';
-export { continueFold, decodeRevisionLog, startFold, type RevisionLogRecord } from './revision-log';
+export { isReadOnly, joinRanges, needsOfTxn, ReadSet, type RangeNeed } from './read-set';
+export {
+  continueFold,
+  decodeRevisionLog,
+  putChange,
+  putFold,
+  startFold,
+  type RevisionLogRecord,
+} from './revision-log';
 export { pairPicker, type OnPart, type PickedPairs, type WantedPairs } from './selection';
 export type { WriteOutcome } from './session-record';
 export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
 export { makeEncoders, StagedState, type Encoders, type StateSource } from './staged-state';
+export { decodeSweep, sweepTouches, type Sweep, type SweptRange } from './sweep';
+export {
+  decodeSweeping,
+  putSweeping,
+  SweepQueue,
+  type RefoldPosition,
+  type SweepCursor,
+} from './sweep-queue';
 export {
   checkReadRevision,
+  checkSteps,
   compactedError,
   evaluateTxn,
+  holdsFor,
+  keepsSomething,
   leaseNotFound,
+  runPut,
+  type Decided,
   type Evaluated,
 } from './txn';
 export { checkKey, checkRequestBytes, checkTxn, txnBytes } from './txn-check';
-export { tombstone, WriteTxn } from './write-txn';
+export { loggedChange, tombstone, WriteTxn } from './write-txn';

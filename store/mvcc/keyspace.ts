@@ -6,8 +6,10 @@
  *   00 name                                   meta
  *   01 u64(lastIndex)                         journal
  *   10 key                                    current column
+ *   11 u64(main) key                          shadow columns of sweeps
  *   20 u64(main) u32(sub)                     revision log
  *   30 esc(key) 00 01 u64(~main) u32(~sub)    history
+ *   40 u64(main)                              sweeps
  *   50 u64(leaseId)   51 u64(leaseId) key     leases and the keys attached to them
  *   60 meta   61 name   62 name              authentication, its users and its roles
  *   70 u64(memberId)   71 u64(memberId)       members, and those that were removed
@@ -15,7 +17,7 @@
  *   80 u64(sessionId)                         client sessions
  */
 import { assert } from '../../base/assert';
-import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
+import { concatBytes, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { hexIdFromBytes, writeHexId } from '../../base/encoding/hex-id';
 import { isCounter } from '../../base/encoding/safe-integer';
 import type { KeyRange, Revision } from '../kv';
@@ -25,8 +27,10 @@ export const NAMESPACE = {
   meta: 0x00,
   journal: 0x01,
   current: 0x10,
+  shadow: 0x11,
   revisionLog: 0x20,
   history: 0x30,
+  sweep: 0x40,
   lease: 0x50,
   leaseKey: 0x51,
   auth: 0x60,
@@ -57,10 +61,7 @@ export function metaKey(name: string): Uint8Array {
 
 /** `01 u64(lastIndex)`. */
 export function journalKey(lastIndex: number): Uint8Array {
-  const key = new Uint8Array(9);
-  key[0] = NAMESPACE.journal;
-  writeU64(key, 1, lastIndex);
-  return key;
+  return counterKey(NAMESPACE.journal, lastIndex);
 }
 
 /**
@@ -85,6 +86,34 @@ export function currentBounds(range: KeyRange): Bounds {
     start: currentKey(range.start),
     end: range.end === undefined ? after(NAMESPACE.current) : currentKey(range.end),
   };
+}
+
+/** `11 u64(main) key`. */
+export function shadowKey(main: number, key: Uint8Array): Uint8Array {
+  return concatBytes(counterKey(NAMESPACE.shadow, main), key);
+}
+
+/** The `10 key` that `11 u64(main) key` stands for. */
+export function currentKeyOfShadow(engineKey: Uint8Array): Uint8Array {
+  return currentKey(engineKey.subarray(9));
+}
+
+/** The engine range that holds a key range in the shadow column of a sweep. */
+export function shadowBounds(main: number, { start, end }: KeyRange): Bounds {
+  return {
+    start: shadowKey(main, start),
+    end: end === undefined ? counterKey(NAMESPACE.shadow, main + 1) : shadowKey(main, end),
+  };
+}
+
+/** `40 u64(main)`. */
+export function sweepKey(main: number): Uint8Array {
+  return counterKey(NAMESPACE.sweep, main);
+}
+
+/** The revision in a sweep's key. */
+export function mainOfSweepKey(engineKey: Uint8Array): Revision {
+  return (readU32(engineKey, 1) * TWO_32 + readU32(engineKey, 5)) as Revision;
 }
 
 /** `20 u64(main) u32(sub)`. */
@@ -263,6 +292,13 @@ function revisionKey(namespace: number, main: number, sub: number): Uint8Array {
   key[0] = namespace;
   writeU64(key, 1, main);
   writeU32(key, 9, sub);
+  return key;
+}
+
+function counterKey(namespace: number, counter: number): Uint8Array {
+  const key = new Uint8Array(9);
+  key[0] = namespace;
+  writeU64(key, 1, counter);
   return key;
 }
 

@@ -13,6 +13,7 @@
  *   00 installed   varint index · varint term · configuration: the snapshot that this state was
  *                  received as, until Raft's log has its mark (R44)
  *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
+ *   00 sweeping    see `sweep-queue.ts`
  *
  *   configuration  four lists of ids (varint count, 8 bytes each): voters, votersOutgoing,
  *                  learners, learnersNext; then u8 autoLeave
@@ -47,6 +48,7 @@ export const META_KEYS = {
   baseRevision: metaKey('baseRevision'),
   installed: metaKey('installed'),
   damaged: metaKey('damaged'),
+  sweeping: metaKey('sweeping'),
 } as const;
 
 /** The membership, as Raft's `ConfState` has it; the store only keeps it. */

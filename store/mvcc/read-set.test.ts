@@ -2,8 +2,9 @@
 import t from 'tap';
 import fc from 'fast-check';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { isInRange } from '../key-range';
 import type { KeyRange, KeyValue, Revision } from '../kv';
-import { isInRange, joinRanges, ReadSet } from './read-set';
+import { joinRanges, ReadSet } from './read-set';
 
 const REVISION = 5 as Revision;
 /** Short keys over a small alphabet, so that ranges often touch, nest and repeat. */

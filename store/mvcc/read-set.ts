@@ -4,7 +4,7 @@
  * looks them up synchronously.
  */
 import { keyAfter } from '../../base/encoding/bytes';
-import { asRange } from '../key-range';
+import { asRange, countBelow, isEmptyRange } from '../key-range';
 import type { KeyRange, KeyValue, Operation, Revision, Txn } from '../kv';
 import type { CurrentRecord } from './current-column';
 
@@ -43,7 +43,7 @@ class Spans<Item> {
 export class ReadSet {
   readonly #current = new Spans<CurrentRecord>(({ keyValue }) => keyValue.key);
   readonly #past = new Map<Revision, Spans<KeyValue>>();
-  readonly #attached = new Map<string, readonly Uint8Array[]>();
+  readonly #attached = new Map<string, readonly CurrentRecord[]>();
 
   addCurrent(range: KeyRange, records: readonly CurrentRecord[]): void {
     this.#current.add(range, records);
@@ -55,8 +55,8 @@ export class ReadSet {
     spans.add(range, keyValues);
   }
 
-  addAttached(leaseId: string, keys: readonly Uint8Array[]): void {
-    this.#attached.set(leaseId, keys);
+  addAttached(leaseId: string, records: readonly CurrentRecord[]): void {
+    this.#attached.set(leaseId, records);
   }
 
   /** Records of the current column before this batch; undefined if they were not fetched. */
@@ -70,7 +70,7 @@ export class ReadSet {
   }
 
   /** Keys attached to a lease before this batch. */
-  attached(leaseId: string): readonly Uint8Array[] {
+  attached(leaseId: string): readonly CurrentRecord[] {
     return this.#attached.get(leaseId) ?? [];
   }
 }
@@ -92,10 +92,6 @@ export function joinRanges(ranges: readonly KeyRange[]): readonly KeyRange[] {
   return joined;
 }
 
-function isEmptyRange({ start, end }: KeyRange): boolean {
-  return end !== undefined && Buffer.compare(start, end) >= 0;
-}
-
 function startOf({ range }: { readonly range: KeyRange }): Uint8Array {
   return range.start;
 }
@@ -103,28 +99,6 @@ function startOf({ range }: { readonly range: KeyRange }): Uint8Array {
 /** Whether a range extends at least to `end`. */
 function reaches(range: KeyRange, end: Uint8Array | undefined): boolean {
   return range.end === undefined || (end !== undefined && Buffer.compare(end, range.end) <= 0);
-}
-
-/** How many of `items`, which are in key order, lie below `key`. */
-export function countBelow<Item>(
-  items: readonly Item[],
-  key: Uint8Array,
-  keyOf: (item: Item) => Uint8Array,
-): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (Buffer.compare(keyOf(items[middle] as Item), key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** Whether a key is in a range. */
-export function isInRange(key: Uint8Array, range: KeyRange): boolean {
-  if (Buffer.compare(key, range.start) < 0) return false;
-  return range.end === undefined || Buffer.compare(key, range.end) < 0;
 }
 
 /** Whether a transaction changes nothing, whichever path it takes. */

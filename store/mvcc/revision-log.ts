@@ -77,6 +77,28 @@ export function putRevision(
   return fold;
 }
 
+/** Writes one change of a revision whose fold is not known yet; see {@link putFold}. */
+export function putChange(
+  writer: RecordWriter,
+  sink: RecordSink,
+  change: LoggedChange,
+  changeCount: number,
+): void {
+  writeFolded(writer, change, changeCount);
+  if (change.sub === 0) writer.u32(0);
+  writer.putInto(sink);
+}
+
+/** Writes the first record of a revision again, with another fold. */
+export function putFold(
+  writer: RecordWriter,
+  sink: RecordSink,
+  { main, folded }: RevisionLogRecord,
+  fold: number,
+): void {
+  writer.key(NAMESPACE.revisionLog).u64(main).u32(0).body().raw(folded).u32(fold).putInto(sink);
+}
+
 function writeFolded(writer: RecordWriter, change: LoggedChange, changeCount: number): Uint8Array {
   writer.key(NAMESPACE.revisionLog).u64(change.main).u32(change.sub).body();
   writer.u8(change.type === 'put' ? 0 : 1);

@@ -15,6 +15,9 @@ export const SNAPSHOT_CONTENT = {
   // Describes one engine's writes since its last flush. The receiver starts its own.
   journal: 'none',
   current: 'all',
+  // A state is exported only while it has no sweeps.
+  shadow: 'none',
+  sweep: 'none',
   revisionLog: 'all',
   history: 'all',
   lease: 'all',
@@ -36,6 +39,8 @@ export const RESTORED_CONTENT = {
   meta: false,
   journal: false,
   current: true,
+  shadow: false,
+  sweep: false,
   revisionLog: false,
   history: false,
   lease: true,
@@ -63,6 +68,7 @@ export const SNAPSHOT_META = {
   flushed: false,
   installed: false,
   damaged: false,
+  sweeping: false,
 } as const satisfies Record<keyof typeof META_KEYS, boolean>;
 
 /** A part of the engine whose records all go into a snapshot. */

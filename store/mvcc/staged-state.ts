@@ -9,6 +9,7 @@ import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import { addHash128, subtractHash128, type Hash128 } from '../../base/encoding/hash128';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
+import { countBelow, isInRange } from '../key-range';
 import type { KeyRange, KeyValue, Revision } from '../kv';
 import { putAlarms } from './alarm-record';
 import { authDifferences } from './auth-record';
@@ -24,15 +25,10 @@ import { leaseKey, memberKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
 import type { MemberTable } from './member-table';
-import {
-  putApplied,
-  SCHEMA_VERSION,
-  SESSION_SCHEMA_VERSION,
-  type AppliedRecord,
-  type Configuration,
-} from './meta';
-import { countBelow, isInRange, type ReadSet } from './read-set';
+import { putApplied, SESSION_SCHEMA_VERSION, type AppliedRecord, type Configuration } from './meta';
+import type { ReadSet } from './read-set';
 import type { SessionTable } from './session-table';
+import type { SweepQueue } from './sweep-queue';
 
 /** The state before the batch. */
 export interface StateSource {
@@ -44,6 +40,9 @@ export interface StateSource {
   auth(): AuthTable;
   sessions(): SessionTable;
 }
+
+/** The most that a lease's record takes. */
+const LEASE_BYTES = 64;
 
 /** One key that the batch changed. */
 interface StagedKey {
@@ -81,6 +80,11 @@ export class StagedState {
   fold: number;
   /** The replicated layout. It never falls. */
   schema: number;
+  sweeps: SweepQueue;
+  /** The size of the stored records that commands have looked up by key. */
+  readBytes = 0;
+  /** An upper bound of what the batch adds to the state's size for good. */
+  grownBytes = 0;
   members: MemberTable;
   alarms: Alarms;
   auth: AuthTable;
@@ -89,7 +93,8 @@ export class StagedState {
 
   constructor(options: {
     readonly base: AppliedRecord;
-    readonly schema?: number;
+    readonly schema: number;
+    readonly sweeps: SweepQueue;
     readonly source: StateSource;
     readonly readSet: ReadSet;
     readonly sink: RecordSink;
@@ -109,13 +114,17 @@ export class StagedState {
     this.auth = options.source.auth();
     this.#hashedAuth = this.auth;
     this.sessions = options.source.sessions();
-    this.schema = options.schema ?? SCHEMA_VERSION;
+    this.schema = options.schema;
+    this.sweeps = options.sweeps;
   }
 
   /** The key as it is now. */
   current(key: Uint8Array, id = bytesId(key)): CurrentRecord | undefined {
     const staged = this.#keys.get(id);
-    return staged === undefined ? this.#source.current(key, id) : staged.versions.at(-1)?.record;
+    if (staged !== undefined) return staged.versions.at(-1)?.record;
+    const record = this.#source.current(key, id);
+    this.readBytes += record?.engineValue.length ?? 0;
+    return record;
   }
 
   /** All live keys of a range as they are now, in key order. The range must have been fetched. */
@@ -156,16 +165,12 @@ export class StagedState {
 
   /** Keys attached to a lease now, in key order. */
   attachedKeys(leaseId: string): CurrentRecord[] {
-    const candidates = new Map<string, Uint8Array>();
-    for (const key of this.readSet.attached(leaseId)) candidates.set(bytesId(key), key);
-    for (const [id, { versions }] of this.#keys) {
+    // This batch may have attached or detached keys since the fetch.
+    const records = this.readSet
+      .attached(leaseId)
+      .filter(({ keyValue }) => !this.#keys.has(bytesId(keyValue.key)));
+    for (const { versions } of this.#keys.values()) {
       const record = versions.at(-1)?.record;
-      if (record?.keyValue.leaseId === leaseId) candidates.set(id, record.keyValue.key);
-    }
-    // Check each record: this batch may have detached a key since the fetch.
-    const records: CurrentRecord[] = [];
-    for (const key of candidates.values()) {
-      const record = this.current(key);
       if (record?.keyValue.leaseId === leaseId) records.push(record);
     }
     return records.sort(byKey);
@@ -177,6 +182,7 @@ export class StagedState {
 
   setLease(leaseId: string, lease: LeaseRecord | undefined): void {
     this.#leases.set(leaseId, lease);
+    if (lease !== undefined) this.grownBytes += LEASE_BYTES;
   }
 
   /** Called by a write transaction: the key is now `record`, since revision `main`. */
@@ -268,8 +274,11 @@ export class StagedState {
   #finishKey(staged: StagedKey): void {
     this.#hash(staged);
     const { base, hashed: record } = staged;
-    if (record !== undefined) this.sink.put(record.engineKey, record.engineValue);
-    else if (base !== undefined) this.sink.delete(base.engineKey);
+    const any = record ?? base;
+    if (any === undefined) return;
+    const engineKey = this.sweeps.shadowKeyOf(any.keyValue.key) ?? any.engineKey;
+    if (record === undefined) this.sink.delete(engineKey);
+    else this.sink.put(engineKey, record.engineValue);
   }
 
   /** Updates the state hash to the key's current version. */

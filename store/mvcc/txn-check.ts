@@ -6,10 +6,9 @@ import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
 import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
-import { asRange, type RangeOrKey } from '../key-range';
+import { asRange, isInRange, type RangeOrKey } from '../key-range';
 import type { Operation, Txn } from '../kv';
 import { STORE_LIMITS } from '../limits';
-import { isInRange } from './read-set';
 
 /** The error for an empty or oversized key; undefined if it is valid. */
 export function checkKey(key: Uint8Array): StoreError | undefined {

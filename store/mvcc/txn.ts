@@ -24,7 +24,7 @@ import { WriteTxn, type Committed } from './write-txn';
 type Put = Extract<Operation, { kind: 'put' }>;
 
 /** A transaction with the path through it decided. */
-interface Decided {
+export interface Decided {
   readonly succeeded: boolean;
   readonly steps: readonly (Exclude<Operation, { kind: 'txn' }> | Decided)[];
 }
@@ -96,8 +96,7 @@ function detailsOf({ revision, compactRevision }: KnownRevisions): Record<string
   return { currentRevision: revision, compactRevision };
 }
 
-/** The error for a put with a lease that does not exist. */
-export function checkLease(state: StagedState, leaseId: string): StoreError | undefined {
+function checkLease(state: CheckedState, leaseId: string): StoreError | undefined {
   if (leaseId === NO_ID || state.lease(leaseId) !== undefined) return undefined;
   return leaseNotFound(leaseId);
 }
@@ -116,7 +115,15 @@ function decide(state: StagedState, txn: Txn): Decided {
   return { succeeded, steps };
 }
 
-function checkSteps(state: StagedState, decided: Decided): StoreError | undefined {
+/** What the checks of a transaction's steps read: each lookup is undefined for an absent item. */
+export interface CheckedState extends KnownRevisions {
+  lease(leaseId: string): unknown;
+  /** Called only for puts with {@link keepsSomething}. */
+  current(key: Uint8Array): unknown;
+}
+
+/** The error of the first step that the state rejects (S20). */
+export function checkSteps(state: CheckedState, decided: Decided): StoreError | undefined {
   for (const step of decided.steps) {
     let failure: StoreError | undefined;
     if ('steps' in step) failure = checkSteps(state, step);
@@ -128,7 +135,7 @@ function checkSteps(state: StagedState, decided: Decided): StoreError | undefine
 }
 
 /** No other operation of the transaction changes the key (S21), so the prior state decides. */
-function checkPut(state: StagedState, put: Put): StoreError | undefined {
+function checkPut(state: CheckedState, put: Put): StoreError | undefined {
   if (keepsSomething(put) && state.current(put.key) === undefined) {
     return storeError(
       'STORE_KEY_NOT_FOUND',
@@ -139,7 +146,8 @@ function checkPut(state: StagedState, put: Put): StoreError | undefined {
   return checkLease(state, put.leaseId);
 }
 
-function keepsSomething({ ignoreValue, ignoreLease }: Put): boolean {
+/** Whether a put takes its value or lease from the key's present state. */
+export function keepsSomething({ ignoreValue, ignoreLease }: Put): boolean {
   return ignoreValue === true || ignoreLease === true;
 }
 
@@ -171,7 +179,8 @@ function run(
   return result;
 }
 
-function runPut(state: StagedState, write: WriteTxn, step: Put): OperationResult {
+/** Stages a put that has passed its checks. */
+export function runPut(state: StagedState, write: WriteTxn, step: Put): OperationResult {
   let { value, leaseId } = step;
   if (keepsSomething(step)) {
     const present = state.current(step.key)?.keyValue;
@@ -211,7 +220,8 @@ function holds(state: StagedState, compare: Compare): boolean {
   return records.every(({ keyValue }) => holdsFor(compare, keyValue));
 }
 
-function holdsFor(compare: Compare, keyValue: KeyValue | undefined): boolean {
+/** Whether one pair, or a missing key, satisfies a compare. */
+export function holdsFor(compare: Compare, keyValue: KeyValue | undefined): boolean {
   switch (compare.target) {
     case 'value':
       if (keyValue === undefined) return false;

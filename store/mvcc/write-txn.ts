@@ -2,20 +2,26 @@
  * The changes of one command: puts and deletes staged under one new revision, numbered from sub 0
  * in order. `commit` writes the revision log and gives the events; without a change it does
  * nothing, and the revision does not move (S23). A key changes at most once (S21).
+ *
+ * Deletes that are too many to stage only reserve their numbers, and `commit` queues a sweep (S9).
  */
 import { assert } from '../../base/assert';
 import { bytesId, EMPTY_BYTES } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { NO_ID } from '../../base/encoding/hex-id';
-import type { Revision, WatchEvent } from '../kv';
+import type { KeyRange, Revision, WatchEvent } from '../kv';
 import type { CurrentRecord } from './current-column';
 import { putSuperseded } from './history';
 import { leaseAttachmentKey } from './keyspace';
 import { putAttachment } from './lease-record';
-import { putRevision, type LoggedChange } from './revision-log';
+import { putChange, putRevision, type LoggedChange } from './revision-log';
 import type { StagedState } from './staged-state';
+import { putSweep, type SweptRange } from './sweep';
 
 const NO_REVISION = 0 as Revision;
+/** The most that a put and its later delete store beside the value, in all namespaces. */
+const PUT_KEY_COPIES = 4;
+const PUT_OVERHEAD_BYTES = 256;
 
 /** The revision and events of a committed transaction. */
 export interface Committed {
@@ -30,6 +36,10 @@ export class WriteTxn {
   readonly main: Revision;
   readonly #changes: LoggedChange[] = [];
   readonly #events: WatchEvent[] = [];
+  readonly #swept: SweptRange[] = [];
+  #sweptLeaseId = NO_ID;
+  /** Staged and swept changes together. */
+  #count = 0;
 
   constructor(state: StagedState) {
     this.#state = state;
@@ -38,7 +48,7 @@ export class WriteTxn {
 
   /** The revision that a result reports now: the new one if anything has changed. */
   get revision(): Revision {
-    return this.#changes.length > 0 ? this.main : this.#state.revision;
+    return this.#count > 0 ? this.main : this.#state.revision;
   }
 
   /** Writes a value; returns what was there before. */
@@ -51,10 +61,11 @@ export class WriteTxn {
       value,
       createRevision: previous?.keyValue.createRevision ?? this.main,
       modRevision: this.main,
-      modSub: this.#changes.length,
+      modSub: this.#count,
       version: (previous?.keyValue.version ?? 0) + 1,
       leaseId,
     });
+    state.grownBytes += value.length + PUT_KEY_COPIES * key.length + PUT_OVERHEAD_BYTES;
     this.#change({ type: 'put', key, id, previous, record });
     return previous;
   }
@@ -65,14 +76,49 @@ export class WriteTxn {
     this.#change({ type: 'delete', key, id: bytesId(key), previous, record: undefined });
   }
 
-  /** Writes the revision's log and moves the state to it; undefined if nothing changed. */
+  /** Deletes all `count` keys of a range by a sweep. Ranges must not overlap. */
+  sweepRange({ start, end }: KeyRange, count: number): void {
+    if (count > 0) this.#swept.push({ start, end, firstSub: this.#count, count });
+    this.#count += count;
+  }
+
+  /** Deletes all `count` keys of a lease by a sweep, as the revision's only change. */
+  sweepLease(leaseId: string, count: number): void {
+    assert(this.#count === 0, 'the keys of a lease have a revision of their own (S45)');
+    this.#sweptLeaseId = leaseId;
+    this.#count = count;
+  }
+
+  /**
+   * Writes the revision's log and moves the state to it. Undefined if nothing changed, or if a
+   * sweep has yet to write the events.
+   */
   commit(): Committed | undefined {
-    if (this.#changes.length === 0) return undefined;
+    if (this.#count === 0) return undefined;
     const state = this.#state;
-    state.fold = putRevision(state.encoders.writer, state.sink, this.#changes, state.fold);
     assert(state.revision + 1 === this.main, 'one transaction commits at a time');
     state.revision = this.main;
+    if (this.#count > this.#changes.length) {
+      this.#queueSweep();
+      return undefined;
+    }
+    state.fold = putRevision(state.encoders.writer, state.sink, this.#changes, state.fold);
     return { revision: this.main, events: this.#events };
+  }
+
+  #queueSweep(): void {
+    const state = this.#state;
+    const { sink, encoders } = state;
+    for (const change of this.#changes) putChange(encoders.writer, sink, change, this.#count);
+    const sweep = {
+      main: this.main,
+      changeCount: this.#count,
+      ranges: this.#swept.toSorted((a, b) => Buffer.compare(a.start, b.start)),
+      leaseId: this.#sweptLeaseId,
+      puts: this.#changes.map(({ key }) => key),
+    };
+    putSweep(encoders.writer, sink, sweep);
+    state.sweeps = state.sweeps.with(sweep, state.fold);
   }
 
   #change(change: {
@@ -84,7 +130,7 @@ export class WriteTxn {
   }): void {
     const { type, key, id, previous, record } = change;
     const { main } = this;
-    const sub = this.#changes.length;
+    const sub = this.#count++;
     const state = this.#state;
     assert(previous?.keyValue.modRevision !== main, 'a key changes once per transaction (S21)');
     if (previous !== undefined) {
@@ -92,18 +138,7 @@ export class WriteTxn {
     }
     const leaseId = record?.keyValue.leaseId ?? NO_ID;
     this.#moveLease(key, previous?.keyValue.leaseId ?? NO_ID, leaseId);
-    this.#changes.push({
-      type,
-      main,
-      sub,
-      key,
-      createRevision: record?.keyValue.createRevision ?? NO_REVISION,
-      version: record?.keyValue.version ?? 0,
-      leaseId,
-      previousMain: previous?.keyValue.modRevision ?? NO_REVISION,
-      previousSub: previous?.modSub ?? 0,
-      valueCrc: record === undefined ? 0 : crc32(record.keyValue.value),
-    });
+    this.#changes.push(loggedChange({ main, sub, key, previous, record }));
     this.#events.push({
       kind: type,
       keyValue: record?.keyValue ?? tombstone(previous?.keyValue.key ?? key, main),
@@ -119,6 +154,29 @@ export class WriteTxn {
     if (from !== NO_ID) sink.delete(leaseAttachmentKey(from, key));
     if (to !== NO_ID) putAttachment(encoders.writer, sink, to, key);
   }
+}
+
+/** The log record of a change from `previous` to `record`. */
+export function loggedChange(change: {
+  readonly main: Revision;
+  readonly sub: number;
+  readonly key: Uint8Array;
+  readonly previous: CurrentRecord | undefined;
+  readonly record: CurrentRecord | undefined;
+}): LoggedChange {
+  const { main, sub, key, previous, record } = change;
+  return {
+    type: record === undefined ? 'delete' : 'put',
+    main,
+    sub,
+    key,
+    createRevision: record?.keyValue.createRevision ?? NO_REVISION,
+    version: record?.keyValue.version ?? 0,
+    leaseId: record?.keyValue.leaseId ?? NO_ID,
+    previousMain: previous?.keyValue.modRevision ?? NO_REVISION,
+    previousSub: previous?.modSub ?? 0,
+    valueCrc: record === undefined ? 0 : crc32(record.keyValue.value),
+  };
 }
 
 /** The pair in a delete event: only the key and the revision of the deletion. */

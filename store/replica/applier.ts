@@ -61,9 +61,8 @@ export class Applier implements StateMachine {
   readonly #snapshots: StateSnapshots | undefined;
   #listener: ApplyListener | undefined;
   readonly #fail: (error: unknown) => void;
-  /** The entries that `state.apply` is working on. */
-  #decoded: readonly (Decoded | undefined)[] = [];
-  #lastTerm = 0;
+  /** The entries that `state.apply` has yet to make visible. */
+  #decoded: (Decoded | undefined)[] = [];
   #compacted: Revision;
   /** Earlier compactions may have left records to remove. */
   #isCompactionDue = false;
@@ -79,7 +78,6 @@ export class Applier implements StateMachine {
     this.#state = state;
     this.#snapshots = snapshots;
     this.#fail = fail;
-    this.#lastTerm = state.applied().term;
     this.#compacted = state.compactRevision();
   }
 
@@ -107,7 +105,6 @@ export class Applier implements StateMachine {
       const isConfChange = entry.kind === 'confChange';
       stateEntries.push({ index: entry.index, term: entry.term, command, isConfChange });
     }
-    this.#lastTerm = entries.at(-1)?.term ?? this.#lastTerm;
     this.#decoded = decoded;
     await this.#state.apply(stateEntries, confState);
     this.#compactLater();
@@ -115,7 +112,7 @@ export class Applier implements StateMachine {
 
   /** The state's `onApplied`: the batch is visible from now on. */
   visible(outcome: ApplyOutcome): void {
-    const decoded = this.#decoded;
+    const decoded = this.#decoded.splice(0, outcome.results.length);
     const listener = this.#listener;
     assert(listener !== undefined, 'whoever applies has a listener');
     listener.onOutcome(outcome);
@@ -130,7 +127,7 @@ export class Applier implements StateMachine {
       } else if (result !== undefined) listener.onCommand(each.command, result);
     }
     // After the results, so that an earlier term's command in this batch is not taken as lost.
-    listener.onTerm(this.#lastTerm);
+    listener.onTerm(this.#state.applied().term);
     listener.onApplied(outcome.appliedIndex);
   }
 
@@ -144,7 +141,6 @@ export class Applier implements StateMachine {
 
   install(meta: SnapshotMeta): Promise<void> {
     return this.#source().install(meta, () => {
-      this.#lastTerm = meta.term;
       this.#listener?.onInstalled(meta.index, meta.term);
       this.#isCompactionDue = true;
       this.#compactLater();
@@ -171,11 +167,12 @@ export class Applier implements StateMachine {
     return this.#snapshots;
   }
 
-  /** Removes what compaction allows, one slice at a time, so that no apply waits for long. */
+  /** Sweeps, and removes what compaction allows, in slices so that no apply waits for long. */
   #compactLater(): void {
     const target = this.#state.compactRevision();
     if (this.#isCompacting || this.#isStopped) return;
-    if (!this.#isCompactionDue && target <= this.#compacted) return;
+    const isDue = this.#isCompactionDue || this.#state.sweeper.isDue;
+    if (!isDue && target <= this.#compacted) return;
     this.#isCompactionDue = false;
     this.#isCompacting = true;
     this.#compact().then(

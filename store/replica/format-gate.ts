@@ -7,8 +7,11 @@ import { LATEST_SCHEMA_VERSION } from '../mvcc';
 import type { ReplicaConfig } from './replica-options';
 import type { ServedState } from './replica-state';
 
-/** Why the cluster must stay below `format`, or undefined if every member accepts it. */
-export type FormatGate = (format: number) => string | undefined;
+/**
+ * Why the cluster must stay below `format`, or undefined if every member accepts it. A decision
+ * that moves no format may ask only the `connected` members.
+ */
+export type FormatGate = (format: number, asked?: 'all' | 'connected') => string | undefined;
 
 /** What the gate consults. */
 export interface FormatGateParts {
@@ -30,13 +33,16 @@ export function announcedFormat(
  * connected, because the member may since have restarted with a hold or an older release.
  */
 export function formatGate({ config, state, transport }: FormatGateParts): FormatGate {
-  return (format) => {
+  return (format, asked = 'all') => {
     const { members } = state.members();
     if (members.size === 0) return 'this member has not joined yet';
     const connected = transport.peers().flatMap(({ id, isConnected }) => (isConnected ? id : []));
     for (const [id, { name }] of members) {
       const isOwn = id === config.memberId;
-      if (!isOwn && !connected.includes(id as MemberId)) return `${name} is not connected`;
+      if (!isOwn && !connected.includes(id as MemberId)) {
+        if (asked === 'connected') continue;
+        return `${name} is not connected`;
+      }
       const accepted = isOwn
         ? announcedFormat(config, state)
         : (transport.storeSchemaMaxOf(id as MemberId) ?? 0);

@@ -11,7 +11,7 @@ import { STORE_LIMITS } from '../limits';
 import type { WatchSink, WatchSource } from '../wire';
 import { openLocalStore } from './local/local-store';
 import { ReplicatedStore, type ReplicatedStoreOptions } from './replicated-store';
-import { requireFewKeys } from './proposals/txn-keys';
+import { requireBoundedTxn } from './proposals/txn-size';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 const NONE = 0 as Revision;
@@ -23,8 +23,9 @@ const READ: Operation = {
 
 const DELETE_ALL: Txn = {
   ...{ compare: [], failure: [] },
-  success: [{ kind: 'deleteRange', range: ALL, withPrevious: false }],
+  success: [{ kind: 'deleteRange', range: ALL, withPrevious: true }],
 };
+const MIB = 1024 * 1024;
 
 interface Row {
   /** Uses `amount`, and resolves with the rejection message, or '' on success. */
@@ -43,7 +44,22 @@ const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
   },
   rangeKeysPerTxnMax: {
     use: (_kv, count) => said(storeOf(count).txn(DELETE_ALL)),
-    refusal: /ranges cover more than 500000 keys: got 500001$/,
+    refusal: /ranges cover more than 500000 keys: got 500001\. Split it/,
+  },
+  readBytesPerTxnMax: {
+    use: (_kv, bytes) => {
+      const compare = [{ range: ALL, operator: 'less', target: 'version', number: 2 }] as const;
+      return said(storeOf(300, bytes).txn({ ...putOf(KEY), compare }));
+    },
+    refusal: /it reads more than 268435456 bytes\. Split it/,
+  },
+  heldBytesPerTxnMax: {
+    use: async (_kv, bytes) => {
+      const puts = Array.from({ length: 100 }, (_, i) => putOf(KEY, Uint8Array.of(i)).success[0]!);
+      const overwrite = await said(storeOf(100, bytes).txn({ ...DELETE_ALL, success: puts }));
+      return overwrite + (await said(storeOf(100, bytes).txn(DELETE_ALL)));
+    },
+    refusal: /it overwrites more than 67108864 bytes\..*it returns more than 67108864 bytes\./,
   },
   requestBytesMax: {
     use: async (kv, bytes) => {
@@ -98,15 +114,26 @@ t.test('keys are counted as members would read them: at each revision', async (t
     if (revision === 1) return Promise.reject(storeError('STORE_COMPACTED', 'compacted'));
     return Promise.resolve({ revision, count: 200_000 });
   };
+  const walk = () => Promise.resolve(true);
+  const state = { ranges: { count, walk }, revision: () => 8, compactRevision: () => 2 };
+  const check = (txn: Txn) => requireBoundedTxn(txn, state as never, () => undefined);
   const at = (revision: number): Operation => ({
     ...{ kind: 'range', range: ALL, revision: revision as Revision },
     ...{ limit: 1, keysOnly: true, countOnly: false },
   });
   const txn = (...revisions: number[]): Txn => ({ ...DELETE_ALL, success: revisions.map(at) });
-  await requireFewKeys(txn(0, 0, 1, 5, 5), count);
+  await check(txn(0, 0, 1, 5, 5));
   t.same(asked.splice(0), [0, 1, 5], 'what is read together counts once');
-  await t.rejects(requireFewKeys(txn(0, 5, 9, 7), count), { code: 'STORE_TOO_LARGE' });
+  await t.rejects(check(txn(0, 5, 9, 7)), { code: 'STORE_TOO_LARGE' });
   t.same(asked, [0, 5, 9, 0], 'the future is read as the present');
+});
+
+t.test('a plain delete has no limit, unless a member may be an older release (S9)', async (t) => {
+  const success = [{ kind: 'deleteRange', range: ALL, withPrevious: false }] as const;
+  const txn = { ...DELETE_ALL, success };
+  t.equal(await said(storeOf(1e9).txn(txn)), '');
+  t.equal(await said(storeOf(500_000, 0, 'r2 is old').txn(txn)), '');
+  t.match(await said(storeOf(500_001, 0, 'r2 is old').txn(txn)), /smaller ranges while r2 is old/);
 });
 
 /** '' for a success, else the failure's message. */
@@ -117,10 +144,10 @@ function said(call: Promise<unknown>): Promise<string> {
   );
 }
 
-function putOf(value: Uint8Array): Txn {
+function putOf(value: Uint8Array, key = KEY): Txn {
   const put = {
     kind: 'put',
-    key: KEY,
+    key,
     value,
     leaseId: '0'.repeat(16),
     withPrevious: false,
@@ -181,14 +208,26 @@ function batchOf(bytes: number): WatchBatch {
   return { kind: 'events', revision: NONE, events: [event] };
 }
 
-/** A store that reports `count` keys. */
-function storeOf(count: number): ReplicatedStore {
+/** A store that reports `count` keys, whose pairs have `bytes` together. */
+function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
   const result = { kind: 'txn', result: { revision: NONE, succeeded: true, results: [] } };
+  const zeros = new Uint8Array(MIB);
+  const pair = (i: number) => {
+    const size = Math.floor(bytes / count) + (i < bytes % count ? 1 : 0);
+    return { key: Uint8Array.of(i), value: zeros.subarray(0, size - 65), version: 1 };
+  };
+  const pairs = Array.from({ length: bytes === 0 ? 0 : count }, (_, i) => pair(i));
   const options = {
     commitApplyGap: () => 0,
+    formatGate: () => obstacle,
     state: {
-      alarms: () => [],
-      ranges: { count: () => Promise.resolve({ revision: NONE, count }) },
+      ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0 },
+      ranges: {
+        count: () => Promise.resolve({ revision: NONE, count }),
+        get: (key: Uint8Array) => Promise.resolve({ keyValue: pairs[key[0]!] }),
+        walk: (_range: unknown, _at: unknown, take: (pair: unknown) => boolean) =>
+          Promise.resolve(pairs.every(take)),
+      },
     },
     proposals: { submit: () => Promise.resolve(result) },
   };

@@ -7,6 +7,7 @@ import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { LogRetention, RaftSettings, SnapshotStreamSettings } from '../../raft';
 import type { EngineHome } from '../engine';
+import type { BatchLimits } from '../state';
 
 /** A member of the cluster, this one included. */
 export interface ReplicaPeer {
@@ -59,6 +60,8 @@ export interface ReplicaConfig {
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
   /** The number of entries between flushes of the state; default of `store/state`. */
   readonly flushEntries?: number;
+  /** What is applied in one batch, and not in slices; default of `store/state`. */
+  readonly batchLimits?: BatchLimits;
   /** False rejects an empty log directory, for a member that once had a log (R66). Default true. */
   readonly isLogCreationAllowed?: boolean;
 }

@@ -33,6 +33,7 @@ import {
   type StateHashes,
   type StateStoreOptions,
   type StateUpkeep,
+  type Sweeper,
 } from '../state';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 
@@ -58,6 +59,7 @@ export type ServedState = Pick<
   | 'schema'
   | 'sessionCount'
   | 'sizeBytes'
+  | 'sweeper'
 >;
 
 /** What Raft's state machine needs for snapshots. */
@@ -167,6 +169,10 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.hashes;
   }
 
+  get sweeper(): Sweeper {
+    return this.#current.sweeper;
+  }
+
   get upkeep(): StateUpkeep {
     return this.#current.upkeep;
   }
@@ -216,15 +222,16 @@ export class ReplicaState implements ServedState, StateSnapshots {
   }
 
   async snapshot(): Promise<StateSnapshot> {
+    while (this.sweeper.isDue) await this.sweeper.finish();
     const source = this.#watched(() => this.#current.export());
     const { index, term, configuration } = source.applied;
-    return Promise.resolve({
+    return {
       id: randomHexId(this.#options.random),
       meta: { index, term, confState: configuration } as unknown as SnapshotMeta,
       header: source.header,
       next: (bytesMax) => source.next(bytesMax).catch((error: unknown) => this.#rethrow(error)),
       close: () => source.close(),
-    });
+    };
   }
 
   async receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {

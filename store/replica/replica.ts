@@ -42,6 +42,7 @@ export class Replica {
   readonly #parts: Parts;
   readonly #listener: Listener;
   readonly #disk: Disk;
+  readonly #holdsFormat: boolean;
   readonly #mayServe: () => boolean;
   readonly #ended: Promise<void>;
   readonly #stop = new AbortController();
@@ -64,7 +65,7 @@ export class Replica {
         if (protocol !== 'kv') return parts.transport.accept(link, protocol);
         return mayServe() ? parts.server.accept(link) : undefined;
       });
-      return new Replica(parts, { listener, disk: options.disk, mayServe });
+      return new Replica(parts, options, { listener, mayServe });
     } catch (error) {
       await wal?.close();
       await state.close();
@@ -74,15 +75,13 @@ export class Replica {
 
   private constructor(
     parts: Parts,
-    {
-      listener,
-      disk,
-      mayServe,
-    }: { readonly listener: Listener; readonly disk: Disk; readonly mayServe: () => boolean },
+    { disk, config }: ReplicaOptions,
+    { listener, mayServe }: { readonly listener: Listener; readonly mayServe: () => boolean },
   ) {
     this.#parts = parts;
     this.#listener = listener;
     this.#disk = disk;
+    this.#holdsFormat = config.holdFormat === true;
     this.#mayServe = mayServe;
     this.kv = parts.assembled.store;
     this.membership = forwardedMembership(this.kv, parts.link);
@@ -153,6 +152,8 @@ export class Replica {
     this.#stop.abort();
     await node.close();
     await this.#listener.close();
+    // An older release can open the state only without sweeps.
+    if (this.#holdsFormat) await state.sweeper.finish();
     await state.close();
     await forgetStarts(this.#disk);
   }

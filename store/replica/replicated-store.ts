@@ -69,7 +69,8 @@ import type { PendingProposals } from './proposals/pending-proposals';
 import type { RestartCatchUp } from './recovery/restart-catch-up';
 import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
-import { requireFewKeys } from './proposals/txn-keys';
+import { originalResult } from './proposals/original-result';
+import { requireBoundedTxn } from './proposals/txn-size';
 
 /** Runs a lease call on the leader. */
 export type AskLeader = <T>(ask: (clocks: LeaseClocks) => Promise<T>) => Promise<T>;
@@ -175,8 +176,13 @@ export class ReplicatedStore implements ServedStore {
   async txn(txn: Txn, attempt: WriteAttempt = {}): Promise<TxnResult> {
     refuse(checkTxn(txn) ?? checkRequestBytes(txnBytes(txn)));
     if (isReadOnly(txn)) return this.#read({}, (state) => state.read(txn));
-    await requireFewKeys(txn, (...asked) => this.#options.state.ranges.count(...asked), attempt);
-    return pick(await this.#writes.submit({ kind: 'txn', txn }, attempt), 'txn').result;
+    const { state, formatGate } = this.#options;
+    await requireBoundedTxn(txn, state, formatGate, attempt);
+    const body = { kind: 'txn', txn } as const;
+    const result = await this.#writes.submit(body, attempt);
+    if (result.kind !== 'repeat') return pick(result, 'txn').result;
+    // Apply leaves a result that is too large for it to the proposer.
+    return pick(await originalResult(body, result.outcome, state), 'txn').result;
   }
 
   async grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
@@ -276,7 +282,7 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.transfer(targetId);
   }
 
-  historyHash(revision: Revision): HistoryHash {
+  historyHash(revision: Revision): Promise<HistoryHash> {
     return this.#options.state.events.historyHash(revision);
   }
 
@@ -317,6 +323,7 @@ export class ReplicatedStore implements ServedStore {
   async openSnapshot({ serializable, withSessions }: SnapshotRequest): Promise<SnapshotReading> {
     // The state never goes back: what is there after the confirmation includes what it covers.
     if (!serializable) await this.currentRevision();
+    await this.#options.readings.afterSweeps();
     return this.#options.readings.open(withSessions === true ? 'whole' : 'backup');
   }
 

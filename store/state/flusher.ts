@@ -16,25 +16,36 @@ import {
 
 /** Journal records removed at once: 1 ms. */
 const JOURNAL_TRIM = 500;
+/** More than a flush itself leaves behind in the usual case, which is not worth another. */
+const SAME_INDEX_BYTES_MIN = 64 * 1024;
+
+/** After how much a flush is due. */
+export interface FlushInterval {
+  readonly flushBytes: number;
+  readonly flushEntries: number;
+}
 
 /** Runs flushes. Each starts between two applies, and finishes concurrently with later ones. */
 export class Flusher {
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
+  readonly #due: FlushInterval;
   readonly #writer = new RecordWriter();
   #flushed: FlushedRecord;
   #trimmedFrom = journalKey(0);
-  #begunIndex: number;
+  #begun: Pick<AppliedRecord, 'index' | 'fold'>;
   #ending: Promise<void> = Promise.resolve();
 
   constructor(options: {
     readonly engine: KvEngine;
     readonly flushed: FlushedRecord;
     readonly faults: FaultPoint;
+    readonly due: FlushInterval;
   }) {
+    this.#due = options.due;
     this.#engine = options.engine;
     this.#flushed = options.flushed;
-    this.#begunIndex = options.flushed.index;
+    this.#begun = options.flushed;
     this.#faults = options.faults;
   }
 
@@ -42,9 +53,17 @@ export class Flusher {
     return this.#flushed;
   }
 
-  /** The applied index of the latest flush, finished or not. */
-  get begunIndex(): number {
-    return this.#begunIndex;
+  /** Like {@link begin}, if enough was written since the latest flush began. */
+  async beginIfDue(applied: AppliedRecord): Promise<void> {
+    const { flushBytes, flushEntries } = this.#due;
+    const entries = applied.index - this.#begun.index;
+    const isDue = this.#engine.unflushedBytes >= flushBytes || entries >= flushEntries;
+    if (isDue) await this.begin(applied);
+  }
+
+  /** Resolves when background work may write without making {@link begin} wait for long. */
+  async room(): Promise<void> {
+    if (this.#engine.unflushedBytes >= this.#due.flushBytes / 2) await this.#ending;
   }
 
   /**
@@ -53,10 +72,12 @@ export class Flusher {
    * did.
    */
   async begin(applied: AppliedRecord): Promise<void> {
-    assert(applied.index >= this.#begunIndex, 'the applied index never falls');
+    assert(applied.index >= this.#begun.index, 'the applied index never falls');
     await this.#ending;
-    if (applied.index === this.#begunIndex) return;
-    this.#begunIndex = applied.index;
+    // Sweeps and compaction write without advancing the index.
+    const isSame = applied.index === this.#begun.index && applied.fold === this.#begun.fold;
+    if (isSame && this.#engine.unflushedBytes < SAME_INDEX_BYTES_MIN) return;
+    this.#begun = applied;
     await new Promise<void>((resolve, reject) => {
       this.#ending = this.#engine.flush(resolve).then(() => this.#finish(applied));
       this.#ending.catch(reject);
@@ -77,7 +98,7 @@ export class Flusher {
     await batch.write();
     const before = this.#flushed.index;
     this.#flushed = flushed;
-    await this.#trimJournal(before);
+    await this.#trimJournal(Math.min(before, index - 1));
   }
 
   async #trimJournal(throughIndex: number): Promise<void> {

@@ -17,6 +17,8 @@ import {
   decodeMember,
   decodeMetaCounter,
   decodeRemovedMember,
+  decodeSweep,
+  decodeSweeping,
   EMPTY_CONFIGURATION,
   emptyApplied,
   initialConfiguration,
@@ -34,6 +36,7 @@ import {
   RecordWriter,
   SCHEMA_VERSION,
   SessionTable,
+  SweepQueue,
   type AppliedRecord,
   type FlushedRecord,
   type LeaseRecord,
@@ -46,6 +49,7 @@ import { checkIntegrity } from './integrity/integrity';
 /** The parts of a state that are loaded into memory at open. */
 export interface OpenedState {
   readonly schema: number;
+  readonly sweeps: SweepQueue;
   readonly applied: AppliedRecord;
   readonly flushed: FlushedRecord;
   readonly compactDone: Revision;
@@ -68,11 +72,12 @@ export async function openState(
   initialMembers: readonly NewMember[],
 ): Promise<OpenedState> {
   if (await isEmpty(engine)) return create(engine, clusterId, initialMembers);
-  const schema = checkIdentity(engine, clusterId);
+  const storedSchema = checkIdentity(engine, clusterId);
   refuseDamaged(engine);
+  const { schema, sweeps } = await readSweeps(engine, storedSchema);
   const applied = decodeApplied(engine.location, required(engine, 'applied'));
   const flushed = decodeFlushed(engine.location, required(engine, 'flushed'));
-  await checkIntegrity(engine, applied, flushed);
+  await checkIntegrity(engine, applied, flushed, sweeps);
   const done = engine.getSync(META_KEYS.compactDone);
   const compactDone =
     done === undefined ? 0 : decodeMetaCounter(engine.location, META_KEYS.compactDone, done);
@@ -83,7 +88,7 @@ export async function openState(
   const installed = readInstalled(engine);
   const records = await readAll(engine, namespaceBounds(NAMESPACE.session));
   const sessions = SessionTable.decode(engine.location, records);
-  const memory = { leases, members, alarms, auth, sessions };
+  const memory = { leases, members, alarms, auth, sessions, sweeps };
   return { schema, applied, flushed, compactDone: compactDone as Revision, ...memory, installed };
 }
 
@@ -117,7 +122,15 @@ async function create(
   const leases = new Map<string, LeaseRecord>();
   const sessions = new SessionTable();
   const memory = { leases, members, alarms: [], auth: EMPTY_AUTH_TABLE, sessions };
-  return { schema: SCHEMA_VERSION, applied, flushed, compactDone, ...memory, installed: undefined };
+  return {
+    schema: SCHEMA_VERSION,
+    sweeps: SweepQueue.EMPTY,
+    applied,
+    flushed,
+    compactDone,
+    ...memory,
+    installed: undefined,
+  };
 }
 
 /** Returns the layout on disk. */
@@ -163,6 +176,18 @@ function readInstalled(engine: KvEngine): AppliedPosition | undefined {
   if (value === undefined) return undefined;
   const { index, term, configuration } = decodeInstalled(engine.location, value);
   return { index, term, confState: configuration };
+}
+
+async function readSweeps(
+  engine: KvEngine,
+  storedSchema: number,
+): Promise<Pick<OpenedState, 'schema' | 'sweeps'>> {
+  const { location } = engine;
+  const position = engine.getSync(META_KEYS.sweeping);
+  if (position === undefined) return { schema: storedSchema, sweeps: SweepQueue.EMPTY };
+  const records = await readAll(engine, namespaceBounds(NAMESPACE.sweep));
+  const sweeps = records.map(({ key, value }) => decodeSweep(location, key, value));
+  return decodeSweeping(location, position, sweeps);
 }
 
 async function readLeases(engine: KvEngine): Promise<Map<string, LeaseRecord>> {

@@ -4,7 +4,7 @@ import { utf8, fromUtf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from '../command';
 import type { CommandBody, CommandResult } from '../command';
-import type { Compare, KeyValue, Operation, Txn, TxnResult } from '../kv';
+import type { Compare, KeyValue, Operation, Txn } from '../kv';
 import { checkTxn } from '../mvcc';
 import { ALL, at, Bench, LEASE, put, remove, seeded } from './test-support';
 
@@ -177,23 +177,6 @@ t.test('S22 commands of one batch see each other, by every kind of read', async 
   ];
   t.same(keys, expected);
   t.match(results[6], { deleted: 2 });
-});
-
-t.test('a transaction that reads many revisions holds each version once', async (t) => {
-  const bench = await Bench.open();
-  await bench.apply(put('a', '1'), put('b', '1'), put('a', '2'), put('c', '1'));
-  const revisions = [3, 4, 5];
-  const result = await bench.one(
-    txn({ success: [...revisions.map((r) => read('', r)), put('d', '1')] }),
-  );
-  const ofB = (result as unknown as { result: TxnResult }).result.results
-    .slice(0, revisions.length)
-    .map((each) => each.kind === 'range' && each.keyValues.find(({ key }) => key[0] === 98));
-  t.match(ofB[0], { modRevision: 3 });
-  t.ok(
-    ofB.every((each) => each === ofB[0]),
-    'the same object',
-  );
 });
 
 t.test('a read-only transaction blocks no write, and sees a consistent view', async (t) => {

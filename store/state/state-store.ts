@@ -2,78 +2,45 @@
  * The replicated state on an engine. `apply` is its only write path: it fetches what the commands
  * read, evaluates them synchronously, writes one engine batch that also advances the applied index
  * (S1, R60), and then publishes it to reads and watches. Flushes and physical compaction are
- * serialized with it.
+ * serialized with it, and so are the sweeps that finish large deletes (S9).
  */
 import { assert } from '../../base/assert';
-import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { emptyHash128, hash128ToHex } from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
 import { Serial } from '../../base/async/serial';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
+import { storeError } from '../errors';
 import type { Revision, Txn, TxnResult } from '../kv';
 import type { Lease } from '../lease';
 import {
   makeEncoders,
-  StagedState,
   META_KEYS,
-  putMetaCounter,
   type AppliedRecord,
   type Configuration,
   type LeaseRecord,
   type MemberTable,
-  type NewMember,
+  type StagedState,
+  type SweepQueue,
 } from '../mvcc';
 import type { AppliedPosition, ApplyOutcome, StateEntry } from './apply/apply-outcome';
-import { readAttachedKeys } from './apply/attached-keys';
+import { attachedKeyChunks } from './apply/attached-keys';
 import { Compactor } from './compactor';
 import { CurrentSource } from './apply/current-source';
-import { evaluateBatch } from './apply/evaluate-batch';
+import { stageBatch } from './apply/stage-batch';
 import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
 import { openState, type OpenedState } from './open';
 import { RangeReader } from './read/range-reader';
 import { StateExport, type ExportContent } from './snapshot/state-export';
+import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { StateUpkeep } from './state-upkeep';
-import { fetchReadSet } from './apply/fetch-read-set';
 import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
 import { StateHashes } from './integrity/state-hashes';
-
-/** The engine, identity and tuning of a {@link StateStore}. */
-export interface StateStoreOptions {
-  readonly engine: KvEngine;
-  /** 16 hex digits. Data of another cluster is rejected. */
-  readonly clusterId: string;
-  /** The members of a new cluster. Empty (the default) for a member that joins one. */
-  readonly initialMembers?: readonly NewMember[];
-  /** For a cluster with a single voter (S6). May be changed later. */
-  readonly syncEveryBatch?: boolean;
-  /** Flush after this many bytes (S4); at most half of the engine's write buffer. */
-  readonly flushBytes?: number;
-  readonly flushEntries?: number;
-  /** Memory for records read before writes. */
-  readonly cacheBytes?: number;
-  /** Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`. */
-  readonly faults?: FaultPoint;
-  /**
-   * Called in the same turn in which a batch becomes visible to reads, before `apply` resolves.
-   * Watch events queued here cannot be overtaken by a response.
-   */
-  readonly onApplied?: (outcome: ApplyOutcome) => void;
-}
-
-const DEFAULTS = {
-  initialMembers: [],
-  syncEveryBatch: false,
-  flushBytes: 16 * 1024 * 1024,
-  flushEntries: 40_000,
-  cacheBytes: 4 * 1024 * 1024,
-  faults: noFaults,
-  onApplied: (): void => undefined,
-} as const;
+import { storedSchemaOf, Sweeper, type StoredPosition } from './sweep/sweeper';
 
 /** The state of one replica. */
 export class StateStore {
@@ -92,8 +59,7 @@ export class StateStore {
   readonly #encoders = makeEncoders();
   readonly #serial = new Serial();
   #syncEveryBatch: boolean;
-  #applied: AppliedRecord;
-  #schema: number;
+  #position: StoredPosition;
   /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
   readonly #exports = new Set<StateExport>();
@@ -106,22 +72,27 @@ export class StateStore {
   /** Old events for watches. */
   readonly events: EventReader;
   /** Recent state hashes, for comparison with other members. */
-  readonly hashes = new StateHashes(() => this.#applied);
+  readonly hashes = new StateHashes(() =>
+    this.#position.sweeps.sweeps.length === 0 ? this.#applied : undefined,
+  );
+  /** Finishes large deletes. */
+  readonly sweeper: Sweeper;
   /** Scrubbing and space reclamation. */
   readonly upkeep: StateUpkeep;
 
   /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
     const opened = await openState(options.engine, options.clusterId, options.initialMembers ?? []);
-    return new StateStore(options, opened);
+    const store = new StateStore(options, opened);
+    store.#position = await store.sweeper.makeReadable(store.#position);
+    return store;
   }
 
   private constructor(options: StateStoreOptions, opened: OpenedState) {
-    this.#options = { ...DEFAULTS, ...options };
-    const { engine, cacheBytes, faults } = this.#options;
+    this.#options = { ...STATE_DEFAULTS, ...options };
+    const { engine, cacheBytes, faults, batchLimits } = this.#options;
     this.#engine = engine;
-    this.#applied = opened.applied;
-    this.#schema = opened.schema;
+    this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
     this.#syncEveryBatch = this.#options.syncEveryBatch;
     this.#leases = opened.leases;
     this.#members = opened.members;
@@ -131,25 +102,39 @@ export class StateStore {
     const members = (): MemberTable => this.#members;
     const alarms = (): Alarms => this.#alarms;
     const auth = (): AuthTable => this.#auth;
+    const sweeps = (): SweepQueue => this.#position.sweeps;
     const memory = { leases: this.#leases, members, alarms, auth, sessions: opened.sessions };
     this.#sessionsHash.set(opened.sessions.hash);
-    this.#source = new CurrentSource({ engine, ...memory, cacheBytes });
+    this.#source = new CurrentSource({ engine, ...memory, sweeps, cacheBytes });
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
     this.#compactor = new Compactor({ engine, compactDone, faults });
-    this.#flusher = new Flusher({ engine, flushed: opened.flushed, faults });
-    this.#views = new ReadViews(engine, () => this.#applied);
-    this.counter = new KeyCounter(engine, this.#serial);
+    this.#flusher = new Flusher({ engine, flushed: opened.flushed, faults, due: this.#options });
+    this.#views = new ReadViews(engine, () => {
+      const { revision, compactRevision } = this.#applied;
+      return { revision, compactRevision, sweeps: sweeps() };
+    });
+    const isClosed = (): boolean => this.#isClosed;
+    const common = { engine, serial: this.#serial, views: this.#views, isClosed };
+    this.sweeper = new Sweeper({
+      ...common,
+      flusher: this.#flusher,
+      faults,
+      limits: batchLimits,
+      position: () => this.#position,
+      publish: (position) => (this.#position = position),
+      flush: () => this.upkeep.flush(),
+    });
+    this.counter = new KeyCounter(engine, this.#serial, sweeps);
     this.ranges = new RangeReader(engine, this.#views, this.counter);
-    this.events = new EventReader(engine, this.#views);
+    this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);
     this.upkeep = new StateUpkeep({
-      engine,
-      serial: this.#serial,
+      ...common,
       compactor: this.#compactor,
-      views: this.#views,
+      sweeper: this.sweeper,
+      applied: () => this.#applied,
       export: () => this.export(),
       flush: () => this.flush(),
-      isClosed: () => this.#isClosed,
     });
   }
 
@@ -172,7 +157,7 @@ export class StateStore {
     return this.#flusher.flushed.index;
   }
 
-  /** 32 hex digits over all live keys: equal on all members at the same index. */
+  /** 32 hex digits over all live keys: equal on all members at one index, except in a sweep. */
   stateHash(): string {
     return hash128ToHex(this.#applied.stateHash);
   }
@@ -188,13 +173,14 @@ export class StateStore {
   }
 
   /** Keys attached to a lease, in their order. */
-  async attachedKeys(leaseId: string): Promise<readonly Uint8Array[]> {
-    const view = this.#views.acquire();
-    try {
-      return await readAttachedKeys(this.#engine, leaseId, view.snapshot);
-    } finally {
-      view.release();
-    }
+  attachedKeys(leaseId: string): Promise<readonly Uint8Array[]> {
+    return this.#views.use(async ({ sweeps, snapshot }) => {
+      const keys: Uint8Array[] = [];
+      for await (const chunk of attachedKeyChunks(this.#engine, sweeps, leaseId, snapshot)) {
+        keys.push(...chunk);
+      }
+      return keys;
+    });
   }
 
   /** The current and removed members (R59). */
@@ -219,12 +205,12 @@ export class StateStore {
 
   /** The layout that the log has moved this state to: the same on all members. */
   schema(): number {
-    return this.#schema;
+    return this.#position.schema;
   }
 
-  /** The layout on this member's disk. */
+  /** The layout on this member's disk: the latest one while it sweeps. */
   storedSchema(): number {
-    return this.#schema;
+    return storedSchemaOf(this.#position);
   }
 
   /** Sets whether each batch is synced (S6). */
@@ -233,29 +219,43 @@ export class StateStore {
   }
 
   /**
-   * Applies whole entries in one engine batch; `confState` is the membership after the last of
-   * them. Concurrent calls run in order. A rejection is fatal (R95).
+   * Applies whole entries; `confState` is the membership after the last of them. They share one
+   * engine batch if they fit its limits. Resolves with the outcome of the last batch. Concurrent
+   * calls run in order. A rejection is fatal (R95).
    */
   apply(entries: readonly StateEntry[], confState: Configuration): Promise<ApplyOutcome> {
-    return this.#serial.run(() => this.#apply(entries, confState));
+    // Only the last entry can change the membership (R52).
+    const configurationAfter = (entry: StateEntry): Configuration =>
+      entry === entries.at(-1) ? confState : this.#applied.configuration;
+    return this.#serial.run(async () => {
+      assert(entries.length > 0, 'a batch has an entry');
+      for (let [from, count] = [0, entries.length]; ;) {
+        const outcome = await this.#applyBatch(
+          entries.slice(from, from + count),
+          configurationAfter,
+        );
+        if (outcome === undefined) count = 1;
+        else if ((from += outcome.results.length) === entries.length) return outcome;
+      }
+    });
   }
 
   /** Evaluates a read-only transaction on the current state, with the same errors as apply. */
-  async read(txn: Txn): Promise<TxnResult> {
-    const view = this.#views.acquire();
-    const { snapshot } = view;
-    const moment = { snapshot, source: this.#source.at(snapshot), base: this.#applied };
-    const tools = { engine: this.#engine, ranges: this.ranges, encoders: this.#encoders };
-    try {
-      return await readTxn(txn, { ...moment, ...tools });
-    } finally {
-      view.release();
-    }
+  read(txn: Txn): Promise<TxnResult> {
+    return this.#views.use(() => readTxn(txn, this));
   }
 
-  /** Removes one slice of compacted history. Resolves with false when none is left. */
-  compactSlice(recordsMax = 1000): Promise<boolean> {
-    return this.#serial.run(() => this.#compactor.slice(this.compactRevision(), recordsMax));
+  /** Does one slice of the sweeps, or else of compaction. Resolves with false when none is left. */
+  async compactSlice(recordsMax = 1000): Promise<boolean> {
+    if (this.sweeper.isDue) return this.sweeper.step().then(() => true);
+    await this.#flusher.room();
+    return this.#serial.run(async () => {
+      // A sweep and its refolding need the revision log from their revision on.
+      if (this.#isClosed || this.sweeper.isDue) return !this.#isClosed;
+      const isMore = await this.#compactor.slice(this.compactRevision(), recordsMax);
+      await this.#flusher.beginIfDue(this.#applied);
+      return isMore;
+    });
   }
 
   /** Makes everything applied safe against a power cut; moves `durableAppliedIndex`. */
@@ -264,14 +264,8 @@ export class StateStore {
     await this.#flusher.idle();
   }
 
-  async sizeBytes(): Promise<number> {
-    // The view keeps the engine open (`retire`).
-    const view = this.#views.acquire();
-    try {
-      return await this.#engine.sizeBytes();
-    } finally {
-      view.release();
-    }
+  sizeBytes(): Promise<number> {
+    return this.#views.use(() => this.#engine.sizeBytes());
   }
 
   /**
@@ -293,8 +287,15 @@ export class StateStore {
     });
   }
 
-  /** Starts an export of the current state, while applies continue. The caller closes it. */
+  /**
+   * Starts an export of the current state, while applies continue. The caller closes it. Fails with
+   * `STORE_OVERLOADED` until the sweeps have finished.
+   */
   export(content: ExportContent = 'whole'): StateExport {
+    if (this.#position.sweeps.refold !== undefined) {
+      const message = 'Cannot take a snapshot while a large delete is finishing: try again later';
+      throw storeError('STORE_OVERLOADED', message, { details: { reason: 'sweep' } });
+    }
     const view = this.#views.acquire();
     try {
       const omitted = content === 'backup' ? this.#sessionsHash : undefined;
@@ -328,52 +329,42 @@ export class StateStore {
     this.#views.close();
   }
 
-  async #apply(
+  /** Applies leading entries in one batch; undefined if several of them exceed the limits. */
+  async #applyBatch(
     entries: readonly StateEntry[],
-    configuration: Configuration,
-  ): Promise<ApplyOutcome> {
-    assert(entries.length > 0, 'a batch has an entry');
-    const commands = entries.map(({ command }) => command);
-    const source = { engine: this.#engine, ranges: this.ranges };
-    const readSet = await fetchReadSet(commands, source, this.#applied, this.#auth);
-    const batch = this.#engine.batch();
-    const staged = new StagedState({
-      base: this.#applied,
-      schema: this.#schema,
-      source: this.#source,
-      readSet,
-      sink: batch,
-      encoders: this.#encoders,
+    configurationAfter: (entry: StateEntry) => Configuration,
+  ): Promise<ApplyOutcome | undefined> {
+    const before = this.#position;
+    const { faults, batchLimits: limits } = this.#options;
+    const batch = await stageBatch(entries, configurationAfter, {
+      ...before,
+      ...{ engine: this.#engine, ranges: this.ranges, auth: this.#auth, limits },
+      ...{ source: this.#source, encoders: this.#encoders, hashes: this.hashes },
     });
-    const outcome = evaluateBatch(staged, entries, configuration, this.hashes);
-    const last = entries.at(-1) as StateEntry;
-    const applied = staged.finish({
-      firstIndex: (entries[0] as StateEntry).index,
-      index: last.index,
-      term: last.term,
-      configuration,
-      changeCount: () => batch.length,
-    });
-    if (staged.schema !== this.#schema) {
-      putMetaCounter(this.#encoders.writer, batch, META_KEYS.schema, staged.schema);
-    }
-    await this.#options.faults('applyBeforeBatch');
+    if (batch === undefined) return undefined;
+    await faults('applyBeforeBatch');
     this.#views.beginWrite();
-    await batch.write({ sync: this.#syncEveryBatch });
-    await this.#options.faults('applyAfterBatch');
-    const result = { ...outcome, ...visible(applied) };
-    this.#publish(staged, applied, result);
-    await this.#maybeFlush();
-    return result;
+    await batch.records.write({ sync: this.#syncEveryBatch });
+    await faults('applyAfterBatch');
+    const { position, outcome } = batch;
+    this.#position =
+      outcome.sweeps.length === 0 ? position : await this.sweeper.makeReadable(position);
+    this.#publish(batch.staged, outcome);
+    await this.#flusher.beginIfDue(this.#applied);
+    return outcome;
   }
 
   /** From here on reads see the batch; its events are queued in the same turn. */
-  #publish(staged: StagedState, applied: AppliedRecord, outcome: ApplyOutcome): void {
+  #publish(staged: StagedState, outcome: ApplyOutcome): void {
     staged.forEachChangedKey((id, record, previous) => {
       this.#source.set(id, record);
       if (previous === undefined && record !== undefined) this.counter.change(id, 1);
       else if (previous !== undefined && record === undefined) this.counter.change(id, -1);
     });
+    for (const sweep of outcome.sweeps) {
+      this.#source.forget();
+      this.counter.forget(sweep);
+    }
     for (const [leaseId, lease] of staged.changedLeases()) {
       if (lease === undefined) this.#leases.delete(leaseId);
       else this.#leases.set(leaseId, lease);
@@ -381,24 +372,14 @@ export class StateStore {
     this.#members = staged.members;
     this.#alarms = staged.alarms;
     this.#auth = staged.auth;
-    this.#schema = staged.schema;
     this.#sessionsHash.set(staged.sessions.hash);
-    this.#applied = applied;
+    this.upkeep.grownBytes += staged.grownBytes;
+    for (const { events } of outcome.changes) this.sweeper.applied(events.length);
     this.#views.endWrite();
     this.#options.onApplied(outcome);
   }
 
-  async #maybeFlush(): Promise<void> {
-    const { flushBytes, flushEntries } = this.#options;
-    const entries = this.#applied.index - this.#flusher.begunIndex;
-    const isDue = this.#engine.unflushedBytes >= flushBytes || entries >= flushEntries;
-    if (isDue) await this.#flusher.begin(this.#applied);
+  get #applied(): AppliedRecord {
+    return this.#position.applied;
   }
-}
-
-function visible(
-  applied: AppliedRecord,
-): Pick<ApplyOutcome, 'revision' | 'compactRevision' | 'appliedIndex'> {
-  const { revision, compactRevision, index } = applied;
-  return { revision, compactRevision, appliedIndex: index };
 }

@@ -3,11 +3,12 @@ import type { Serial } from '../../base/async/serial';
 import type { KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
-import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter } from '../mvcc';
+import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter, type AppliedRecord } from '../mvcc';
 import type { Compactor } from './compactor';
 import { scrubState } from './integrity/scrub';
 import type { ReadViews } from './read/read-view';
 import type { StateExport } from './snapshot/state-export';
+import type { Sweeper } from './sweep/sweeper';
 
 /** The parts of a state that it works on. */
 export interface StateUpkeepOptions {
@@ -15,6 +16,8 @@ export interface StateUpkeepOptions {
   /** Serializes work with the state's applies. */
   readonly serial: Serial;
   readonly compactor: Compactor;
+  readonly sweeper: Sweeper;
+  readonly applied: () => AppliedRecord;
   readonly views: Pick<ReadViews, 'close'>;
   readonly export: () => StateExport;
   readonly flush: () => Promise<void>;
@@ -28,7 +31,10 @@ const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current].
 
 /** The maintenance operations of one `StateStore`. */
 export class StateUpkeep {
+  /** An upper bound of what puts and leases have added to the state's size since it was opened. */
+  grownBytes = 0;
   readonly #options: StateUpkeepOptions;
+  #scrubbed: StateExport | undefined;
 
   constructor(options: StateUpkeepOptions) {
     this.#options = options;
@@ -39,10 +45,21 @@ export class StateUpkeep {
    * mismatch. Calls `pause` after each piece, and resolves with the bytes read.
    */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<number> {
-    const { engine } = this.#options;
+    const { engine, sweeper } = this.#options;
     const fileBytes = await this.#unlessReplaced(engine.checkFiles(pause));
+    while (sweeper.isDue) await sweeper.finish();
     this.#throwIfReplaced();
-    return fileBytes + (await scrubState(this.#options.export(), engine.location, pause));
+    this.#scrubbed = this.#options.export();
+    return fileBytes + (await scrubState(this.#scrubbed, engine.location, pause));
+  }
+
+  /** Makes a running scrub fail with `STORE_STOPPED`, if its snapshot pins removed records. */
+  unpin(): void {
+    const { revision, compactRevision } = this.#options.applied();
+    const seen = this.#scrubbed?.applied;
+    if (seen?.revision !== revision || seen.compactRevision !== compactRevision) {
+      this.#scrubbed?.close();
+    }
   }
 
   /** See `KvEngine.checkUsedFiles`. */

@@ -4,7 +4,8 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import type { CommandBody, CommandResult } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
 import type { Operation, Revision } from '../kv';
-import { StateStore, type StateStoreOptions } from './state-store';
+import type { StateStoreOptions } from './state-options';
+import { StateStore } from './state-store';
 import type { ApplyOutcome, StateEntry } from './apply/apply-outcome';
 
 /** The cluster of all test stores. */

@@ -3,7 +3,7 @@
  * has. They also share each event's encoding, because the wire caches it per event object.
  */
 import type { Revision, WatchEvent, WatchFilter } from '../kv';
-import type { EventsBatch, RevisionEvents } from './event';
+import type { EventNeed, EventsBatch, RevisionEvents } from './event';
 import type { WatcherState } from './watcher';
 import { WatcherIndex } from './watcher-index';
 
@@ -39,6 +39,18 @@ export class Audience {
     if (form?.index.size === 0) this.#forms.delete(id);
   }
 
+  /** What the watchers need of a change. */
+  needs(kind: WatchEvent['kind'], key: Uint8Array): EventNeed {
+    let need: EventNeed = 'nothing';
+    for (const { filter, index } of this.#forms.values()) {
+      if (isFilteredOut(kind, filter)) continue;
+      index.match(key, () => {
+        if (need !== 'previous') need = filter.noPrevious === true ? 'event' : 'previous';
+      });
+    }
+    return need;
+  }
+
   /** The batches that these changes produce for each group: whole revisions, in order. */
   batches(
     changes: readonly RevisionEvents[],
@@ -53,6 +65,10 @@ export class Audience {
 
 function formId({ noPuts, noDeletes, noPrevious }: WatchFilter): string {
   return [noPuts, noDeletes, noPrevious].map((each) => (each === true ? '1' : '0')).join('');
+}
+
+function isFilteredOut(kind: WatchEvent['kind'], { noPuts, noDeletes }: WatchFilter): boolean {
+  return (kind === 'put' ? noPuts : noDeletes) === true;
 }
 
 function collect(
@@ -75,7 +91,7 @@ function collect(
   for (const change of changes) {
     revision = change.revision;
     for (const each of change.events) {
-      if ((each.kind === 'put' ? filter.noPuts : filter.noDeletes) === true) continue;
+      if (isFilteredOut(each.kind, filter)) continue;
       event = filter.noPrevious === true ? { ...each, previous: undefined } : each;
       index.match(each.keyValue.key, add);
     }

@@ -1,5 +1,5 @@
 /** Watches: pure scheduling of events to bounded queues. */
-export type { RevisionEvents, WatchSink } from './event';
-export { WatchHub } from './watch-hub';
+export type { PartRequest, RevisionEvents, RevisionPart, WatchSink } from './event';
+export { WatchHub, type CatchUp } from './watch-hub';
 export { checkWatch } from './watch-range';
-export type { Watcher } from './watcher';
+export { WHOLE_REVISION_BYTES_MAX, type Watcher } from './watcher';

@@ -6,13 +6,14 @@
  *
  * The owner's loop: after `watch`, `unblock` and `provide`, while `nextCatchUp()` gives something,
  * read a slice of it, `provide` it, and let other work run in between (S39). Events published while
- * a slice is being read are not lost: the watchers are not synced yet, and read them later.
+ * a slice is being read are not lost: the watchers are not synced yet, and read them later. A
+ * revision that is too large for one slice is read through `nextPart` (S9).
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
 import { Audience } from './audience';
-import type { EventsBatch, RevisionEvents, WatchSink } from './event';
+import type { EventsBatch, PartRequest, RevisionEvents, RevisionPart, WatchSink } from './event';
 import { checkWatch } from './watch-range';
 import { WatcherState, type Watcher } from './watcher';
 
@@ -20,6 +21,13 @@ import { WatcherState, type Watcher } from './watcher';
 export interface CatchUp {
   /** Read events from this revision on, as many as a slice of time allows. */
   readonly fromRevision: Revision;
+  /** Whether watchers are in the middle of that revision, and need {@link WatchHub.nextPart}. */
+  readonly isInParts: boolean;
+}
+
+/** The next part of a large revision, and how to hand it to the watchers that asked for it. */
+export interface WantedPart extends PartRequest {
+  provide(part: RevisionPart): void;
 }
 
 /** The parameters of a new watch. */
@@ -121,6 +129,15 @@ export class WatchHub {
     for (const watcher of this.#progressWanted) this.#offerProgress(watcher);
   }
 
+  /** Makes the synced watchers whose range is affected read the next revisions from history. */
+  fallBehind(isAffected: (range: KeyRange) => boolean, revision: Revision): void {
+    for (const watcher of this.#watchers) {
+      if (watcher.state !== 'synced' || !isAffected(watcher.range)) continue;
+      watcher.settle();
+      this.#unsyncIfBehind(watcher, revision);
+    }
+  }
+
   /** Advances the compact revision, and ends the watchers that are below it. */
   compact(compactRevision: Revision): void {
     assert(compactRevision >= this.#compactRevision, 'the compact revision never falls');
@@ -135,7 +152,8 @@ export class WatchHub {
     for (const { cursor } of this.#catchingUp) {
       fromRevision = pick(fromRevision ?? cursor, cursor) as Revision;
     }
-    return fromRevision === undefined ? undefined : { fromRevision };
+    if (fromRevision === undefined) return undefined;
+    return { fromRevision, isInParts: this.#at(fromRevision).some(({ sub }) => sub > 0) };
   }
 
   /**
@@ -153,19 +171,46 @@ export class WatchHub {
     });
     this.#slicesProvided += 1;
     const due = [...this.#catchingUp]
-      .filter(({ cursor }) => cursor >= fromRevision && cursor <= throughRevision)
+      .filter(({ cursor, sub }) => sub === 0 && cursor >= fromRevision && cursor <= throughRevision)
       .sort((a, b) => a.cursor - b.cursor)
       .slice(0, WATCHERS_PER_SLICE);
-    const audience = new Audience();
-    for (const watcher of due) audience.add(watcher);
-    const own = new Map<WatcherState, readonly EventsBatch[]>();
-    for (const [watchers, batches] of audience.batches(changes)) {
-      for (const watcher of watchers) own.set(watcher, batches);
-    }
+    const own = batchesOf(audienceOf(due), changes);
     for (const watcher of due) {
       if (!watcher.deliver(own.get(watcher) ?? [], throughRevision)) this.#block(watcher);
       else if (watcher.cursor > this.#revision) this.#becomeSynced(watcher);
     }
+  }
+
+  /** What the watchers that are furthest behind within a large revision need next. */
+  nextPart(revision: Revision): WantedPart {
+    const waiting = this.#at(revision);
+    const fromSub = waiting.reduce((least, { sub }) => Math.min(least, sub), waiting[0]?.sub ?? 0);
+    const due = waiting.filter(({ sub }) => sub === fromSub).slice(0, WATCHERS_PER_SLICE);
+    const audience = audienceOf(due);
+    const provide = ({ events, nextSub }: RevisionPart): void => {
+      this.#slicesProvided += 1;
+      const own = batchesOf(audience, [{ revision, events }]);
+      for (const watcher of due) {
+        if (watcher.state !== 'catchingUp') continue;
+        const verdict = watcher.deliverPart(own.get(watcher)?.[0]?.events ?? [], nextSub);
+        // The consumer must list again, which is what a compaction notice makes it do.
+        if (verdict === 'tooLarge') this.#endAsCompacted(watcher, (revision + 1) as Revision);
+        else if (verdict === 'rejected') this.#block(watcher);
+        else if (watcher.cursor > this.#revision) this.#becomeSynced(watcher);
+      }
+    };
+    return { revision, fromSub, needs: (kind, key) => audience.needs(kind, key), provide };
+  }
+
+  /**
+   * Handles a revision whose events cannot be read yet. Unaffected watchers pass it. The others are
+   * blocked and returned, and the owner unblocks them once it can be read.
+   */
+  postpone(revision: Revision, isAffected: (range: KeyRange) => boolean): readonly Watcher[] {
+    const waiting = this.#at(revision).filter(({ range, sub }) => sub > 0 || isAffected(range));
+    for (const watcher of waiting) this.#block(watcher);
+    this.provide(revision, revision, []);
+    return waiting;
   }
 
   /** Resumes a watcher whose sink has room again. */
@@ -197,14 +242,20 @@ export class WatchHub {
   restore(revisions: HubRevisions): void {
     for (const watcher of this.#watchers) watcher.settle();
     this.#revision = revisions.revision;
-    for (const watcher of this.#watchers) {
-      if (watcher.state === 'synced' && watcher.isBehind(revisions.revision)) {
-        this.#synced.delete(watcher);
-        watcher.state = 'catchingUp';
-        this.#catchingUp.add(watcher);
-      }
-    }
+    for (const watcher of this.#watchers) this.#unsyncIfBehind(watcher, revisions.revision);
     this.compact(revisions.compactRevision);
+  }
+
+  /** The watchers that are catching up, and need `revision` next. */
+  #at(revision: Revision): WatcherState[] {
+    return [...this.#catchingUp].filter(({ cursor }) => cursor === revision);
+  }
+
+  #unsyncIfBehind(watcher: WatcherState, revision: Revision): void {
+    if (watcher.state !== 'synced' || !watcher.isBehind(revision)) return;
+    this.#synced.delete(watcher);
+    watcher.state = 'catchingUp';
+    this.#catchingUp.add(watcher);
   }
 
   #becomeSynced(watcher: WatcherState): void {
@@ -239,7 +290,11 @@ export class WatchHub {
       cursor: watcher.cursor,
       compactRevision: this.#compactRevision,
     });
-    if (watcher.sink.pushCompacted(this.#compactRevision)) this.#end(watcher);
+    this.#endAsCompacted(watcher, this.#compactRevision);
+  }
+
+  #endAsCompacted(watcher: WatcherState, compactRevision: Revision): void {
+    if (watcher.sink.pushCompacted(compactRevision)) this.#end(watcher);
     else {
       mark('compacted notice delayed');
       this.#block(watcher);
@@ -257,4 +312,21 @@ export class WatchHub {
   #isMine(watcher: Watcher): watcher is WatcherState {
     return watcher instanceof WatcherState && this.#watchers.has(watcher);
   }
+}
+
+function audienceOf(watchers: readonly WatcherState[]): Audience {
+  const audience = new Audience();
+  for (const watcher of watchers) audience.add(watcher);
+  return audience;
+}
+
+function batchesOf(
+  audience: Audience,
+  changes: readonly RevisionEvents[],
+): ReadonlyMap<WatcherState, readonly EventsBatch[]> {
+  const own = new Map<WatcherState, readonly EventsBatch[]>();
+  for (const [watchers, batches] of audience.batches(changes)) {
+    for (const watcher of watchers) own.set(watcher, batches);
+  }
+  return own;
 }

@@ -5,10 +5,17 @@
  *     catchingUp ──(sink is full)──> blocked           any ──(cancel, compacted)──> ended
  *
  * Invariant: everything of the range below `cursor` was accepted by the sink, nothing from `cursor`
- * on was. A synced watcher has its cursor above the hub's revision.
+ * on was, except the parts of a large revision below `sub`. A synced watcher has its cursor above
+ * the hub's revision.
  */
-import type { KeyRange, Revision, WatchFilter } from '../kv';
+import { pairBytes } from '../answer-size';
+import type { KeyRange, Revision, WatchEvent, WatchFilter } from '../kv';
 import type { EventsBatch, WatchSink } from './event';
+
+/** The most that is collected of one revision, for a sink that takes it only as a whole. */
+export const WHOLE_REVISION_BYTES_MAX = 64 * 1024 * 1024;
+/** The memory of an event's objects. */
+const EVENT_OVERHEAD_BYTES = 256;
 
 /** A watcher as its owner holds it. */
 export interface Watcher {
@@ -28,6 +35,11 @@ export class WatcherState implements Watcher {
   state: Watcher['state'];
   /** Whether it has been blocked since it was last synced. */
   wasBlocked = false;
+  /** The first change of revision `cursor` that it has not been given. */
+  sub = 0;
+  /** Events below `sub` that the sink has not got yet, so that its last part is never empty. */
+  #held: WatchEvent[] = [];
+  #heldBytes = 0;
   #isIdle = true;
   readonly #hub: { readonly revision: Revision };
   /** The cursor, except that it lags for an idle synced watcher: see `cursor`. */
@@ -77,6 +89,37 @@ export class WatcherState implements Watcher {
     return true;
   }
 
+  /**
+   * Offers its events among the changes of revision `cursor` from `sub` up to `nextSub`, or to the
+   * end. A rejection leaves the position as it was.
+   */
+  deliverPart(
+    events: readonly WatchEvent[],
+    nextSub: number | undefined,
+  ): 'accepted' | 'rejected' | 'tooLarge' {
+    const revision = this.#position;
+    if (nextSub === undefined) {
+      const rest = this.#held.concat(events);
+      const batches = rest.length > 0 ? [{ kind: 'events', revision, events: rest } as const] : [];
+      if (!this.deliver(batches, revision)) return 'rejected';
+      this.#held = [];
+      this.#heldBytes = 0;
+    } else if (this.sink.takesParts === true) {
+      const part = this.#held.concat(events);
+      const held = part.splice(-1);
+      const batch = { kind: 'events', revision, events: part, more: true } as const;
+      if (part.length > 0 && !this.sink.push(batch)) return 'rejected';
+      this.#held = held;
+    } else {
+      const bytes = events.reduce((sum, event) => sum + memoryOf(event), this.#heldBytes);
+      if (bytes > WHOLE_REVISION_BYTES_MAX) return 'tooLarge';
+      this.#held.push(...events);
+      this.#heldBytes = bytes;
+    }
+    this.sub = nextSub ?? 0;
+    return 'accepted';
+  }
+
   /** Whether progress at `revision` may be sent: not before the start revision (S34, S36). */
   mayTellProgress(revision: Revision): boolean {
     return this.state === 'synced' && this.#position <= revision + 1;
@@ -114,4 +157,8 @@ export class WatcherState implements Watcher {
     this.#isIdle = false;
     return true;
   }
+}
+
+function memoryOf({ keyValue, previous }: WatchEvent): number {
+  return pairBytes(keyValue) + pairBytes(previous) + EVENT_OVERHEAD_BYTES;
 }

@@ -34,7 +34,7 @@ export function installTaps(sink: TapSink): () => void {
 }
 
 function tapStates(sink: TapSink): () => void {
-  const pending = new WeakMap<StateStore, Omit<AppliedBatch, 'outcome'>[]>();
+  const pending = new WeakMap<StateStore, StateEntry[]>();
   // eslint-disable-next-line @typescript-eslint/unbound-method -- called with its `this` below
   const { open } = StateStore;
   // eslint-disable-next-line @typescript-eslint/unbound-method -- called with its `this` below
@@ -46,9 +46,9 @@ function tapStates(sink: TapSink): () => void {
       ...options,
       onApplied: (outcome) => {
         const { state: own } = opened;
-        const batch = own === undefined ? undefined : pending.get(own)?.shift();
-        if (own !== undefined && batch !== undefined) {
-          sink.applied(engine, own, { ...batch, outcome });
+        if (own !== undefined) {
+          const entries = pending.get(own)?.splice(0, outcome.results.length) ?? [];
+          sink.applied(engine, own, { entries, outcome, confState: own.applied().confState });
         }
         options.onApplied?.(outcome);
       },
@@ -59,7 +59,7 @@ function tapStates(sink: TapSink): () => void {
     return state;
   };
   StateStore.prototype.apply = function (this: StateStore, entries, confState) {
-    pending.get(this)?.push({ entries, confState });
+    pending.get(this)?.push(...entries);
     return apply.call(this, entries, confState);
   };
   return () => {

@@ -138,8 +138,9 @@ export class OverlayEngine implements KvEngine {
     return this.base.checkUsedFiles(pause);
   }
 
-  async sizeBytes(): Promise<number> {
-    return (await this.base.sizeBytes()) + this.#open.bytes;
+  async sizeBytes(range?: EngineRange): Promise<number> {
+    const deferred = range === undefined ? this.#open.bytes + (this.#draining?.bytes ?? 0) : 0;
+    return (await this.base.sizeBytes(range)) + deferred;
   }
 
   /** Drains, so that the base can be closed. What fails to drain is lost as in a crash. */

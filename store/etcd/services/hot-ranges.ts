@@ -105,8 +105,10 @@ export class HotRanges {
       else this.#evict(id, entry);
       return true;
     };
-    const sink = { offer, end: () => this.#evict(id, entry) };
-    entry.watch = this.#store.openWatch(range, (validAt + 1) as Revision, sink);
+    const sink = { takesParts: true, offer, end: () => this.#evict(id, entry) };
+    entry.watch = this.#store.openWatch(range, (validAt + 1) as Revision, sink, {
+      noPrevious: true,
+    });
     return answer;
   }
 

@@ -9,7 +9,13 @@ import { HotRanges } from './hot-ranges';
 import { toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
 import { inParts } from './parts';
 import { KV, type Given, type Of, type RangeRequest, type ResponseOp } from '../proto';
-import { checkTxnAnswer, readPages, readRange, type RangeSource } from './range-reading';
+import {
+  checkTxnAnswer,
+  readPages,
+  readRange,
+  rejectLargeAnswer,
+  type RangeSource,
+} from './range-reading';
 import { headerOf, requireLeader, type ServedMember } from '../served-member';
 
 type Answer<Kind extends OperationResult['kind']> = Extract<
@@ -35,7 +41,7 @@ export function kvCalls(
     return { store: access.storeOf(call), catchUp, memory, call };
   };
   const run = async (call: Call<never>, txn: Txn): Promise<TxnResult> => {
-    const result = await access.storeOf(call).txn(txn);
+    const result = await access.storeOf(call).txn(txn).catch(rejectLargeAnswer);
     checkTxnAnswer(result, memory);
     return result;
   };

@@ -99,6 +99,11 @@ export function checkTxnAnswer(result: Pick<TxnResult, 'results'>, memory: HeldM
   if (bytes > bytesMax) throw tooLarge(bytes, bytesMax);
 }
 
+/** Gives a result that the store has found too large the same error as {@link checkTxnAnswer}. */
+export function rejectLargeAnswer(error: unknown): never {
+  throw hasCode(error, 'STORE_ANSWER_TOO_LARGE') ? tooLarge(ANSWER_BYTES_MAX + 1) : error;
+}
+
 /** The pairs in key order, page by page, all of one revision; the first page has the count. */
 export async function* readPages(
   source: RangeSource,

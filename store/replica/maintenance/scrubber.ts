@@ -29,6 +29,7 @@ const PAUSES_PER_WORK = 24;
 const BYTES_PER_SECOND_MIN = 4 * 1024 * 1024;
 /** The delay before the first pass. It is short, since the open check skips flushed data. */
 const FIRST_MS = 10_000;
+const RETRY_MS = 5 * 60 * 1_000;
 const PERIOD_MS = 60 * 60 * 1_000;
 
 /** Scrubs until it is stopped. */
@@ -48,15 +49,15 @@ export class Scrubber {
   async #run(): Promise<void> {
     const { clock, random } = this.#options;
     const { signal } = this.#stop;
-    for (let waitMs = FIRST_MS; ; waitMs = PERIOD_MS) {
+    for (let waitMs = FIRST_MS; ;) {
       // Members that started together do not scrub together.
       await delay(clock, waitMs * (1 + random.unit() / 4), signal);
       if (signal.aborted) return;
-      await this.#pass();
+      waitMs = (await this.#pass()) === 'aborted' ? RETRY_MS : PERIOD_MS;
     }
   }
 
-  async #pass(): Promise<void> {
+  async #pass(): Promise<'ended' | 'aborted'> {
     const { clock, logger, scrub, onDamage } = this.#options;
     const startMs = clock.monotonicMs();
     const { signal } = this.#stop;
@@ -76,10 +77,11 @@ export class Scrubber {
       logger.debug('state integrity check passed', { bytes, seconds });
     } catch (error) {
       if (!isStoreError(error)) throw error;
-      // The state was replaced, or the member is stopping.
-      if (hasCode(error, 'STORE_STOPPED')) return;
+      // The state was replaced, its space is needed, or the member is stopping.
+      if (hasCode(error, 'STORE_STOPPED')) return 'aborted';
       logger.error('the state is corrupt', { reason: error.message });
       onDamage(error);
     }
+    return 'ended';
   }
 }

@@ -3,17 +3,21 @@
  * reject growth, and clears it when there is room. LevelDB frees the space of removed records only
  * when it rewrites their files, so this triggers a rewrite when it is worthwhile.
  */
-import type { Cancel, Clock } from '../../../base/ports/clock';
+import { delay, type Clock } from '../../../base/ports/clock';
 import { mark } from '../../../base/mark';
 import { hasAlarm } from '../../alarm';
-import type { Revision } from '../../kv';
-import type { StateUpkeep } from '../../state';
+import type { StateUpkeep, Sweeper } from '../../state';
 import type { AlarmKeeper } from './alarm-keeper';
+import { CountedSize, type SizeSample } from './counted-size';
 
 /** The part of a state that quota enforcement uses. */
 export interface SizedState {
   sizeBytes(): Promise<number>;
-  readonly upkeep: Pick<StateUpkeep, 'compactDone' | 'reclaim' | 'rewrite'>;
+  readonly upkeep: Pick<
+    StateUpkeep,
+    'compactDone' | 'grownBytes' | 'reclaim' | 'rewrite' | 'unpin'
+  >;
+  readonly sweeper: Pick<Sweeper, 'isDue' | 'unsweptBytes'>;
 }
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
@@ -35,87 +39,115 @@ const GROWTH = 1.5;
 const RECLAIM_BYTES_MIN = 64 * 1024 * 1024;
 /**
  * A state that stays over the quota is rewritten in full, since a reader may have pinned what was
- * deleted: soon after a compaction, and then at the longer interval.
+ * deleted: soon after a compaction, and then at doubling intervals.
  */
 const REWRITE_SOON_MS = 2_000;
-const REWRITE_AGAIN_MS = 60_000;
-/** A rewrite also waits this many times as long as the last pass took, for large states. */
+const REWRITE_INTERVAL_MS_MAX = 60_000;
+/** A further rewrite also waits this many times as long as the last took, for large states. */
 const REST_FACTOR = 3;
 
 type Pass = 'reclaim' | 'rewrite';
 
-/** Checks the state's size every second. */
+/** Checks the state's size every second, also while a pass runs. */
 export class SpaceKeeper {
   readonly #options: SpaceKeeperOptions;
-  #cancel: Cancel | undefined;
-  #isStopped = false;
-  /** Undefined before the first check. */
-  #bytesAfterReclaim: number | undefined;
-  #compactDone: Revision;
+  readonly #stop = new AbortController();
+  /** With the state that it counts, which a snapshot may replace. */
+  #counted: { readonly size: CountedSize; readonly of: SizedState['upkeep'] } | undefined;
+  #pass: 'none' | 'running' | 'ended' = 'none';
+  /** The least size on disk since the last pass. */
+  #bytesAfterReclaim = Infinity;
+  /** As of the last pass. What an earlier run has compacted may not be reclaimed yet. */
+  #compactDone = 0;
   #rewriteAtMs: number;
+  #rewriteIntervalMs = REWRITE_SOON_MS;
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
-    this.#compactDone = options.state.upkeep.compactDone();
     this.#rewriteAtMs = options.clock.monotonicMs() + REWRITE_SOON_MS;
-    this.#schedule();
+    this.#inBackground(this.#watch());
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
+    this.#stop.abort();
   }
 
-  #schedule(): void {
-    if (this.#isStopped) return;
-    this.#cancel = this.#options.clock.after(INTERVAL_MS, () => {
-      this.#look().then(
-        () => this.#schedule(),
-        (error: unknown) => {
-          if (!this.#isStopped) this.#options.fail(error);
-        },
-      );
+  #inBackground(work: Promise<void>): void {
+    work.catch((error: unknown) => {
+      if (!this.#stop.signal.aborted) this.#options.fail(error);
     });
   }
 
-  async #look(): Promise<void> {
-    const { memberId, state, clock, alarms, quotaBytes } = this.#options;
-    const alarm = { kind: 'noSpace', memberId } as const;
-    const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
-    const limit = isUp ? quotaBytes * ROOM : quotaBytes;
-    let bytes = await state.sizeBytes();
-    this.#bytesAfterReclaim = Math.min(this.#bytesAfterReclaim ?? bytes, bytes);
-    const isOver = bytes > limit;
-    const pass = this.#duePass(bytes, { isOver, isUp });
-    if (pass !== undefined) {
-      // A short pass can make the alarm unnecessary. During a long one the state must not grow.
-      if (isOver) this.#cancel = clock.after(INTERVAL_MS, () => alarms.set(alarm, true));
-      await this.#run(pass);
-      this.#cancel?.();
-      bytes = await state.sizeBytes();
-      this.#bytesAfterReclaim = bytes;
+  async #watch(): Promise<void> {
+    const { signal } = this.#stop;
+    for (;;) {
+      await delay(this.#options.clock, INTERVAL_MS, signal);
+      if (signal.aborted) return;
+      await this.#look();
     }
-    if (this.#isStopped) return;
-    if (isUp && bytes <= limit) mark('quota raised and cleared');
-    alarms.set(alarm, bytes > limit);
   }
 
-  #duePass(bytes: number, { isOver, isUp }: { isOver: boolean; isUp: boolean }): Pass | undefined {
-    const { state, clock } = this.#options;
+  async #look(): Promise<void> {
+    const { memberId, state, alarms, quotaBytes } = this.#options;
+    const { upkeep, sweeper } = state;
+    const isReclaimed = this.#pass === 'ended';
+    const { grownBytes } = upkeep;
+    const diskBytes = await state.sizeBytes();
+    const sample = { grownBytes, diskBytes, deadBytes: await sweeper.unsweptBytes() };
+    if (this.#stop.signal.aborted || upkeep !== state.upkeep) return;
+    const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
+    const limit = isUp ? quotaBytes * ROOM : quotaBytes;
+    const isFull = this.#sizeOf(sample, isUp).update(sample, isReclaimed) > limit;
+    if (isReclaimed) this.#pass = 'none';
+    this.#bytesAfterReclaim = isReclaimed
+      ? diskBytes
+      : Math.min(this.#bytesAfterReclaim, diskBytes);
+    // A pass cannot free what a sweep has yet to remove.
+    const mayStart = this.#pass === 'none' && !sweeper.isDue;
+    const pass = mayStart ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
+    if (pass !== undefined) {
+      if (diskBytes > limit) upkeep.unpin();
+      this.#inBackground(this.#run(pass));
+      // A short pass can make the alarm unnecessary. During a long one the state must not grow.
+      if (isFull && !isReclaimed) return;
+    }
+    if (isUp && !isFull) mark('quota raised and cleared');
+    alarms.set({ kind: 'noSpace', memberId }, isFull);
+  }
+
+  /** A state that starts over the quota without an alarm may have been deleting. */
+  #sizeOf(sample: SizeSample, isUp: boolean): CountedSize {
+    const { state, quotaBytes } = this.#options;
+    if (this.#counted?.of !== state.upkeep) {
+      const isTrusted = isUp || sample.diskBytes <= quotaBytes;
+      const size = new CountedSize(sample, isTrusted ? Infinity : quotaBytes * ROOM);
+      this.#counted = { size, of: state.upkeep };
+    }
+    return this.#counted.size;
+  }
+
+  #duePass(bytes: number, { limit, isUp }: { limit: number; isUp: boolean }): Pass | undefined {
+    const { state, clock, quotaBytes } = this.#options;
     const isCompacted = state.upkeep.compactDone() > this.#compactDone;
-    const worthBytes = Math.max(RECLAIM_BYTES_MIN, GROWTH * (this.#bytesAfterReclaim ?? 0));
-    if (isCompacted && (isOver || bytes >= worthBytes)) return 'reclaim';
-    if (!isOver || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
+    const worthBytes = Math.max(RECLAIM_BYTES_MIN, GROWTH * this.#bytesAfterReclaim);
+    if (isCompacted && bytes > Math.min(worthBytes, quotaBytes * ROOM)) return 'reclaim';
+    if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
     return isUp ? 'rewrite' : 'reclaim';
   }
 
   async #run(pass: Pass): Promise<void> {
     const { state, clock } = this.#options;
     const startMs = clock.monotonicMs();
-    this.#compactDone = state.upkeep.compactDone();
+    const compactDone = state.upkeep.compactDone();
+    const isFirst = compactDone > this.#compactDone;
+    this.#compactDone = compactDone;
+    this.#pass = 'running';
     await state.upkeep[pass]();
+    this.#pass = 'ended';
     const endMs = clock.monotonicMs();
-    const waitMs = pass === 'reclaim' ? REWRITE_SOON_MS : REWRITE_AGAIN_MS;
-    this.#rewriteAtMs = endMs + Math.max(waitMs, REST_FACTOR * (endMs - startMs));
+    const doubledMs = Math.min(2 * this.#rewriteIntervalMs, REWRITE_INTERVAL_MS_MAX);
+    this.#rewriteIntervalMs = isFirst ? REWRITE_SOON_MS : doubledMs;
+    const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
+    this.#rewriteAtMs = endMs + Math.max(this.#rewriteIntervalMs, restMs);
   }
 }

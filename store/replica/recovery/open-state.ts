@@ -33,6 +33,7 @@ export async function openReplicaState(
         clusterId: config.clusterId,
         initialMembers: config.isJoining === true ? [] : config.peers,
         ...(config.flushEntries !== undefined && { flushEntries: config.flushEntries }),
+        ...(config.batchLimits !== undefined && { batchLimits: config.batchLimits }),
         ...(faults !== undefined && { faults }),
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
       },

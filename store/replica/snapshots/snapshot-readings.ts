@@ -2,10 +2,10 @@
  * Snapshot downloads by clients. Each pins the data that is overwritten meanwhile, so their number
  * is limited, and each ends when its reader is idle for long or after an hour.
  */
-import type { Cancel, Clock } from '../../../base/ports/clock';
+import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
-import type { ExportContent } from '../../state';
+import type { ExportContent, Sweeper } from '../../state';
 import type { SnapshotReading } from '../../wire';
 
 /** Limits of snapshot downloads. */
@@ -15,6 +15,8 @@ export const READING_LIMITS = {
   /** The idle timeout between a piece and the request for the next one. */
   silenceMs: 30_000,
   durationMs: 60 * 60 * 1_000,
+  /** How long a request waits for sweeps. It is below the clients' timeout. */
+  sweepsMs: 10_000,
 } as const;
 
 /** The part of `StateExport` that a download uses. */
@@ -30,6 +32,8 @@ export interface SnapshotReadingsOptions {
   readonly clock: Clock;
   /** Exports the current state. */
   readonly exportState: (content: ExportContent) => StateSource;
+  /** The sweeper of the current state. */
+  readonly sweeper?: () => Pick<Sweeper, 'isDue' | 'finish'>;
   /** Called when a download finds corruption (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
@@ -41,6 +45,15 @@ export class SnapshotReadings {
 
   constructor(options: SnapshotReadingsOptions) {
     this.#options = options;
+  }
+
+  /** Waits a limited time for the state's sweeps, during which {@link open} fails (S9). */
+  async afterSweeps(): Promise<void> {
+    const { clock, sweeper } = this.#options;
+    if (sweeper?.().isDue !== true) return;
+    const isOver = new AbortController();
+    const timeout = delay(clock, READING_LIMITS.sweepsMs, isOver.signal);
+    await Promise.race([sweeper().finish(), timeout]).finally(() => isOver.abort());
   }
 
   /** Begins to read the present state. */

@@ -1,7 +1,7 @@
 /** What goes into an apply and what comes out of it. */
 import type { Command, CommandResult } from '../../command';
 import type { Revision } from '../../kv';
-import type { Configuration } from '../../mvcc';
+import type { Configuration, Sweep } from '../../mvcc';
 import type { RevisionEvents } from '../../watch';
 
 /** One committed entry; no command for empty entries and membership changes. */
@@ -20,11 +20,19 @@ export interface AppliedPosition {
   readonly confState: Configuration;
 }
 
+/** How much of the state one batch takes into memory. What exceeds it is done in slices (S9). */
+export interface BatchLimits {
+  readonly keysMax: number;
+  readonly bytesMax: number;
+}
+
 /** What one batch of entries did. */
 export interface ApplyOutcome {
   /** One for each entry, in order; undefined for entries without a command. */
   readonly results: readonly (CommandResult | undefined)[];
   readonly changes: readonly RevisionEvents[];
+  /** The revisions that are not in `changes`, because their events are too many. */
+  readonly sweeps: readonly Sweep[];
   /** After the batch. */
   readonly revision: Revision;
   readonly compactRevision: Revision;

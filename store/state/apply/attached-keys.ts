@@ -1,14 +1,23 @@
 /** Reads a lease's attachment records from the engine. */
-import { readAll, type EngineSnapshot, type KvEngine } from '../../engine';
-import { decodeAttachment, leaseAttachmentBounds } from '../../mvcc';
+import { chunksOf, type EngineSnapshot, type KvEngine } from '../../engine';
+import { decodeAttachment, leaseAttachmentBounds, type SweepQueue } from '../../mvcc';
+import { readCurrent } from '../read/current-column';
 
-/** The keys attached to a lease, in key order, from `snapshot` or else the latest state. */
-export async function readAttachedKeys(
+/** The keys attached to a lease, in key order and in chunks, from `snapshot` or the latest state. */
+export async function* attachedKeyChunks(
   engine: KvEngine,
+  sweeps: SweepQueue,
   leaseId: string,
   snapshot?: EngineSnapshot,
-): Promise<readonly Uint8Array[]> {
-  const options = snapshot === undefined ? {} : { snapshot };
-  const entries = await readAll(engine, leaseAttachmentBounds(leaseId), options);
-  return entries.map(({ key, value }) => decodeAttachment(engine.location, key, value));
+): AsyncGenerator<readonly Uint8Array[]> {
+  // A deleted key keeps its attachment until its sweep reaches it.
+  const isAttached = (key: Uint8Array): boolean =>
+    sweeps.shadowKeyOf(key) === undefined ||
+    readCurrent(engine, sweeps, key, snapshot)?.keyValue.leaseId === leaseId;
+  const iterator = engine.iterate(leaseAttachmentBounds(leaseId), { snapshot });
+  for await (const chunk of chunksOf(iterator)) {
+    yield chunk
+      .map(({ key, value }) => decodeAttachment(engine.location, key, value))
+      .filter(isAttached);
+  }
 }

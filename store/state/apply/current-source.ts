@@ -1,16 +1,16 @@
 /** The state that commands read: key records from a cache or the engine, the rest from memory. */
 import type { Alarms } from '../../alarm';
 import type { AuthTable } from '../../auth';
-import type { EngineSnapshot, KvEngine } from '../../engine';
-import {
-  currentKey,
-  decodeCurrent,
-  type CurrentRecord,
-  type LeaseRecord,
-  type MemberTable,
-  type SessionTable,
-  type StateSource,
+import type { KvEngine } from '../../engine';
+import type {
+  CurrentRecord,
+  LeaseRecord,
+  MemberTable,
+  SessionTable,
+  StateSource,
+  SweepQueue,
 } from '../../mvcc';
+import { readCurrent } from '../read/current-column';
 import { RecordCache } from './record-cache';
 
 /** Looks up the state before a batch. */
@@ -21,6 +21,7 @@ export class CurrentSource implements StateSource {
   readonly #alarms: () => Alarms;
   readonly #auth: () => AuthTable;
   readonly #sessions: SessionTable;
+  readonly #sweeps: () => SweepQueue;
   readonly #cache: RecordCache;
 
   constructor(options: {
@@ -30,6 +31,7 @@ export class CurrentSource implements StateSource {
     readonly alarms: () => Alarms;
     readonly auth: () => AuthTable;
     readonly sessions: SessionTable;
+    readonly sweeps: () => SweepQueue;
     readonly cacheBytes: number;
   }) {
     this.#engine = options.engine;
@@ -38,23 +40,12 @@ export class CurrentSource implements StateSource {
     this.#alarms = options.alarms;
     this.#auth = options.auth;
     this.#sessions = options.sessions;
+    this.#sweeps = options.sweeps;
     this.#cache = new RecordCache(options.cacheBytes);
   }
 
   current(key: Uint8Array, id: string): CurrentRecord | undefined {
-    return this.#cache.get(id) ?? this.#stored(key, undefined);
-  }
-
-  /** A source that reads keys from the caller's snapshot, and everything else from the present. */
-  at(snapshot: EngineSnapshot): StateSource {
-    return {
-      current: (key) => this.#stored(key, snapshot),
-      lease: (leaseId) => this.lease(leaseId),
-      members: this.#members,
-      alarms: this.#alarms,
-      auth: this.#auth,
-      sessions: () => this.#sessions,
-    };
+    return this.#cache.get(id) ?? readCurrent(this.#engine, this.#sweeps(), key);
   }
 
   lease(leaseId: string): LeaseRecord | undefined {
@@ -84,10 +75,8 @@ export class CurrentSource implements StateSource {
     this.#cache.set(id, record?.keyValue.version === 1 ? undefined : record);
   }
 
-  #stored(key: Uint8Array, snapshot: EngineSnapshot | undefined): CurrentRecord | undefined {
-    const engineKey = currentKey(key);
-    const value = this.#engine.getSync(engineKey, { snapshot });
-    if (value === undefined) return undefined;
-    return decodeCurrent(this.#engine.location, engineKey, value);
+  /** Empties the cache, after a sweep has deleted keys that it may hold. */
+  forget(): void {
+    this.#cache.clear();
   }
 }

@@ -6,18 +6,28 @@ import type { Configuration, StagedState } from '../../mvcc';
 import type { RevisionEvents } from '../../watch';
 import { isHashKept, type StateHashes } from '../integrity/state-hashes';
 import type { ApplyOutcome, StateEntry } from './apply-outcome';
-import { evaluateCommand, evaluateConfChange } from './evaluate';
+import { evaluateConfChange, type Evaluate } from './evaluate';
 
-/** Stages the changes of `entries`; `configuration` is the membership after the last of them. */
+/** How to evaluate a batch. */
+export interface BatchEvaluation {
+  /** The membership after the last entry. */
+  readonly configuration: Configuration;
+  readonly hashes: StateHashes;
+  readonly evaluate: Evaluate;
+  /** The batch ends after the entry with which its looked-up records exceed this size. */
+  readonly bytesMax: number;
+}
+
+/** Stages the changes of leading entries, at least one, and returns a result for each. */
 export function evaluateBatch(
   staged: StagedState,
   entries: readonly StateEntry[],
-  configuration: Configuration,
-  hashes: StateHashes,
+  { configuration, hashes, evaluate, bytesMax }: BatchEvaluation,
 ): Pick<ApplyOutcome, 'results' | 'changes'> {
   const changes: RevisionEvents[] = [];
+  const results: (CommandResult | undefined)[] = [];
   let previous = (entries[0] as StateEntry).index - 1;
-  const results = entries.map((entry) => {
+  for (const entry of entries) {
     const { index, command, isConfChange } = entry;
     assert(index === previous + 1, 'entries of a batch are contiguous (R32)', { index, previous });
     previous = index;
@@ -25,10 +35,13 @@ export function evaluateBatch(
       assert(index === entries.at(-1)?.index, 'a change of the membership ends its batch (R52)');
       evaluateConfChange(staged, command, configuration);
     }
-    const result = command && evaluateOnce(staged, command, entry, changes);
-    if (isHashKept(index)) hashes.add(index, staged.stateHash());
-    return result;
-  });
+    results.push(command && evaluateOnce(staged, command, entry, changes, evaluate));
+    // During a sweep the hash still covers deleted keys.
+    if (isHashKept(index) && staged.sweeps.sweeps.length === 0) {
+      hashes.add(index, staged.stateHash());
+    }
+    if (staged.readBytes > bytesMax) break;
+  }
   return { results, changes };
 }
 
@@ -37,9 +50,10 @@ function evaluateOnce(
   command: Command,
   entry: StateEntry,
   changes: RevisionEvents[],
+  evaluate: Evaluate,
 ): CommandResult {
   const { writeId } = command;
-  if (writeId === undefined) return evaluateCommand(staged, command, entry, changes);
+  if (writeId === undefined) return evaluate(staged, command, entry, changes);
   const { sessions, revision } = staged;
   const known = sessions.lookUp(writeId);
   if (known === 'expired') {
@@ -50,7 +64,7 @@ function evaluateOnce(
     mark('repeated write not applied again');
     return { kind: 'repeat', outcome: known };
   }
-  const result = evaluateCommand(staged, command, entry, changes);
+  const result = evaluate(staged, command, entry, changes);
   sessions.record(writeId, outcomeOf(result, revision), entry.index);
   return result;
 }

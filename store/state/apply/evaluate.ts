@@ -67,6 +67,9 @@ export function needsOfCommand(command: CommandBody, needs: CommandNeeds): void 
   }
 }
 
+/** A way to evaluate a command. */
+export type Evaluate = typeof evaluateCommand;
+
 /** Evaluates the command of an entry; events of committed changes go to `changes`. */
 export function evaluateCommand(
   state: StagedState,
@@ -75,7 +78,9 @@ export function evaluateCommand(
   changes: RevisionEvents[],
 ): CommandResult {
   if (command.kind === 'txn' && command.isQuotaExempt) state.schema = LATEST_SCHEMA_VERSION;
-  const refusal = refusedByAlarms(state.alarms, command) ?? refusedToCaller(state, command);
+  const refusal = refusalOf(state, command, (leaseId) =>
+    state.attachedKeys(leaseId).map(({ keyValue }) => keyValue.key),
+  );
   if (refusal !== undefined) return failed(state, refusal);
   switch (command.kind) {
     case 'put':
@@ -90,19 +95,9 @@ export function evaluateCommand(
       return compact(state, command.revision);
     case 'leaseGrant':
       return grantLease(state, command);
-    case 'leaseRevoke': {
-      const { leaseId } = command;
-      if (state.lease(leaseId) === undefined) return failed(state, leaseNotFound(leaseId));
-      const deleted = endLease(state, leaseId, changes);
-      return { kind: 'leaseRevoke', revision: state.revision, deleted };
-    }
-    case 'leaseExpire': {
-      // Only an expiry proposed in the entry's own term may end leases (S40).
-      const leaseIds = command.term === term ? command.leaseIds : [];
-      const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);
-      for (const leaseId of expired) endLease(state, leaseId, changes);
-      return { kind: 'leaseExpire', revision: state.revision, expired };
-    }
+    case 'leaseRevoke':
+    case 'leaseExpire':
+      return evaluateLeaseEnd(state, command, term, (id) => deleteAttached(state, id, changes));
     case 'leaseCheckpoint': {
       for (const { leaseId, remainingSeconds } of command.checkpoints) {
         const lease = command.term === term ? state.lease(leaseId) : undefined;
@@ -131,15 +126,38 @@ export function evaluateCommand(
   }
 }
 
-/** Most stores have authentication disabled, and then this costs one check. */
-function refusedToCaller(
-  state: StagedState,
+/** The error for a command that alarms or permissions reject. */
+export function refusalOf(
+  { alarms, auth }: StagedState,
   command: CommandBody & { readonly caller?: Caller },
+  keysOfLease: (leaseId: string) => readonly Uint8Array[],
 ): StoreError | undefined {
-  if (!state.auth.isEnabled) return undefined;
-  return refusedByRights(state.auth, command, (leaseId) =>
-    state.attachedKeys(leaseId).map(({ keyValue }) => keyValue.key),
-  );
+  return refusedByAlarms(alarms, command) ?? refusedByRights(auth, command, keysOfLease);
+}
+
+/** Removes leases. `deleteKeys` deletes a lease's keys in one revision, and counts them (S45). */
+export function evaluateLeaseEnd(
+  state: StagedState,
+  command: Extract<CommandBody, { kind: 'leaseRevoke' | 'leaseExpire' }>,
+  term: number,
+  deleteKeys: (leaseId: string) => number,
+): CommandResult {
+  const end = (leaseId: string): number => {
+    const deleted = deleteKeys(leaseId);
+    state.setLease(leaseId, undefined);
+    return deleted;
+  };
+  if (command.kind === 'leaseRevoke') {
+    const { leaseId } = command;
+    if (state.lease(leaseId) === undefined) return failed(state, leaseNotFound(leaseId));
+    const deleted = end(leaseId);
+    return { kind: 'leaseRevoke', revision: state.revision, deleted };
+  }
+  // Only an expiry proposed in the entry's own term may end leases (S40).
+  const leaseIds = command.term === term ? command.leaseIds : [];
+  const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);
+  expired.forEach(end);
+  return { kind: 'leaseExpire', revision: state.revision, expired };
 }
 
 /** Updates the member table for a `configuration` that takes effect at this entry. */
@@ -235,14 +253,13 @@ export function checkGrant(leaseId: string, ttlSeconds: number): StoreError | un
   );
 }
 
-/** Removes a lease, and deletes its keys in one revision, in key order (S45). */
-function endLease(state: StagedState, leaseId: string, changes: RevisionEvents[]): number {
+/** Deletes the keys of a lease in key order. */
+function deleteAttached(state: StagedState, leaseId: string, changes: RevisionEvents[]): number {
   const write = new WriteTxn(state);
   const records = state.attachedKeys(leaseId);
   for (const record of records) write.delete(record);
   const committed = write.commit();
   if (committed !== undefined) changes.push(committed);
-  state.setLease(leaseId, undefined);
   return records.length;
 }
 
@@ -253,6 +270,7 @@ function collect<T>(evaluated: Evaluated<T>, changes: RevisionEvents[]): Evaluat
   return evaluated;
 }
 
-function failed(state: StagedState, error: StoreError): CommandResult {
+/** The result of a rejected command. */
+export function failed(state: StagedState, error: StoreError): CommandResult {
   return { kind: 'failed', revision: state.revision, error };
 }

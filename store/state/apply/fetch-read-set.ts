@@ -1,96 +1,163 @@
 /** Prefetches the ranges and lease keys that a batch reads, so that evaluation is synchronous. */
-import { bytesId } from '../../../base/encoding/bytes';
-import { EMPTY_AUTH_TABLE, type AuthTable, type Caller } from '../../auth';
-import { leasesOfRights, type CommandBody } from '../../command';
-import { readAll, type EngineSnapshot, type KvEngine } from '../../engine';
-import type { KeyRange, KeyValue, Revision } from '../../kv';
+import type { AuthTable } from '../../auth';
+import { leasesOfRights, type Command } from '../../command';
+import { chunksOf, type KvEngine } from '../../engine';
+import type { KeyRange, KeyValue, Operation, Revision, Txn } from '../../kv';
 import {
   checkReadRevision,
-  currentBounds,
   decodeCurrent,
   joinRanges,
   ReadSet,
   type AppliedRecord,
   type CurrentRecord,
   type RangeNeed,
+  type SweepQueue,
 } from '../../mvcc';
-import { readAttachedKeys } from './attached-keys';
-import { needsOfCommand } from './evaluate';
+import { iterateCurrent, readCurrent } from '../read/current-column';
 import type { RangeReader } from '../read/range-reader';
+import type { BatchLimits } from './apply-outcome';
+import { attachedKeyChunks } from './attached-keys';
+import { needsOfCommand } from './evaluate';
 
 const LATEST = 0 as Revision;
+/** Fewer single keys are not measured: their values cannot be much larger than a batch. */
+const MEASURED_KEYS_MIN = 8;
 
-/** Where the commands read. */
+/** The state before a batch. It does not change while the batch is prepared. */
 export interface FetchSource {
   readonly engine: KvEngine;
   readonly ranges: RangeReader;
-  /** Required if the engine may change during the fetch. */
-  readonly snapshot?: EngineSnapshot;
+  readonly applied: AppliedRecord;
+  readonly sweeps: SweepQueue;
+  readonly auth: AuthTable;
+  readonly limits: BatchLimits;
+}
+
+interface Needs {
+  /** By the revision to read them at; 0 for the present. */
+  readonly ranges: Map<Revision, KeyRange[]>;
+  readonly leaseIds: Set<string>;
+  /** Single keys that evaluation looks up, and that count against the limits. */
+  readonly keys: Uint8Array[];
 }
 
 /**
- * Collects and fetches the read set of `commands` on the state `applied`. A range at a revision
- * that only an earlier command of the batch will make is read as the present, and overlaid later.
+ * Collects and fetches the read set of `commands`; undefined if it exceeds the limits. A range at
+ * a revision that only an earlier command of the batch will make is read as the present, and
+ * overlaid later.
  */
 export async function fetchReadSet(
-  commands: readonly ((CommandBody & { readonly caller?: Caller }) | undefined)[],
+  commands: readonly (Command | undefined)[],
   source: FetchSource,
-  applied: AppliedRecord,
-  auth: AuthTable = EMPTY_AUTH_TABLE,
-): Promise<ReadSet> {
-  const { engine, ranges } = source;
-  const readSet = new ReadSet();
-  /** By the revision to read them at; 0 for the present. */
-  const needs = new Map<Revision, KeyRange[]>();
-  const leaseIds = new Set<string>();
+): Promise<ReadSet | undefined> {
+  const needs = needsOf(commands, source);
+  const fetch = new Fetch(source);
+  for (const key of needs.keys) if (!fetch.measure(key)) return undefined;
+  for (const [revision, wanted] of needs.ranges) {
+    for (const range of joinRanges(wanted)) {
+      const fits = revision === LATEST ? fetch.current(range) : fetch.past(range, revision);
+      if (!(await fits)) return undefined;
+    }
+  }
+  for (const leaseId of needs.leaseIds) if (!(await fetch.attached(leaseId))) return undefined;
+  return fetch.readSet;
+}
+
+function needsOf(commands: readonly (Command | undefined)[], source: FetchSource): Needs {
+  const { applied, auth } = source;
+  const needs: Needs = { ranges: new Map(), leaseIds: new Set(), keys: [] };
   const collect = {
     range: ({ range, revision }: RangeNeed): void => {
       const at = revision > applied.revision ? LATEST : revision;
       if (at !== LATEST && checkReadRevision(at, applied) !== undefined) return;
-      const wanted = needs.get(at);
-      if (wanted === undefined) needs.set(at, [range]);
+      const wanted = needs.ranges.get(at);
+      if (wanted === undefined) needs.ranges.set(at, [range]);
       else wanted.push(range);
     },
-    attached: (leaseId: string): void => void leaseIds.add(leaseId),
+    attached: (leaseId: string): void => void needs.leaseIds.add(leaseId),
   };
   for (const command of commands) {
     if (command === undefined) continue;
     needsOfCommand(command, collect);
     if (command.caller !== undefined) leasesOfRights(auth, command, collect.attached);
+    if (command.kind !== 'txn') continue;
+    const keys = keysWithoutPuts(command.txn, []);
+    if (keys.length >= MEASURED_KEYS_MIN) needs.keys.push(...keys);
   }
-  /** A version appears at many revisions, but is kept in memory once. */
-  const versions = new Map<string, KeyValue>();
-  const shared = (keyValue: KeyValue): KeyValue => {
-    const id = `${keyValue.modRevision} ${bytesId(keyValue.key)}`;
-    const known = versions.get(id);
-    if (known === undefined) versions.set(id, keyValue);
-    return known ?? keyValue;
+  return needs;
+}
+
+/** Puts are left out: they need their old values however the transaction is applied. */
+function keysWithoutPuts({ compare, success, failure }: Txn, keys: Uint8Array[]): Uint8Array[] {
+  const add = (operation: Operation): void => {
+    if (operation.kind === 'txn') keysWithoutPuts(operation.txn, keys);
+    else if (operation.kind !== 'put' && 'key' in operation.range) keys.push(operation.range.key);
   };
-  for (const [revision, wanted] of needs) {
-    for (const range of joinRanges(wanted)) {
-      if (revision === LATEST) readSet.addCurrent(range, await readCurrent(source, range));
-      else readSet.addPast(range, revision, (await listAll(ranges, range, revision)).map(shared));
+  for (const { range } of compare) if ('key' in range) keys.push(range.key);
+  success.forEach(add);
+  failure.forEach(add);
+  return keys;
+}
+
+/** Fills a read set. Each method returns false as soon as the limits are exceeded. */
+class Fetch {
+  readonly readSet = new ReadSet();
+  readonly #source: FetchSource;
+  #keys = 0;
+  #bytes = 0;
+
+  constructor(source: FetchSource) {
+    this.#source = source;
+  }
+
+  measure(key: Uint8Array): boolean {
+    const record = readCurrent(this.#source.engine, this.#source.sweeps, key);
+    return record === undefined || this.#fits(record.keyValue);
+  }
+
+  async current(range: KeyRange): Promise<boolean> {
+    const { engine, sweeps } = this.#source;
+    const records: CurrentRecord[] = [];
+    for await (const chunk of chunksOf(iterateCurrent(engine, sweeps, range))) {
+      for (const { key, value } of chunk) {
+        const record = decodeCurrent(engine.location, key, value);
+        if (!this.#fits(record.keyValue)) return false;
+        records.push(record);
+      }
     }
+    this.readSet.addCurrent(range, records);
+    return true;
   }
-  for (const leaseId of leaseIds) {
-    readSet.addAttached(leaseId, await readAttachedKeys(engine, leaseId));
+
+  async past(range: KeyRange, revision: Revision): Promise<boolean> {
+    const keyValues: KeyValue[] = [];
+    const fits = await this.#source.ranges.walk(range, revision, (keyValue) => {
+      keyValues.push(keyValue);
+      return this.#fits(keyValue);
+    });
+    this.readSet.addPast(range, revision, keyValues);
+    return fits;
   }
-  return readSet;
-}
 
-async function readCurrent(
-  { engine, snapshot }: FetchSource,
-  range: KeyRange,
-): Promise<readonly CurrentRecord[]> {
-  const pairs = await readAll(engine, currentBounds(range), { snapshot });
-  return pairs.map(({ key, value }) => decodeCurrent(engine.location, key, value));
-}
+  async attached(leaseId: string): Promise<boolean> {
+    const { engine, sweeps } = this.#source;
+    const records: CurrentRecord[] = [];
+    for await (const keys of attachedKeyChunks(engine, sweeps, leaseId)) {
+      for (const key of keys) {
+        const record = readCurrent(engine, sweeps, key);
+        if (record?.keyValue.leaseId !== leaseId) continue;
+        if (!this.#fits(record.keyValue)) return false;
+        records.push(record);
+      }
+    }
+    this.readSet.addAttached(leaseId, records);
+    return true;
+  }
 
-async function listAll(
-  ranges: RangeReader,
-  range: KeyRange,
-  revision: Revision,
-): Promise<readonly KeyValue[]> {
-  const { keyValues } = await ranges.list(range, { revision, bytesMax: Infinity });
-  return keyValues;
+  #fits({ key, value }: KeyValue): boolean {
+    const { keysMax, bytesMax } = this.#source.limits;
+    this.#keys += 1;
+    this.#bytes += key.length + value.length;
+    return this.#keys <= keysMax && this.#bytes <= bytesMax;
+  }
 }

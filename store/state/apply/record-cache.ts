@@ -42,6 +42,11 @@ export class RecordCache {
     this.#old.delete(id);
   }
 
+  clear(): void {
+    this.#young.clear();
+    this.#old.clear();
+  }
+
   #add(id: string, record: CurrentRecord): void {
     this.#young.set(id, record);
     this.#youngBytes += record.engineKey.length + record.engineValue.length + RECORD_OVERHEAD_BYTES;

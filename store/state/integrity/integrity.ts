@@ -7,7 +7,7 @@
  * A failed check is final: the directory is not repaired in place (S7).
  */
 import { mark } from '../../../base/mark';
-import type { KvEngine } from '../../engine';
+import { chunksOf, type EngineEntry, type EngineRange, type KvEngine } from '../../engine';
 import {
   corrupt,
   decodeJournal,
@@ -18,6 +18,7 @@ import {
   revisionBounds,
   type AppliedRecord,
   type FlushedRecord,
+  type SweepQueue,
 } from '../../mvcc';
 import { RevisionLogCheck } from './revision-log-check';
 
@@ -26,6 +27,7 @@ export async function checkIntegrity(
   engine: KvEngine,
   applied: AppliedRecord,
   flushed: FlushedRecord,
+  sweeps: SweepQueue,
 ): Promise<void> {
   const { location } = engine;
   if (applied.index < flushed.index || applied.revision < flushed.revision) {
@@ -37,7 +39,8 @@ export async function checkIntegrity(
     );
   }
   await checkJournal(engine, applied, flushed);
-  await checkRevisionLog(engine, applied, flushed);
+  // After a sweep the log is incomplete. Recomputing its folds finds the gaps instead.
+  if (sweeps.refold === undefined) await checkRevisionLog(engine, applied, flushed);
 }
 
 async function checkJournal(
@@ -105,18 +108,6 @@ async function checkRevisionLog(
   check.end(applied);
 }
 
-async function* entriesOf(
-  engine: KvEngine,
-  range: { readonly start: Uint8Array; readonly end: Uint8Array | undefined },
-): AsyncGenerator<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
-  const iterator = engine.iterate(range);
-  try {
-    for (;;) {
-      const chunk = await iterator.next(1000);
-      if (chunk.length === 0) return;
-      yield* chunk;
-    }
-  } finally {
-    await iterator.close();
-  }
+async function* entriesOf(engine: KvEngine, range: EngineRange): AsyncGenerator<EngineEntry> {
+  for await (const chunk of chunksOf(engine.iterate(range))) yield* chunk;
 }

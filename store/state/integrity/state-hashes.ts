@@ -11,6 +11,8 @@ export interface HashPoint {
   readonly hash: string;
 }
 
+type Hashed = Pick<AppliedRecord, 'index' | 'stateHash'>;
+
 const INTERVAL = 256;
 /** Covers 16,384 entries, more than a member that still receives entries can lag. */
 const KEPT = 64;
@@ -22,11 +24,12 @@ export function isHashKept(index: number): boolean {
 
 /** The current state hash, and the recent ones that all members keep. */
 export class StateHashes {
-  readonly #applied: () => Pick<AppliedRecord, 'index' | 'stateHash'>;
+  readonly #applied: () => Hashed | undefined;
   /** Oldest first. */
   #kept: readonly HashPoint[] = [];
 
-  constructor(applied: () => Pick<AppliedRecord, 'index' | 'stateHash'>) {
+  /** `applied` is undefined during a sweep, when the hash still covers deleted keys. */
+  constructor(applied: () => Hashed | undefined) {
     this.#applied = applied;
   }
 
@@ -37,18 +40,18 @@ export class StateHashes {
   /** The hash after an entry, if it is kept or the entry is the last one applied. */
   at(index: number): HashPoint | undefined {
     const now = this.#now();
-    return now.index === index ? now : this.#kept.find((point) => point.index === index);
+    return now?.index === index ? now : this.#kept.find((point) => point.index === index);
   }
 
   /** The points to offer for comparison: the newest kept hash, and the current one. */
   newest(): readonly HashPoint[] {
     const now = this.#now();
     const kept = this.#kept.at(-1);
-    return kept === undefined || kept.index === now.index ? [now] : [kept, now];
+    return (kept?.index === now?.index ? [now] : [kept, now]).flatMap((point) => point ?? []);
   }
 
-  #now(): HashPoint {
-    const { index, stateHash } = this.#applied();
-    return { index, hash: hash128ToHex(stateHash) };
+  #now(): HashPoint | undefined {
+    const applied = this.#applied();
+    return applied && { index: applied.index, hash: hash128ToHex(applied.stateHash) };
   }
 }

@@ -1,6 +1,5 @@
 /** Walks an engine range with one pair of look-ahead, waiting only when a chunk is used up. */
-import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
-import type { Bounds } from '../../mvcc';
+import type { EngineEntry, EngineIterator } from '../../engine';
 
 /** Decoded entries of a range, in order; entries that decode to undefined are passed over. */
 export class EntryStream<T> {
@@ -17,18 +16,14 @@ export class EntryStream<T> {
   #head: T | undefined;
 
   constructor(options: {
-    readonly engine: KvEngine;
-    readonly bounds: Bounds;
-    readonly snapshot: EngineSnapshot;
+    /** The stream closes it. */
+    readonly iterator: EngineIterator;
     readonly decode: (entry: EngineEntry) => T | undefined;
     readonly chunkSize?: number;
     /** About how much the caller will consume. */
     readonly expectedBytes?: number | undefined;
-    readonly keysOnly?: boolean;
-    readonly expectsTextKeys?: boolean;
   }) {
-    const { engine, bounds, snapshot, keysOnly = false, expectsTextKeys = false } = options;
-    this.#iterator = engine.iterate(bounds, { snapshot, keysOnly, expectsTextKeys });
+    this.#iterator = options.iterator;
     this.#decode = options.decode;
     this.#chunkSize = options.chunkSize ?? 500;
     this.#readAheadBytes =

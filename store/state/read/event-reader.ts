@@ -1,36 +1,42 @@
 /**
- * Reads past events for lagging watches. The revision log lists the changes, and their values come
- * from the current column or the history. Every event except a creation has its previous value,
- * because versions superseded at or above the compact revision are kept (S31).
+ * Reads past events for lagging watches, from the revision log. A revision that is too large for
+ * memory is read in parts, and one whose sweep is unfinished not yet (S9).
  */
 import { assert } from '../../../base/assert';
 import { mark } from '../../../base/mark';
-import type { EngineSnapshot, KvEngine } from '../../engine';
-import type { HistoryHash, KeyValue, Revision, WatchEvent } from '../../kv';
+import { chunksOf, type KvEngine } from '../../engine';
+import type { HistoryHash, KeyRange, Revision, WatchEvent } from '../../kv';
 import {
   checkReadRevision,
   compactedError,
-  corrupt,
-  currentKey,
-  decodeCurrent,
-  decodeHistory,
   decodeRevisionLog,
-  historyKey,
   NAMESPACE,
   revisionBounds,
   revisionLogKey,
-  tombstone,
+  sweepTouches,
+  type Bounds,
   type RevisionLogRecord,
 } from '../../mvcc';
-import type { RevisionEvents } from '../../watch';
-import { EntryStream } from './entry-stream';
+import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
+import type { BatchLimits } from '../apply/apply-outcome';
+import type { Sweeper } from '../sweep/sweeper';
+import { eventSize, EventValues } from './event-values';
 import type { ReadView, ReadViews } from './read-view';
+
+/** A revision whose events a sweep has yet to write. */
+export interface SweepObstacle {
+  readonly kind: 'sweep';
+  readonly touches: (range: KeyRange) => boolean;
+  readonly finish: () => Promise<void>;
+}
 
 /** A part of the history. */
 export interface EventSlice {
   /** `changes` has all events up to and including this revision. */
   readonly throughRevision: Revision;
   readonly changes: readonly RevisionEvents[];
+  /** Why the slice is empty, if its first revision cannot be read as a whole. */
+  readonly obstacle?: { readonly kind: 'large' } | SweepObstacle;
 }
 
 /** How much to read at once. */
@@ -39,17 +45,23 @@ export interface EventLimits {
   readonly eventsMax?: number;
 }
 
-/** Records whose values are fetched together. */
-const GROUP_RECORDS = 64;
+const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000 } as const;
+const CHUNK_RECORDS = 500;
+const LARGE = { kind: 'large' } as const;
 
 /** Reads events with their previous values, concurrently with writes. */
 export class EventReader {
   readonly #engine: KvEngine;
   readonly #views: ReadViews;
+  readonly #sweeper: Sweeper;
+  /** A revision beyond these limits is read in parts. */
+  readonly #whole: BatchLimits;
 
-  constructor(engine: KvEngine, views: ReadViews) {
+  constructor(engine: KvEngine, views: ReadViews, sweeper: Sweeper, whole: BatchLimits) {
     this.#engine = engine;
     this.#views = views;
+    this.#sweeper = sweeper;
+    this.#whole = whole;
   }
 
   /**
@@ -57,11 +69,10 @@ export class EventReader {
    * `STORE_COMPACTED` if `fromRevision` is below the compact revision.
    */
   async read(fromRevision: Revision, limits: EventLimits = {}): Promise<EventSlice> {
-    const { bytesMax = 1024 * 1024, eventsMax = 1000 } = limits;
     const view = this.#views.acquire();
     try {
       if (fromRevision < view.compactRevision) throw compactedError(fromRevision, view);
-      const slice = await this.#read(view, fromRevision, bytesMax, eventsMax);
+      const slice = await this.#read(view, fromRevision, { ...SLICE, ...limits });
       const [first] = slice.changes;
       const isAtCompact = first?.revision === view.compactRevision;
       if (isAtCompact && first.events.some(({ kind }) => kind === 'delete')) {
@@ -73,8 +84,39 @@ export class EventReader {
     }
   }
 
-  /** See {@link HistoryHash}; 0 for the latest revision. */
-  historyHash(wanted: Revision): HistoryHash {
+  /** The next events of a large revision that watchers need. Fails like {@link read}. */
+  async readPart({ revision, fromSub, needs }: PartRequest): Promise<RevisionPart> {
+    const view = this.#views.acquire();
+    try {
+      if (revision < view.compactRevision) throw compactedError(revision, view);
+      const bounds = {
+        start: revisionLogKey(revision, fromSub),
+        end: revisionLogKey(revision + 1, 0),
+      };
+      const values = new EventValues(this.#engine, view);
+      const recordsMax = Math.min(SLICE.eventsMax, this.#whole.keysMax);
+      const events: WatchEvent[] = [];
+      let bytes = 0;
+      for await (const group of this.#groups(view, bounds, values)) {
+        const needed = group.filter(({ type, key }) => needs(type, key) !== 'nothing');
+        const isFull = ({ type, key }: RevisionLogRecord): boolean =>
+          needs(type, key) === 'previous';
+        for (const event of await values.eventsOf(needed, isFull)) {
+          events.push(event);
+          bytes += eventSize(event);
+        }
+        const nextSub = (group.at(-1)?.sub ?? 0) + 1;
+        if (bytes >= SLICE.bytesMax || nextSub - fromSub >= recordsMax) return { events, nextSub };
+      }
+      return { events, nextSub: undefined };
+    } finally {
+      view.release();
+    }
+  }
+
+  /** See {@link HistoryHash}; 0 for the latest revision. It waits for sweeps, which change it. */
+  async historyHash(wanted: Revision): Promise<HistoryHash> {
+    while (this.#sweeper.isDue) await this.#sweeper.finish();
     const view = this.#views.acquire();
     try {
       const failure = checkReadRevision(wanted, view);
@@ -93,128 +135,58 @@ export class EventReader {
 
   async #read(
     view: ReadView,
-    fromRevision: Revision,
-    bytesMax: number,
-    eventsMax: number,
+    from: Revision,
+    { bytesMax, eventsMax }: Required<EventLimits>,
   ): Promise<EventSlice> {
-    const { location } = this.#engine;
-    const records = new EntryStream({
-      engine: this.#engine,
-      bounds: revisionBounds(NAMESPACE.revisionLog, fromRevision, view.revision + 1),
-      snapshot: view.snapshot,
-      chunkSize: Math.min(eventsMax + 1, 500),
-      decode: ({ key, value }) => decodeRevisionLog(location, key, value),
+    const changes: { readonly revision: Revision; readonly events: WatchEvent[] }[] = [];
+    const before = (revision: number): EventSlice => ({
+      throughRevision: (Math.max(revision, from) - 1) as Revision,
+      changes: changes.filter((change) => change.revision < revision),
     });
-    const changes: RevisionEvents[] = [];
-    let group: RevisionLogRecord[] = [];
-    let events = 0;
-    let bytes = 0;
-    try {
-      for (;;) {
-        const wait = records.fill();
-        if (wait !== undefined) await wait;
-        const record = records.head;
-        const isNewRevision = record === undefined || record.main !== group.at(-1)?.main;
-        if (isNewRevision && (record === undefined || group.length >= GROUP_RECORDS)) {
-          bytes += await this.#addGroup(group, view.snapshot, changes);
-          events += group.length;
-          group = [];
-        }
-        if (record === undefined) {
-          const through = Math.max(view.revision, fromRevision - 1) as Revision;
-          return { throughRevision: through, changes };
-        }
-        const isFull = bytes >= bytesMax || events + group.length >= eventsMax;
-        if (isFull && isNewRevision && events + group.length > 0) {
-          await this.#addGroup(group, view.snapshot, changes);
-          return { throughRevision: (record.main - 1) as Revision, changes };
-        }
-        group.push(record);
-        records.advance();
-      }
-    } finally {
-      await records.close();
+    const sweep = view.sweeps.sweeps.find(({ main }) => main >= from);
+    if (sweep?.main === from) {
+      const touches = (range: KeyRange): boolean => sweepTouches(sweep, range);
+      const finish = (): Promise<void> => this.#sweeper.finish(from);
+      return { ...before(from), obstacle: { kind: 'sweep', touches, finish } };
     }
-  }
-
-  /** Turns whole revisions of records into events; returns about how many bytes they have. */
-  async #addGroup(
-    group: readonly RevisionLogRecord[],
-    snapshot: EngineSnapshot,
-    changes: RevisionEvents[],
-  ): Promise<number> {
-    if (group.length === 0) return 0;
-    const previous = await this.#previous(group, snapshot);
-    const present = await this.#present(group, snapshot);
-    let bytes = 0;
-    let events: WatchEvent[] = [];
-    group.forEach((record, at) => {
-      const event = {
-        kind: record.type,
-        keyValue: present[at] ?? tombstone(record.key, record.main),
-        previous: previous[at],
-      };
-      bytes += record.key.length + event.keyValue.value.length;
-      bytes += event.previous?.value.length ?? 0;
-      if (record.sub === 0) {
-        events = [];
-        changes.push({ revision: record.main, events });
+    const end = sweep?.main ?? view.revision + 1;
+    const bounds = revisionBounds(NAMESPACE.revisionLog, from, end);
+    const values = new EventValues(this.#engine, view);
+    let [count, bytes, revisionBytes] = [0, 0, 0];
+    for await (const group of this.#groups(view, bounds, values)) {
+      const events = await values.eventsOf(group);
+      for (const [at, { main, sub, head }] of group.entries()) {
+        if (sub === 0) {
+          if (count > 0 && (bytes >= bytesMax || count >= eventsMax)) return before(main);
+          changes.push({ revision: main, events: [] });
+          revisionBytes = 0;
+        }
+        const [own, event] = [changes.at(-1)?.events, events[at] as WatchEvent];
+        assert(sub === own?.length, 'the changes of a revision are complete', { main, sub });
+        own.push(event);
+        count += 1;
+        bytes += eventSize(event);
+        revisionBytes += eventSize(event);
+        const isLarge =
+          (head?.changeCount ?? 0) > this.#whole.keysMax || revisionBytes > this.#whole.bytesMax;
+        if (isLarge) return main > from ? before(main) : { ...before(main), obstacle: LARGE };
       }
-      assert(record.sub === events.length, 'the changes of a revision are complete', {
-        main: record.main,
-        sub: record.sub,
-      });
-      events.push(event);
-    });
-    return bytes;
+    }
+    return before(end);
   }
 
-  /** For each record the version it replaced. */
-  async #previous(
-    group: readonly RevisionLogRecord[],
-    snapshot: EngineSnapshot,
-  ): Promise<(KeyValue | undefined)[]> {
-    const wanted = group.map(({ key, previousMain, previousSub }) =>
-      previousMain === 0 ? undefined : historyKey(key, previousMain, previousSub),
-    );
-    return this.#fromHistory(wanted, snapshot);
-  }
-
-  /** For each put, the version that it wrote. */
-  async #present(
-    group: readonly RevisionLogRecord[],
-    snapshot: EngineSnapshot,
-  ): Promise<(KeyValue | undefined)[]> {
+  async *#groups(
+    { snapshot }: ReadView,
+    bounds: Bounds,
+    values: EventValues,
+  ): AsyncGenerator<readonly RevisionLogRecord[]> {
     const { location } = this.#engine;
-    const engineKeys = group.map(({ key }) => currentKey(key));
-    const values = await this.#engine.getMany(engineKeys, { snapshot });
-    const found = group.map((record, at) => {
-      const value = values[at];
-      if (record.type === 'delete' || value === undefined) return undefined;
-      const current = decodeCurrent(location, engineKeys[at] as Uint8Array, value);
-      const isSame = current.keyValue.modRevision === record.main && current.modSub === record.sub;
-      return isSame ? current.keyValue : undefined;
-    });
-    const wanted = group.map(({ type, key, main, sub }, at) =>
-      type === 'put' && found[at] === undefined ? historyKey(key, main, sub) : undefined,
-    );
-    const superseded = await this.#fromHistory(wanted, snapshot);
-    return found.map((keyValue, at) => keyValue ?? superseded[at]);
-  }
-
-  async #fromHistory(
-    wanted: readonly (Uint8Array | undefined)[],
-    snapshot: EngineSnapshot,
-  ): Promise<(KeyValue | undefined)[]> {
-    const { location } = this.#engine;
-    const keys = wanted.filter((key) => key !== undefined);
-    const values = await this.#engine.getMany(keys, { snapshot });
-    let at = 0;
-    return wanted.map((key) => {
-      if (key === undefined) return undefined;
-      const value = values[at++];
-      if (value === undefined) throw corrupt(location, 'a key version is missing from the history');
-      return decodeHistory(location, key, value).keyValue;
-    });
+    for await (const chunk of chunksOf(this.#engine.iterate(bounds, { snapshot }), CHUNK_RECORDS)) {
+      for (let at = 0; at < chunk.length;) {
+        const group = chunk.slice(at, at + values.groupSize);
+        at += group.length;
+        yield group.map(({ key, value }) => decodeRevisionLog(location, key, value));
+      }
+    }
   }
 }

@@ -3,27 +3,30 @@
  * index's unknown and oversized blocks. The index is only in memory, so after a start the owner
  * rebuilds it slice by slice.
  */
-import { bytesId } from '../../../base/encoding/bytes';
+import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
 import type { KvEngine } from '../../engine';
+import { isInRange } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
 import {
   corrupt,
   CountIndex,
-  currentBounds,
   decodeRevisionLog,
-  isInRange,
   keyOfCurrent,
   NAMESPACE,
   revisionBounds,
   type CountPlan,
+  type Sweep,
+  type SweepQueue,
 } from '../../mvcc';
+import { iterateCurrent } from './current-column';
 import { EntryStream } from './entry-stream';
 import { walkRange } from './range-walk';
 import type { ReadView } from './read-view';
 
 /** Keys of one slice: an apply may have to wait for about two milliseconds. */
 const SLICE_KEYS = 1024;
+const ALL: KeyRange = { start: EMPTY_BYTES, end: undefined };
 
 /** What to count. */
 export interface CountRead {
@@ -37,10 +40,12 @@ export interface CountRead {
 export class KeyCounter {
   readonly #engine: KvEngine;
   readonly #serial: Serial;
+  readonly #sweeps: () => SweepQueue;
   readonly #index = new CountIndex();
 
   /** `serial` is the queue that serializes the state's applies. */
-  constructor(engine: KvEngine, serial: Serial) {
+  constructor(engine: KvEngine, serial: Serial, sweeps: () => SweepQueue) {
+    this.#sweeps = sweeps;
     this.#engine = engine;
     this.#serial = serial;
   }
@@ -68,6 +73,11 @@ export class KeyCounter {
   /** Records that a key was created (1) or deleted (-1), as the change becomes visible. */
   change(id: string, difference: 1 | -1): void {
     this.#index.change(id, difference);
+  }
+
+  /** Records that a sweep has deleted keys, as the change becomes visible. */
+  forget({ ranges }: Sweep): void {
+    for (const range of ranges.length > 0 ? ranges : [ALL]) this.#index.forget(range);
   }
 
   /**
@@ -107,7 +117,7 @@ export class KeyCounter {
   async #firstKeys(
     range: KeyRange,
   ): Promise<{ readonly ids: readonly string[]; readonly isWhole: boolean }> {
-    const iterator = this.#engine.iterate(currentBounds(range), { keysOnly: true });
+    const iterator = iterateCurrent(this.#engine, this.#sweeps(), range, { keysOnly: true });
     const ids: string[] = [];
     try {
       while (ids.length < SLICE_KEYS) {
@@ -131,8 +141,8 @@ export class KeyCounter {
     return count;
   }
 
-  async #countCurrent(range: KeyRange, { snapshot }: ReadView): Promise<number> {
-    const iterator = this.#engine.iterate(currentBounds(range), { snapshot, keysOnly: true });
+  async #countCurrent(range: KeyRange, { snapshot, sweeps }: ReadView): Promise<number> {
+    const iterator = iterateCurrent(this.#engine, sweeps, range, { snapshot, keysOnly: true });
     let count = 0;
     try {
       for (;;) {
@@ -147,7 +157,7 @@ export class KeyCounter {
 
   /**
    * By how many keys the range has grown since `revision`, from the revision log; undefined if that
-   * takes more than `recordsMax` records.
+   * takes more than `recordsMax` records, or a sweep has yet to write some of them.
    */
   async #growth(
     { range, revision, view }: CountRead,
@@ -155,11 +165,11 @@ export class KeyCounter {
   ): Promise<number | undefined> {
     // Each revision has at least one record.
     if (view.revision - revision > recordsMax) return undefined;
+    if (view.sweeps.sweeps.some(({ main }) => main > revision)) return undefined;
     const { location } = this.#engine;
+    const bounds = revisionBounds(NAMESPACE.revisionLog, revision + 1, view.revision + 1);
     const records = new EntryStream({
-      engine: this.#engine,
-      bounds: revisionBounds(NAMESPACE.revisionLog, revision + 1, view.revision + 1),
-      snapshot: view.snapshot,
+      iterator: this.#engine.iterate(bounds, { snapshot: view.snapshot }),
       decode: ({ key, value }) => decodeRevisionLog(location, key, value),
     });
     let growth = 0;

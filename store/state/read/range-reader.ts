@@ -8,14 +8,13 @@ import type { CountResult, GetResult, KeyRange, KeyValue, ListResult, Revision }
 import { STORE_LIMITS } from '../../limits';
 import {
   checkReadRevision,
-  currentKey,
-  decodeCurrent,
   decodeHistory,
   historyBounds,
   historyKey,
   pairPicker,
   type WantedPairs,
 } from '../../mvcc';
+import { readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
 import { walkRange } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
@@ -49,7 +48,8 @@ export class RangeReader {
     const view = this.#views.acquire();
     try {
       check(revision, view);
-      const current = this.#current(key, view);
+      const sweeps = view.sweeps.asOf(revision);
+      const current = readCurrent(this.#engine, sweeps, key, view.snapshot)?.keyValue;
       if (revision === 0 || (current !== undefined && current.modRevision <= revision)) {
         return { revision: view.revision, keyValue: current };
       }
@@ -85,6 +85,21 @@ export class RangeReader {
     }
   }
 
+  /** Passes each pair of a range to `take`, and holds none. False if `take` stopped the walk. */
+  async walk(
+    range: KeyRange,
+    revision: Revision,
+    take: (keyValue: KeyValue) => boolean,
+  ): Promise<boolean> {
+    const view = this.#views.acquire();
+    try {
+      check(revision, view);
+      return await walkRange({ engine: this.#engine, view, range, revision }, take);
+    } finally {
+      view.release();
+    }
+  }
+
   /** The number of keys of a range. */
   async count(range: KeyRange, revision = LATEST): Promise<CountResult> {
     const view = this.#views.acquire();
@@ -96,13 +111,6 @@ export class RangeReader {
     } finally {
       view.release();
     }
-  }
-
-  #current(key: Uint8Array, view: ReadView): KeyValue | undefined {
-    const engineKey = currentKey(key);
-    const value = this.#engine.getSync(engineKey, { snapshot: view.snapshot });
-    if (value === undefined) return undefined;
-    return decodeCurrent(this.#engine.location, engineKey, value).keyValue;
   }
 
   /** The key's newest version of at most `revision`, if it was still there at `revision`. */

@@ -5,7 +5,8 @@
  */
 import type { KvEngine } from '../../engine';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
-import { currentBounds, decodeCurrent, decodeHistory, historyBounds } from '../../mvcc';
+import { decodeCurrent, decodeHistory, historyBounds } from '../../mvcc';
+import { iterateCurrent } from './current-column';
 import { EntryStream } from './entry-stream';
 import type { ReadView } from './read-view';
 
@@ -55,12 +56,10 @@ export async function walkRange(
 function currentStream(walk: Walk): EntryStream<KeyValue> {
   const { engine, view, range, revision, chunkSize, expectedBytes } = walk;
   const { location } = engine;
+  const options = { snapshot: view.snapshot, expectsTextKeys: true };
   return new EntryStream({
-    engine,
-    bounds: currentBounds(range),
+    iterator: iterateCurrent(engine, view.sweeps.asOf(revision), range, options),
     expectedBytes,
-    expectsTextKeys: true,
-    snapshot: view.snapshot,
     ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, CHUNK_SIZE_MAX) }),
     decode: ({ key, value }) => {
       const { keyValue } = decodeCurrent(location, key, value);
@@ -72,9 +71,7 @@ function currentStream(walk: Walk): EntryStream<KeyValue> {
 function pastStream({ engine, view, range, revision }: Walk): EntryStream<KeyValue> {
   const { location } = engine;
   return new EntryStream({
-    engine,
-    bounds: historyBounds(range),
-    snapshot: view.snapshot,
+    iterator: engine.iterate(historyBounds(range), { snapshot: view.snapshot }),
     decode: ({ key, value }) => {
       const { keyValue, supersededMain } = decodeHistory(location, key, value);
       const isThere = keyValue.modRevision <= revision && supersededMain > revision;

@@ -1,40 +1,54 @@
-/** Evaluates a read-only transaction as apply would, but concurrently with applies. */
-import { unreachable } from '../../../base/assert';
-import type { EngineSnapshot, KvEngine } from '../../engine';
-import type { Txn, TxnResult } from '../../kv';
-import {
-  evaluateTxn,
-  StagedState,
-  type AppliedRecord,
-  type Encoders,
-  type RecordSink,
-  type StateSource,
-} from '../../mvcc';
-import { fetchReadSet } from '../apply/fetch-read-set';
+/** The results of transactions that are evaluated beside apply, and change nothing. */
+import { hasCode } from '../../../base/error';
+import { storeError } from '../../errors';
+import type { Revision, Txn, TxnResult } from '../../kv';
 import type { RangeReader } from './range-reader';
+import { streamTxn } from './stream-txn';
 
-/** A consistent view of the state to read. */
-export interface ReadTxnState {
-  readonly engine: KvEngine;
-  /** The caller holds it until the end. */
-  readonly snapshot: EngineSnapshot;
+/** No protocol sends a larger response. */
+const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
+
+/** The history to read. */
+export interface ReplayState {
   readonly ranges: RangeReader;
-  readonly source: StateSource;
-  readonly base: AppliedRecord;
-  readonly encoders: Encoders;
+  compactRevision(): Revision;
 }
 
-const NO_SINK: RecordSink = {
-  put: () => unreachable('a transaction that only reads writes no record'),
-  delete: () => unreachable('a transaction that only reads deletes no record'),
-};
+/** Evaluates a read-only transaction on the current state, with the same errors as apply. */
+export async function readTxn(
+  txn: Txn,
+  state: ReplayState & { revision(): Revision },
+): Promise<TxnResult> {
+  for (;;) {
+    const revision = state.revision();
+    try {
+      return await replayTxn(txn, revision, state);
+    } catch (error) {
+      const isOvertaken = revision < Math.min(state.compactRevision(), state.revision());
+      if (!isOvertaken || !hasCode(error, 'STORE_COMPACTED')) throw error;
+    }
+  }
+}
 
-/** Evaluates a read-only transaction. Rejects with the same error as apply would return. */
-export async function readTxn(txn: Txn, state: ReadTxnState): Promise<TxnResult> {
-  const { source, base, encoders } = state;
-  const readSet = await fetchReadSet([{ kind: 'txn', txn }], state, base);
-  const staged = new StagedState({ base, source, readSet, sink: NO_SINK, encoders });
-  const evaluated = evaluateTxn(staged, txn);
-  if ('failure' in evaluated) throw evaluated.failure;
-  return evaluated.result;
+/**
+ * The result that `txn` had when it was applied to the state at `revision`: evaluation is
+ * deterministic. Rejects with `STORE_COMPACTED` if history that it read is gone.
+ */
+export async function replayTxn(
+  txn: Txn,
+  revision: Revision,
+  state: ReplayState,
+): Promise<TxnResult> {
+  const streamed = await streamTxn(txn, {
+    ranges: state.ranges,
+    revision,
+    compactRevision: state.compactRevision(),
+    // The transaction was not rejected, so its leases existed then.
+    lease: () => true,
+    answerBytesMax: ANSWER_BYTES_MAX,
+  });
+  if ('failure' in streamed) throw streamed.failure;
+  if (streamed.result !== undefined) return streamed.result;
+  const message = `Response too large: it exceeds ${ANSWER_BYTES_MAX} bytes`;
+  throw storeError('STORE_ANSWER_TOO_LARGE', message);
 }

@@ -7,12 +7,14 @@
 import { assert } from '../../../base/assert';
 import type { EngineSnapshot, KvEngine } from '../../engine';
 import type { Revision } from '../../kv';
+import type { SweepQueue } from '../../mvcc';
 
 /** A point-in-time view of the state. The reader must call `release`. */
 export interface ReadView {
   readonly snapshot: EngineSnapshot;
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  readonly sweeps: SweepQueue;
   release(): void;
 }
 
@@ -20,12 +22,14 @@ export interface ReadView {
 export interface VisibleState {
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  readonly sweeps: SweepQueue;
 }
 
 class SharedView implements VisibleState {
   readonly snapshot: EngineSnapshot;
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  readonly sweeps: SweepQueue;
   readonly #onClose: () => void;
   #users = 0;
 
@@ -34,18 +38,19 @@ class SharedView implements VisibleState {
     this.#onClose = onClose;
     this.revision = visible.revision;
     this.compactRevision = visible.compactRevision;
+    this.sweeps = visible.sweeps;
   }
 
   acquire(): ReadView {
     this.#users += 1;
-    const { snapshot, revision, compactRevision } = this;
+    const { snapshot, revision, compactRevision, sweeps } = this;
     let isReleased = false;
     const release = (): void => {
       if (isReleased) return;
       isReleased = true;
       this.drop();
     };
-    return { snapshot, revision, compactRevision, release };
+    return { snapshot, revision, compactRevision, sweeps, release };
   }
 
   /** Drops one reference. The last one closes the snapshot. */
@@ -83,6 +88,16 @@ export class ReadViews {
     const view = this.#shared().acquire();
     if (this.#onDrained !== undefined) this.close();
     return view;
+  }
+
+  /** Runs `read` with a view, which keeps the engine open until it ends. */
+  async use<T>(read: (view: ReadView) => Promise<T>): Promise<T> {
+    const view = this.acquire();
+    try {
+      return await read(view);
+    } finally {
+      view.release();
+    }
   }
 
   /** Called before a write. Until `endWrite`, reads see the state as it is now. */

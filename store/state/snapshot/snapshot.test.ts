@@ -175,7 +175,8 @@ t.test('a received state equals its source in every namespace', async (t) => {
     t.same(store.installedSnapshot(), source.store.applied(), 'it names its snapshot (R44)');
   }
   for (const [name, count] of seen) {
-    if (name !== 'removedMember') t.ok(count > 0, `${name} was not empty`);
+    if (!['removedMember', 'shadow', 'sweep'].includes(name))
+      t.ok(count > 0, `${name} was not empty`);
   }
 });
 
@@ -184,11 +185,16 @@ t.test('a new namespace or meta record has its row in the table', (t) => {
   const all = Object.values(NAMESPACE);
   t.same(
     all.filter((namespace) => !carried.includes(namespace)),
-    [NAMESPACE.meta, NAMESPACE.journal],
-    'all but these two are carried as a whole',
+    [NAMESPACE.meta, NAMESPACE.journal, NAMESPACE.shadow, NAMESPACE.sweep],
+    'all but these are carried as a whole',
   );
   const local = Object.values(META_KEYS).filter((key) => !snapshotMetaKeys().includes(key));
-  const ofOneEngine = [META_KEYS.flushed, META_KEYS.installed, META_KEYS.damaged];
+  const ofOneEngine = [
+    META_KEYS.flushed,
+    META_KEYS.installed,
+    META_KEYS.damaged,
+    META_KEYS.sweeping,
+  ];
   t.same(local, ofOneEngine, 'what is about one engine stays there');
   t.end();
 });

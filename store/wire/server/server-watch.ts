@@ -25,6 +25,7 @@ export interface WatchOutlet {
 
 /** The sending end of a watch. */
 export class ServerWatch implements WatchSink {
+  readonly takesParts = true;
   readonly #id: number;
   readonly #outlet: WatchOutlet;
   readonly #fragments: boolean;
@@ -34,7 +35,9 @@ export class ServerWatch implements WatchSink {
   /** A batch was rejected, so the store waits for `resume`. */
   #isBlocked = false;
   /** The unwritten remainder of a large batch that was accepted. */
-  #rest: { revision: Revision; events: readonly WatchEvent[]; from: number } | undefined;
+  #rest: (WatchEvents & { readonly from: number }) | undefined;
+  /** Whether the last batch has announced more of its revision. */
+  #isInRevision = false;
   readonly #asked: { readonly requestId: number; readonly revision: Revision }[] = [];
 
   constructor(id: number, outlet: WatchOutlet, options: { readonly fragments: boolean }) {
@@ -49,11 +52,12 @@ export class ServerWatch implements WatchSink {
   }
 
   offer(batch: WatchBatch): boolean {
-    if (this.#rest !== undefined || this.#windowBytes <= 0 || this.#outlet.isCongested()) {
+    if (this.#rest !== undefined || !this.#hasWindow() || this.#outlet.isCongested()) {
       this.#isBlocked = true;
       return false;
     }
-    if (batch.kind === 'events') this.#writeEvents(batch.revision, batch.events);
+    if (batch.kind === 'events')
+      this.#writeEvents(batch.revision, batch.events, batch.more === true);
     else this.#writeProgress(batch.revision);
     return true;
   }
@@ -72,7 +76,7 @@ export class ServerWatch implements WatchSink {
   /** There may be room again. */
   unblock(): void {
     this.#writeRest();
-    if (!this.#isBlocked || this.#rest !== undefined || this.#windowBytes <= 0) return;
+    if (!this.#isBlocked || this.#rest !== undefined || !this.#hasWindow()) return;
     this.#isBlocked = false;
     this.#handle?.resume();
   }
@@ -87,14 +91,20 @@ export class ServerWatch implements WatchSink {
     this.#handle?.close();
   }
 
-  #writeEvents(revision: Revision, events: readonly WatchEvent[]): void {
+  /** A client that waits for a whole revision cannot return credit before its last part. */
+  #hasWindow(): boolean {
+    return this.#windowBytes > 0 || (this.#isInRevision && !this.#fragments);
+  }
+
+  #writeEvents(revision: Revision, events: readonly WatchEvent[], more: boolean): void {
+    this.#isInRevision = more;
     const bytes = eventsBytes(events);
     if (bytes <= WIRE_LIMITS.eventsPartBytes) {
       this.#windowBytes -= bytes;
-      this.#outlet.writeEvents(this.#id, { revision, events, more: false });
+      this.#outlet.writeEvents(this.#id, { revision, events, more });
       return;
     }
-    this.#rest = { revision, events, from: 0 };
+    this.#rest = { revision, events, more, from: 0 };
     this.#writeRest();
   }
 
@@ -113,8 +123,8 @@ export class ServerWatch implements WatchSink {
         if (to > from && bytes + size > WIRE_LIMITS.eventsPartBytes) break;
         bytes += size;
       }
-      const more = to < events.length;
-      this.#rest = more ? { revision, events, from: to } : undefined;
+      const more = to < events.length || this.#rest.more;
+      this.#rest = to < events.length ? { ...this.#rest, from: to } : undefined;
       this.#windowBytes -= bytes;
       this.#outlet.writeEvents(this.#id, { revision, events: events.slice(from, to), more });
     }

@@ -31,6 +31,8 @@ import type { SnapshotSource } from './served-snapshot';
 
 /** Where the batches of a watch go. Called synchronously; must not throw and not call back. */
 export interface WatchSink {
+  /** Whether it accepts a large revision as several batches, all but the last with `more`. */
+  readonly takesParts?: boolean;
   /** Accepts a batch, or returns false if full. It is then offered again after `resume`. */
   offer(batch: WatchBatch): boolean;
   /** Ends the watch, because it is invalid, its history is compacted, or the store stopped. */
@@ -99,7 +101,7 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
   /** The lowest revision from which this replica can start a watch. */
   compactRevision(): Revision;
   /** The local history hash; 0 is the latest revision. Throws as a read at `revision` would. */
-  historyHash(revision: Revision): HistoryHash;
+  historyHash(revision: Revision): Promise<HistoryHash>;
   /** Clears an alarm. Its member raises it again if the cause persists. */
   clearAlarm(alarm: Alarm): Promise<void>;
   /** The members, and changes of them. */

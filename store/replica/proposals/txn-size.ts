@@ -1,0 +1,131 @@
+/**
+ * Rejects a writing transaction, before it is proposed, if applying it would hold or read too much.
+ * Deletes need no check, since sweeps finish them in the background (S9). Keys written after the
+ * check do not count: it is not part of the replicated state (S2).
+ */
+import { hasCode } from '../../../base/error';
+import { pairBytes } from '../../answer-size';
+import { sessionExpired } from '../../command';
+import { storeError } from '../../errors';
+import type { KeyRange, Operation, Revision, Txn } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
+import { joinRanges, LATEST_SCHEMA_VERSION, needsOfTxn } from '../../mvcc';
+import { streamTxn, type RangeReader, type TxnSource } from '../../state';
+import type { WriteAttempt } from '../../write-id';
+import type { FormatGate } from '../format-gate';
+
+/** The local state, which need not be current. */
+export interface MeasuredState {
+  readonly ranges: Pick<RangeReader, 'count' | 'get' | 'walk'>;
+  revision(): Revision;
+  compactRevision(): Revision;
+}
+
+/** Fewer keys cannot exceed the limits in bytes, whatever their values. */
+const MEASURED_KEYS_MIN = Math.floor(
+  STORE_LIMITS.heldBytesPerTxnMax / STORE_LIMITS.requestBytesMax,
+);
+const ADVICE =
+  'Split it into smaller ones, or read the keys first. A delete without previous values has no limit';
+
+/** Deleted keys count too while a member may run a release up to 0.3.0, which loads them all. */
+export async function requireBoundedTxn(
+  txn: Txn,
+  state: MeasuredState,
+  formatGate: FormatGate,
+  { isRepeat }: WriteAttempt = {},
+): Promise<void> {
+  const reject = (message: string): never => {
+    // The keys may have come after an earlier attempt was applied.
+    throw isRepeat === true ? sessionExpired(message) : storeError('STORE_TOO_LARGE', message);
+  };
+  const reads = withoutPlainDeletes(txn);
+  const deletes = operationCount(reads) < operationCount(txn);
+  const obstacle = deletes ? formatGate(LATEST_SCHEMA_VERSION, 'connected') : undefined;
+  const keys = await keysInRanges(obstacle === undefined ? reads : txn, state);
+  const { rangeKeysPerTxnMax: limit } = STORE_LIMITS;
+  if (keys > limit) {
+    const advice = obstacle === undefined ? ADVICE : `Use smaller ranges while ${obstacle}`;
+    reject(`Transaction ranges cover more than ${limit} keys: got ${keys}. ${advice}`);
+  }
+  if (keys + operationCount(reads) < MEASURED_KEYS_MIN) return;
+  const excess = await excessOf(txn, state).catch((error: unknown) => {
+    if (hasCode(error, 'STORE_COMPACTED')) return undefined;
+    throw error;
+  });
+  if (excess !== undefined) reject(`Transaction too large: ${excess}. ${ADVICE}`);
+}
+
+function withoutPlainDeletes({ compare, success, failure }: Txn): Txn {
+  const keep = (operation: Operation): Operation[] => {
+    if (operation.kind === 'txn') return [{ kind: 'txn', txn: withoutPlainDeletes(operation.txn) }];
+    return operation.kind === 'deleteRange' && !operation.withPrevious ? [] : [operation];
+  };
+  return { compare, success: success.flatMap(keep), failure: failure.flatMap(keep) };
+}
+
+function operationCount({ success, failure }: Txn): number {
+  const add = (count: number, operation: Operation): number =>
+    count + (operation.kind === 'txn' ? operationCount(operation.txn) : 1);
+  return success.reduce(add, failure.reduce(add, 0));
+}
+
+/** Counts each revision separately, and stops above the limit. */
+async function keysInRanges(txn: Txn, state: MeasuredState): Promise<number> {
+  const needs = new Map<Revision, KeyRange[]>();
+  needsOfTxn(txn, ({ range, revision }) => {
+    needs.set(revision, [...(needs.get(revision) ?? []), range]);
+  });
+  let keys = 0;
+  for (const [revision, ranges] of needs) {
+    for (const range of joinRanges(ranges)) {
+      keys += await countAt(range, revision, state);
+      if (keys > STORE_LIMITS.rangeKeysPerTxnMax) return keys;
+    }
+  }
+  return keys;
+}
+
+/** Counts as apply would read: nothing if compacted, and a future revision as the latest. */
+async function countAt(range: KeyRange, revision: Revision, state: MeasuredState): Promise<number> {
+  try {
+    return (await state.ranges.count(range, revision)).count;
+  } catch (error) {
+    if (hasCode(error, 'STORE_COMPACTED')) return 0;
+    if (hasCode(error, 'STORE_FUTURE_REVISION')) return countAt(range, 0 as Revision, state);
+    throw error;
+  }
+}
+
+/** Evaluates the transaction without effect, and names the limit that it exceeds. */
+async function excessOf(txn: Txn, state: MeasuredState): Promise<string | undefined> {
+  const { heldBytesPerTxnMax, readBytesPerTxnMax } = STORE_LIMITS;
+  const { ranges } = state;
+  let readBytes = 0;
+  const metered: TxnSource['ranges'] = {
+    count: (range, revision) => ranges.count(range, revision),
+    get: (key, revision) => ranges.get(key, revision),
+    walk: (range, revision, take) =>
+      ranges.walk(range, revision, (keyValue) => {
+        readBytes += pairBytes(keyValue);
+        return readBytes <= readBytesPerTxnMax && take(keyValue);
+      }),
+  };
+  const streamed = await streamTxn(txn, {
+    ranges: metered,
+    revision: state.revision(),
+    compactRevision: state.compactRevision(),
+    lease: () => true,
+    answerBytesMax: heldBytesPerTxnMax,
+  });
+  if (readBytes > readBytesPerTxnMax) return `it reads more than ${readBytesPerTxnMax} bytes`;
+  if ('failure' in streamed) return undefined;
+  if (streamed.result === undefined) return `it returns more than ${heldBytesPerTxnMax} bytes`;
+  let replacedBytes = 0;
+  for (const change of streamed.changes) {
+    if (change.kind === 'put') replacedBytes += pairBytes((await ranges.get(change.key)).keyValue);
+    if (replacedBytes > heldBytesPerTxnMax)
+      return `it overwrites more than ${heldBytesPerTxnMax} bytes`;
+  }
+  return undefined;
+}

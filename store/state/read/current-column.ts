@@ -1,0 +1,58 @@
+/** Reads current records from the engine, wherever sweeps keep them (`mvcc/sweep-queue.ts`). */
+import type { EngineIterateOptions, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
+import type { KeyRange } from '../../kv';
+import {
+  currentBounds,
+  currentKey,
+  currentKeyOfShadow,
+  decodeCurrent,
+  type CurrentRecord,
+  type SweepQueue,
+} from '../../mvcc';
+
+/** A key's record, from `snapshot` or else the latest state. */
+export function readCurrent(
+  engine: KvEngine,
+  sweeps: SweepQueue,
+  key: Uint8Array,
+  snapshot?: EngineSnapshot,
+): CurrentRecord | undefined {
+  const engineKey = currentKey(key);
+  const value = engine.getSync(sweeps.shadowKeyOf(key) ?? engineKey, { snapshot });
+  return value && decodeCurrent(engine.location, engineKey, value);
+}
+
+/**
+ * Iterates forward over the records of a range, all under their keys in the current column. Without
+ * a snapshot, the state must not change meanwhile.
+ */
+export function iterateCurrent(
+  engine: KvEngine,
+  sweeps: SweepQueue,
+  range: KeyRange,
+  options: EngineIterateOptions = {},
+): EngineIterator {
+  if (sweeps.sweeps.length === 0) return engine.iterate(currentBounds(range), options);
+  const parts = sweeps.split(range).reverse();
+  let iterator: EngineIterator | undefined;
+  return {
+    async next(count) {
+      for (let part = parts.at(-1); part !== undefined; part = parts.at(-1)) {
+        iterator ??= engine.iterate(part.bounds, options);
+        const chunk = await iterator.next(count);
+        if (chunk.length > 0) {
+          if (!part.isShadow) return chunk;
+          return chunk.map(({ key, value }) => ({ key: currentKeyOfShadow(key), value }));
+        }
+        await iterator.close();
+        iterator = undefined;
+        parts.pop();
+      }
+      return [];
+    },
+    async close() {
+      parts.length = 0;
+      await iterator?.close();
+    },
+  };
+}

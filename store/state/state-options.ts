@@ -1,0 +1,45 @@
+/** The options of a state, and their defaults. */
+import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
+import type { KvEngine } from '../engine';
+import type { NewMember } from '../mvcc';
+import type { ApplyOutcome, BatchLimits } from './apply/apply-outcome';
+
+/** The engine, identity and tuning of a `StateStore`. */
+export interface StateStoreOptions {
+  readonly engine: KvEngine;
+  /** 16 hex digits. Data of another cluster is rejected. */
+  readonly clusterId: string;
+  /** The members of a new cluster. Empty (the default) for a member that joins one. */
+  readonly initialMembers?: readonly NewMember[];
+  /** For a cluster with a single voter (S6). May be changed later. */
+  readonly syncEveryBatch?: boolean;
+  /** Flush after this many bytes (S4); at most half of the engine's write buffer. */
+  readonly flushBytes?: number;
+  readonly flushEntries?: number;
+  /** Memory for records read before writes. */
+  readonly cacheBytes?: number;
+  readonly batchLimits?: BatchLimits;
+  /**
+   * Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`,
+   * `sweepBeforeBatch`.
+   */
+  readonly faults?: FaultPoint;
+  /**
+   * Called in the same turn in which a batch becomes visible to reads, before `apply` resolves.
+   * Watch events queued here cannot be overtaken by a response.
+   */
+  readonly onApplied?: (outcome: ApplyOutcome) => void;
+}
+
+/** The defaults of {@link StateStoreOptions}. */
+export const STATE_DEFAULTS = {
+  initialMembers: [],
+  syncEveryBatch: false,
+  flushBytes: 16 * 1024 * 1024,
+  flushEntries: 40_000,
+  cacheBytes: 4 * 1024 * 1024,
+  // About 50 ms of work.
+  batchLimits: { keysMax: 2_000, bytesMax: 8 * 1024 * 1024 },
+  faults: noFaults,
+  onApplied: (): void => undefined,
+} as const;

@@ -1,0 +1,166 @@
+/**
+ * One slice of a sweep (S9). For each deleted key it writes what a small delete writes at once: the
+ * history version and the revision log record. It also moves the shadow records that it passes.
+ */
+import { EMPTY_BYTES, keyAfter } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
+import { isInRange } from '../../key-range';
+import type { KeyRange } from '../../kv';
+import {
+  corrupt,
+  currentBounds,
+  currentKeyOfShadow,
+  decodeAttachment,
+  decodeCurrent,
+  keyOfCurrent,
+  leaseAttachmentBounds,
+  leaseAttachmentKey,
+  loggedChange,
+  putChange,
+  putSuperseded,
+  removeFromStateHash,
+  shadowBounds,
+  sweepKey,
+  SweepQueue,
+  type AppliedRecord,
+  type Bounds,
+  type CurrentRecord,
+  type RecordSink,
+  type RecordWriter,
+  type Sweep,
+  type SweepCursor,
+} from '../../mvcc';
+import type { BatchLimits } from '../apply/apply-outcome';
+import { readCurrent } from '../read/current-column';
+
+/** What a slice changes beside the records. */
+export interface SweepPosition {
+  readonly applied: AppliedRecord;
+  readonly sweeps: SweepQueue;
+}
+
+/** The state that a slice reads, and the batch that it fills. */
+export interface Slice extends SweepPosition {
+  readonly engine: KvEngine;
+  readonly writer: RecordWriter;
+  readonly sink: RecordSink;
+  readonly limits: BatchLimits;
+}
+
+/** Records in key order, and whether there are no others. */
+export interface Taken {
+  readonly entries: readonly EngineEntry[];
+  readonly isWhole: boolean;
+}
+
+/** Fills the batch with the next slice of `sweep`, the first of the queue. */
+export async function sweepSlice(sweep: Sweep, before: Slice): Promise<SweepPosition> {
+  const applied = { ...before.applied, stateHash: Int32Array.from(before.applied.stateHash) };
+  const slice = { ...before, applied };
+  const cursor = await (sweep.leaseId === NO_ID ? sweepRange : sweepLease)(sweep, slice);
+  if (cursor === undefined) slice.sink.delete(sweepKey(sweep.main));
+  return { applied, sweeps: slice.sweeps.advanced(cursor) };
+}
+
+/** Reads leading records of a range, until they reach one of the limits. */
+export async function take({ engine, limits }: Slice, bounds: Bounds): Promise<Taken> {
+  const entries: EngineEntry[] = [];
+  let bytes = 0;
+  for await (const chunk of chunksOf(engine.iterate(bounds), limits.keysMax)) {
+    for (const entry of chunk) {
+      entries.push(entry);
+      bytes += entry.key.length + entry.value.length;
+    }
+    if (entries.length >= limits.keysMax || bytes >= limits.bytesMax) {
+      return { entries, isWhole: false };
+    }
+  }
+  return { entries, isWhole: true };
+}
+
+async function sweepRange(sweep: Sweep, slice: Slice): Promise<SweepCursor | undefined> {
+  const { engine, sink, sweeps } = slice;
+  const [rest] = sweeps.unswept(sweep, { start: EMPTY_BYTES, end: undefined });
+  const swept = rest && sweep.ranges.find((range) => isInRange(rest.start, range));
+  if (rest === undefined || swept === undefined) return undefined;
+  const deleted = await take(slice, currentBounds(rest));
+  const shadows = await take(slice, shadowBounds(sweep.main, rest));
+  // Only keys below both first unread records are complete.
+  const [end] = [endOf(deleted, (key) => key), endOf(shadows, currentKeyOfShadow)]
+    .flatMap((each) => each ?? [])
+    .sort((a, b) => Buffer.compare(a, b));
+  const passed: KeyRange = { start: rest.start, end };
+  let { done } = sweeps.cursor;
+  for (const { key, value } of deleted.entries) {
+    if (!isInRange(keyOfCurrent(key), passed)) break;
+    remove(sweep, slice, decodeCurrent(engine.location, key, value), swept.firstSub + done++);
+  }
+  for (const { key, value } of shadows.entries) {
+    const engineKey = currentKeyOfShadow(key);
+    if (!isInRange(keyOfCurrent(engineKey), passed)) break;
+    sink.delete(key);
+    sink.put(engineKey, value);
+  }
+  if (end !== undefined && isInRange(end, swept)) return { key: end, done };
+  requireAll(sweep, engine, done, swept.count);
+  return swept.end === undefined ? undefined : { key: swept.end, done: 0 };
+}
+
+/** The key after the last one taken; undefined if all were taken. */
+function endOf(
+  { entries, isWhole }: Taken,
+  toCurrent: (engineKey: Uint8Array) => Uint8Array,
+): Uint8Array | undefined {
+  const last = isWhole ? undefined : entries.at(-1);
+  return last && keyAfter(keyOfCurrent(toCurrent(last.key)));
+}
+
+async function sweepLease(sweep: Sweep, slice: Slice): Promise<SweepCursor | undefined> {
+  const { engine, sweeps, limits } = slice;
+  let { key, done } = sweeps.cursor;
+  const { end } = leaseAttachmentBounds(sweep.leaseId);
+  const { entries } = await take(slice, { start: leaseAttachmentKey(sweep.leaseId, key), end });
+  if (entries.length === 0) {
+    requireAll(sweep, engine, done, sweep.changeCount);
+    return undefined;
+  }
+  let bytes = 0;
+  for (const entry of entries) {
+    const attached = decodeAttachment(engine.location, entry.key, entry.value);
+    const record = readCurrent(engine, SweepQueue.EMPTY, attached);
+    if (record === undefined) throw corrupt(engine.location, 'a key of a lease is missing');
+    remove(sweep, slice, record, done++);
+    key = keyAfter(attached);
+    bytes += record.engineValue.length;
+    if (bytes >= limits.bytesMax) break;
+  }
+  return { key, done };
+}
+
+function remove(sweep: Sweep, slice: Slice, previous: CurrentRecord, sub: number): void {
+  const { engine, writer, sink, applied, sweeps } = slice;
+  const { main, changeCount } = sweep;
+  const { key, leaseId } = previous.keyValue;
+  // No read sees a compacted version. Its record must exist until compaction removes it.
+  const kept =
+    applied.compactRevision > main
+      ? { ...previous, keyValue: { ...previous.keyValue, value: EMPTY_BYTES } }
+      : previous;
+  putSuperseded(writer, sink, kept, main, sub);
+  const change = loggedChange({ main, sub, key, previous, record: undefined });
+  putChange(writer, sink, change, changeCount);
+  sink.delete(previous.engineKey);
+  removeFromStateHash(applied.stateHash, previous);
+  if (leaseId === NO_ID) return;
+  // A later put may have attached the key to the same lease again.
+  const isAttachedAgain =
+    sweep.leaseId === NO_ID && readCurrent(engine, sweeps, key)?.keyValue.leaseId === leaseId;
+  if (!isAttachedAgain) sink.delete(leaseAttachmentKey(leaseId, key));
+}
+
+function requireAll({ main }: Sweep, engine: KvEngine, found: number, expected: number): void {
+  if (found === expected) return;
+  const what = `revision ${main} deleted ${expected} keys, but ${found} were found`;
+  throw corrupt(engine.location, what);
+}

@@ -1,0 +1,347 @@
+/**
+ * Goal: a state that sweeps is indistinguishable from one that applies each command in one batch
+ * (S9). Method: both get the same random commands; one has tiny limits, is interrupted between
+ * slices and crashes. Results and reads are compared all along, and the stored records at the end.
+ */
+import t, { type Test } from 'tap';
+import { bytesId, utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { observeMarks } from '../../../base/mark';
+import { SeededRandom } from '../../../base/ports/random';
+import { isLongRun } from '../../../base/test-support/run-size';
+import type { CommandBody } from '../../command';
+import { MemoryEngine, readAll } from '../../engine';
+import type { Compare, KeyRange, Operation, Revision, Txn, WatchEvent } from '../../kv';
+import { decodeMetaCounter, META_KEYS, NAMESPACE } from '../../mvcc';
+import type { StateEntry } from '../apply/apply-outcome';
+import { replayTxn } from '../read/read-txn';
+import type { StateStore } from '../state-store';
+import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';
+
+const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
+const KEYS = 40;
+const SEEDS = isLongRun ? 400 : 15;
+
+class Commands {
+  readonly #random: SeededRandom;
+  revision = 1;
+
+  constructor(random: SeededRandom) {
+    this.#random = random;
+  }
+
+  next(): CommandBody {
+    const random = this.#random;
+    const leaseId = random.pick(LEASES);
+    const choice = random.below(20);
+    if (choice < 8) return { kind: 'txn', txn: this.#fill() };
+    if (choice < 14) return { kind: 'txn', txn: this.txn(() => this.#operation(2)) };
+    if (choice < 15) return { kind: 'deleteRange', range: this.range(), withPrevious: true };
+    if (choice < 17) return { kind: 'leaseGrant', leaseId, ttlSeconds: 5 };
+    if (choice < 18) return { kind: 'leaseRevoke', leaseId };
+    if (choice < 19) return { kind: 'leaseExpire', term: 1, leaseIds: [leaseId, ...LEASES] };
+    return { kind: 'compact', revision: this.past() };
+  }
+
+  txn(operation: () => Operation): Txn {
+    const some = <T>(make: () => T, max: number): T[] =>
+      Array.from({ length: this.#random.below(max) }, make);
+    const compare = some(() => this.#compare(), 2);
+    return { compare, success: some(operation, 5), failure: some(operation, 4) };
+  }
+
+  read(): Operation {
+    const random = this.#random;
+    const selection = random.pick([
+      {},
+      {},
+      { sortBy: 'modRevision', order: 'descending' } as const,
+    ]);
+    return {
+      ...{ kind: 'range', range: this.#target(), limit: random.pick([0, 0, 1, 3]), selection },
+      revision: random.below(4) === 0 ? this.past() : at(0),
+      ...{ keysOnly: random.below(4) === 0, countOnly: random.below(4) === 0 },
+    };
+  }
+
+  range(): KeyRange {
+    const start = this.#random.below(KEYS);
+    const end = start + this.#random.below(KEYS / 2);
+    return {
+      start: start === 0 ? ALL.start : keyOf(start),
+      end: end < KEYS ? keyOf(end) : undefined,
+    };
+  }
+
+  past(): Revision {
+    return at(Math.max(1, this.revision - this.#random.below(8)));
+  }
+
+  /** Neighbouring or scattered keys on one lease, or on none. */
+  #fill(): Txn {
+    const random = this.#random;
+    const [first, stride] = [random.below(KEYS), random.pick([1, 1, 3])];
+    const leaseId = random.pick([NO_ID, ...LEASES]);
+    const success = Array.from({ length: 1 + random.below(12) }, (_, i) =>
+      this.#put(keyOf((first + i * stride) % KEYS), leaseId),
+    );
+    return { compare: [], success, failure: [] };
+  }
+
+  #put(key: Uint8Array, leaseId: string): Operation {
+    const value = new Uint8Array(this.#random.below(30)).fill(this.#random.below(256));
+    return { kind: 'put', key, value, leaseId, withPrevious: this.#random.below(2) === 0 };
+  }
+
+  #operation(depth: number): Operation {
+    const random = this.#random;
+    const key = keyOf(random.below(KEYS));
+    const choice = random.below(depth === 0 ? 8 : 9);
+    if (choice < 2) return this.#put(key, random.pick([NO_ID, NO_ID, ...LEASES]));
+    if (choice < 3)
+      return { ...put('', ''), key, ignoreValue: true, ignoreLease: true } as Operation;
+    if (choice < 5) return this.read();
+    if (choice < 8) {
+      return { kind: 'deleteRange', range: this.#target(), withPrevious: random.below(2) === 0 };
+    }
+    return { kind: 'txn', txn: this.txn(() => this.#operation(depth - 1)) };
+  }
+
+  #target(): Compare['range'] {
+    return this.#random.below(3) === 0 ? { key: keyOf(this.#random.below(KEYS)) } : this.range();
+  }
+
+  #compare(): Compare {
+    const operator = this.#random.pick(['greater', 'less'] as const);
+    return { range: this.#target(), operator, target: 'version', number: this.#random.below(4) };
+  }
+}
+
+function keyOf(number: number): Uint8Array {
+  return Uint8Array.of(1 + (number >> 2), ...[[], [0], [0, 0], [255]][number & 3]!);
+}
+
+/** Makes results comparable, whatever holds their bytes. */
+function plain(value: unknown): unknown {
+  if (value instanceof Uint8Array) return bytesId(value);
+  if (value instanceof Error) return (value as Error & { code?: string }).code ?? value;
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(
+    Object.entries(value)
+      .sort()
+      .map(([name, each]) => [name, plain(each)]),
+  );
+}
+
+function expectSame(what: string, found: unknown, wanted: unknown): void {
+  const [a, b] = [found, wanted].map((each) => JSON.stringify(plain(each)));
+  if (a !== b) throw new Error(`${what} differs:\n${a}\n${b}`);
+}
+
+/** The events of one revision, in as many parts as the state needs. */
+async function eventsOf({ events }: StateStore, revision: Revision): Promise<unknown> {
+  const { obstacle, changes } = await events.read(revision, { eventsMax: 1 });
+  if (obstacle === undefined) return changes[0]?.events;
+  if (obstacle.kind === 'sweep') await obstacle.finish();
+  const all: WatchEvent[] = [];
+  for (let fromSub: number | undefined = 0; fromSub !== undefined;) {
+    const part = await events.readPart({ revision, fromSub, needs: () => 'previous' });
+    all.push(...part.events);
+    fromSub = part.nextSub;
+  }
+  return all;
+}
+
+/** All records that members share, without the journal and meta records of their own. */
+async function recordsOf({ store, engine }: Bench): Promise<unknown> {
+  while (await store.compactSlice());
+  const own: readonly number[] = [NAMESPACE.meta, NAMESPACE.journal];
+  const records = (await readAll(engine, ALL)).filter(({ key }) => !own.includes(key[0]!));
+  const { hash } = await store.events.historyHash(at(0));
+  return { records, hash, stateHash: store.stateHash(), schema: schemaOf(engine) };
+}
+
+function schemaOf(engine: MemoryEngine): number {
+  return decodeMetaCounter('', META_KEYS.schema, engine.getSync(META_KEYS.schema)!);
+}
+
+async function compareReads(commands: Commands, random: SeededRandom, stores: StateStore[]) {
+  const both = async (what: string, read: (store: StateStore) => Promise<unknown>) => {
+    const [found, wanted] = await Promise.all(stores.map((s) => read(s).catch((e: unknown) => e)));
+    expectSame(what, found, wanted);
+  };
+  const [range, key] = [commands.range(), keyOf(random.below(KEYS))];
+  for (const revision of [at(0), commands.past()]) {
+    await both('list', (s) => s.ranges.list(range, { revision, limit: 3, withCount: true }));
+    await both('whole list', (s) => s.ranges.list(ALL, { revision }));
+    await both('count', (s) => s.ranges.count(range, revision));
+    await both('get', (s) => s.ranges.get(key, revision));
+  }
+  const leaseId = random.pick(LEASES);
+  await both('attached keys', (s) => s.attachedKeys(leaseId));
+  const revision = commands.past();
+  if (revision > 1 && random.below(5) === 0) await both('events', (s) => eventsOf(s, revision));
+}
+
+async function runSeed(seed: number): Promise<void> {
+  const random = new SeededRandom(`sweep ${seed}`);
+  const commands = new Commands(random);
+  const batchLimits = { keysMax: random.pick([1, 3, 8]), bytesMax: random.pick([60, 400, 1e6]) };
+  const results = new Map<number, unknown>();
+  const onApplied: Parameters<typeof Bench.open>[1] & object = {
+    onApplied: ({ results: own, appliedIndex }) =>
+      own.forEach((result, i) => results.set(appliedIndex - own.length + 1 + i, result)),
+  };
+  const options = { batchLimits, flushBytes: random.pick([2_000, 1e9]), ...onApplied };
+  const whole = await Bench.open();
+  let sliced = await Bench.open(new MemoryEngine(), options);
+  const log: StateEntry[] = [];
+  for (let step = 0; step < 60; step++) {
+    const bodies = Array.from({ length: 1 + random.below(3) }, () => commands.next());
+    const entries = whole.entries(bodies);
+    const before = whole.store.revision();
+    const wanted = await whole.store.apply(entries, CONF);
+    await sliced.store.apply(entries, CONF);
+    log.push(...entries);
+    commands.revision = wanted.revision;
+    expectSame(
+      'results',
+      entries.map(({ index }) => results.get(index)),
+      wanted.results,
+    );
+    const [[body], [result]] = [bodies, wanted.results];
+    if (body?.kind === 'txn' && result?.kind === 'txn' && bodies.length === 1) {
+      expectSame('replay', await replayTxn(body.txn, before, sliced.store), result.result);
+    }
+    for (let slices = random.pick([0, 0, 1, 2, 30]); slices > 0; slices--) {
+      await sliced.store.compactSlice(3);
+    }
+    await sliced.store.counter.readSlice();
+    if (random.below(12) === 0) {
+      sliced = await Bench.open(
+        sliced.engine.crash(random.below(sliced.engine.unsyncedBatches + 1)),
+        options,
+      );
+      const lost = log.slice(sliced.store.applied().index);
+      if (lost.length > 0) await sliced.store.apply(lost, CONF);
+    }
+    await compareReads(commands, random, [sliced.store, whole.store]);
+  }
+  expectSame('records', await recordsOf(sliced), await recordsOf(whole));
+  await sliced.store.upkeep.scrub(() => Promise.resolve());
+  await Bench.open(sliced.engine.fork());
+}
+
+t.test('sweeps change no result, read or event, and leave the same records (S9)', async (t) => {
+  const marks: string[] = [];
+  const previous = observeMarks((name) => marks.push(name));
+  t.teardown(() => void observeMarks(previous));
+  for (let seed = 0; seed < SEEDS; seed++) await t.resolves(runSeed(seed), `seed ${seed}`);
+  const count = (name: string): number => marks.filter((each) => each === name).length;
+  t.ok(count('large command streamed') > 10 * SEEDS, `${count('large command streamed')} streamed`);
+  t.ok(count('sweep finished') > SEEDS, `${count('sweep finished')} finished`);
+});
+
+const LIMITS = { keysMax: 8, bytesMax: 8_000 };
+
+/** A hundred keys of 1,000 bytes, and the most that any later batch has written. */
+async function filled(leaseOf: (i: number) => string = () => NO_ID) {
+  const written = { changesMax: 0 };
+  const onWrite = ({ length }: { length: number }) =>
+    void (written.changesMax = Math.max(written.changesMax, length));
+  const bench = await Bench.open(new MemoryEngine({ onWrite }), { batchLimits: LIMITS });
+  await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 });
+  for (let i = 100; i < 200; i++) await bench.apply(put(`k${i}`, 'v'.repeat(1_000), leaseOf(i)));
+  written.changesMax = 0;
+  return { bench, written };
+}
+
+const DELETE_ALL = { ...remove('k', 'l'), withPrevious: false } as CommandBody & Operation;
+const singleDeletes = Array.from({ length: 100 }, (_, i): Operation => {
+  return { kind: 'deleteRange', range: { key: utf8(`k${100 + i}`) }, withPrevious: false };
+});
+
+function txnOf(success: readonly Operation[]): CommandBody {
+  return { kind: 'txn', txn: { compare: [], success, failure: [] } };
+}
+
+async function expectEmptied(t: Test, { bench, written }: Awaited<ReturnType<typeof filled>>) {
+  t.equal(await bench.keys(), '');
+  await bench.store.sweeper.finish();
+  t.ok(written.changesMax < 50, `at most ${written.changesMax} changes in a batch`);
+  await t.resolves(bench.store.upkeep.scrub(() => Promise.resolve()));
+}
+
+t.test('no way of deleting many keys writes them in one batch (S9)', async (t) => {
+  const ways: Record<string, readonly CommandBody[]> = {
+    range: [DELETE_ALL],
+    entries: singleDeletes.map((operation) => txnOf([operation])),
+    transaction: [txnOf(singleDeletes)],
+    revocation: [{ kind: 'leaseRevoke', leaseId: LEASE }],
+    expiry: [{ kind: 'leaseExpire', term: 1, leaseIds: [LEASE] }],
+  };
+  for (const [name, commands] of Object.entries(ways)) {
+    await t.test(name, async (t) => {
+      const state = await filled(() => LEASE);
+      await state.bench.apply(...commands);
+      await expectEmptied(t, state);
+    });
+  }
+});
+
+t.test('a lease with scattered keys is swept before its revocation is visible (S9)', async (t) => {
+  const state = await filled((i) => (i % 2 === 0 ? LEASE : NO_ID));
+  const { bench } = state;
+  t.match(await bench.one({ kind: 'leaseRevoke', leaseId: LEASE }), { deleted: 50 });
+  t.equal((await bench.store.ranges.count(ALL)).count, 50);
+  await bench.apply(DELETE_ALL);
+  await expectEmptied(t, state);
+});
+
+t.test('a crash during that sweep is followed by its rest, before any read (S9)', async (t) => {
+  const { bench } = await filled((i) => (i % 2 === 0 ? LEASE : NO_ID));
+  let slices = 0;
+  const faults = (step: string): void => {
+    if (step === 'sweepBeforeBatch' && ++slices === 5) throw new Error('crash');
+  };
+  const doomed = await Bench.open(bench.engine.fork(), { batchLimits: LIMITS, faults });
+  await t.rejects(doomed.apply({ kind: 'leaseRevoke', leaseId: LEASE }), /crash/);
+  const { store } = await Bench.open(doomed.engine.fork());
+  t.equal((await store.ranges.count(ALL)).count, 50);
+  await t.resolves(store.upkeep.scrub(() => Promise.resolve()));
+});
+
+t.test('a state is in the latest layout only while it sweeps, and not exported (S9)', async (t) => {
+  const { bench } = await filled();
+  const { store, engine } = bench;
+  await bench.apply(DELETE_ALL);
+  t.strictSame([schemaOf(engine), store.storedSchema(), store.schema()], [3, 3, 1]);
+  t.throws(() => store.export(), { code: 'STORE_OVERLOADED', message: /large delete/ });
+  t.strictSame(store.hashes.newest(), [], 'its hash is not compared with the others');
+  const reopened = await Bench.open(engine.fork());
+  await reopened.store.sweeper.finish();
+  t.strictSame([schemaOf(reopened.engine), reopened.store.storedSchema()], [1, 1]);
+  t.equal(reopened.store.hashes.newest().length, 1);
+});
+
+t.test('a sweep does not copy values that are compacted already (S9)', async (t) => {
+  const { bench } = await filled();
+  const { store } = bench;
+  await bench.apply(DELETE_ALL, put('other', '1'));
+  t.equal(await store.sweeper.unsweptBytes(), 0, 'the history needs them');
+  await bench.apply({ kind: 'compact', revision: store.revision() });
+  t.ok((await store.sweeper.unsweptBytes()) > 100_000);
+  await store.sweeper.finish();
+  t.ok((await store.sizeBytes()) < 30_000);
+});
+
+t.test('a sweep that misses a key reports corruption (S7)', async (t) => {
+  const { bench } = await filled();
+  await bench.apply(DELETE_ALL);
+  bench.engine.corrupt(Uint8Array.of(NAMESPACE.current, ...utf8('k150')), undefined);
+  await t.rejects(bench.store.sweeper.finish(), {
+    code: 'STORE_CORRUPT',
+    message: /99 were found/,
+  });
+});

@@ -1,0 +1,178 @@
+/**
+ * Finishes a state's sweeps in slices between applies, and resumes after a crash (S9).
+ *
+ *   sweeping ──queue empty──> refolding ──log's end──> flushing ──> idle
+ *       ▲─────────────────────── another sweep ───────────┘
+ *
+ * The flush replaces the provisional fold in `meta.flushed`, where the check at open starts. Until
+ * it is idle the state is stored in the latest layout, because older releases would serve the
+ * deleted keys. Afterwards its records are those that small deletes would have left.
+ */
+import type { Serial } from '../../../base/async/serial';
+import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
+import type { FaultPoint } from '../../../base/ports/fault-point';
+import type { KvEngine } from '../../engine';
+import type { Revision } from '../../kv';
+import {
+  currentBounds,
+  joinRanges,
+  LATEST_SCHEMA_VERSION,
+  META_KEYS,
+  putApplied,
+  putMetaCounter,
+  putSweeping,
+  RecordWriter,
+  SweepQueue,
+  type RecordSink,
+} from '../../mvcc';
+import type { BatchLimits } from '../apply/apply-outcome';
+import type { Flusher } from '../flusher';
+import type { ReadViews } from '../read/read-view';
+import { refoldSlice } from './refold-slice';
+import { sweepSlice, type SweepPosition } from './sweep-slice';
+
+/** The meta records that an apply or a slice may change. */
+export interface StoredPosition extends SweepPosition {
+  /** The replicated layout. */
+  readonly schema: number;
+}
+
+/** The parts of a state that its sweeper works on. */
+export interface SweeperOptions {
+  readonly engine: KvEngine;
+  /** Serializes work with the state's applies. */
+  readonly serial: Serial;
+  readonly views: ReadViews;
+  readonly flusher: Flusher;
+  readonly faults: FaultPoint;
+  readonly limits: BatchLimits;
+  /** The position that reads see. */
+  readonly position: () => StoredPosition;
+  readonly publish: (position: StoredPosition) => void;
+  /** Flushes the state, unless it is closed. */
+  readonly flush: () => Promise<void>;
+  readonly isClosed: () => boolean;
+}
+
+/** A slice is this much smaller than a batch, since it delays every apply while sweeps last. */
+const SLICES_PER_BATCH = 4;
+/** Each estimate is a trip to the engine's threads. */
+const ESTIMATED_RANGES_MAX = 256;
+
+/** The layout in `meta.schema`. */
+export function storedSchemaOf({ schema, sweeps }: StoredPosition): number {
+  return sweeps.refold === undefined ? schema : LATEST_SCHEMA_VERSION;
+}
+
+/** Writes the sweep position and the layout, as far as they have changed. */
+export function putPosition(
+  writer: RecordWriter,
+  sink: RecordSink,
+  before: StoredPosition,
+  after: StoredPosition,
+): void {
+  if (before.sweeps === after.sweeps && before.schema === after.schema) return;
+  putSweeping(writer, sink, after.sweeps, after.schema);
+  putMetaCounter(writer, sink, META_KEYS.schema, storedSchemaOf(after));
+}
+
+/** Runs the sweeps of one `StateStore`. */
+export class Sweeper {
+  readonly #options: SweeperOptions;
+  readonly #writer = new RecordWriter();
+  /** The queue with which refolding has reached the log's end. */
+  #refolded: SweepQueue | undefined;
+  #changesSinceSlice = 0;
+
+  constructor(options: SweeperOptions) {
+    this.#options = options;
+  }
+
+  /** Whether work is left. Until it is done, the state cannot be exported. */
+  get isDue(): boolean {
+    return this.#options.position().sweeps.refold !== undefined && !this.#options.isClosed();
+  }
+
+  /** Counts applied changes. A slice does twice as many, so that it catches up with any load. */
+  applied(changes: number): void {
+    if (this.isDue) this.#changesSinceSlice += changes;
+  }
+
+  /** Does the next slice of work. */
+  async step(): Promise<void> {
+    const { serial, views, flusher, position, publish, flush } = this.#options;
+    // Waiting for a flush inside the queue would keep applies, and so reads, waiting too.
+    await flusher.room();
+    const refolded = position().sweeps === this.#refolded ? this.#refolded : undefined;
+    if (refolded !== undefined) await flush();
+    await serial.run(async () => {
+      const before = position();
+      const isFlushed = before.sweeps === refolded;
+      if (!this.isDue || (before.sweeps === this.#refolded && !isFlushed)) return;
+      views.beginWrite();
+      publish(await this.#write(before, isFlushed));
+      views.endWrite();
+      await flusher.beginIfDue(position().applied);
+    });
+  }
+
+  /** Works until the sweep of `revision` has finished, or without one until nothing is due. */
+  async finish(revision?: Revision): Promise<void> {
+    const isWaiting = (): boolean =>
+      revision === undefined ||
+      this.#options.position().sweeps.sweeps.some(({ main }) => main === revision);
+    while (this.isDue && isWaiting()) await this.step();
+  }
+
+  /** Sweeps an unpublished position until it may be read. The caller holds the state's queue. */
+  async makeReadable(unpublished: StoredPosition): Promise<StoredPosition> {
+    const { flusher, position } = this.#options;
+    let current = unpublished;
+    while (current.sweeps.blocksReads) {
+      current = await this.#write(current, false);
+      await flusher.beginIfDue(position().applied);
+    }
+    return current;
+  }
+
+  /** The approximate size of the records that are deleted and compacted, but not swept yet. */
+  async unsweptBytes(): Promise<number> {
+    const { engine, views, position } = this.#options;
+    const { applied, sweeps } = position();
+    const ranges = sweeps.sweeps
+      .filter(({ main }) => main < applied.compactRevision)
+      .flatMap((sweep) => sweeps.unswept(sweep, { start: EMPTY_BYTES, end: undefined }));
+    let bytes = 0;
+    for (const range of joinRanges(ranges).slice(0, ESTIMATED_RANGES_MAX)) {
+      if (this.isDue) bytes += await views.use(() => engine.sizeBytes(currentBounds(range)));
+    }
+    return bytes;
+  }
+
+  async #write(before: StoredPosition, isLast: boolean): Promise<StoredPosition> {
+    const { engine, faults } = this.#options;
+    const writer = this.#writer;
+    const sink = engine.batch();
+    const slice = { ...before, engine, writer, sink, limits: this.#nextLimits() };
+    const { sweeps, refold } = before.sweeps;
+    let after = { ...before, sweeps: SweepQueue.EMPTY };
+    if (sweeps[0] !== undefined) after = { ...before, ...(await sweepSlice(sweeps[0], slice)) };
+    else if (refold !== undefined && !isLast) {
+      after = { ...before, ...(await refoldSlice(refold, slice)) };
+      if (after.applied !== before.applied) this.#refolded = after.sweeps;
+    } else mark('sweep finished');
+    putApplied(writer, sink, after.applied);
+    putPosition(writer, sink, before, after);
+    await faults('sweepBeforeBatch');
+    await sink.write();
+    return after;
+  }
+
+  #nextLimits(): BatchLimits {
+    const { keysMax, bytesMax } = this.#options.limits;
+    const keys = Math.max(Math.ceil(keysMax / SLICES_PER_BATCH), 2 * this.#changesSinceSlice);
+    this.#changesSinceSlice = 0;
+    return { keysMax: keys, bytesMax: bytesMax / SLICES_PER_BATCH };
+  }
+}
