@@ -11,7 +11,6 @@ import {
   type UserInfo,
 } from './auth';
 import type { ApiHandler, ApiRequest, ApiResponse } from './machinery/api-handler';
-import { textAt } from './machinery/fields';
 import { encodeJson, parseTrustedJson } from './machinery/json';
 import type { Json, KubernetesObject } from './machinery/object';
 import { ApiError, type Status } from './machinery/status';
@@ -167,13 +166,11 @@ function failureOf({ status: code, headers }: ApiResponse, body: Uint8Array): Ap
 }
 
 function errorOf(status: Status): ApiError {
-  const continueToken = textAt(status, 'metadata', 'continue');
   return new ApiError({
     code: status.code ?? 500,
     reason: status.reason ?? '',
     message: status.message ?? '',
     ...(status.details === undefined ? {} : { details: status.details }),
-    ...(continueToken === '' ? {} : { continueToken }),
   });
 }
 

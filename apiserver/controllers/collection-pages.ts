@@ -1,7 +1,7 @@
 /** Reads or deletes a collection of any size in bounded memory. */
 import { objectsAt, textAt } from '../machinery/fields';
 import type { KubernetesObject } from '../machinery/object';
-import { isApiError } from '../machinery/status';
+import { atNewestRevision, decodeContinueToken } from '../storage';
 import type { Client } from './framework';
 import { UNCONVERTED } from './resource-table';
 
@@ -26,22 +26,21 @@ export function deleteInPages(
   return inPages(client, { method: 'DELETE', path, query }, () => undefined);
 }
 
+/**
+ * Each page is read from the newest state (K13), since a full store compacts every second. That
+ * also waits for the watch cache, which would lose its watch if it fell far behind the deletes.
+ */
 async function inPages(
   client: Client,
   request: Parameters<Client['send']>[0],
   take: (object: KubernetesObject) => void,
 ): Promise<void> {
-  let token = '';
-  do {
+  for (let token = ''; ;) {
     const query = { ...request.query, limit: String(PAGE_SIZE), continue: token };
-    try {
-      const page = await client.send({ ...request, query, isMetadataOnly: true });
-      (objectsAt(page, 'items') as KubernetesObject[]).forEach(take);
-      token = textAt(page, 'metadata', 'continue');
-    } catch (error) {
-      // A full store compacts every second. The error's token continues in the newest state (K13).
-      token = isApiError(error, 'Expired') ? textAt(error.status, 'metadata', 'continue') : '';
-      if (token === '') throw error;
-    }
-  } while (token !== '');
+    const page = await client.send({ ...request, query, isMetadataOnly: true });
+    (objectsAt(page, 'items') as KubernetesObject[]).forEach(take);
+    const next = textAt(page, 'metadata', 'continue');
+    if (next === '') return;
+    token = atNewestRevision(decodeContinueToken(next));
+  }
 }

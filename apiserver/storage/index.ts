@@ -29,6 +29,11 @@ export { ObjectLeases } from './object-lease';
 export { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 export { ReadWarnings } from './read-warnings';
 export { SharedParts } from './shared-bytes';
-export { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
+export {
+  atNewestRevision,
+  continueAfter,
+  decodeContinueToken,
+  type ContinuePosition,
+} from './continue-token';
 export { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
 export { followObjects, type ObjectSink } from './follow-objects';
