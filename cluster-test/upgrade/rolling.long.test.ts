@@ -2,6 +2,7 @@
  * Goal: a three-member cluster of each release is upgraded one member at a time, under writes.
  * Method: after each replacement the new member leads, and in a long run every member in turn.
  * Current clients record a history, and the release's API server stays up as an old client.
+ * With `--hold-format`, the upgrade of all members is then undone.
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -12,17 +13,24 @@ import { judgeRevisionOrder } from '../check';
 import { KvLoad } from '../process/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../process/process-cluster';
 import { outputOf, startUpgraded } from './command';
-import { ALL_RELEASES, releasedCommand, whyUnavailable } from './release';
+import { ALL_RELEASES, releasedCommand, whyUnavailable, type Release } from './release';
+
+/** The format that a cluster of each release reaches. */
+const FORMATS: Readonly<Record<string, number>> = { '0.1.0': 1, '0.2.0': 1, '0.3.0': 2 };
 
 // `.ci/run` names this file without `--long`, and so upgrades only the last release.
 for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-1)) {
   const skip = whyUnavailable(release);
   t.test(`members of ${release} are upgraded one at a time under writes`, { skip }, (t) =>
-    upgradeUnderWrites(t, releasedCommand(release)),
+    upgradeUnderWrites(t, release),
+  );
+  t.test(`a held upgrade from ${release} is undone with nothing lost (S60)`, { skip }, (t) =>
+    undoUpgrade(t, release),
   );
 }
 
-async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
+async function upgradeUnderWrites(t: Test, release: Release): Promise<void> {
+  const old = releasedCommand(release);
   const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
   t.teardown(() => cluster.destroy());
   const { dataDir } = cluster;
@@ -79,9 +87,62 @@ async function upgradeUnderWrites(t: Test, old: string): Promise<void> {
   await stopUpgraded();
   for (const { lastEnd } of upgraded) t.equal(lastEnd?.how, 'exit code 0');
   await t.resolves(outputOf(KEELSON, 'verify', dataDir));
-  await t.rejects(outputOf(old, 'verify', dataDir), 'sessions are on, so the layout is new');
+  const byOld = outputOf(old, 'verify', dataDir);
+  if (FORMATS[release] === 1) await t.rejects(byOld, 'sessions are on, so the layout is new');
+  else await t.resolves(byOld, 'only a deletion in a full store needs format 3');
   const restored = `--data-dir=${join(t.testdirName, 'restored')}`;
   await t.resolves(outputOf(old, 'snapshot', 'restore', backup, restored), 'the way back');
+}
+
+async function undoUpgrade(t: Test, release: Release): Promise<void> {
+  const old = releasedCommand(release);
+  const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
+  t.teardown(() => cluster.destroy());
+  const { dataDir } = cluster;
+  const replaced = new Map<string, SupervisedChild>();
+  const stopReplaced = () => Promise.all([...replaced.values()].map((member) => member.stop()));
+  t.teardown(stopReplaced);
+  const load = new KvLoad({ dataDir, writers: 4, readers: 2, random: new SeededRandom('undo') });
+  t.teardown(() => load.close());
+  const members = cluster.replicas();
+  const replaceAll = async (by: Parameters<typeof startUpgraded>[2]) => {
+    for (const { name, pid } of members) {
+      const running = replaced.get(name);
+      if (running === undefined) process.kill(pid, 'SIGTERM');
+      await (running?.stop() ?? eventually(`${name} has stopped`, () => !isAlive(pid)));
+      replaced.set(name, await startUpgraded(dataDir, name, by));
+      const before = load.acknowledged;
+      await eventually('writes are acknowledged', () => load.acknowledged > before + 200);
+    }
+  };
+  const expectHeld = async (running: ProcessCluster) => {
+    const formats = (await running.wholeStatus()).map(({ format }) => [
+      format?.version,
+      format?.isHeld,
+    ]);
+    t.strictSame(formats, Array(3).fill([FORMATS[release], true]));
+  };
+
+  await replaceAll({ holdFormat: true });
+  await cluster.kubectl().ok(['create', 'configmap', 'held-members']);
+  await expectHeld(cluster);
+  await replaceAll({ command: old });
+  const history = await load.stop();
+  t.strictSame(load.problems, [], 'clients saw only retriable errors');
+  t.strictSame(judgeRevisionOrder(history).slice(0, 20), [], 'the history is linearizable');
+  await cluster.stop();
+  await stopReplaced();
+
+  const upgraded = await ProcessCluster.start(['--hold-format'], { dataDir });
+  t.teardown(() => upgraded.destroy());
+  await upgraded.kubectl().ok(['create', 'configmap', 'held-up']);
+  await expectHeld(upgraded);
+  await upgraded.stop();
+  await t.resolves(outputOf(old, 'verify', dataDir));
+  await cluster.up();
+  t.match(await cluster.kubectl().ok(['get', 'configmaps', '-oname']), /held-members\n.*held-up/);
+  const rebuilt = (await cluster.wholeStatus()).map((row) => row.rebuilt);
+  t.strictSame(rebuilt, [null, null, null], 'no member had its state rebuilt');
 }
 
 const skip = isLongRun ? whyUnavailable('0.1.0') : 'only in a long run';
