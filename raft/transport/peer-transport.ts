@@ -171,11 +171,11 @@ export class PeerTransport implements Transport {
 
   /**
    * Sends application data to one peer, or to all (N10). Best effort: dropped while Raft messages
-   * are queued for the same link.
+   * are queued for the same link, unless it is urgent, which only small data should be.
    */
-  sendApplication(data: Uint8Array, to?: MemberId): void {
+  sendApplication(data: Uint8Array, to?: MemberId, { isUrgent = false } = {}): void {
     const peers = to === undefined ? [...this.#peers.values()] : [this.#peers.get(to)];
-    for (const peer of peers) peer?.sendApplication(data);
+    for (const peer of peers) peer?.sendApplication(data, isUrgent);
   }
 
   async sendSnapshot(

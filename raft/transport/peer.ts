@@ -192,12 +192,13 @@ export class Peer {
 
   /**
    * Sends application data (N10), or drops it while Raft messages are queued. It has the lowest
-   * priority, and callers must retry.
+   * priority, and callers must retry. Urgent data passes the queue, unless the link is stuck.
    */
-  sendApplication(data: Uint8Array): void {
+  sendApplication(data: Uint8Array, isUrgent: boolean): void {
     const link = this.#outbound;
-    if (link === undefined || this.#queue.length > 0) return;
-    if (link.bufferedBytes >= LINK_BUFFER_BYTES_MAX) return;
+    if (link === undefined || (this.#queue.length > 0 && !isUrgent)) return;
+    const room = LINK_BUFFER_BYTES_MAX + (isUrgent ? RAFT_LIMITS.frameBytesMax : 0);
+    if (link.bufferedBytes >= room) return;
     const { own, id } = this.#context;
     link.send(encodeApplication(own.identity.memberId as MemberId, id, data));
   }

@@ -167,6 +167,21 @@ t.test('application data reaches only the application, or is dropped (N10)', asy
   t.ok(net.isConnected(b), 'and keeps the link');
 });
 
+t.test('urgent application data passes queued messages (N10)', async (t) => {
+  const net = new Net('urgent');
+  const heard: number[] = [];
+  const a = await net.start(A, B);
+  await net.start(B, A, {}, { onApplication: (_from, data) => heard.push(...data) });
+  await net.simulator.runUntil('it is connected', () => net.isConnected(a), 2_000);
+  net.network.full(A, B);
+  a.transport.send([beat(A, B, 7)]);
+  a.transport.sendApplication(Uint8Array.of(1), B);
+  a.transport.sendApplication(Uint8Array.of(2), B, { isUrgent: true });
+  net.network.heal();
+  await net.simulator.runFor(100);
+  t.strictSame(heard, [2]);
+});
+
 t.test(
   'a wrong cluster, member, log, incarnation or schema is rejected (N1, N2, R66)',
   async (t) => {
