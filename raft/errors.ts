@@ -23,6 +23,12 @@ export const RAFT_ERRORS = {
   RAFT_READ_TIMEOUT: { retriable: true, outcome: 'none' },
   /** The command is committed, and the program's `apply` threw `cause` for it. */
   RAFT_APPLY_FAILED: { retriable: false, outcome: 'unknown' },
+  /** A command's outcome on this member differs from the majority's, at `details.index` (R96). */
+  RAFT_DIVERGED: { retriable: false, outcome: 'none' },
+  /** The state could not be saved because of `cause`. The log is kept (R48). */
+  RAFT_SNAPSHOT_FAILED: { retriable: false, outcome: 'none' },
+  /** Leadership was not handed over; `details.reason` says why. */
+  RAFT_TRANSFER_FAILED: { retriable: true, outcome: 'none' },
   /** A member's directory is locked, is not its own, or has no intact snapshot. */
   RAFT_DIRECTORY_UNUSABLE: { retriable: false, outcome: 'none' },
   /** The node is closing or closed. */

@@ -2,6 +2,7 @@
 export * from '../raft';
 export type {
   MemberStatus,
+  ProposeOptions,
   RaftMember,
   RaftMemberStatus,
   RaftStateMachine,

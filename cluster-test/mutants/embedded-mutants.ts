@@ -1,31 +1,144 @@
 /** Bugs in `startRaftNode`. */
-import { test, type Mutant, type Patch } from './mutant';
+import { test, type Killer, type Mutant } from './mutant';
 
-function embedded(name: string, rule: string, patch: Patch): Mutant {
-  const killers = [test('raft/embedded/embedded')];
-  return { name: `embedded: ${name}`, rule, patches: [patch], killers };
+const BASICS = test('raft/embedded/embedded');
+const DIVERGENCE = test('raft/embedded/divergence');
+const SNAPSHOTS = test('raft/embedded/snapshots');
+const CODEC = test('raft/embedded/state-codec');
+const SIMULATOR = test('cluster-test/sim/embedded/embedded-sim');
+
+/** Makes mutants of one file of `raft/embedded`. */
+function mutantsOf(module: string, rule: string, killer: Killer) {
+  const file = `raft/embedded/${module}.ts`;
+  return (name: string, old: string, next: string): Mutant => ({
+    name: `embedded: ${name}`,
+    rule,
+    patches: [{ file, old, new: next }],
+    killers: [killer],
+  });
 }
+
+const proposals = mutantsOf('program-machine', 'S26', BASICS);
+const outcomes = mutantsOf('program-machine', 'R96', DIVERGENCE);
+const agreement = mutantsOf('agreement', 'R96', DIVERGENCE);
+const gate = mutantsOf('agreement-gate', 'R96', DIVERGENCE);
+const survey = mutantsOf('state-survey', 'R49', CODEC);
+const codec = mutantsOf('state-codec', 'R49', CODEC);
 
 /** `--only=embedded` selects them. */
 export const EMBEDDED_MUTANTS: readonly Mutant[] = [
-  embedded('a command is applied in a later term than it was offered in', 'S26', {
-    file: 'raft/embedded/program-machine.ts',
-    old: `if (fence !== term) {`,
-    new: `if (false) {`,
-  }),
-  embedded("a command of an earlier start resolves today's proposal", 'S26', {
-    file: 'raft/embedded/program-machine.ts',
-    old: ` && incarnation === identity.incarnation;`,
-    new: `;`,
-  }),
-  embedded('the log is released beyond the snapshot file', 'R40', {
-    file: 'raft/embedded/program-machine.ts',
-    old: `    return this.#durable.index;`,
-    new: `    return this.#applied.index;`,
-  }),
-  embedded('a read is served without a quorum', 'R81', {
-    file: 'raft/embedded/embedded-member.ts',
-    old: `    await this.#parts.reads.confirm();\n    return query();`,
-    new: `    return query();`,
-  }),
+  proposals(
+    'a command is applied in a later term than it was offered in',
+    `if (fence !== term) {`,
+    `if (false) {`,
+  ),
+  proposals(
+    "a command of an earlier start resolves today's proposal",
+    ` && incarnation === identity.incarnation;`,
+    `;`,
+  ),
+  mutantsOf('program-machine', 'R40', BASICS)(
+    'the log is released beyond the snapshot file',
+    `    return this.snapshots.durable.meta.index;`,
+    `    return this.#applied.index;`,
+  ),
+  mutantsOf('join-parts', 'R81', BASICS)(
+    'a read is served without a quorum',
+    `    await reads.confirm();\n`,
+    ``,
+  ),
+  mutantsOf('submit', 'S26', BASICS)(
+    'an aborted proposal is still retried',
+    `proposals.withdraw(request);`,
+    `request > 0;`,
+  ),
+  outcomes('a withheld result is proposed again', `    waiting.withhold(counter);\n`, ``),
+  outcomes(
+    'a snapshot forgets the outcomes',
+    `outcomes ?? { since: meta.index, throws: [] }`,
+    `{ since: meta.index, throws: [] }`,
+  ),
+  mutantsOf('program-machine', 'R96', SIMULATOR)(
+    'a snapshot is taken of a disputed state',
+    `(query) => owner.gate.whenAgreed(query)`,
+    `async (query) => await query()`,
+  ),
+  mutantsOf('agreement-gate', 'R96', SIMULATOR)(
+    'a result is released before a majority agrees',
+    `({ index }) => index > this.#agreed`,
+    `() => false`,
+  ),
+  gate(
+    'a query runs on a disputed state',
+    `else if (this.#isAgreed()) run();`,
+    `else if (true) run();`,
+  ),
+  gate('a read waits behind endless writes', `this.#queries.length === 0 ||`, `true ||`),
+  agreement(
+    'half of the voters are a majority',
+    `[Math.floor(indexes.length / 2)]`,
+    `[Math.floor((indexes.length - 1) / 2)]`,
+  ),
+  agreement(
+    'a tie stops nobody',
+    `2 * others.length >= voters.length`,
+    `2 * others.length > voters.length`,
+  ),
+  agreement(
+    'a partial report is taken for the whole',
+    `firstOmitted === undefined ? this.#applied : firstOmitted - 1`,
+    `this.#applied`,
+  ),
+  agreement(
+    "a peer's majority is not believed",
+    `Math.min(matched, report.agreed)`,
+    `Math.min(matched, 0)`,
+  ),
+  mutantsOf('agreement', 'R96', test('raft/embedded/agreement'))(
+    'a report with a gap is compared',
+    ` || report.from > start`,
+    ``,
+  ),
+  mutantsOf('agreement', 'R96', test('raft/embedded/agreement'))(
+    'a member of 0.3.0 counts for both sides of a dispute',
+    `this.dispute() === undefined ? this.#applied : 0`,
+    `this.#applied`,
+  ),
+  mutantsOf('leader-changes', 'R96', DIVERGENCE)(
+    'a learner is promoted before it agrees',
+    `!(await reachesOwnState(parts, memberId))`,
+    `false`,
+  ),
+  mutantsOf('snapshot-keeper', 'R47', SNAPSHOTS)(
+    'a transfer serializes the state',
+    `whenAgreed(() => undefined)`,
+    `whenAgreed(() => this.save())`,
+  ),
+  mutantsOf('snapshot-file', 'R47', SNAPSHOTS)(
+    'a corrupt file is sent',
+    `crc !== viewOf(prefix).getUint32(CRC_AT)`,
+    `false`,
+  ),
+  mutantsOf('snapshot-keeper', 'R48', SNAPSHOTS)(
+    'a failed snapshot releases the log',
+    `      this.#failure = String(cause);`,
+    `      this.#failure = String(cause);\n      this.#durable = { ...this.#durable, meta: { ...this.#durable.meta, index: 40 } };`,
+  ),
+  mutantsOf('snapshot-keeper', 'R49', SNAPSHOTS)(
+    'format 2 is sent to a member that holds the format',
+    `format === 2 &&`,
+    `false &&`,
+  ),
+  survey(
+    'a shared reference is saved as JSON',
+    `this.#exceedJson(() => 'a shared reference');`,
+    ``,
+  ),
+  survey('negative zero is saved as JSON', ` || Object.is(value, -0)`, ``),
+  codec('an object gains a prototype', `Object.setPrototypeOf(each, null);`, `void each;`),
+  codec(
+    'a typed array is a view on the snapshot',
+    `new CopyingDeserializer(`,
+    `new DefaultDeserializer(`,
+  ),
 ];

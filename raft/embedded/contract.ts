@@ -1,16 +1,20 @@
 /** What a program gives to `startRaftNode`, and what it gets back. */
 
 /**
- * The state to replicate, held in memory. All three functions are synchronous. Commands and
- * snapshots are JSON values or `Uint8Array`s; the latter arrive as `Buffer`s.
+ * The state to replicate, held in memory. All three functions are synchronous. Commands are
+ * JSON values or `Uint8Array`s; the latter arrive as `Buffer`s.
  */
 export interface RaftStateMachine<Command = unknown, Result = unknown, State = unknown> {
   /**
    * Applies a committed command. It runs on every member in the same order, and again after a
-   * restart for the commands since the last snapshot, so it must be deterministic.
+   * restart for the commands since the last snapshot, so it must be deterministic. It gets the
+   * index of the log entry if it declares that parameter, without a default.
    */
-  readonly apply: (command: Command) => Result;
-  /** Returns the whole state. It is serialized at once, so it need not be a copy. */
+  apply(command: Command, index?: number): Result;
+  /**
+   * Returns the whole state, as plain data: it may have a `Map` or a shared reference, but no
+   * instance of a class. It is serialized at once, so it need not be a copy.
+   */
   readonly snapshot: () => State;
   /** Replaces the whole state with one that `snapshot` returned, here or on another member. */
   readonly restore: (state: State) => void;
@@ -36,8 +40,23 @@ export interface RaftMemberStatus {
   readonly appliedIndex: number;
   /** The index of the snapshot on disk. */
   readonly snapshotIndex: number;
+  /** The format of that snapshot. keelson 0.3.0 opens only format 1. */
+  readonly snapshotFormat: 1 | 2;
+  /** Why the last snapshot failed; undefined if it succeeded. The log grows meanwhile. */
+  readonly snapshotError: string | undefined;
+  /** Whether this member was started with `holdFormat`. */
+  readonly holdFormat: boolean;
   /** Empty while this member waits to be added. */
   readonly members: readonly MemberStatus[];
+}
+
+/** Options of `propose`. */
+export interface ProposeOptions {
+  /**
+   * Ends the wait. The call rejects with the signal's reason if nothing was written, and otherwise
+   * with `RAFT_OUTCOME_UNKNOWN`.
+   */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -46,6 +65,9 @@ export interface RaftMemberStatus {
  */
 export interface RaftMember<Command = unknown, Result = unknown> {
   /** Replicates a command, and resolves with what `apply` returned for it on this member. */
+  // eslint-disable-next-line @typescript-eslint/unified-signatures -- see the next signature
+  propose(command: Command, options?: ProposeOptions): Promise<Result>;
+  /** This signature lets `commands.map(node.propose)` compile. */
   propose(command: Command): Promise<Result>;
   /** Runs `query` once the state includes every command that any member acknowledged before. */
   read<Value>(query: () => Value): Promise<Value>;
@@ -56,6 +78,10 @@ export interface RaftMember<Command = unknown, Result = unknown> {
   addMember(id: string, address: string, options?: { readonly learner?: boolean }): Promise<void>;
   /** Removes a member, which then stops. Its id cannot be used again. Safe to repeat. */
   removeMember(id: string): Promise<void>;
+  /** Saves this member's current state, and resolves with the index of the snapshot. */
+  snapshot(): Promise<number>;
+  /** Makes the voter `id` the leader. Without an id, a leader hands over to any voter. */
+  transferLeadership(id?: string): Promise<void>;
   status(): RaftMemberStatus;
   /** Calls `listener` when the leader or the term changes. Returns how to unsubscribe. */
   onLeaderChange(listener: (status: RaftMemberStatus) => void): () => void;
@@ -64,7 +90,7 @@ export interface RaftMember<Command = unknown, Result = unknown> {
   [Symbol.asyncDispose](): Promise<void>;
   /**
    * Settles once the member has released everything. It rejects if the member failed, as after a
-   * disk error; unless that is handled, Node.js ends the process.
+   * disk error or with `RAFT_DIVERGED`; unless that is handled, Node.js ends the process.
    */
   readonly ended: Promise<'stopped' | 'removed'>;
 }

@@ -8,11 +8,14 @@ import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
 import { raftError } from '../errors';
-import type { MemberStatus, RaftMember, RaftMemberStatus } from './contract';
+import type { WalIdentity } from '../wal';
+import type { MemberStatus, ProposeOptions, RaftMember, RaftMemberStatus } from './contract';
 import { VALUE_BYTES_MAX } from './entry-codec';
 import { joinParts, stoppedError, type Parts } from './join-parts';
+import { transferAtLeader } from './leader-changes';
 import { openDirectory, REMEDY, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
+import { submit } from './submit';
 import { encodeValue } from './value-codec';
 
 type Ending = 'stopped' | 'removed';
@@ -23,6 +26,7 @@ const DRAIN_POLL_MS = 5;
 export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispose> {
   readonly ended: Promise<Ending>;
   readonly #options: EmbeddedOptions;
+  readonly #identity: WalIdentity;
   readonly #parts: Parts;
   readonly #abort = new AbortController();
   #listener: Listener | undefined;
@@ -46,6 +50,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
 
   private constructor(options: EmbeddedOptions, opened: OpenDirectory) {
     this.#options = options;
+    this.#identity = opened.wal.identity;
     const ending = new Promise<Ending>((resolve, reject) => {
       this.#end = resolve;
       this.#fail = reject;
@@ -57,19 +62,36 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     this.ended = this.#closeAfter(ending);
   }
 
-  async propose(command: unknown): Promise<unknown> {
+  async propose(command: unknown, { signal }: ProposeOptions = {}): Promise<unknown> {
     const value = encodeValue(command, 'command');
     if (value.length > VALUE_BYTES_MAX) {
       throw new RangeError(`command has ${value.length} bytes; the limit is ${VALUE_BYTES_MAX}`);
     }
     this.#requireRunning();
-    return this.#parts.submit('command', value);
+    if (signal?.aborted === true) throw signal.reason;
+    const { memberId, incarnation } = this.#identity;
+    return submit(this.#parts.proposals, { memberId, incarnation, kind: 'command', value }, signal);
   }
 
   async read<Value>(query: () => Value): Promise<Value> {
     this.#requireRunning();
-    await this.#parts.reads.confirm();
-    return query();
+    return this.#parts.read(query);
+  }
+
+  async snapshot(): Promise<number> {
+    this.#requireRunning();
+    return this.#parts.read(() => this.#parts.machine.snapshots.save());
+  }
+
+  async transferLeadership(name?: string): Promise<void> {
+    this.#requireRunning();
+    const { node, changes } = this.#parts;
+    if (name !== undefined) {
+      await changes.request({ kind: 'transfer', memberId: this.#options.idOf(name), name });
+      await this.#catchUp();
+    } else if (node.leadership().isLeader) {
+      await transferAtLeader(node);
+    }
   }
 
   async addMember(name: string, address: string, { learner = false } = {}): Promise<void> {
@@ -106,6 +128,9 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       term,
       appliedIndex: machine.applied().index,
       snapshotIndex: machine.durableAppliedIndex(),
+      snapshotFormat: machine.snapshots.durable.format,
+      snapshotError: machine.snapshots.failure,
+      holdFormat: this.#options.holdFormat,
       members: this.#members(),
     };
   }
@@ -139,6 +164,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       return await ending;
     } catch (error) {
       this.#state = 'failed';
+      this.#options.logger.error('the member failed', { error: String(error) });
       throw error;
     } finally {
       await this.#close();
@@ -158,14 +184,14 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   async #close(): Promise<void> {
-    const { node, machine, proposals, reads, changes, peers } = this.#parts;
-    for (const part of [peers, changes, proposals, reads]) part.stop();
+    const { node, machine, proposals, reads, changes, peers, gate } = this.#parts;
+    for (const part of [peers, changes, proposals, reads, gate]) part.stop();
     this.#abort.abort();
     try {
       await node.close();
     } finally {
       await this.#listener?.close();
-      await machine.close();
+      await machine.snapshots.close();
     }
   }
 

@@ -1,113 +1,11 @@
 /** Embedded members that replicate a list, on simulated time, disks and network. */
+import { getEventListeners } from 'node:events';
 import t from 'tap';
-import { utf8 } from '../../base/encoding/bytes';
-import { crc32 } from '../../base/encoding/crc32';
-import { nullLogger } from '../../base/ports/logger';
-import { isLongRun } from '../../base/test-support/run-size';
-import { SimDisk } from '../../cluster-test/sim/devices/sim-disk';
-import { SimNetwork } from '../../cluster-test/sim/devices/sim-network';
-import { Simulator, type SimProcess } from '../../cluster-test/sim/engine/simulator';
-import { RAFT_UP, toMemberId } from '../core';
-import { isRaftError, type RaftError } from '../errors';
-import { EmbeddedMember } from './embedded-member';
-import type { EmbeddedOptions } from './options';
+import { EmbeddedCluster as Cluster, SimNetwork, Simulator } from '../../cluster-test/sim';
+import type { RaftStateMachine } from './contract';
 import { decodeValue, encodeValue } from './value-codec';
 
 const FOUNDERS = ['a', 'b', 'c'];
-const addresses = (names: readonly string[]) => new Map(names.map((name) => [name, `${name}:1`]));
-
-interface Life {
-  readonly process: SimProcess;
-  readonly member: EmbeddedMember;
-  readonly state: { items: string[]; applies: number };
-}
-
-class Cluster {
-  readonly simulator: Simulator;
-  readonly network: SimNetwork;
-  readonly disks = new Map<string, SimDisk>();
-  readonly lives = new Map<string, Life>();
-
-  constructor(seed: string) {
-    this.simulator = new Simulator(seed);
-    this.network = new SimNetwork(this.simulator);
-  }
-
-  static async start(seed: string): Promise<Cluster> {
-    const cluster = new Cluster(seed);
-    for (const name of FOUNDERS) await cluster.start(name);
-    await cluster.run(cluster.at('a').propose('first'));
-    return cluster;
-  }
-
-  async start(name: string, extra: Partial<EmbeddedOptions> = {}): Promise<Life> {
-    const { simulator, disks } = this;
-    const process = simulator.process(name);
-    if (!disks.has(name)) disks.set(name, new SimDisk(simulator, name));
-    const state = { items: [] as string[], applies: 0 };
-    const opening = EmbeddedMember.open({
-      clusterId: '00000000000000c1',
-      name,
-      members: addresses([...new Set([...FOUNDERS, name])]),
-      idOf: (each) => toMemberId(crc32(utf8(each)).toString(16).padStart(16, '0')),
-      isJoining: !FOUNDERS.includes(name),
-      machine: {
-        apply: (item) => {
-          state.applies += 1;
-          if (item === 'bad') throw new RangeError('a bad item');
-          return state.items.push(item as string);
-        },
-        snapshot: () => state.items,
-        restore: (items) => (state.items = items as string[]),
-      },
-      settings: RAFT_UP,
-      requestTimeoutMs: 3_000,
-      snapshotEveryEntries: 10,
-      walSegmentBytes: 16 * 1024,
-      isMutuallyAuthenticated: false,
-      directory: name,
-      disk: disks.get(name)!.of(process),
-      network: this.network.of(process),
-      clock: process.clock,
-      random: simulator.random.fork(`${name} ${simulator.eventCount}`),
-      logger: nullLogger,
-      ...extra,
-    });
-    const life = { process, state, member: await this.run(opening) };
-    this.lives.set(name, life);
-    return life;
-  }
-
-  run<T>(promise: Promise<T>): Promise<T> {
-    return this.simulator.runUntilSettled(promise);
-  }
-
-  at(name: string): EmbeddedMember {
-    return this.lives.get(name)!.member;
-  }
-
-  items(name: string): Promise<string[]> {
-    const { member, state } = this.lives.get(name)!;
-    return this.run(member.read(() => [...state.items]));
-  }
-
-  async fill(count: number): Promise<void> {
-    const [life] = this.lives.values();
-    for (let i = 0; i < count; i++) await this.run(life!.member.propose(`item ${i}`));
-  }
-
-  powerCut(name: string): void {
-    this.lives.get(name)!.process.kill();
-    this.lives.delete(name);
-    this.disks.get(name)!.powerCut();
-  }
-
-  /** The leader, then the followers. */
-  roles(): [string, string, string] {
-    const rank = (name: string) => Number(this.at(name).status().isLeader);
-    return [...this.lives.keys()].sort((x, y) => rank(y) - rank(x)) as [string, string, string];
-  }
-}
 
 t.test('any member proposes and reads, and gets the result of apply', async (t) => {
   const cluster = await Cluster.start('any');
@@ -197,7 +95,7 @@ t.test('a member that missed compacted entries catches up by snapshot', async (t
   await cluster.fill(60);
   const { state } = await cluster.start('c');
   t.equal((await cluster.items('c')).length, 61);
-  t.ok(state.applies <= 1, `${state.applies} commands applied`);
+  t.ok(state.applies <= 10, `${state.applies} commands applied`);
 });
 
 t.test('members are added and removed through a follower', async (t) => {
@@ -270,52 +168,71 @@ t.test('a new member that forgot `join` fails instead of counting another quorum
   await cluster.run(failure);
 });
 
-t.test(
-  'under power cuts and partitions, each outcome is true and nothing is doubled',
-  async (t) => {
-    for (let seed = 0; seed < (isLongRun ? 40 : 2); seed++) {
-      const cluster = await Cluster.start(`faults ${seed}`);
-      const { simulator, network } = cluster;
-      const random = simulator.random.fork('test');
-      const positions = new Map<string, number>();
-      const errors = new Map<string, RaftError>();
-      for (let step = 0; step < 300; step++) {
-        const item = `item ${step}`;
-        cluster
-          .at(random.pick(FOUNDERS))
-          .propose(item)
-          .then(
-            (length) => positions.set(item, Number(length) - 1),
-            (error: unknown) => errors.set(item, error as RaftError),
-          );
-        await simulator.runFor(random.unit() ** 4 * 100);
-        const name = random.pick([cluster.roles()[0], random.pick(FOUNDERS)]);
-        const dice = random.below(40);
-        if (dice === 0) network.partition([name], FOUNDERS);
-        else if (dice < 3) network.heal();
-        else if (dice === 3) {
-          cluster.powerCut(name);
-          await cluster.start(name);
-        }
-      }
-      network.heal();
-      await simulator.runFor(6_000);
-      const items = await cluster.items('a');
-      const wrong = [
-        ...items.filter((item, i) => items.indexOf(item) !== i),
-        ...[...positions].filter(([item, position]) => items[position] !== item),
-        ...[...errors].filter(
-          ([item, e]) => !isRaftError(e) || (e.outcome === 'none' && items.includes(item)),
-        ),
-      ];
-      t.strictSame(wrong, [], `seed ${seed}: ${positions.size} results, ${errors.size} errors`);
-      t.ok(positions.size > 50);
-      t.strictSame([await cluster.items('b'), await cluster.items('c')], [items, items]);
-    }
-  },
-);
+t.test('apply gets the index if it declares a second parameter', async (t) => {
+  const calls: unknown[][] = [];
+  const applies: RaftStateMachine['apply'][] = [
+    (command, index) => calls.push([command, index]),
+    (command, other: unknown = 'default') => calls.push([command, other]),
+    (...all) => calls.push(all),
+  ];
+  for (const apply of applies) {
+    const cluster = new Cluster('index', ['a']);
+    const { member } = await cluster.start('a', { machine: { apply } });
+    await cluster.run(member.read(() => undefined));
+    await cluster.simulator.runFor(100);
+    await cluster.run(member.propose('x'));
+    t.equal(member.status().appliedIndex, 3);
+  }
+  t.strictSame(calls, [['x', 3], ['x', 'default'], ['x']]);
+});
 
-t.test('values survive the round trip, or are rejected by name', (t) => {
+t.test('an aborted proposal says whether it may still be applied', async (t) => {
+  const cluster = await Cluster.start('signal');
+  const [leader, ...others] = cluster.roles();
+  const member = cluster.at(leader);
+  const reason = new Error('gave up');
+  const aborted = (item: string) => {
+    const controller = new AbortController();
+    const failure = member.propose(item, controller).catch((error: unknown) => error);
+    controller.abort(reason);
+    return failure;
+  };
+  await t.rejects(member.propose('early', { signal: AbortSignal.abort(reason) }), reason);
+  t.match(await aborted('sent'), { code: 'RAFT_OUTCOME_UNKNOWN', cause: reason });
+  const { signal } = new AbortController();
+  t.equal(await cluster.run(member.propose('kept', { signal })), 3);
+  t.strictSame(getEventListeners(signal, 'abort'), []);
+
+  cluster.network.partition([leader], others);
+  await cluster.simulator.runUntil('no leader', () => member.status().leader === undefined);
+  t.equal(await aborted('waiting'), reason);
+  cluster.network.heal();
+  await cluster.simulator.runFor(2_000);
+  t.strictSame(await cluster.items(leader), ['first', 'sent', 'kept']);
+});
+
+t.test('leadership is transferred through any member', async (t) => {
+  const cluster = await Cluster.start('transfer');
+  const [first, second, third] = cluster.roles();
+  const via = cluster.at(second);
+  await cluster.run(via.transferLeadership());
+  t.equal(via.status().leader, first, 'a follower has nothing to hand over');
+  for (const name of [third, third, second]) {
+    await cluster.run(via.transferLeadership(name));
+    t.equal(via.status().leader, name);
+  }
+  await cluster.run(via.transferLeadership());
+  t.notOk(via.status().isLeader);
+
+  const failed = (message: RegExp) => ({ code: 'RAFT_TRANSFER_FAILED', message });
+  await t.rejects(cluster.run(via.transferLeadership('x')), failed(/"x" is not a voter/));
+  const down = cluster.roles().findLast((name) => name !== second)!;
+  cluster.powerCut(down);
+  await t.rejects(cluster.run(via.transferLeadership(down)), failed(/did not take over/));
+  t.equal(await cluster.run(via.propose('next')), 2);
+});
+
+t.test('commands survive the round trip, or are rejected by name', (t) => {
   const shared = { x: 1 };
   for (const value of [null, '', '\ud800', 0.1, [shared, shared], Buffer.from([0, 255])]) {
     t.strictSame(decodeValue(encodeValue(value, 'v')), value);

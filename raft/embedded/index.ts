@@ -1,4 +1,10 @@
 /** Raft embedded in a program, for its own state machine: what `startRaftNode` runs. */
-export type { MemberStatus, RaftMember, RaftMemberStatus, RaftStateMachine } from './contract';
+export type {
+  MemberStatus,
+  ProposeOptions,
+  RaftMember,
+  RaftMemberStatus,
+  RaftStateMachine,
+} from './contract';
 export { EmbeddedMember } from './embedded-member';
 export type { EmbeddedOptions } from './options';

@@ -2,7 +2,7 @@
  * The parts of an embedded member, joined around its open directory.
  *
  *   propose -> ProposalTracker --+                    +-- ProgramMachine -> the program's apply
- *   read ----> LinearizableRead -+---- RaftNode ------+
+ *   read ----> LinearizableRead -+---- RaftNode ------+   Agreement, AgreementGate
  *   members -> MemberChanges ----+                    +-- WAL, PeerTransport
  */
 import { KeelsonError } from '../../base/error';
@@ -19,27 +19,27 @@ import {
   type Proposer,
 } from '../service';
 import { PeerTransport, type PeerOptions } from '../transport';
-import { encodeEntry, type ProposalEntry } from './entry-codec';
+import { describeDispute } from './dispute-text';
+import { joinState, type StateParts } from './join-state';
 import { MemberChanges } from './member-changes';
 import { configuredMembers, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
-import { ProgramMachine } from './program-machine';
-import { encodeValue } from './value-codec';
-
-/** The format of entries and snapshots. It differs from the store's, so that the two never talk. */
-const SCHEMA = 1001;
+import { isOutcomeReport } from './outcomes';
+import type { ProgramMachine } from './program-machine';
+import { submit } from './submit';
+import { decodeValue, encodeValue } from './value-codec';
+import { ownVersion, SCHEMA } from './versions';
 
 /** What a running member holds. */
-export interface Parts {
+export interface Parts extends StateParts {
   readonly node: RaftNode;
   readonly transport: PeerTransport;
-  readonly machine: ProgramMachine;
   readonly proposals: ProposalTracker<unknown>;
   readonly reads: LinearizableRead;
   readonly changes: MemberChanges;
   readonly peers: MemberPeers;
-  /** Replicates an encoded value; resolves with the result of applying it. */
-  readonly submit: (kind: ProposalEntry['kind'], value: Uint8Array) => Promise<unknown>;
+  /** Calls `query` on a state that is current, and that a majority has. */
+  readonly read: <Value>(query: () => Value) => Promise<Value>;
 }
 
 /** How a member ends without being stopped. */
@@ -57,24 +57,26 @@ export function joinParts(
   const { clock, settings, requestTimeoutMs: deadlineMs } = options;
   const { identity } = opened.wal;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
-  const machine: ProgramMachine = new ProgramMachine(options, opened.snapshot, {
-    identity,
+  const explain = (message: string): string => `${message}${likelyCause(transport, state)}`;
+  const createError: CreateError = (kind, message) =>
+    kind === 'stopped' ? stoppedError(message) : raftError(CODES[kind], explain(message));
+  const state: StateParts = joinState(options, opened, {
+    transport: () => transport,
     proposals: () => proposals,
     onApplied: (index) => {
       reads.applied(index);
       peers.update();
     },
+    createError,
     onFailure: endings.onFailure,
   });
+  const { machine, gate } = state;
   const transport = createTransport(options, opened, machine, {
     onDismissed: endings.onDismissed,
-    onApplication: (from, data) => changes.receive(from, data),
+    onApplication: (from, data) => route({ ...state, changes }, from, data),
   });
-  const node = createNode(options, opened, machine, transport, () => peers);
-  const explain = (message: string): string => `${message}${likelyCause(transport, machine)}`;
+  const node = createNode(options, opened, state, transport, () => peers);
   const proposer = proposerOf(node, explain);
-  const createError: CreateError = (kind, message) =>
-    kind === 'stopped' ? stoppedError(message) : raftError(CODES[kind], explain(message));
   const shared = { proposer, clock, deadlineMs, createError };
   const proposals = new ProposalTracker<unknown>(shared);
   const reads = new LinearizableRead({
@@ -82,33 +84,57 @@ export function joinParts(
     appliedIndex: () => machine.applied().index,
     roundTimeoutMs: electionTimeoutMs,
   });
-  const { memberId, incarnation } = identity;
-  const submit: Parts['submit'] = (kind, value) =>
-    proposals.track((fence, counter) =>
-      encodeEntry({ fence, memberId, incarnation, counter, kind, value }),
-    );
+  const read = async <Value>(query: () => Value): Promise<Value> => {
+    const giveUpMs = clock.monotonicMs() + deadlineMs;
+    await reads.confirm();
+    return gate.whenAgreed(query, giveUpMs);
+  };
   const peers = new MemberPeers({
-    memberId,
+    memberId: identity.memberId,
     table: () => machine.table,
     seeds: configuredMembers(options),
     transport: { setPeers: (all) => transport.setPeers(withConfiguredAddresses(options, all)) },
     proposer,
-    submit: (record) =>
-      submit('logId', encodeValue({ ...record, founders: machine.table.founders }, 'record')),
+    submit: (record) => {
+      const value = encodeValue({ ...record, founders: machine.table.founders }, 'record');
+      return submit(proposals, { ...identity, kind: 'logId', value });
+    },
     onChange: () => undefined,
     own: identity,
   });
   const changes = new MemberChanges({
     ...shared,
     node,
+    agreement: state.agreement,
     identity,
     table: () => machine.table,
-    confirm: () => reads.confirm(),
+    // A leader whose state is disputed must not choose the voters that decide the dispute.
+    confirm: () => read(() => undefined),
     attemptMs: 2 * electionTimeoutMs,
     send: (data, to) => transport.sendApplication(data, to),
     onFailure: endings.onFailure,
   });
-  return { node, transport, machine, proposals, reads, changes, peers, submit };
+  return { ...state, node, transport, proposals, reads, changes, peers, read };
+}
+
+/** A malformed message must not end the process (R93); its sender times out. */
+function route(
+  { agreement, gate, changes }: StateParts & Pick<Parts, 'changes'>,
+  from: MemberId,
+  data: Uint8Array,
+): void {
+  let message: unknown;
+  try {
+    message = decodeValue(data);
+  } catch {
+    return;
+  }
+  if (isOutcomeReport(message)) {
+    agreement.receive(from, message);
+    gate.update();
+  } else {
+    changes.receive(from, message);
+  }
 }
 
 /** The error of a request that a stopped member did not begin. */
@@ -136,6 +162,7 @@ function createTransport(
     isRemovedMember: (id) => machine.table.removed.has(id),
     isMutuallyAuthenticated,
     storeSchema: SCHEMA,
+    storeSchemaMax: ownVersion(options),
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,
     random: random.fork('transport'),
@@ -146,7 +173,7 @@ function createTransport(
 function createNode(
   options: EmbeddedOptions,
   { wal }: OpenDirectory,
-  machine: ProgramMachine,
+  { machine, agreement, gate }: StateParts,
   transport: PeerTransport,
   peers: () => MemberPeers,
 ): RaftNode {
@@ -162,7 +189,11 @@ function createNode(
     stateMachine: machine,
     retention: { ...DEFAULT_LOG_RETENTION, catchUpEntries: half, releaseEveryEntries: half },
     isRemovedMember: (id) => machine.table.removed.has(id),
-    onFirstContact: (id, logId, incarnation) => peers().contact(id, logId, incarnation),
+    onFirstContact: (id, logId, incarnation) => {
+      agreement.restarted(id);
+      gate.update();
+      peers().contact(id, logId, incarnation);
+    },
     clock,
     random: random.fork('raft'),
     logger,
@@ -199,7 +230,10 @@ const CODES: Readonly<Record<Exclude<FailureKind, 'stopped'>, RaftErrorCode>> = 
 };
 
 /** What a user should check first when requests time out. */
-function likelyCause(transport: PeerTransport, { table }: ProgramMachine): string {
+function likelyCause(transport: PeerTransport, { machine, agreement }: StateParts): string {
+  const { table } = machine;
+  const dispute = agreement.dispute();
+  if (dispute !== undefined) return `. Members disagree: ${describeDispute(dispute, table)}`;
   if (table.members.size === 0) return '. This member is waiting to be added with addMember';
   const unreachable = transport.peers().flatMap(({ id, address, reason }) => {
     const name = table.members.get(id)?.name;

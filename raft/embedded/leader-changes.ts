@@ -1,13 +1,17 @@
-/** Membership changes at the leader. A change that is already in effect succeeds. */
+/** Changes of members or leader, at the leader. A change that is already in effect succeeds. */
 import { isRecord } from '../../base/arguments/check-fields';
 import { isHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
+import { delay, type Clock } from '../../base/ports/clock';
 import type { ConfChangeKind, MemberId } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { RaftNode } from '../node';
 import type { PeerAddress } from '../service';
+import type { Agreement } from './agreement';
 import type { MemberTable } from './member-table';
 import { encodeValue } from './value-codec';
+
+const POLL_MS = 10;
 
 /** One step of a change. It travels between members as JSON. */
 export type MemberRequest =
@@ -17,14 +21,19 @@ export type MemberRequest =
       readonly name: string;
       readonly address: string;
     }
-  | { readonly kind: 'promote' | 'remove'; readonly memberId: MemberId; readonly name: string };
+  | {
+      readonly kind: 'promote' | 'remove' | 'transfer';
+      readonly memberId: MemberId;
+      readonly name: string;
+    };
 
 /** For what a peer sent, which may run a later version. */
 export function isMemberRequest(value: unknown): value is MemberRequest {
   if (!isRecord(value) || !isHexId(value['memberId'])) return false;
   const { kind, name, address } = value;
   if (typeof name !== 'string') return false;
-  return kind === 'add' ? typeof address === 'string' : kind === 'promote' || kind === 'remove';
+  if (kind === 'add') return typeof address === 'string';
+  return kind === 'promote' || kind === 'remove' || kind === 'transfer';
 }
 
 /** The leader's parts. */
@@ -33,6 +42,10 @@ export interface LeaderParts {
   readonly table: () => MemberTable;
   /** Resolves when the table is current. */
   readonly confirm: () => Promise<unknown>;
+  readonly agreement: Agreement;
+  readonly clock: Clock;
+  /** How long to wait for the leader's response before asking again. */
+  readonly attemptMs: number;
 }
 
 /** Resolves when the change is applied here; rejects as `RaftNode.proposeConfChange` does. */
@@ -41,6 +54,7 @@ export async function changeAtLeader(parts: LeaderParts, request: MemberRequest)
   await confirm();
   const { members, removed } = table();
   const { memberId, name } = request;
+  if (request.kind === 'transfer') return transferAtLeader(node, request);
   if (removed.has(memberId)) {
     if (request.kind === 'remove') return;
     throw refused(`"${name}" was removed, and its id cannot be reused`);
@@ -57,12 +71,47 @@ export async function changeAtLeader(parts: LeaderParts, request: MemberRequest)
   } else if (request.kind === 'remove') {
     await propose(node, 'remove', memberId, []);
   } else if (!node.confState().voters.includes(memberId)) {
+    if (!(await reachesOwnState(parts, memberId))) throw notCaughtUp(name);
     await propose(node, 'addVoter', memberId, []).catch((error: unknown) => {
       const isBehind =
         hasCode(error, 'RAFT_CONF_CHANGE_REFUSED') && error.details['reason'] === 'notCaughtUp';
       throw isBehind ? notCaughtUp(name) : error;
     });
   }
+}
+
+/** Hands leadership to `target`, or to the most up-to-date voter. */
+export async function transferAtLeader(
+  node: RaftNode,
+  target?: Pick<MemberRequest, 'memberId' | 'name'>,
+): Promise<void> {
+  const outcome = await node.transferLeadership(target?.memberId);
+  const { leaderId } = node.leadership();
+  if (target === undefined ? outcome.kind === 'done' : leaderId === target.memberId) return;
+  const reason = outcome.kind === 'done' ? 'notLeader' : outcome.reason;
+  if (reason === 'notLeader') throw raftError('RAFT_NOT_LEADER', 'Another member leads now');
+  const who = target === undefined ? 'the chosen voter' : `"${target.name}"`;
+  const texts: Partial<Record<typeof reason, string>> = {
+    notVoter: `${who} is not a voter`,
+    noTarget: 'no other voter is reachable',
+    busy: 'another transfer is in progress',
+  };
+  const message = `Leadership transfer failed: ${texts[reason] ?? `${who} did not take over`}`;
+  throw raftError('RAFT_TRANSFER_FAILED', message, { details: { reason } });
+}
+
+/**
+ * Raft promotes a learner that has the log. As a voter, one that is still replaying it would not
+ * respond, and one with other outcomes could tie the vote and stop the cluster (R96).
+ */
+async function reachesOwnState(parts: LeaderParts, id: MemberId): Promise<boolean> {
+  const { agreement, clock, attemptMs } = parts;
+  const index = agreement.appliedIndex;
+  const giveUpMs = clock.monotonicMs() + attemptMs / 2;
+  while (!agreement.hasMatched(id, index) && clock.monotonicMs() < giveUpMs) {
+    await delay(clock, POLL_MS);
+  }
+  return agreement.hasMatched(id, index);
 }
 
 async function propose(
@@ -83,6 +132,6 @@ function notCaughtUp(name: string): RaftError {
   return raftError(
     'RAFT_CONF_CHANGE_BUSY',
     `"${name}" was added as a learner, but has not caught up. Check that it runs with ` +
-      '"join: true" and call addMember again, or remove it',
+      '"join: true" and the same program, and call addMember again, or remove it',
   );
 }

@@ -1,9 +1,9 @@
 /**
- * Membership changes from any member. Only the leader can decide one, so a follower sends it there
- * as an application message (N10). Those may be lost, and every step is idempotent, so it is simply
- * repeated until its deadline.
+ * Membership changes and leadership transfers from any member. Only the leader can decide one, so a
+ * follower sends it there as an application message (N10). Those may be lost, and every step is
+ * idempotent, so it is simply repeated until its deadline.
  */
-import { delay, type Clock } from '../../base/ports/clock';
+import { delay } from '../../base/ports/clock';
 import type { MemberId } from '../core';
 import { isRaftError, raftError, type RaftError, type RaftErrorCode } from '../errors';
 import type { CreateError } from '../service';
@@ -14,17 +14,14 @@ import {
   type LeaderParts,
   type MemberRequest,
 } from './leader-changes';
-import { decodeValue, encodeValue } from './value-codec';
+import { encodeValue } from './value-codec';
 
 const RETRY_DELAY_MS = 20;
 
 /** Options of {@link MemberChanges}. */
 export interface MemberChangesOptions extends LeaderParts {
   readonly identity: WalIdentity;
-  readonly clock: Clock;
   readonly deadlineMs: number;
-  /** How long to wait for the leader's response before asking again. */
-  readonly attemptMs: number;
   readonly send: (data: Uint8Array, to: MemberId) => void;
   readonly createError: CreateError;
   readonly onFailure: (error: unknown) => void;
@@ -61,12 +58,12 @@ export class MemberChanges {
       if (clock.monotonicMs() >= giveUpMs) throw inDoubt ?? error;
       await delay(clock, RETRY_DELAY_MS);
     }
-    throw inDoubt ?? createError('stopped', 'Membership change rejected: the member has stopped');
+    throw inDoubt ?? createError('stopped', 'Request rejected: the member has stopped');
   }
 
-  /** Takes an application message from a peer. */
-  receive(from: MemberId, data: Uint8Array): void {
-    const envelope = decodeEnvelope(data);
+  /** Takes a decoded application message from a peer, and ignores one of another kind. */
+  receive(from: MemberId, message: unknown): void {
+    const envelope = message as Envelope | null;
     if (envelope?.kind === 'request' && isMemberRequest(envelope.request)) {
       const { key } = envelope;
       void this.#serve(envelope.request).then((failure) => {
@@ -91,7 +88,7 @@ export class MemberChanges {
     if (this.#isStopped) return raftError('RAFT_NOT_LEADER', 'The member has stopped');
     const { leaderId, isLeader } = node.leadership();
     if (leaderId === undefined) {
-      return createError('noLeader', 'Membership change rejected: no leader') as RaftError;
+      return createError('noLeader', 'Request rejected: no leader') as RaftError;
     }
     const key = `${identity.incarnation}/${++this.#lastCounter}`;
     return new Promise((resolve) => {
@@ -129,20 +126,12 @@ export class MemberChanges {
   }
 }
 
-/** A malformed message must not end the process (R93); its sender times out. */
-function decodeEnvelope(data: Uint8Array): Envelope | undefined {
-  try {
-    return decodeValue(data) as Envelope | undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 /** An unreachable quorum may be transient: a new leader has not had all voters respond yet. */
 function isFinal({ code, details }: RaftError): boolean {
+  if (code === 'RAFT_TRANSFER_FAILED') return details['reason'] !== 'busy';
   return code === 'RAFT_CONF_CHANGE_REFUSED' && details['reason'] !== 'quorumUnreachable';
 }
 
 function unknown(reason: string): RaftError {
-  return raftError('RAFT_OUTCOME_UNKNOWN', `Membership change outcome unknown: ${reason}`);
+  return raftError('RAFT_OUTCOME_UNKNOWN', `Request outcome unknown: ${reason}`);
 }

@@ -17,7 +17,9 @@ import {
   SNAPSHOT_FILE,
   type StoredSnapshot,
 } from './snapshot-file';
-import { encodeValue } from './value-codec';
+import { encodeState } from './state-codec';
+import { encodeJson, isJsonLike } from './value-codec';
+import { HELD_BY_OPTION } from './versions';
 
 const WAL_DIRECTORY = 'wal';
 const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp)$/;
@@ -75,12 +77,25 @@ async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory>
 }
 
 function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
-  const { clusterId, name, isJoining, machine, idOf } = options;
+  const { clusterId, name, isJoining, idOf } = options;
   const table = foundingTable(isJoining ? [] : configuredMembers(options));
   const confState = simpleConfState(table.founders.map(idOf));
   const meta = { index: 0 as Index, term: 0 as Term, confState };
-  const state = encodeValue(machine.snapshot(), 'snapshot()');
-  return { clusterId, name, meta, isInstalled: false, table, state };
+  return { clusterId, name, meta, isInstalled: false, table, state: firstState(options) };
+}
+
+/**
+ * What only approximates JSON, such as an object with a getter, may still start as that JSON: every
+ * founder restores it at once, so all begin alike. They would not if some held the format.
+ */
+function firstState({ machine, holdFormat, isJoining }: EmbeddedOptions): Uint8Array {
+  const state = machine.snapshot();
+  try {
+    return encodeState(state, holdFormat ? HELD_BY_OPTION : undefined);
+  } catch (error) {
+    if ((holdFormat && !isJoining) || !isJsonLike(state)) throw error;
+    return encodeJson(state);
+  }
 }
 
 function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined): Promise<Wal> {

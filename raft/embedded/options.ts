@@ -21,6 +21,8 @@ export interface EmbeddedOptions {
   readonly settings: RaftSettings;
   readonly requestTimeoutMs: number;
   readonly snapshotEveryEntries: number;
+  /** Write and accept only snapshots that 0.3.0 can open. */
+  readonly holdFormat: boolean;
   /** Default: that of `raft/limits`. */
   readonly walSegmentBytes?: number;
   readonly isMutuallyAuthenticated: boolean;

@@ -1,26 +1,26 @@
 /**
  * The driver's `StateMachine` for a program's `apply`, `snapshot` and `restore` (Raft §5.1).
  *
- * The state lives in memory. It is durable as of the snapshot file, which is rewritten in the
- * background when enough has been applied; the WAL is released only up to that file (R40).
+ * The state lives in memory. It is durable as of the snapshot file, and the WAL is released only up
+ * to that file (R40). Results and snapshots leave through the agreement gate (R96).
  */
 import { types } from 'node:util';
 import { assert } from '../../base/assert';
-import { Serial } from '../../base/async/serial';
-import { concatBytes } from '../../base/encoding/bytes';
-import { randomHexId } from '../../base/encoding/hex-id';
 import {
   decodeConfChange,
   type ConfState,
   type Entry,
   type Index,
+  type MemberId,
   type SnapshotMeta,
 } from '../core';
-import { raftError } from '../errors';
+import { raftError, type RaftError } from '../errors';
 import type { StateMachine } from '../node';
 import type { PeerAddress, ProposalTracker } from '../service';
 import type { SnapshotSink, StateSnapshot } from '../transport';
 import type { WalIdentity } from '../wal';
+import type { Agreement } from './agreement';
+import type { AgreementGate } from './agreement-gate';
 import { decodeEntry, type ProposalEntry } from './entry-codec';
 import {
   afterConfChange,
@@ -29,38 +29,40 @@ import {
   storeTable,
   type LogIdEntry,
   type MemberTable,
-  type StoredTable,
 } from './member-table';
 import type { EmbeddedOptions } from './options';
-import { encodeSnapshotFile, SNAPSHOT_FILE, type StoredSnapshot } from './snapshot-file';
-import { decodeValue, encodeValue } from './value-codec';
+import { lastOutcomes } from './outcomes';
+import type { StoredSnapshot } from './snapshot-file';
+import { SnapshotKeeper } from './snapshot-keeper';
+import { decodeState, encodeState } from './state-codec';
+import { decodeValue } from './value-codec';
 
 /**
- * The WAL is held in memory too, so large commands make a snapshot due early. Never before they
- * outweigh the state, or a growing state would cost quadratic time.
+ * The throws that a snapshot keeps, for a peer that replays its log. That covers about three
+ * snapshot intervals: its own, and the log that the leader retains.
  */
-const SNAPSHOT_EVERY_BYTES = 16 * 1024 * 1024;
+const THROWS_KEPT = { intervals: 4, min: 1_000, max: 100_000 } as const;
 
-/** The rest of the member. It is used only once entries arrive. */
+/** The rest of the member. Its functions are called only once entries arrive. */
 export interface MachineOwner {
   readonly identity: WalIdentity;
+  readonly agreement: Agreement;
+  readonly gate: AgreementGate;
   readonly proposals: () => ProposalTracker<unknown>;
   /** The applied index has risen, and the member table may have changed. */
   readonly onApplied: (index: number) => void;
-  readonly onFailure: (error: unknown) => void;
+  /** Why snapshots must stay in format 1; undefined if they need not. */
+  readonly formatHeldBy: () => string | undefined;
+  readonly takesFormat2: (id: MemberId) => boolean;
 }
 
 /** Applies entries to the program's state and to the member table. */
 export class ProgramMachine implements StateMachine {
+  readonly snapshots: SnapshotKeeper;
   readonly #options: EmbeddedOptions;
   readonly #owner: MachineOwner;
-  readonly #writes = new Serial();
   #applied: SnapshotMeta;
   #table: MemberTable;
-  #durable: { readonly index: Index; readonly bytes: number };
-  #bytesSinceSnapshot = 0;
-  #isSaving = false;
-  #received: StoredSnapshot | undefined;
 
   /** Restores the program's state from `snapshot`. */
   constructor(options: EmbeddedOptions, snapshot: StoredSnapshot, owner: MachineOwner) {
@@ -68,8 +70,13 @@ export class ProgramMachine implements StateMachine {
     this.#owner = owner;
     this.#applied = snapshot.meta;
     this.#table = loadTable(snapshot.table);
-    this.#durable = { index: snapshot.meta.index, bytes: snapshot.state.length };
-    this.#restore(snapshot);
+    this.snapshots = new SnapshotKeeper(options, snapshot, {
+      capture: () => this.#capture(),
+      whenAgreed: (query) => owner.gate.whenAgreed(query),
+      onSaved: ({ outcomes }) => owner.agreement.forgetUpTo(outcomes?.since ?? 0),
+      takesFormat2: owner.takesFormat2,
+    });
+    this.#restore(snapshot, decodeState(snapshot.state));
   }
 
   get table(): MemberTable {
@@ -81,78 +88,57 @@ export class ProgramMachine implements StateMachine {
   }
 
   durableAppliedIndex(): Index {
-    return this.#durable.index;
+    return this.snapshots.durable.meta.index;
   }
 
-  apply(entries: readonly Entry[], confState: ConfState): Promise<void> {
-    for (const entry of entries) {
-      if (entry.kind === 'confChange') this.#applyConfChange(entry, confState);
-      else if (entry.data.length > 0) this.#applyProposal(decodeEntry(entry.data), entry.term);
-      this.#applied = { index: entry.index, term: entry.term, confState };
-      this.#bytesSinceSnapshot += entry.data.length;
+  async apply(entries: readonly Entry[], confState: ConfState): Promise<void> {
+    const { agreement, gate, proposals, onApplied } = this.#owner;
+    const pause = gate.pause();
+    if (pause !== undefined) await pause;
+    try {
+      for (const entry of entries) {
+        if (entry.kind === 'confChange') this.#applyConfChange(entry, confState);
+        else if (entry.data.length > 0) this.#applyProposal(decodeEntry(entry.data), entry);
+        this.#applied = { index: entry.index, term: entry.term, confState };
+      }
+    } catch (error) {
+      // The state is somewhere within the batch, and the driver has yet to learn of the failure.
+      gate.stop();
+      throw error;
     }
-    this.#owner.proposals().termApplied(this.#applied.term);
-    this.#owner.onApplied(this.#applied.index);
-    if (this.#isSnapshotDue()) this.#saveInBackground();
-    return Promise.resolve();
+    agreement.applied(this.#applied.index);
+    gate.update();
+    proposals().termApplied(this.#applied.term);
+    onApplied(this.#applied.index);
+    this.snapshots.applied(entries);
   }
 
-  snapshot(): Promise<StateSnapshot> {
-    const { meta, table, state } = this.#capture();
-    let offset = 0;
-    return Promise.resolve({
-      id: randomHexId(this.#options.random),
-      meta,
-      header: encodeValue(table, 'table'),
-      next: (bytesMax) => {
-        const chunk = state.subarray(offset, offset + bytesMax);
-        offset += chunk.length;
-        return Promise.resolve(chunk.length > 0 ? chunk : undefined);
-      },
-      close: () => undefined,
-    });
+  snapshot(to?: MemberId): Promise<StateSnapshot> {
+    assert(to !== undefined, 'the driver names the receiver');
+    return this.snapshots.open(to);
   }
 
   receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
-    const { clusterId, name } = this.#options;
-    const table = decodeValue(header) as StoredTable;
-    const chunks: Uint8Array[] = [];
-    return Promise.resolve({
-      write: (chunk) => {
-        chunks.push(chunk);
-        return Promise.resolve();
-      },
-      finish: () => {
-        const state = concatBytes(...chunks.splice(0));
-        this.#received = { clusterId, name, meta, isInstalled: true, table, state };
-        return Promise.resolve();
-      },
-      abort: () => {
-        if (this.#received?.meta === meta) this.#received = undefined;
-        return Promise.resolve();
-      },
-    });
+    return Promise.resolve(this.snapshots.receive(meta, header));
   }
 
   async install(meta: SnapshotMeta): Promise<void> {
-    const snapshot = this.#received;
-    assert(snapshot?.meta.index === meta.index, 'what is installed was received');
-    this.#received = undefined;
-    await this.#save(snapshot);
-    this.#restore(snapshot);
+    const { gate, proposals, onApplied } = this.#owner;
+    const snapshot = this.snapshots.takeReceived(meta);
+    // First, so that a state which this Node.js cannot read does not replace the file.
+    const state = decodeState(snapshot.state);
+    await this.snapshots.install(snapshot);
+    this.#restore(snapshot, state);
     this.#applied = meta;
     this.#table = loadTable(snapshot.table);
-    this.#owner.proposals().installed(meta.term);
-    this.#owner.onApplied(meta.index);
+    gate.discardResults();
+    gate.update();
+    proposals().installed(meta.term);
+    onApplied(meta.index);
   }
 
   installed(): Promise<void> {
     return Promise.resolve();
-  }
-
-  /** Waits for a snapshot that is being written. Its failure has been reported already. */
-  async close(): Promise<void> {
-    await Promise.allSettled([this.#writes.idle()]);
   }
 
   #applyConfChange({ data }: Entry, confState: ConfState): void {
@@ -161,7 +147,7 @@ export class ProgramMachine implements StateMachine {
     this.#table = afterConfChange(this.#table, confState, added);
   }
 
-  #applyProposal(proposal: ProposalEntry, term: number): void {
+  #applyProposal(proposal: ProposalEntry, { index, term }: Entry): void {
     const { identity, proposals } = this.#owner;
     const { memberId, incarnation, counter, fence } = proposal;
     const isOwn = memberId === identity.memberId && incarnation === identity.incarnation;
@@ -172,59 +158,77 @@ export class ProgramMachine implements StateMachine {
       this.#table = afterLogId(this.#table, decodeValue(proposal.value) as LogIdEntry);
       waiting?.resolve(counter, undefined);
     } else {
-      this.#applyCommand(decodeValue(proposal.value), counter, waiting);
+      const outcome = this.#applyCommand(decodeValue(proposal.value), index);
+      if (waiting !== undefined) this.#withhold(waiting, counter, index, outcome);
     }
   }
 
-  /** A command that throws does so on every member, so stopping would end the whole cluster. */
-  #applyCommand(command: unknown, counter: number, waiting?: ProposalTracker<unknown>): void {
+  /** A throw is no failure by itself: if it happens on every member, they still agree. */
+  #applyCommand(command: unknown, index: number): PromiseSettledResult<unknown> {
     const { machine, logger } = this.#options;
-    let result: unknown;
+    let value: unknown;
     try {
-      result = machine.apply(command);
-    } catch (cause) {
-      const message = `The command was committed, but apply threw ${String(cause)}`;
-      logger.warn('apply threw', { error: String(cause) });
-      waiting?.reject(counter, raftError('RAFT_APPLY_FAILED', message, { cause }));
-      return;
+      // A rest or default parameter, as in `(command, state = current)`, does not expect an index.
+      value = machine.apply.length < 2 ? machine.apply(command) : machine.apply(command, index);
+    } catch (reason) {
+      this.#owner.agreement.threw(index);
+      logger.warn('apply threw', { index, error: String(reason) });
+      return { status: 'rejected', reason };
     }
-    requireSynchronous('apply', result);
-    waiting?.resolve(counter, result);
+    requireSynchronous('apply', value);
+    return { status: 'fulfilled', value };
   }
 
-  #restore({ state }: StoredSnapshot): void {
+  #withhold(
+    waiting: ProposalTracker<unknown>,
+    counter: number,
+    index: number,
+    outcome: PromiseSettledResult<unknown>,
+  ): void {
+    waiting.withhold(counter);
+    this.#owner.gate.hold({
+      index,
+      release: () => {
+        if (outcome.status === 'fulfilled') waiting.resolve(counter, outcome.value);
+        else waiting.reject(counter, applyFailed(outcome.reason));
+      },
+      discard: () => {
+        const message = 'Write outcome unknown: a snapshot replaced the state';
+        waiting.reject(counter, raftError('RAFT_OUTCOME_UNKNOWN', message));
+      },
+    });
+  }
+
+  #restore({ meta, outcomes }: StoredSnapshot, state: unknown): void {
     const restore: (state: unknown) => unknown = this.#options.machine.restore;
-    requireSynchronous('restore', restore(decodeValue(state)));
+    try {
+      requireSynchronous('restore', restore(state));
+    } catch (error) {
+      this.#owner.gate.stop();
+      throw error;
+    }
+    this.#owner.agreement.reset(meta.index, outcomes ?? { since: meta.index, throws: [] });
   }
 
   #capture(): StoredSnapshot {
-    const { clusterId, name, machine } = this.#options;
-    const state = encodeValue(machine.snapshot(), 'snapshot()');
-    const table = storeTable(this.#table);
-    return { clusterId, name, meta: this.#applied, isInstalled: false, table, state };
+    const { clusterId, name, machine, snapshotEveryEntries } = this.#options;
+    const { intervals, min, max } = THROWS_KEPT;
+    const kept = Math.min(max, Math.max(min, intervals * snapshotEveryEntries));
+    return {
+      clusterId,
+      name,
+      meta: this.#applied,
+      isInstalled: false,
+      table: storeTable(this.#table),
+      outcomes: lastOutcomes(this.#owner.agreement.outcomes, kept),
+      state: encodeState(machine.snapshot(), this.#owner.formatHeldBy()),
+    };
   }
+}
 
-  #isSnapshotDue(): boolean {
-    if (this.#isSaving) return false;
-    return (
-      this.#applied.index - this.#durable.index >= this.#options.snapshotEveryEntries ||
-      this.#bytesSinceSnapshot >= Math.max(SNAPSHOT_EVERY_BYTES, this.#durable.bytes)
-    );
-  }
-
-  #saveInBackground(): void {
-    this.#isSaving = true;
-    this.#save(this.#capture()).then(() => (this.#isSaving = false), this.#owner.onFailure);
-  }
-
-  /** In order, so that an installed snapshot is never overwritten by an older local one. */
-  #save(snapshot: StoredSnapshot): Promise<void> {
-    this.#bytesSinceSnapshot = 0;
-    return this.#writes.run(async () => {
-      await this.#options.disk.replaceFile(SNAPSHOT_FILE, encodeSnapshotFile(snapshot));
-      this.#durable = { index: snapshot.meta.index, bytes: snapshot.state.length };
-    });
-  }
+function applyFailed(cause: unknown): RaftError {
+  const message = `The command was committed, but apply threw ${String(cause)}`;
+  return raftError('RAFT_APPLY_FAILED', message, { cause });
 }
 
 function requireSynchronous(name: string, result: unknown): void {

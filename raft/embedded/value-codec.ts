@@ -1,8 +1,8 @@
 /**
- * A program's commands and snapshots as bytes: 0 and JSON text, or 1 and raw bytes.
+ * Commands, and messages between members, as bytes: 0 and JSON text, or 1 and raw bytes.
  *
- * `JSON.stringify` silently turns a Map into `{}` and NaN into `null`, which would lose state at the
- * next restart. So values that do not survive the round trip are rejected.
+ * `JSON.stringify` silently turns a Map into `{}` and NaN into `null`, which would change the
+ * command. So values that do not survive the round trip are rejected.
  */
 import { types } from 'node:util';
 import { isOptions, show } from '../../base/arguments/check-fields';
@@ -20,7 +20,17 @@ export function encodeValue(value: unknown, name: string): Uint8Array {
       `${name} must be a JSON value or a Uint8Array, but ${name}${fault.path} is ${fault.found}`,
     );
   }
+  return encodeJson(value);
+}
+
+/** The same for a value that is known to be JSON. */
+export function encodeJson(value: unknown): Uint8Array {
   return concatBytes(Uint8Array.of(JSON_TAG), utf8(JSON.stringify(value)));
+}
+
+/** Whether `encodeValue` accepts it as JSON. */
+export function isJsonLike(value: unknown): boolean {
+  return findFault(value, new Set()) === undefined;
 }
 
 /** Returns a value that shares no memory with `bytes`. */

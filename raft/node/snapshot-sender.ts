@@ -106,7 +106,7 @@ export class SnapshotSender {
     const { stateMachine, transport, logger } = this.#options;
     let snapshot: StateSnapshot;
     try {
-      snapshot = await stateMachine.snapshot();
+      snapshot = await stateMachine.snapshot(id);
     } catch (error) {
       return { kind: 'failed', reason: `failed to create a snapshot: ${String(error)}` };
     }

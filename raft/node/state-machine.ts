@@ -1,5 +1,5 @@
 /** The replicated state machine's interface. Implemented by `store/replica/applier.ts`. */
-import type { ConfState, Entry, Index, SnapshotMeta, Term } from '../core';
+import type { ConfState, Entry, Index, MemberId, SnapshotMeta, Term } from '../core';
 import type { SnapshotSink, StateSnapshot } from '../transport';
 
 /** How far a state machine has applied, as it was stored together with the data (R60). */
@@ -22,8 +22,11 @@ export interface StateMachine {
   apply(entries: readonly Entry[], confState: ConfState): Promise<void>;
   /** The highest applied index that survives a power loss; the log is kept above it (R40). */
   durableAppliedIndex(): Index;
-  /** A view of the applied state. Applies continue meanwhile; a rejection is not fatal. */
-  snapshot(): Promise<StateSnapshot>;
+  /**
+   * A view of the state for the member `to`, as of the durable applied index or later. Applies
+   * continue meanwhile; a rejection is not fatal.
+   */
+  snapshot(to?: MemberId): Promise<StateSnapshot>;
   /**
    * Prepares to receive a snapshot beside the current state, deleting any partial one first (R46).
    * `header` comes from the sender's {@link StateSnapshot}. A rejection fails only this transfer.

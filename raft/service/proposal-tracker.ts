@@ -65,6 +65,8 @@ interface Attempt<Result> {
 }
 
 const NOT_OFFERED = -1;
+/** Later than any term, so that nothing offers it again. */
+const APPLIED = Infinity;
 
 /** Proposes commands, retries them when safe, and matches them with their results. */
 export class ProposalTracker<Result> {
@@ -137,6 +139,17 @@ export class ProposalTracker<Result> {
   /** The same, if the state machine rejected the command. */
   reject(counter: number, error: KeelsonError): void {
     this.#take(counter)?.reject(error);
+  }
+
+  /** Request `counter` was applied, but is settled later. Its deadline still holds. */
+  withhold(counter: number): void {
+    const pending = this.#pending.get(counter);
+    if (pending !== undefined) pending.term = APPLIED;
+  }
+
+  /** Stops retrying request `counter`, and never settles it. Returns whether it may take effect. */
+  withdraw(counter: number): boolean {
+    return this.#take(counter)?.term !== NOT_OFFERED;
   }
 
   /** Request `counter`, proposed in `term`, entered the log in a later term and is retried. */

@@ -27,7 +27,9 @@ export type RaftLogger = Pick<Logger, 'info' | 'warn' | 'error'>;
 
 /** Options of `startRaftNode`. */
 export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State = unknown>
-  extends RaftStateMachine<Command, Result, State>, NetworkOptions {
+  extends Omit<RaftStateMachine<Command, Result, State>, 'apply'>, NetworkOptions {
+  /** See {@link RaftStateMachine.apply}. A member always passes a declared `index`. */
+  readonly apply: (command: Command, index: number) => Result;
   /** This member's key in `members`. */
   readonly id: string;
   /**
@@ -45,7 +47,9 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   readonly requestTimeoutMs?: number | undefined;
   /** Takes a snapshot and compacts the log after this many entries. Default 10,000. */
   readonly snapshotEveryEntries?: number | undefined;
-  /** By default nothing is logged. */
+  /** Writes nothing that keelson 0.3.0 cannot open, so that an upgrade can be undone. */
+  readonly holdFormat?: boolean | undefined;
+  /** By default, warnings and errors go to stderr. */
   readonly logger?: RaftLogger | undefined;
 }
 
@@ -73,6 +77,7 @@ const RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = {
   profile: oneOf('default', 'up', 'fast'),
   requestTimeoutMs: POSITIVE_INTEGER,
   snapshotEveryEntries: POSITIVE_INTEGER,
+  holdFormat: BOOLEAN,
   logger: {
     expected: 'an object with the methods info, warn and error',
     accepts: (value) =>

@@ -1,8 +1,10 @@
 /** `startRaftNode` on real files and sockets. Its logic is tested in `raft/embedded`. */
+import assert from 'node:assert';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { format } from 'node:util';
 import t, { type Test } from 'tap';
 import { WebSocket } from 'ws';
 import { createAuthority, issueCertificate, systemRandom } from '../../base/node';
@@ -124,6 +126,28 @@ t.test('a state machine that breaks its contract ends the member, and loses noth
   t.equal(await (await start('a')).count(), 3);
 });
 
+t.test('without a logger, failures reach stderr, and a repeated one only once', async (t) => {
+  const printed = t.capture(console, 'error');
+  const { start } = await setUp(t, ['a']);
+  const apply = (n: number) => (n > 0 ? Promise.resolve(n) : assert.fail('not positive'));
+  const node = await start('a', { apply });
+  const ended = t.rejects(node.ended);
+  for (const n of [0, 0, 1]) await t.rejects(node.propose(n));
+  await ended;
+  const lines = printed.args().map((args) => format(...(args as unknown[])));
+  t.equal(lines.filter((line) => /member=a index=\d.*not positive/.test(line)).length, 1);
+  t.match(lines.at(-1), /ERROR keelson\/raft: .*must be synchronous/);
+});
+
+t.test('propose takes a signal, and ignores any other second argument', async (t) => {
+  const node = await (await setUp(t, ['a'])).start('a');
+  await t.rejects(node.propose(9, { signal: AbortSignal.abort() }), { name: 'AbortError' });
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- as a program of 0.3.0 may
+  await Promise.all([1, 2].map(node.propose));
+  for (const extra of [null, { signal: null }, { id: 1 }]) await node.propose(1, extra as never);
+  t.equal(await node.count(), 6);
+});
+
 t.test('a web page cannot connect as a peer', async (t) => {
   const listener = await createNetwork().listen('127.0.0.1:0', () => ({
     onFrame: () => undefined,
@@ -152,7 +176,9 @@ t.test('a wrong option or argument is a TypeError that names it', async (t) => {
     [{ join: true }, /must name a member to join/],
     [{ apply: async () => Promise.resolve() }, /"apply" must be a synchronous function/],
     [{ restore: undefined }, /"restore" must be/],
-    [{ snapshot: () => new Map() }, /snapshot\(\) is Map/],
+    [{ snapshot: () => new WeakMap() }, /snapshot\(\) is an instance of a class: WeakMap/],
+    [{ snapshot: () => undefined }, /snapshot\(\) is undefined/],
+    [{ snapshot: () => new Map(), holdFormat: true }, /format 2, but "holdFormat" is set/],
     [{ requestTimeoutMs: '5' }, /"requestTimeoutMs" must be/],
   ] as const) {
     await t.rejects(start('a', extra), wrong(message));
@@ -163,6 +189,7 @@ t.test('a wrong option or argument is a TypeError that names it', async (t) => {
   await t.rejects(node.read(undefined as never), wrong(/"query" must be a function/));
   await t.rejects(node.addMember('b', 'b.invalid:7001'), wrong(/not a loopback address/));
   await t.rejects(node.removeMember(1 as never), wrong(/"id" must be/));
+  await t.rejects(node.transferLeadership(1 as never), wrong(/"id" must be/));
   t.equal(await node.count(), 0);
   t.throws(() => createNetwork({ tsl: {} } as never), wrong(/unknown option "tsl"/));
   t.throws(() => toMemberId('a'), wrong(/16 lower-case hex digits/));

@@ -1,8 +1,16 @@
 /** Runs a member of a program's own Raft cluster on the real clock, disk and network. */
 import { resolve } from 'node:path';
-import { BOOLEAN, checkArgument, checkFields, FUNCTION } from '../../base/arguments/check-fields';
+import {
+  BOOLEAN,
+  checkArgument,
+  checkFields,
+  FUNCTION,
+  isRecord,
+  SIGNAL,
+} from '../../base/arguments/check-fields';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
-import { nullLogger, type LogFields, type Logger } from '../../base/ports/logger';
+import { libraryLogger } from '../../base/node/library-logger';
+import type { LogFields, Logger } from '../../base/ports/logger';
 import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../raft';
 import { EmbeddedMember, type EmbeddedOptions, type RaftMember } from '../../raft/embedded';
 import { memberIdOf } from '../data-dir/data-directory';
@@ -53,6 +61,7 @@ function settingsOf(
   const clusterId = memberIdOf('cluster', cluster);
   const idOf = (name: string): MemberId => toMemberId(memberIdOf(clusterId, name));
   const names = new Map(Object.keys(options.members).map((name) => [idOf(name), name]));
+  const clock = new RealClock();
   return {
     clusterId,
     name: id,
@@ -66,10 +75,11 @@ function settingsOf(
     },
     requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
     snapshotEveryEntries: options.snapshotEveryEntries ?? SNAPSHOT_EVERY_ENTRIES,
+    holdFormat: options.holdFormat === true,
     isMutuallyAuthenticated: options.tls !== undefined,
-    clock: new RealClock(),
+    clock,
     random: systemRandom().random,
-    logger: logger === undefined ? nullLogger : adaptLogger(logger, names, { member: id }),
+    logger: adaptLogger(logger ?? libraryLogger('keelson/raft', clock), names, { member: id }),
   };
 }
 
@@ -92,6 +102,12 @@ function adaptLogger(
   };
 }
 
+/** Anything else is ignored, as it was in 0.3.0: `commands.map(node.propose)` passes a number. */
+function signalOf(extra: unknown): AbortSignal | undefined {
+  const signal = isRecord(extra) ? extra['signal'] : undefined;
+  return SIGNAL.accepts(signal) ? (signal as AbortSignal) : undefined;
+}
+
 /** Validates arguments, and releases the directory when the member ends. */
 function checkedMember(
   member: EmbeddedMember,
@@ -103,7 +119,7 @@ function checkedMember(
     await Promise.allSettled([member.stop(), released]);
   };
   return {
-    propose: (command) => member.propose(command),
+    propose: (command, extra?: unknown) => member.propose(command, { signal: signalOf(extra) }),
     read: async (query) => {
       checkArgument('read', 'query', query, FUNCTION);
       return member.read(query);
@@ -118,6 +134,11 @@ function checkedMember(
     removeMember: async (id) => {
       checkArgument('removeMember', 'id', id, NAME);
       return member.removeMember(id);
+    },
+    snapshot: () => member.snapshot(),
+    transferLeadership: async (id) => {
+      if (id !== undefined) checkArgument('transferLeadership', 'id', id, NAME);
+      return member.transferLeadership(id);
     },
     status: () => member.status(),
     onLeaderChange: (listener) => {

@@ -1,0 +1,144 @@
+/** Members of `startRaftNode` that replicate a list, on simulated time, disks and network. */
+import { assert } from '../../../base/assert';
+import { utf8 } from '../../../base/encoding/bytes';
+import { crc32 } from '../../../base/encoding/crc32';
+import { nullLogger } from '../../../base/ports/logger';
+import { RAFT_UP, toMemberId } from '../../../raft/core';
+import {
+  EmbeddedMember,
+  type EmbeddedOptions,
+  type RaftStateMachine,
+} from '../../../raft/embedded';
+import { SimDisk } from '../devices/sim-disk';
+import { SimNetwork } from '../devices/sim-network';
+import { Simulator, type SimProcess } from '../engine/simulator';
+
+/** One start of a member. */
+export interface EmbeddedLife {
+  readonly process: SimProcess;
+  readonly member: EmbeddedMember;
+  readonly state: { items: string[]; applies: number; snapshots: number };
+  /** Why the member has failed, once it has. */
+  failure?: unknown;
+}
+
+/** How a member differs from the default. */
+export interface EmbeddedVariant extends Partial<Omit<EmbeddedOptions, 'machine'>> {
+  /** Its `apply` throws for items that start with this, as well as for "bad". */
+  readonly rejects?: string | undefined;
+  readonly machine?: Partial<RaftStateMachine>;
+}
+
+/** `apply` appends an item, and returns the length of the list. */
+export class EmbeddedCluster {
+  readonly simulator: Simulator;
+  readonly network: SimNetwork;
+  readonly founders: readonly string[];
+  readonly disks = new Map<string, SimDisk>();
+  readonly lives = new Map<string, EmbeddedLife>();
+
+  constructor(seed: string, founders: readonly string[] = ['a', 'b', 'c']) {
+    this.simulator = new Simulator(seed);
+    this.network = new SimNetwork(this.simulator);
+    this.founders = founders;
+  }
+
+  /** Founds a cluster with these members, and appends "first". */
+  static async start(
+    seed: string,
+    members: Readonly<Record<string, EmbeddedVariant>> = { a: {}, b: {}, c: {} },
+  ): Promise<EmbeddedCluster> {
+    const cluster = new EmbeddedCluster(seed, Object.keys(members));
+    for (const [name, variant] of Object.entries(members)) await cluster.start(name, variant);
+    await cluster.run(cluster.at('a').propose('first'));
+    return cluster;
+  }
+
+  /** Starts a member on its disk. One that is no founder joins. */
+  async start(name: string, variant: EmbeddedVariant = {}): Promise<EmbeddedLife> {
+    const { simulator, disks, founders } = this;
+    const process = simulator.process(name);
+    const disk = disks.get(name) ?? new SimDisk(simulator, name);
+    disks.set(name, disk);
+    const state = { items: [], applies: 0, snapshots: 0 };
+    const opening = EmbeddedMember.open({
+      clusterId: '00000000000000c1',
+      name,
+      members: new Map([...founders, name].map((each) => [each, `${each}:1`])),
+      idOf: (each) => toMemberId(crc32(utf8(each)).toString(16).padStart(16, '0')),
+      isJoining: !founders.includes(name),
+      settings: RAFT_UP,
+      requestTimeoutMs: 3_000,
+      snapshotEveryEntries: 10,
+      holdFormat: false,
+      walSegmentBytes: 16 * 1024,
+      isMutuallyAuthenticated: false,
+      directory: name,
+      disk: disk.of(process),
+      network: this.network.of(process),
+      clock: process.clock,
+      random: simulator.random.fork(`${name} ${simulator.eventCount}`),
+      logger: nullLogger,
+      ...variant,
+      machine: { ...listMachine(state, variant.rejects), ...variant.machine },
+    });
+    const life: EmbeddedLife = { process, state, member: await this.run(opening) };
+    life.member.ended.catch((error: unknown) => (life.failure = error));
+    this.lives.set(name, life);
+    return life;
+  }
+
+  run<T>(promise: Promise<T>): Promise<T> {
+    return this.simulator.runUntilSettled(promise);
+  }
+
+  life(name: string): EmbeddedLife {
+    const life = this.lives.get(name);
+    assert(life !== undefined, 'the member was started', { name });
+    return life;
+  }
+
+  at(name: string): EmbeddedMember {
+    return this.life(name).member;
+  }
+
+  /** A linearizable read of the list. */
+  items(name: string): Promise<string[]> {
+    const { member, state } = this.life(name);
+    return this.run(member.read(() => [...state.items]));
+  }
+
+  /** Appends items through the member that has run the longest. */
+  async fill(count: number): Promise<void> {
+    const [name = ''] = this.lives.keys();
+    for (let i = 0; i < count; i++) await this.run(this.at(name).propose(`item ${i}`));
+  }
+
+  powerCut(name: string): void {
+    this.life(name).process.kill();
+    this.lives.delete(name);
+    this.disks.get(name)?.powerCut();
+  }
+
+  /** The leader, then the followers. */
+  roles(): [string, string, string] {
+    const rank = (name: string): number => Number(this.at(name).status().isLeader);
+    return [...this.lives.keys()].sort((x, y) => rank(y) - rank(x)) as [string, string, string];
+  }
+}
+
+function listMachine(state: EmbeddedLife['state'], rejects = 'bad'): RaftStateMachine {
+  return {
+    apply: (command) => {
+      const item = String(command);
+      state.applies += 1;
+      if (item.startsWith('bad') || item.startsWith(rejects)) throw new RangeError('a bad item');
+      return state.items.push(item);
+    },
+    snapshot: () => {
+      state.snapshots += 1;
+      return state.items;
+    },
+    restore: (items) => (state.items = items as string[]),
+  };
+}

@@ -1,0 +1,105 @@
+/** When a member's snapshot is taken, sent, held back or given up. */
+import t from 'tap';
+import { fromUtf8 } from '../../base/encoding/bytes';
+import { nullLogger } from '../../base/ports/logger';
+import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
+
+const magicOf = (cluster: Cluster, name: string) =>
+  fromUtf8(cluster.disks.get(name)!.snapshot().get('snapshot')!.subarray(0, 4));
+
+for (const count of [0, 25]) {
+  t.test(`a new member gets the file and the log, after ${count} commands (R47)`, async (t) => {
+    const rarely = { snapshotEveryEntries: 20 };
+    const cluster = await Cluster.start('file', { a: rarely, b: rarely, c: rarely });
+    await cluster.fill(count);
+    const calls = () => cluster.founders.map((name) => cluster.life(name).state.snapshots);
+    const before = calls();
+    await cluster.start('d');
+    await cluster.run(cluster.at('a').addMember('d', 'd:1'));
+    t.strictSame(calls(), before);
+    cluster.powerCut('d');
+    await cluster.start('d');
+    t.strictSame(await cluster.items('d'), await cluster.items('a'));
+  });
+}
+
+t.test('a corrupt file is written again, and not installed', async (t) => {
+  for (const text of ['"clusterId"', '"index":3', 'first']) {
+    const cluster = await Cluster.start('corrupt', { a: {} });
+    await cluster.run(cluster.at('a').snapshot());
+    const disk = cluster.disks.get('a')!;
+    const at = Buffer.from(disk.snapshot().get('snapshot')!).indexOf(text);
+    disk.flip('snapshot', at + text.length - 1, 1);
+    await cluster.start('d');
+    await cluster.run(cluster.at('a').addMember('d', 'd:1'));
+    t.strictSame([at > 0, await cluster.items('d')], [true, ['first']], text);
+  }
+});
+
+t.test('a snapshot that fails is reported, and the log is kept (R48)', async (t) => {
+  const cluster = new Cluster('failing', ['a']);
+  let isBroken = false;
+  const errors: unknown[] = [];
+  const variant = {
+    logger: { ...nullLogger, error: (_: string, fields?: object) => errors.push(fields) },
+    machine: {
+      snapshot: () => (isBroken ? [() => 0] : (cluster.lives.get('a')?.state.items ?? [])),
+    },
+  };
+  const { member } = await cluster.start('a', variant);
+  isBroken = true;
+  await cluster.fill(45);
+  t.equal(errors.length, 4, 'one attempt per interval');
+  t.match(member.status(), { snapshotIndex: 0, snapshotError: /snapshot\(\)\[0\] is \[Function/ });
+  await t.rejects(cluster.run(member.snapshot()), { code: 'RAFT_SNAPSHOT_FAILED' });
+
+  cluster.powerCut('a');
+  await cluster.start('a', variant);
+  await cluster.start('d');
+  await cluster.run(cluster.at('a').addMember('d', 'd:1'));
+  t.equal((await cluster.items('d')).length, 45);
+  isBroken = false;
+  const index = await cluster.run(cluster.at('a').snapshot());
+  const { snapshotIndex, snapshotError } = cluster.at('a').status();
+  t.strictSame([snapshotIndex, snapshotError, index > 45], [index, undefined, true]);
+});
+
+t.test('a snapshot that cannot be written does not end the member', async (t) => {
+  const cluster = await Cluster.start('disk', { a: {} });
+  await cluster.simulator.runFor(100);
+  cluster.disks.get('a')!.conditions.nextToFail = 'write';
+  await t.rejects(cluster.run(cluster.at('a').snapshot()), { code: 'RAFT_SNAPSHOT_FAILED' });
+  t.equal(await cluster.run(cluster.at('a').propose('second')), 2);
+  t.equal(await cluster.run(cluster.at('a').snapshot()), cluster.at('a').status().appliedIndex);
+});
+
+t.test('format 2 is written only if it is needed, and no member holds the format', async (t) => {
+  let state: unknown = [];
+  const free = { machine: { snapshot: () => state, restore: () => undefined } };
+  const held = { ...free, holdFormat: true };
+  const cluster = await Cluster.start('hold', { a: free, b: held });
+  await cluster.run(cluster.at('b').snapshot());
+  state = { users: new Map() };
+  await t.rejects(cluster.run(cluster.at('a').snapshot()), /\.users is Map.*"b" runs 0.3.0 or has/);
+  await t.rejects(cluster.run(cluster.at('b').snapshot()), /"holdFormat" is set/);
+  t.match(cluster.at('b').status(), { holdFormat: true, snapshotFormat: 1 });
+  t.strictSame([magicOf(cluster, 'a'), magicOf(cluster, 'b')], ['KRS1', 'KRS1']);
+
+  cluster.powerCut('b');
+  await cluster.start('b', free);
+  await cluster.simulator.runFor(1_000);
+  for (const name of ['a', 'b']) await cluster.run(cluster.at(name).snapshot());
+  t.match(cluster.at('b').status(), { holdFormat: false, snapshotFormat: 2 });
+  t.equal(magicOf(cluster, 'a'), 'KRS2');
+
+  await cluster.start('d', { holdFormat: true });
+  await t.rejects(cluster.run(cluster.at('a').addMember('d', 'd:1')), /has not caught up/);
+  t.equal(magicOf(cluster, 'd'), 'KRS1');
+});
+
+t.test('a first state with a getter starts as its JSON, as it did in 0.3.0', async (t) => {
+  const restored: unknown[] = [];
+  const snapshot = () => Object.defineProperty({}, 'size', { get: () => 0, enumerable: true });
+  await Cluster.start('getter', { a: { machine: { snapshot, restore: (x) => restored.push(x) } } });
+  t.strictSame(restored, [{ size: 0 }]);
+});
