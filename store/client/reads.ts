@@ -6,7 +6,7 @@ import { isOptions } from '../../base/arguments/check-fields';
 import { readFields } from '../../base/arguments/read-fields';
 import { asRange } from '../key-range';
 import type { KeyRange, ListOptions, ReadOptions, WatchOptions } from '../kv';
-import { BYTES, END_ALIASES, toRange, toTarget } from './keys';
+import { BYTES, toRange, toTarget } from './keys';
 import {
   FILTER_RULES,
   ITERATE_RULES,
@@ -18,7 +18,7 @@ import {
 } from './options';
 
 /** With these options, other clients turn a key into a range. */
-const WIDENING = ['prefix', 'withPrefix', 'recursive', ...END_ALIASES];
+const WIDENING = ['prefix', 'withPrefix', 'recursive', 'rangeEnd', 'range_end'];
 
 /** Of `get`. */
 export function toGet(key: unknown, given: ReadOptions): [Uint8Array, ReadOptions] {
@@ -60,8 +60,8 @@ export function toWatch(target: unknown, given: WatchOptions): [KeyRange, WatchO
 
 /** A prefix that is text or bytes belongs to a query that is shared with `list`. */
 function widening(given: unknown): string[] {
-  const isShared = isOptions(given) && BYTES.accepts(given['prefix']);
-  return isShared ? [] : WIDENING;
+  if (!isOptions(given) || BYTES.accepts(given['prefix'])) return [];
+  return WIDENING.filter((name) => given[name] !== false);
 }
 
 function unsetOf<Options>(options: Options, ...names: (keyof Options & string)[]): string[] {

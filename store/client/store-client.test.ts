@@ -178,6 +178,7 @@ withStore(
     }
     t.equal((await store.list(query, query)).keyValues.length, 1);
     t.equal((await store.count(query, query)).count, 3);
+    t.ok((await store.get('b', { prefix: false, to: 'audit' } as never)).keyValue);
     const values = await Promise.all(['a1', 'b'].map(store.get.bind(store) as never));
     t.match(values, [{ keyValue: { modRevision: 2 } }, { keyValue: { modRevision: 4 } }]);
 
