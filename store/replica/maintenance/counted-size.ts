@@ -30,7 +30,7 @@ export class CountedSize {
     this.#grownBytes = grownBytes;
   }
 
-  /** Returns the counted size. `isReclaimed` says that a pass has just removed superseded copies. */
+  /** Returns the counted size. `isReclaimed` says that a pass has just dropped old copies. */
   update({ grownBytes, diskBytes, deadBytes }: SizeSample, isReclaimed: boolean): number {
     const ceiling = this.#bytes + (grownBytes - this.#grownBytes) * ENGINE_OVERHEAD;
     const isCorrected = this.#isGuess && isReclaimed;

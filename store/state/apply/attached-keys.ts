@@ -3,7 +3,7 @@ import { chunksOf, type EngineSnapshot, type KvEngine } from '../../engine';
 import { decodeAttachment, leaseAttachmentBounds, type SweepQueue } from '../../mvcc';
 import { readCurrent } from '../read/current-column';
 
-/** The keys attached to a lease, in key order and in chunks, from `snapshot` or the latest state. */
+/** The keys attached to a lease, in key order and in chunks. Reads `snapshot`, if given. */
 export async function* attachedKeyChunks(
   engine: KvEngine,
   sweeps: SweepQueue,

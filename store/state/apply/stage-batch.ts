@@ -32,7 +32,7 @@ export interface StagedBatch {
   readonly outcome: ApplyOutcome;
 }
 
-/** Stages at least one entry. Undefined if there are several, and their ranges exceed the limits. */
+/** Stages at least one entry. Undefined if the ranges of several exceed the limits. */
 export async function stageBatch(
   entries: readonly StateEntry[],
   configurationAfter: (entry: StateEntry) => Configuration,
