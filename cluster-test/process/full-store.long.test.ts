@@ -38,7 +38,8 @@ async function setUp(t: Test, args: readonly string[] = [], dataDir?: string) {
     const result = await step();
     const { anonymous, resident } = memory.take();
     const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
-    t.ok(anonymous < CAP_MIB, `${name}: ${seconds} s, ${anonymous} MiB (${resident} resident)`);
+    const figures = `${name}: ${seconds} s, ${anonymous} MiB (${resident} resident)`;
+    t.ok(anonymous < CAP_MIB, figures);
     return result;
   };
   /** Runs steps while a client reads, and checks that they cause no election. */
@@ -98,21 +99,10 @@ async function fill(store: StoreClient, prefix: string, keysMax = Infinity, leas
   return keysMax;
 }
 
-t.test('a full store is emptied by one prefix delete', OPTIONS, async (t) => {
-  const { store, capped, undisturbed, writable, reclaimed } = await setUp(t);
+t.test('a full store is copied, restored, and emptied by a prefix delete', OPTIONS, async (t) => {
+  const { cluster, store, capped, undisturbed, until, writable, reclaimed } = await setUp(t);
   const keys = await capped('fill', () => fill(store, '/big/'));
   t.ok(keys * VALUE_BYTES > 0.95 * 2 ** 31, `${keys} keys`);
-  await undisturbed(async () => {
-    const { deleted } = await capped('delete', () => store.delete({ prefix: '/big/' }));
-    t.equal(deleted, keys);
-    await capped('until writes resume', writable);
-    await capped('until the space is back', reclaimed);
-  });
-});
-
-t.test('a full store survives catch-up, backup, restore, and leader kills', OPTIONS, async (t) => {
-  const { cluster, store, capped, until, writable, reclaimed } = await setUp(t);
-  const keys = await capped('fill', () => fill(store, '/big/'));
   const admin = async (...args: string[]) => {
     const { exitCode, stderr } = await keelson([...args, '--data-dir', cluster.dataDir], LONG_MS);
     t.equal(exitCode, 0, `${args[0]} ${args[1]} ${exitCode === 0 ? '' : stderr}`);
@@ -127,31 +117,42 @@ t.test('a full store survives catch-up, backup, restore, and leader kills', OPTI
   await admin('member', 'remove', 'replica-4');
   const [file, restored] = [join(cluster.dataDir, 'backup'), join(cluster.dataDir, 'restored')];
   await capped('backup', () => admin('snapshot', 'save', file));
-  await capped('delete through leader kills', async () => {
-    await store.delete({ prefix: '/big/' });
-    for (let kills = 0; kills < 2; kills++) {
-      await cluster.wholeStatus();
-      process.kill((await cluster.leader()).pid, 'SIGKILL');
-    }
-    await writable();
+  await undisturbed(async () => {
+    const { deleted } = await capped('delete', () => store.delete({ prefix: '/big/' }));
+    t.equal(deleted, keys);
+    await capped('until writes resume', writable);
+    await capped('until the space is back', reclaimed);
   });
-  await capped('until the space is back', reclaimed);
-  t.equal((await store.count({ prefix: '/big/' })).count, 0);
   await cluster.stop();
-  await t.test('restore', OPTIONS, async (t) => {
-    const args = [KEELSON, 'snapshot', 'restore', file, '--data-dir', restored];
-    const child = spawn(process.execPath, args, { stdio: 'ignore' });
-    const memory = new ResidentMemory(() => [child.pid!]);
-    t.strictSame(await once(child, 'exit'), [0, null]);
-    memory.stop();
-    const { anonymous, resident } = memory.take();
-    t.ok(anonymous < CAP_MIB, `restore: ${anonymous} MiB (${resident} resident)`);
-    rmSync(file);
-    const next = await setUp(t, ['--quota-bytes', '3GiB'], restored);
+  await restore(t, file, restored);
+  await t.test('the restored store is emptied through leader kills', OPTIONS, async (t) => {
+    const next = await setUp(t, ['--quota-bytes', '1900MiB'], restored);
     const { count } = await next.capped('first count', () => next.store.count({ prefix: '/big/' }));
     t.equal(count, keys);
+    await next.until('it is full', async () => (await next.store.status()).alarms.length > 0);
+    await next.capped('delete, two kills, and until writes resume', async () => {
+      await next.store.delete({ prefix: '/big/' });
+      for (let kills = 0; kills < 2; kills++) {
+        await next.cluster.wholeStatus();
+        process.kill((await next.cluster.leader()).pid, 'SIGKILL');
+      }
+      await next.writable();
+    });
+    await next.capped('until the space is back', next.reclaimed);
+    t.equal((await next.store.count({ prefix: '/big/' })).count, 0);
   });
 });
+
+async function restore(t: Test, file: string, dataDir: string): Promise<void> {
+  const args = [KEELSON, 'snapshot', 'restore', file, '--data-dir', dataDir];
+  const child = spawn(process.execPath, args, { stdio: 'ignore' });
+  const memory = new ResidentMemory(() => [child.pid!]);
+  t.strictSame(await once(child, 'exit'), [0, null]);
+  memory.stop();
+  const { anonymous, resident } = memory.take();
+  t.ok(anonymous < CAP_MIB, `restore: ${anonymous} MiB (${resident} resident)`);
+  rmSync(file);
+}
 
 t.test('large transactions, revocations and compactions raise no alarm', OPTIONS, async (t) => {
   const { store, capped, undisturbed, reclaimed } = await setUp(t);
