@@ -39,8 +39,8 @@ export const FORMAT_MUTANTS: readonly Mutant[] = [
     'return',
   ]),
   mutant('an exempt entry leaves the state as it is', 'S59', [
-    'store/state/apply/evaluate.ts',
-    'state.schema = LATEST_SCHEMA_VERSION',
+    'store/state/apply/evaluate-batch.ts',
+    'staged.schema = LATEST_SCHEMA_VERSION',
     'void LATEST_SCHEMA_VERSION',
   ]),
   mutant('a step of a deletion may add any amount', 'S59', [EXEMPTION, '= 4 * 1024', '= Infinity']),

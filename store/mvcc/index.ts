@@ -51,7 +51,6 @@ export {
   afterConfiguration,
   afterContact,
   afterMove,
-  EMPTY_MEMBER_TABLE,
   initialConfiguration,
   initialMemberTable,
   type MemberTable,
@@ -96,7 +95,7 @@ export type { WriteOutcome } from './session-record';
 export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
 export { makeEncoders, StagedState, type Encoders, type StateSource } from './staged-state';
-export { decodeSweep, sweepTouches, type Sweep, type SweptRange } from './sweep';
+export { decodeSweep, sweepTouches, type Sweep } from './sweep';
 export {
   decodeSweeping,
   putSweeping,

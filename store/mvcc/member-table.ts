@@ -13,9 +13,6 @@ export interface MemberTable {
 /** The identity and address of a member to add. */
 export type NewMember = Pick<MemberRecord, 'memberId' | 'name' | 'address'>;
 
-/** A table without members. */
-export const EMPTY_MEMBER_TABLE: MemberTable = { members: new Map(), removed: new Map() };
-
 /** The table of a new cluster, identical on all founding members. */
 export function initialMemberTable(members: readonly NewMember[]): MemberTable {
   const fresh = members.map((member) => freshMember(member));

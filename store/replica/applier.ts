@@ -131,7 +131,9 @@ export class Applier implements StateMachine {
     listener.onApplied(outcome.appliedIndex);
   }
 
-  snapshot(): Promise<StateSnapshot> {
+  /** Waits for sweeps. After a stop it fails instead, so that they do not delay the shutdown. */
+  async snapshot(): Promise<StateSnapshot> {
+    while (this.#state.sweeper.isDue && !this.#isStopped) await this.#state.sweeper.step();
     return this.#source().snapshot();
   }
 

@@ -75,7 +75,10 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const failed = new Promise<never>((_resolve, reject) => (fail = reject));
   // `run` reports the failure, even one that occurs before it is called.
   failed.catch(() => undefined);
-  const applier = new Applier(state, fail, state);
+  // Corruption that background work meets must survive the restart (S7).
+  const failInBackground = (error: unknown): void =>
+    void state.condemn(error).then(() => fail(error));
+  const applier = new Applier(state, failInBackground, state);
   let leave: () => void = () => undefined;
   const removed = new Promise<void>((resolve) => (leave = resolve));
   const onApplication = (from: MemberId, data: Uint8Array): void => upkeep.receive(from, data);
@@ -122,7 +125,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       upkeep.applied();
     },
     isDiskStuck: () => node.diskState() === 'stuck',
-    fail,
+    fail: failInBackground,
     onDamage: (error) => upkeep.damaged(error),
   });
   const onChange = (): void => void server.tellMembers().catch(fail);

@@ -171,6 +171,17 @@ t.test('members that sweep agree with one that does not, through crashes (S2, S9
   t.strictSame(states.slice(1), [states[0], states[0]]);
 });
 
+t.test('corruption that a sweep meets is recorded for the next start (S7)', async (t) => {
+  const { cluster, simulator, first, kv, run, fill } = await setUp(t, 3);
+  await fill(30);
+  await simulator.runFor(1_000);
+  first.engines.current.corrupt(utf8('\x10a125'), utf8('rotten value'));
+  await run(write(kv, deletion('a')));
+  await simulator.runFor(1_000);
+  t.match(cluster.failures.splice(0), [{ code: 'STORE_CORRUPT' }]);
+  t.ok(first.engines.current.getSync(utf8('\0damaged')));
+});
+
 /** Adds the copies that LevelDB would keep of deleted values, until a pass of 5 s has run. */
 function keepCopies({ engines, process }: SimMember, copies: { bytes: number }): void {
   const engine = engines.current;
@@ -217,6 +228,20 @@ t.test(
     await t.rejects(run(write(kv, put('b'))), { code: 'STORE_NO_SPACE' });
   },
 );
+
+t.test('a full store keeps the last seconds of history while deletes go on (S27)', async (t) => {
+  const { simulator, first, kv, run, fill } = await setUp(t, 1, { quotaBytes: 50_000 });
+  await fill(20);
+  await run(write(kv, put('b', new Uint8Array(100_000))));
+  await simulator.runFor(3_000);
+  const lags: number[] = [];
+  for (const name of names(20)) {
+    const { revision } = await run(write(kv, deletion(name)));
+    await simulator.runFor(500);
+    lags.push(revision - first.replica!.kv.compactRevision());
+  }
+  t.ok(Math.min(...lags.slice(12)) >= 8 && Math.max(...lags.slice(12)) <= 13, lags.join());
+});
 
 t.test('writes resume before the sweep of a full store has finished (S27)', async (t) => {
   const { simulator, first, kv, run } = await setUp(t, 1, { ...SMALL, quotaBytes: 150e6 });

@@ -128,6 +128,13 @@ t.test('keys are counted as members would read them: at each revision', async (t
   t.same(asked, [0, 5, 9, 0], 'the future is read as the present');
 });
 
+t.test('a range counts as often as it is returned', async (t) => {
+  const read = { ...READ, range: ALL };
+  const success = [...putOf(KEY).success, read, read, read, read];
+  const verdict = await said(storeOf(20, 20 * MIB).txn({ ...DELETE_ALL, success }));
+  t.match(verdict, /it returns more than/);
+});
+
 t.test('a plain delete has no limit, unless a member may be an older release (S9)', async (t) => {
   const success = [{ kind: 'deleteRange', range: ALL, withPrevious: false }] as const;
   const txn = { ...DELETE_ALL, success };

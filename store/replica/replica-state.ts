@@ -222,7 +222,6 @@ export class ReplicaState implements ServedState, StateSnapshots {
   }
 
   async snapshot(): Promise<StateSnapshot> {
-    while (this.sweeper.isDue) await this.sweeper.finish();
     const source = this.#watched(() => this.#current.export());
     const { index, term, configuration } = source.applied;
     return {

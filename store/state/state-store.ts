@@ -245,16 +245,18 @@ export class StateStore {
     return this.#views.use(() => readTxn(txn, this));
   }
 
-  /** Does one slice of the sweeps, or else of compaction. Resolves with false when none is left. */
+  /** Does one slice of the sweeps, and one of compaction. Resolves with false when none is left. */
   async compactSlice(recordsMax = 1000): Promise<boolean> {
-    if (this.sweeper.isDue) return this.sweeper.step().then(() => true);
+    if (this.sweeper.isDue) await this.sweeper.step();
     await this.#flusher.room();
     return this.#serial.run(async () => {
-      // A sweep and its refolding need the revision log from their revision on.
-      if (this.#isClosed || this.sweeper.isDue) return !this.#isClosed;
-      const isMore = await this.#compactor.slice(this.compactRevision(), recordsMax);
+      if (this.#isClosed) return false;
+      // Sweeps and refolding need the revision log from their position on.
+      const { main = Infinity } = this.#position.sweeps.refold ?? {};
+      const target = Math.min(this.compactRevision(), main) as Revision;
+      const isMore = await this.#compactor.slice(target, recordsMax);
       await this.#flusher.beginIfDue(this.#applied);
-      return isMore;
+      return isMore || this.sweeper.isDue;
     });
   }
 

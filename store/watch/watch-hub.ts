@@ -181,10 +181,13 @@ export class WatchHub {
     }
   }
 
-  /** What the watchers that are furthest behind within a large revision need next. */
+  /**
+   * What the watchers that are furthest ahead within a large revision need next. They finish before
+   * others start, so only one group holds its events at a time.
+   */
   nextPart(revision: Revision): WantedPart {
     const waiting = this.#at(revision);
-    const fromSub = waiting.reduce((least, { sub }) => Math.min(least, sub), waiting[0]?.sub ?? 0);
+    const fromSub = waiting.reduce((most, { sub }) => Math.max(most, sub), 0);
     const due = waiting.filter(({ sub }) => sub === fromSub).slice(0, WATCHERS_PER_SLICE);
     const audience = audienceOf(due);
     const provide = ({ events, nextSub }: RevisionPart): void => {

@@ -8,14 +8,12 @@
  * on was, except the parts of a large revision below `sub`. A synced watcher has its cursor above
  * the hub's revision.
  */
-import { pairBytes } from '../answer-size';
 import type { KeyRange, Revision, WatchEvent, WatchFilter } from '../kv';
+import { CollectedEvents } from './collected-events';
 import type { EventsBatch, WatchSink } from './event';
 
 /** The most that is collected of one revision, for a sink that takes it only as a whole. */
 export const WHOLE_REVISION_BYTES_MAX = 64 * 1024 * 1024;
-/** The memory of an event's objects. */
-const EVENT_OVERHEAD_BYTES = 256;
 
 /** A watcher as its owner holds it. */
 export interface Watcher {
@@ -38,8 +36,7 @@ export class WatcherState implements Watcher {
   /** The first change of revision `cursor` that it has not been given. */
   sub = 0;
   /** Events below `sub` that the sink has not got yet, so that its last part is never empty. */
-  #held: WatchEvent[] = [];
-  #heldBytes = 0;
+  #held = CollectedEvents.NONE;
   #isIdle = true;
   readonly #hub: { readonly revision: Revision };
   /** The cursor, except that it lags for an idle synced watcher: see `cursor`. */
@@ -91,33 +88,31 @@ export class WatcherState implements Watcher {
 
   /**
    * Offers its events among the changes of revision `cursor` from `sub` up to `nextSub`, or to the
-   * end. A rejection leaves the position as it was.
+   * end. After a rejection the same part is due again. A sink that takes whole revisions starts
+   * over instead, so that a stalled consumer holds nothing.
    */
   deliverPart(
     events: readonly WatchEvent[],
     nextSub: number | undefined,
   ): 'accepted' | 'rejected' | 'tooLarge' {
     const revision = this.#position;
-    if (nextSub === undefined) {
-      const rest = this.#held.concat(events);
-      const batches = rest.length > 0 ? [{ kind: 'events', revision, events: rest } as const] : [];
-      if (!this.deliver(batches, revision)) return 'rejected';
-      this.#held = [];
-      this.#heldBytes = 0;
-    } else if (this.sink.takesParts === true) {
-      const part = this.#held.concat(events);
-      const held = part.splice(-1);
-      const batch = { kind: 'events', revision, events: part, more: true } as const;
-      if (part.length > 0 && !this.sink.push(batch)) return 'rejected';
-      this.#held = held;
-    } else {
-      const bytes = events.reduce((sum, event) => sum + memoryOf(event), this.#heldBytes);
-      if (bytes > WHOLE_REVISION_BYTES_MAX) return 'tooLarge';
-      this.#held.push(...events);
-      this.#heldBytes = bytes;
+    const takesParts = this.sink.takesParts === true;
+    let held = this.#held.with(events);
+    let verdict: 'accepted' | 'rejected' | 'tooLarge' = 'accepted';
+    if (!takesParts && held.bytes > WHOLE_REVISION_BYTES_MAX) verdict = 'tooLarge';
+    else if (nextSub === undefined) {
+      const batch = { kind: 'events', revision, events: held.events } as const;
+      if (!this.deliver(held.events.length > 0 ? [batch] : [], revision)) verdict = 'rejected';
+      held = CollectedEvents.NONE;
+    } else if (takesParts) {
+      const { leading, last } = held.split();
+      const batch = { kind: 'events', revision, events: leading, more: true } as const;
+      if (leading.length > 0 && !this.sink.push(batch)) verdict = 'rejected';
+      held = last;
     }
-    this.sub = nextSub ?? 0;
-    return 'accepted';
+    if (verdict === 'accepted') [this.#held, this.sub] = [held, nextSub ?? 0];
+    else if (!takesParts) [this.#held, this.sub] = [CollectedEvents.NONE, 0];
+    return verdict;
   }
 
   /** Whether progress at `revision` may be sent: not before the start revision (S34, S36). */
@@ -157,8 +152,4 @@ export class WatcherState implements Watcher {
     this.#isIdle = false;
     return true;
   }
-}
-
-function memoryOf({ keyValue, previous }: WatchEvent): number {
-  return pairBytes(keyValue) + pairBytes(previous) + EVENT_OVERHEAD_BYTES;
 }

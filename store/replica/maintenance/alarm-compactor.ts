@@ -1,7 +1,8 @@
 /**
  * Drops all history while the `noSpace` alarm is raised (S27), however compaction is configured.
  * A deleted value takes space until it is compacted, and a full store writes no revisions that
- * would push it out of the retained history.
+ * would push it out of the retained history. While deletes go on, the last seconds are kept: a cache
+ * that lost its watch would list everything again, and lose that too.
  */
 import { hasCode } from '../../../base/error';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -23,6 +24,7 @@ export interface AlarmCompactorOptions {
 }
 
 const INTERVAL_MS = 1_000;
+const KEPT_INTERVALS = 5;
 
 /** Checks every second until it is stopped. Only the leader proposes. */
 export class AlarmCompactor {
@@ -41,21 +43,25 @@ export class AlarmCompactor {
   async #run(): Promise<void> {
     const { state, clock, isLeader } = this.#options;
     const { signal } = this.#stop;
-    for (;;) {
+    /** The revision at each of the last checks, newest first. */
+    for (let seen: readonly Revision[] = []; ;) {
       await delay(clock, INTERVAL_MS, signal);
       if (signal.aborted) return;
+      const now = state.revision();
+      const isIdle = now === seen[0];
+      const revision = isIdle ? now : seen[KEPT_INTERVALS - 1];
+      seen = [now, ...seen].slice(0, KEPT_INTERVALS);
       // Under the alarm, compacting the current revision moves the compact revision one above it.
-      const hasHistory = state.compactRevision() <= state.revision();
-      if (hasHistory && hasAlarm(state.alarms(), 'noSpace') && isLeader()) await this.#compact();
+      if (revision === undefined || state.compactRevision() >= revision + Number(isIdle)) continue;
+      if (hasAlarm(state.alarms(), 'noSpace') && isLeader()) await this.#compact(revision);
     }
   }
 
-  async #compact(): Promise<void> {
-    const { state, submit, logger } = this.#options;
-    const revision = state.revision();
+  async #compact(revision: Revision): Promise<void> {
+    const { submit, logger } = this.#options;
     try {
       await submit({ kind: 'compact', revision });
-      logger.info('compacted all history because the store is full', { revision });
+      logger.info('compacted the history because the store is full', { revision });
     } catch (error) {
       if (!isStoreError(error)) throw error;
       if (hasCode(error, 'STORE_COMPACTED')) return;

@@ -34,7 +34,7 @@ export class CountedSize {
   update({ grownBytes, diskBytes, deadBytes }: SizeSample, isReclaimed: boolean): number {
     const ceiling = this.#bytes + (grownBytes - this.#grownBytes) * ENGINE_OVERHEAD;
     const isCorrected = this.#isGuess && isReclaimed;
-    if (isCorrected) this.#isGuess = false;
+    if (isCorrected || diskBytes <= ceiling) this.#isGuess = false;
     this.#bytes = Math.max(0, Math.min(isCorrected ? Infinity : ceiling, diskBytes - deadBytes));
     this.#grownBytes = grownBytes;
     return this.#bytes;

@@ -115,12 +115,11 @@ export class SpaceKeeper {
     alarms.set({ kind: 'noSpace', memberId }, isFull);
   }
 
-  /** A state that starts over the quota without an alarm may have been deleting. */
+  /** A state that starts near the quota without an alarm may have been deleting. */
   #sizeOf(sample: SizeSample, isUp: boolean): CountedSize {
     const { state, quotaBytes } = this.#options;
     if (this.#counted?.of !== state.upkeep) {
-      const isTrusted = isUp || sample.diskBytes <= quotaBytes;
-      const size = new CountedSize(sample, isTrusted ? Infinity : quotaBytes * ROOM);
+      const size = new CountedSize(sample, isUp ? Infinity : quotaBytes * ROOM);
       this.#counted = { size, of: state.upkeep };
     }
     return this.#counted.size;

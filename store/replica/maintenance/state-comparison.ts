@@ -120,7 +120,8 @@ export class StateComparison {
     }
     const points = state.hashes.newest();
     if (this.#dispute !== undefined) this.#ask();
-    if (!isLeader()) return;
+    // A state that sweeps may have no hash to offer.
+    if (!isLeader() || points.length === 0) return;
     send(encodeSaidHashes({ points, isQuestion: false }));
     // Does a majority agree by now? Members may have been replaced.
     const newest = points.at(-1);

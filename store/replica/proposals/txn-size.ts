@@ -21,8 +21,8 @@ export interface MeasuredState {
   compactRevision(): Revision;
 }
 
-/** Fewer keys cannot exceed the limits in bytes, whatever their values. */
-const MEASURED_KEYS_MIN = Math.floor(
+/** Fewer pairs cannot exceed the limits in bytes, whatever their values. */
+const MEASURED_PAIRS_MIN = Math.floor(
   STORE_LIMITS.heldBytesPerTxnMax / STORE_LIMITS.requestBytesMax,
 );
 const ADVICE =
@@ -48,7 +48,10 @@ export async function requireBoundedTxn(
     const advice = obstacle === undefined ? ADVICE : `Use smaller ranges while ${obstacle}`;
     reject(`Transaction ranges cover more than ${limit} keys: got ${keys}. ${advice}`);
   }
-  if (keys + operationCount(reads) < MEASURED_KEYS_MIN) return;
+  // Each range may cover all of the keys, and return them again.
+  let pairs = operationCount(reads);
+  needsOfTxn(reads, () => (pairs += keys));
+  if (pairs < MEASURED_PAIRS_MIN) return;
   const excess = await excessOf(txn, state).catch((error: unknown) => {
     if (hasCode(error, 'STORE_COMPACTED')) return undefined;
     throw error;

@@ -2,7 +2,7 @@
 import { assert } from '../../../base/assert';
 import { mark } from '../../../base/mark';
 import { outcomeOf, sessionExpired, type Command, type CommandResult } from '../../command';
-import type { Configuration, StagedState } from '../../mvcc';
+import { LATEST_SCHEMA_VERSION, type Configuration, type StagedState } from '../../mvcc';
 import type { RevisionEvents } from '../../watch';
 import { isHashKept, type StateHashes } from '../integrity/state-hashes';
 import type { ApplyOutcome, StateEntry } from './apply-outcome';
@@ -53,6 +53,7 @@ function evaluateOnce(
   evaluate: Evaluate,
 ): CommandResult {
   const { writeId } = command;
+  if (command.kind === 'txn' && command.isQuotaExempt) staged.schema = LATEST_SCHEMA_VERSION;
   if (writeId === undefined) return evaluate(staged, command, entry, changes);
   const { sessions, revision } = staged;
   const known = sessions.lookUp(writeId);

@@ -21,7 +21,6 @@ import {
   checkReadRevision,
   compactedError,
   evaluateTxn,
-  LATEST_SCHEMA_VERSION,
   leaseNotFound,
   WriteTxn,
   type Configuration,
@@ -77,7 +76,6 @@ export function evaluateCommand(
   { index, term }: { readonly index: number; readonly term: number },
   changes: RevisionEvents[],
 ): CommandResult {
-  if (command.kind === 'txn' && command.isQuotaExempt) state.schema = LATEST_SCHEMA_VERSION;
   const refusal = refusalOf(state, command, (leaseId) =>
     state.attachedKeys(leaseId).map(({ keyValue }) => keyValue.key),
   );

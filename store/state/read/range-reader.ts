@@ -36,11 +36,19 @@ export class RangeReader {
   readonly #engine: KvEngine;
   readonly #views: ReadViews;
   readonly #counter: KeyCounter;
+  #lastLargeRead: Promise<unknown> = Promise.resolve();
 
   constructor(engine: KvEngine, views: ReadViews, counter: KeyCounter) {
     this.#engine = engine;
     this.#views = views;
     this.#counter = counter;
+  }
+
+  /** Runs reads with very large results one at a time, which bounds their memory. */
+  alone<T>(read: () => Promise<T>): Promise<T> {
+    const result = this.#lastLargeRead.then(read);
+    this.#lastLargeRead = result.then(ignore, ignore);
+    return result;
   }
 
   /** One key. */
@@ -50,7 +58,8 @@ export class RangeReader {
       check(revision, view);
       const sweeps = view.sweeps.asOf(revision);
       const current = readCurrent(this.#engine, sweeps, key, view.snapshot)?.keyValue;
-      if (revision === 0 || (current !== undefined && current.modRevision <= revision)) {
+      const isLatest = revision === 0 || revision === view.revision;
+      if (isLatest || (current !== undefined && current.modRevision <= revision)) {
         return { revision: view.revision, keyValue: current };
       }
       return { revision: view.revision, keyValue: await this.#past(key, revision, view) };
@@ -128,6 +137,10 @@ export class RangeReader {
       await iterator.close();
     }
   }
+}
+
+function ignore(): undefined {
+  return undefined;
 }
 
 function check(revision: Revision, view: ReadView): void {

@@ -2,6 +2,7 @@
 import { hasCode } from '../../../base/error';
 import { storeError } from '../../errors';
 import type { Revision, Txn, TxnResult } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
 import type { RangeReader } from './range-reader';
 import { streamTxn } from './stream-txn';
 
@@ -39,16 +40,22 @@ export async function replayTxn(
   revision: Revision,
   state: ReplayState,
 ): Promise<TxnResult> {
-  const streamed = await streamTxn(txn, {
-    ranges: state.ranges,
-    revision,
-    compactRevision: state.compactRevision(),
-    // The transaction was not rejected, so its leases existed then.
-    lease: () => true,
-    answerBytesMax: ANSWER_BYTES_MAX,
-  });
-  if ('failure' in streamed) throw streamed.failure;
-  if (streamed.result !== undefined) return streamed.result;
+  const evaluate = async (answerBytesMax: number): Promise<TxnResult | undefined> => {
+    const streamed = await streamTxn(txn, {
+      ranges: state.ranges,
+      revision,
+      compactRevision: state.compactRevision(),
+      // The transaction was not rejected, so its leases existed then.
+      lease: () => true,
+      answerBytesMax,
+    });
+    if ('failure' in streamed) throw streamed.failure;
+    return streamed.result;
+  };
+  const result =
+    (await evaluate(STORE_LIMITS.listBytesMax)) ??
+    (await state.ranges.alone(() => evaluate(ANSWER_BYTES_MAX)));
+  if (result !== undefined) return result;
   const message = `Response too large: it exceeds ${ANSWER_BYTES_MAX} bytes`;
   throw storeError('STORE_ANSWER_TOO_LARGE', message);
 }
