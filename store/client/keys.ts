@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { checkArgument, isOptions, show, type Rule } from '../../base/arguments/check-fields';
 import { essential, readFields } from '../../base/arguments/read-fields';
 import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
-import { asRange, type RangeOrKey } from '../key-range';
+import { asRange, subtractRanges, type RangeOrKey } from '../key-range';
 import type { KeyRange } from '../kv';
 
 /** A key or a value. A string is encoded as UTF-8. */
@@ -70,20 +70,28 @@ export function toTarget(
   const bounds = isOpenEnded(target) ? namesOf(target, types.isUint8Array) : [];
   const fields = readFields(caller, target, RANGE_RULES, [...unsupported, ...bounds]);
   const { key, prefix, start, end } = fields;
-  const isBare = Object.keys(target).every((name) => name === 'start' || name === 'end');
-  const isRange = isBare || hasBounds(target) || (start !== undefined && prefix === undefined);
+  const isRange =
+    isBare(target) || hasBounds(target) || (start !== undefined && prefix === undefined);
   if (isRange && key === undefined) {
-    return {
+    const range = {
       start: toBytes(caller, 'start', start ?? ''),
       end: end === undefined ? undefined : toBytes(caller, 'end', end),
     };
+    if (end === undefined) checkWithin(caller, range, prefix);
+    return range;
   }
   if (Object.keys(fields).length !== 1 || (key ?? prefix) === undefined) {
     throw rangeError(caller, target);
   }
   if (key !== undefined) return { key: toBytes(caller, 'key', key) };
-  const bytes = toBytes(caller, 'prefix', prefix);
-  return { start: bytes, end: prefixRangeEnd(bytes) };
+  return rangeOfPrefix(caller, prefix);
+}
+
+/** Throws if a `prefix` that is given beside a range would leave out some of its keys. */
+export function checkWithin(caller: string, range: RangeOrKey, prefix: unknown): void {
+  if (!isSet(prefix)) return;
+  if (subtractRanges(asRange(range), [rangeOfPrefix(caller, prefix)]).length === 0) return;
+  throw new TypeError(`${caller}: the range has keys outside "prefix". Pass only one of the two.`);
 }
 
 /** Checks and converts a {@link RangeInput}. A bare string could mean a key or a prefix. */
@@ -101,11 +109,14 @@ export function toRange(caller: string, range: unknown = {}, unsupported?: strin
 export function toDeleteTarget(
   caller: string,
   target: unknown,
-  unsupported: readonly string[] = [],
+  unsupported: readonly string[],
 ): RangeOrKey {
   if (!isOptions(target)) return toTarget(caller, target);
-  const bounds = isOpenEnded(target) ? Object.keys(target) : [];
-  const converted = toTarget(caller, target, ['limit', ...unsupported, ...bounds]);
+  // Without an end, any other field may be meant to spare keys.
+  const isExact = isOpenEnded(target) || (isSet(target['prefix']) && !hasBounds(target));
+  const extra = isExact ? Object.keys(target) : [];
+  const converted = toTarget(caller, target, [...unsupported, ...extra]);
+  if (hasBounds(target)) checkWithin(caller, converted, target['prefix']);
   if ('key' in converted || converted.start.length > 0 || isSet(target['start'])) return converted;
   if (isSet(target['prefix'])) {
     throw new TypeError(`${caller}: "prefix" is empty. To delete every key, pass { start: '' }.`);
@@ -114,7 +125,18 @@ export function toDeleteTarget(
   return converted;
 }
 
-/** Whether both bounds are written out. They then decide, whatever other fields there are. */
+function rangeOfPrefix(caller: string, prefix: unknown): KeyRange {
+  const start = toBytes(caller, 'prefix', prefix);
+  return { start, end: prefixRangeEnd(start) };
+}
+
+/** Whether it has no field but bounds. `key` and `prefix` may be getters of its class. */
+function isBare(target: Fields): boolean {
+  if ('key' in target || 'prefix' in target) return false;
+  return Object.keys(target).every((name) => name === 'start' || name === 'end');
+}
+
+/** Whether both bounds are written out. */
 function hasBounds(target: Fields): boolean {
   return isSet(target['start']) && 'end' in target;
 }

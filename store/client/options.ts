@@ -79,6 +79,9 @@ export const FILTER_RULES = {
   maxCreateRevision: essential(INTEGER),
 };
 
+/** The options that change which keys a read returns. They have no effect as fields of a range. */
+export const NARROWING = ['limit', 'selection', 'sortBy', ...Object.keys(FILTER_RULES)];
+
 const SELECTION_RULES: Record<keyof Selection, LenientRule> = {
   sortBy: essential(
     oneOf('key', 'version', 'createRevision', 'modRevision', 'value'),
@@ -142,6 +145,13 @@ export function withSelection<Options extends { readonly selection?: Selection }
   if (options.selection === undefined) return options;
   const selection = readFields(`${caller} selection`, options.selection, SELECTION_RULES);
   return { ...options, selection };
+}
+
+/** Those of `names` that are set neither in the options nor in their `selection`. */
+export function unsetOf(options: object, names: readonly string[]): string[] {
+  const selection: unknown = Reflect.get(options, 'selection');
+  const fields: Record<string, unknown> = { ...(isOptions(selection) && selection), ...options };
+  return names.filter((name) => fields[name] === undefined);
 }
 
 /** Checks a timeout that is an argument of its own. */

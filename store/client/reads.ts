@@ -11,7 +11,9 @@ import {
   FILTER_RULES,
   ITERATE_RULES,
   LIST_RULES,
+  NARROWING,
   READ_RULES,
+  unsetOf,
   WATCH_RULES,
   withSelection,
   type IterateOptions,
@@ -23,7 +25,7 @@ const WIDENING = ['prefix', 'withPrefix', 'recursive', 'rangeEnd', 'range_end'];
 /** Of `get`. */
 export function toGet(key: unknown, given: ReadOptions): [Uint8Array, ReadOptions] {
   const options = readFields('get', given, READ_RULES, widening(given));
-  const target = toTarget('get', key, unsetOf(options, 'revision'));
+  const target = toTarget('get', key, unsetOf(options, ['revision']));
   if ('key' in target) return [target.key, options];
   throw new TypeError('get: "key" must be one key. For a prefix or a range, use list().');
 }
@@ -31,22 +33,24 @@ export function toGet(key: unknown, given: ReadOptions): [Uint8Array, ReadOption
 /** Of `list`. */
 export function toList(range: unknown, given: ListOptions): [KeyRange, ListOptions] {
   const options = withSelection('list', readFields('list', given, LIST_RULES));
-  return [toRange('list', range, unsetOf(options, 'revision', 'limit', 'selection')), options];
+  return [rangeOf('list', range, given, unsetOf(options, ['revision', ...NARROWING])), options];
 }
 
 /** Of `iterate`, which yields all keys in their order. */
 export function toIterate(range: unknown, given: IterateOptions): [KeyRange, IterateOptions] {
-  const unsupported = ['limit', 'selection'];
-  const options = readFields('iterate', given, ITERATE_RULES, unsupported);
-  return [toRange('iterate', range, [...unsupported, ...unsetOf(options, 'revision')]), options];
+  const options = readFields('iterate', given, ITERATE_RULES, NARROWING);
+  return [rangeOf('iterate', range, given, unsetOf(options, ['revision', ...NARROWING])), options];
 }
 
 /** Of `count`. The options of `list` are valid, unless they filter the keys. */
 export function toCount(range: unknown, given: ReadOptions): [KeyRange, ReadOptions] {
   const filters = Object.keys(FILTER_RULES);
   const options = readFields('count', given, READ_RULES, filters);
-  if (isOptions(given)) readFields('count selection', given['selection'], {}, filters);
-  return [toRange('count', range, unsetOf(options, 'revision')), options];
+  for (const each of [range, given]) {
+    const selection = isOptions(each) ? each['selection'] : undefined;
+    if (isOptions(selection)) readFields<object>('count selection', selection, {}, filters);
+  }
+  return [rangeOf('count', range, given, unsetOf(options, ['revision', ...filters])), options];
 }
 
 /** Of `watch`. */
@@ -54,16 +58,26 @@ export function toWatch(target: unknown, given: WatchOptions): [KeyRange, WatchO
   const isKey = target !== undefined && !isOptions(target);
   const options = readFields('watch', given, WATCH_RULES, isKey ? widening(given) : []);
   if (isKey) return [asRange(toTarget('watch', target)), options];
-  const unsupported = options.startRevision === undefined ? ['startRevision', 'revision'] : [];
-  return [toRange('watch', target, unsupported), options];
+  const unsupported = unsetOf(options, ['startRevision', 'noPuts', 'noDeletes']);
+  if (options.startRevision === undefined) unsupported.push('revision');
+  return [rangeOf('watch', target, given, unsupported), options];
+}
+
+/** Converts a range. Unless it has an `end`, a bound that is only in the options is an error. */
+function rangeOf(caller: string, range: unknown, given: unknown, unsupported: string[]): KeyRange {
+  const converted = toRange(caller, range, unsupported);
+  const fields = isOptions(range) ? range : {};
+  if (!isOptions(given) || BYTES.accepts(fields['end'])) return converted;
+  const misplaced = ['prefix', 'start', 'end'].find((name) => {
+    const bound = given[name] as { readonly length: number };
+    return BYTES.accepts(bound) && bound.length > 0 && !BYTES.accepts(fields[name]);
+  });
+  if (misplaced === undefined) return converted;
+  throw new TypeError(`${caller}: "${misplaced}" belongs in the range, not in the options`);
 }
 
 /** A prefix that is text or bytes belongs to a query that is shared with `list`. */
 function widening(given: unknown): string[] {
   if (!isOptions(given) || BYTES.accepts(given['prefix'])) return [];
   return WIDENING.filter((name) => given[name] !== false);
-}
-
-function unsetOf<Options>(options: Options, ...names: (keyof Options & string)[]): string[] {
-  return names.filter((name) => options[name] === undefined);
 }

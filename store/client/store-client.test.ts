@@ -170,6 +170,9 @@ withStore(
       [{ start: [98] }, undefined, 1],
       [{ end: 'a2' }, undefined, 1],
       [{}, undefined, 4],
+      [Object.create({ prefix: 'b' }), undefined, 1],
+      [{ prefix: '', start: 'b', end: undefined }, undefined, 1],
+      [range, { prefix: 'a' }, 3],
       [undefined, undefined, 4],
     ];
     for (const [keys, options, count] of reads) {
@@ -205,6 +208,7 @@ withStore(
   async (t, store) => {
     await fill(store, 'a');
     const put = { kind: 'put', key: 'k', value: 'v' };
+    const remove = (fields: object) => ({ success: [{ kind: 'deleteRange', ...fields }] });
     const cases: [keyof StoreClient, unknown[], RegExp][] = [
       ['put', ['k', 1], /^put: "value" must be .* but is 1$/],
       ['put', ['k'], /"value" .* but is undefined/],
@@ -238,6 +242,25 @@ withStore(
       ['get', ['a', { prefix: true }], /unknown option "prefix"/],
       ['count', [{ prefix: 'a' }, { selection: { minModRevision: 9 } }], /"minModRevision"/],
       ['watch', [{ prefix: 'a', startRevision: 1 }], /unknown option "startRevision"/],
+      ['list', [{ prefix: 'a', start: 'a1', end: undefined }], /keys outside "prefix"/],
+      ['list', [{ start: 'a' }, { end: 'b' }], /"end" belongs in the range/],
+      ['iterate', [{ prefix: 'a' }, { start: 'a1' }], /"start" belongs in the range/],
+      ['watch', [{}, { prefix: 'a' }], /"prefix" belongs in the range/],
+      ['list', [{ prefix: 'a', minModRevision: 9 }], /unknown option "minModRevision"/],
+      ['iterate', [{ prefix: 'a' }, { minModRevision: 9 }], /unknown option "minModRevision"/],
+      ['count', [{ prefix: 'a', selection: { minModRevision: 9 } }], /"minModRevision"/],
+      ['watch', [{ prefix: 'a', noPuts: true }], /unknown option "noPuts"/],
+      ['delete', [{ prefix: 'a', except: 'a' }], /unknown option "except"/],
+      ['delete', [{ key: 'a', value: 'B' }], /unknown option "value"/],
+      ['delete', [{ prefix: '0', start: '01', end: undefined }], /keys outside "prefix"/],
+      ['delete', [{ prefix: '0', start: 'a', end: 'b' }], /keys outside "prefix"/],
+      ['txn', [remove({ key: 'a', modRevision: 9 })], /unknown option "modRevision"/],
+      ['txn', [remove({ range: { prefix: 'a', except: 'a' } })], /unknown option "except"/],
+      ['txn', [remove({ range: { key: 'a' }, dryRun: true })], /unknown option "dryRun"/],
+      ['txn', [remove({ prefix: '0', range: { start: '01' } })], /keys outside "prefix"/],
+      ['txn', [{ compare: [{ key: 'a', version: 1, modRevison: 9 }] }], /"modRevison"/],
+      ['txn', [{ compare: [{ key: 'a', version: 1, is: 'less' }] }], /unknown option "is"/],
+      ['txn', [{ success: [{ kind: 'range', range: { key: 'a', revision: 1 } }] }], /"revision"/],
       ['delete', [{ start: 'a', until: 'b' }], /unknown option "until"/],
       ['delete', [{ start: undefined, end: 'b' }], /the range must be/],
       ['delete', [{ start: 'a', end: false }], /"end" must be/],

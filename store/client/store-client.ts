@@ -141,7 +141,7 @@ export class StoreClient implements KvClient {
     const { withPrevious = false } = readExactFields('delete', options, PREVIOUS_RULES);
     const { revision, result } = await this.#run({
       kind: 'deleteRange',
-      range: toDeleteTarget('delete', target, ['dryRun', 'modRevision', 'revision', 'version']),
+      range: toDeleteTarget('delete', target, isOptions(target) ? Object.keys(target) : []),
       withPrevious,
     });
     assert(result?.kind === 'deleteRange', 'a delete has its result');

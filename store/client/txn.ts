@@ -19,6 +19,7 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import type { Compare, Operation, Revision, Selection, Txn } from '../kv';
 import {
   BYTES,
+  checkWithin,
   END_ALIASES,
   toBytes,
   toDeleteTarget,
@@ -29,10 +30,12 @@ import {
 import {
   ID,
   INTEGER,
+  NARROWING,
   PAGE_RULES,
   PREVIOUS_RULES,
   PUT_RULES,
   READ_RULES,
+  unsetOf,
   withSelection,
   type PutOptions,
 } from './options';
@@ -102,6 +105,7 @@ const KEYS_RULES = {
     ...END_ALIASES,
   ),
 };
+const SPARING = [...NARROWING, 'dryRun'];
 const TARGETS = ['value', 'leaseId', 'version', 'createRevision', 'modRevision'] as const;
 const COMPARE_RULES: Record<string, LenientRule> = {
   ...KEYS_RULES,
@@ -145,7 +149,10 @@ export function toTxn(path: string, txn: TxnInput): Txn {
 }
 
 function toCompare(path: string, given: CompareInput): Compare {
-  const compare = readFields<object>(path, given, COMPARE_RULES) as CompareInput;
+  // In the short form, an unknown field may be the operator or a second condition.
+  const isFull = isOptions(given) && 'target' in given && 'operator' in given;
+  const read = isFull ? readFields : readExactFields;
+  const compare = read<object>(path, given, COMPARE_RULES) as CompareInput;
   const fields: Fields = compare;
   const common = {
     range: toTarget(path, targetOf(path, fields)),
@@ -183,13 +190,13 @@ function toOperation(path: string, given: OperationInput): Operation {
   }
   checkArgument(path, 'kind', given.kind, KIND);
   const rules = { kind: KIND, ...OPERATION_RULES[given.kind] };
-  const unsupported = given.kind === 'deleteRange' ? ['limit'] : [];
-  const operation = readFields<object>(path, given, rules, unsupported) as OperationInput;
+  const operation = readFields<object>(path, given, rules, conditionsOf(given)) as OperationInput;
   switch (operation.kind) {
     case 'put':
       return toPut(path, operation);
     case 'deleteRange': {
-      const range = toDeleteTarget(path, targetOf(path, operation));
+      const range = toDeleteTarget(path, targetOf(path, operation), SPARING);
+      checkWithin(path, range, (operation as Fields)['prefix']);
       return { kind: 'deleteRange', range, withPrevious: operation.withPrevious ?? false };
     }
     case 'range':
@@ -218,13 +225,20 @@ function toRead(path: string, read: ReadInput): Operation {
   const { revision = 0, limit = 0, keysOnly = false, countOnly = false, selection } = read;
   return {
     kind: 'range',
-    range: toTarget(path, targetOf(path, read)),
+    range: toTarget(path, targetOf(path, read), unsetOf(read, [...NARROWING, 'revision'])),
     revision: revision as Revision,
     limit,
     keysOnly,
     countOnly,
     ...(selection !== undefined && { selection }),
   };
+}
+
+/** The fields that could be meant to limit a delete. In the short form, that is any field. */
+function conditionsOf(operation: OperationInput): readonly string[] {
+  if (operation.kind !== 'deleteRange') return [];
+  const fields: Fields = operation;
+  return (fields['range'] ?? undefined) === undefined ? Object.keys(fields) : SPARING;
 }
 
 function targetOf(path: string, { key, prefix, range }: Fields): unknown {
