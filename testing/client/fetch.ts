@@ -30,6 +30,8 @@ const INIT_RULES: Record<keyof FetchInit, LenientRule> = {
 const WRITE_RULES = { ...INIT_RULES, body: essential(BODY, 'json', 'data', 'payload') };
 /** Other clients add these to the URL. Without a `dryRun` or a selector, a request does more. */
 const QUERY_OPTIONS = ['query', 'params', 'searchParams', 'qs'];
+/** As options, these would be just as lost. */
+const PARAMETERS = ['dryRun', 'labelSelector', 'fieldSelector'];
 
 /** Resolves with any response, and rejects if there is none. It follows no redirect. */
 export async function fetchThrough(agent: Agent, url: URL, given: FetchInit): Promise<Response> {
@@ -73,7 +75,9 @@ function readInit(url: URL, given: FetchInit): FetchInit {
   // As a callback of `map`, it gets an index.
   if (typeof given === 'number') return {};
   const isWrite = isOptions(given) && /^(POST|PUT|PATCH)$/i.test(String(given['method']));
-  const unsupported = url.search === '' ? QUERY_OPTIONS : [];
+  const isLost = (name: string): boolean =>
+    isOptions(given) && Boolean(given[name]) && !url.searchParams.has(name);
+  const unsupported = [...(url.search === '' ? QUERY_OPTIONS : []), ...PARAMETERS.filter(isLost)];
   return readFields('fetch', given, isWrite ? WRITE_RULES : INIT_RULES, unsupported);
 }
 

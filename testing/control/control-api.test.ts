@@ -165,6 +165,8 @@ t.test('an argument that would be ignored or misread is a TypeError', async (t) 
     [() => k.faults.add({ match: /pods/ as never, action: 'error', code: 503 }), /"match" must/],
     [() => k.faults.clear(...(['another'] as never as [])), /fault\.remove/],
     [() => k.fetch(MAPS, { metod: 'DELETE' } as never), /unknown option "metod"/],
+    [() => k.fetch(MAPS, { method: 'DELETE', dryRun: 'All' } as never), /option "dryRun"/],
+    [() => k.fetch(`${MAPS}?limit=1`, { labelSelector: 'a' } as never), /"labelSelector"/],
     [() => k.fetch(MAPS, { query: { limit: 1 } } as never), /unknown option "query"/],
     [() => fault.waitUntilFired({ timeoutMs: 1 } as never), /"times" must be/],
     [() => fault.held({ timeoutMs: '1s' as never }), /^held: "timeoutMs" must be/],
