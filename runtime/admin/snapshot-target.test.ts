@@ -20,7 +20,7 @@ t.test('a snapshot is replaced, also in gzip', async (t) => {
   t.strictSame(readdirSync(folder), names);
 });
 
-t.test('of the files that may hold a snapshot, the first is kept', async (t) => {
+t.test('of the files that may hold a snapshot, the first and the latest are kept', async (t) => {
   const files = {
     xz: Buffer.from('\xfd7zXZ\0\0', 'latin1'),
     openssl: withNoise('Salted__'),
@@ -33,9 +33,12 @@ t.test('of the files that may hold a snapshot, the first is kept', async (t) => 
   for (const [name, content] of Object.entries(files)) {
     const path = join(folder, name);
     t.equal(await prepareTarget(path, false), `${path}.replaced`);
-    writeFileSync(`${path}.new`, withNoise('Salted__later'));
-    renameSync(`${path}.new`, path);
-    t.equal(await prepareTarget(path, false), undefined);
+    for (const later of [withNoise('Salted__second'), withNoise('Salted__third')]) {
+      writeFileSync(`${path}.new`, later);
+      renameSync(`${path}.new`, path);
+      t.equal(await prepareTarget(path, false), `${path}.replaced.last`);
+      t.ok(readFileSync(`${path}.replaced.last`).equals(later));
+    }
     t.ok(readFileSync(`${path}.replaced`).equals(content), name);
   }
 });

@@ -1,6 +1,6 @@
 /** Decides whether `snapshot save` may replace a file. */
 import { constants, existsSync, statSync } from 'node:fs';
-import { copyFile, link, open } from 'node:fs/promises';
+import { copyFile, link, open, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { backupKindOf, HEAD_BYTES } from './backup-kind';
@@ -23,7 +23,7 @@ export async function prepareTarget(path: string, force: boolean): Promise<strin
     case 'snapshot':
       return undefined;
     case 'opaque':
-      return keepFirst(path);
+      return keep(path);
     case 'other':
       throw new CommandError(
         `${path} exists and is not a keelson snapshot. Choose another name, or pass --force to ` +
@@ -43,12 +43,13 @@ async function headOf(path: string): Promise<Buffer> {
 }
 
 /**
- * The first such file may be there by a mistake in the name. Later ones come from the script that
- * saves under this name, and keeping each would fill the disk.
+ * Such a file may be there by a mistake in the name. Keeping each would fill the disk of a script
+ * that saves under this name, so the first and the latest are kept.
  */
-async function keepFirst(path: string): Promise<string | undefined> {
-  const kept = `${path}.replaced`;
-  if (existsSync(kept)) return undefined;
+async function keep(path: string): Promise<string> {
+  const first = `${path}.replaced`;
+  const kept = existsSync(first) ? `${first}.last` : first;
+  await rm(kept, { force: true });
   // Not every file system has hard links.
   await link(path, kept).catch(() => copyFile(path, kept, constants.COPYFILE_EXCL));
   return kept;
