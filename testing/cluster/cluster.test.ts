@@ -75,6 +75,12 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
   await t.rejects(cluster.heal(), /heal\(\) was called after stop\(\)/);
 });
 
+t.test('holdFormat reaches the replicas', async (t) => {
+  await using cluster = await startCluster({ replicas: 1, holdFormat: true, controllers: false });
+  await using store = connectStore({ dataDir: cluster.dataDir });
+  t.match(await store.endpointStatus(), [{ status: { format: { version: 1, isHeld: true } } }]);
+});
+
 t.test('bad options are rejected, and leave no file', async (t) => {
   const folder = t.testdir();
   t.intercept(process, 'env', { value: { ...process.env, TMPDIR: folder } });

@@ -1,5 +1,5 @@
 /** The options of `startCluster`. */
-import { checkFields, oneOf, STRING } from '../../base/arguments/check-fields';
+import { BOOLEAN, checkFields, oneOf, STRING } from '../../base/arguments/check-fields';
 import {
   offeredBy,
   rulesOf,
@@ -18,6 +18,8 @@ export interface ClusterOptions
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;
+  /** Keeps the cluster in its current storage format, as `--hold-format` does. */
+  readonly holdFormat?: boolean;
 }
 
 const API_SERVERS_MAX = 16;
@@ -32,6 +34,7 @@ export function checkClusterOptions(options: ClusterOptions): void {
         Number.isInteger(value) && Number(value) >= 1 && Number(value) <= API_SERVERS_MAX,
     },
     dataDir: STRING,
+    holdFormat: BOOLEAN,
     ...rulesOf(offeredBy(API_SETTINGS, 'cluster')),
     ...API_OPTION_RULES,
   });
