@@ -158,6 +158,11 @@ t.test('any graph of plain data is restored exactly (R49)', (t) => {
   });
   fc.assert(property, runs);
   t.strictSame([...formats].sort(), [1, 2]);
+  // Random values are seldom JSON but for one part.
+  const job = { done: false };
+  for (const value of [{ byId: { job }, queue: [job] }, [-0], { gone: undefined }]) {
+    t.equal(observe(roundTrip(value)), observe(value));
+  }
   t.end();
 });
 
