@@ -129,9 +129,13 @@ class EmbeddedRun {
       this.#versions.set(name, version);
       await this.#start(name);
     }
+    // A member whose transfer is outdated by the time it ends gets the next one after 5 s (R45).
+    await cluster.simulator.runFor(6_000);
     try {
       if (names.includes('x')) await cluster.run(cluster.at('a').addMember('x', 'x:1'));
       for (const name of names) {
+        // A write is rightly unknown if the member installs a snapshot meanwhile.
+        await cluster.run(cluster.at(name).read(() => undefined));
         await cluster.run(cluster.at(name).propose(`last ${name}`));
         this.#history.exposed(await cluster.run(cluster.at(name).read(this.#stateOf(name))));
       }
