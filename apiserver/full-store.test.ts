@@ -97,6 +97,19 @@ t.test('neither a terminating object nor a Lease gets around the quota (S59)', a
   t.equal(await patch(`${LEASES}/operator`, note(1)), 500, 'a Lease is no deletion');
 });
 
+t.test('removing an owner or a finalizer adds no content (S59)', async (t) => {
+  const { api, store, create } = await setUp(t);
+  await create('held', { finalizers: ['a.io/one'], ...ownedBy(await create('owner')) });
+  const annotations = { a: 'x'.repeat(15_000) };
+  await create('operator', { finalizers: ['a.io/one'], annotations }, LEASES);
+  store.accepts = ['deletion', 'upkeep'];
+  await api.delete(`${CM}/held`);
+  const withData = { metadata: { ownerReferences: [] }, data: { a: 'x'.repeat(3_000) } };
+  t.equal((await api.patch(`${CM}/held`, 'merge', withData)).status, 500);
+  const metadata = { finalizers: [], annotations: { b: 'x'.repeat(3_000) } };
+  t.equal((await api.patch(`${LEASES}/operator`, 'merge', { metadata })).status, 500);
+});
+
 t.test('a server starts on a full store, and its controllers run (S59)', async (t) => {
   const { api: first, store, start, create } = await setUp(t);
   const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/view';

@@ -11,7 +11,7 @@ import type { GroupResource, KubernetesObject } from '../machinery/object';
 
 /** Room for a mark, a few conditions and their managedFields. */
 const GROWTH_BYTES_MAX = 4 * 1024;
-/** Up to this size, a Lease may grow, and so may each note of a terminating object. */
+/** Up to this size, a Lease may grow, and so may each note in a step of a deletion. */
 const NOTE_BYTES_MAX = 16 * 1024;
 
 /** An update of a stored object. */
@@ -28,8 +28,8 @@ export function quotaExemptionOf(update: Replacement): QuotaExemption | undefine
   const { resource, previous, next, previousBytes, nextBytes } = update;
   if (nextBytes - previousBytes > GROWTH_BYTES_MAX) return undefined;
   if (isTerminating(next) && !isTerminating(previous)) return 'deletion';
-  if (holdsOf(next) < holdsOf(previous)) return 'deletion';
-  if (isTerminating(next)) return growsOnlyNotes(previous, next) ? 'deletion' : undefined;
+  const isStep = isTerminating(next) || holdsOf(next) < holdsOf(previous);
+  if (isStep && growsOnlyNotes(previous, next)) return 'deletion';
   const isLease = resource.group === 'coordination.k8s.io' && resource.resource === 'leases';
   return isLease && nextBytes <= NOTE_BYTES_MAX ? 'upkeep' : undefined;
 }
