@@ -48,6 +48,7 @@ t.test('a namespace is emptied, with its Pods and finalizers (S59)', async (t) =
   await create('held', { finalizers: ['a.io/one', 'a.io/two'] });
   store.accepts = ['deletion'];
   t.equal((await api.delete(JUNK)).status, 200);
+  store.accepts = ['deletion', 'upkeep'];
   await api.until(async () => (await api.get(JUNK)).text.includes('a.io/two in 1 resource'));
   await api.untilGone(`${JUNK}/pods/bound`);
   for (const finalizers of [['a.io/two'], []]) {
@@ -108,6 +109,52 @@ t.test('removing an owner or a finalizer adds no content (S59)', async (t) => {
   t.equal((await api.patch(`${CM}/held`, 'merge', withData)).status, 500);
   const metadata = { finalizers: [], annotations: { b: 'x'.repeat(3_000) } };
   t.equal((await api.patch(`${LEASES}/operator`, 'merge', { metadata })).status, 500);
+});
+
+t.test('only a write that advances a deletion may move the format (S59)', async (t) => {
+  const { api, store, create } = await setUp(t);
+  const owned = ownedBy(await create('owner'));
+  await create('live', { finalizers: ['a.io/one'], ...owned });
+  await create('held', { finalizers: ['a.io/one'] });
+  await api.delete(`${CM}/held`);
+  const spec = { containers: [{ name: 'c', image: 'i' }] };
+  await api.post(`${JUNK}/pods`, { metadata: { name: 'unbound' }, spec });
+  const changes = [
+    ['held', { labels: { a: 'b' } }],
+    ['live', { finalizers: [] }],
+    ['live', { ownerReferences: [] }],
+  ] as const;
+  for (const [name, metadata] of changes) {
+    store.accepts = ['deletion'];
+    t.equal((await api.patch(`${CM}/${name}?deletionStep`, 'merge', { metadata })).status, 500);
+    store.accepts = ['upkeep'];
+    t.equal((await api.patch(`${CM}/${name}`, 'merge', { metadata })).status, 200);
+  }
+  store.accepts = ['deletion'];
+  const { status, text } = await api.delete(`${JUNK}/pods/unbound`);
+  t.strictSame([status, text.includes('deletionTimestamp')], [200, false], 'without a mark');
+});
+
+t.test('a marked object is removed without any upkeep (S59)', async (t) => {
+  const { api, store, create } = await setUp(t);
+  const ownerReferences = [];
+  for (const name of ['foreground', 'other']) {
+    const { uid } = await create(name);
+    const reference = { apiVersion: 'v1', kind: 'ConfigMap', name, uid };
+    ownerReferences.push({ ...reference, blockOwnerDeletion: true });
+  }
+  await create('shared', { ownerReferences });
+  await create('kept', ownedBy(await create('orphan')));
+  const pod = `${JUNK}/pods/held`;
+  const spec = { containers: [{ name: 'c', image: 'i' }], nodeName: 'n' };
+  await api.post(`${JUNK}/pods`, { metadata: { name: 'held', finalizers: ['a.io/b'] }, spec });
+  await api.delete(pod);
+  store.accepts = ['deletion'];
+  await api.delete(`${CM}/foreground`, { propagationPolicy: 'Foreground' });
+  await api.delete(`${CM}/orphan`, { propagationPolicy: 'Orphan' });
+  t.equal((await api.delete(pod, { gracePeriodSeconds: 0 })).status, 200);
+  await api.patch(pod, 'merge', { metadata: { finalizers: [] } });
+  for (const url of [`${CM}/foreground`, `${CM}/orphan`, pod]) await api.untilGone(url);
 });
 
 t.test('a server starts on a full store, and its controllers run (S59)', async (t) => {

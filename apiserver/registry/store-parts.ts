@@ -55,12 +55,15 @@ export interface WriteContext {
   readonly annotate: (name: string, text: string) => void;
   readonly observe?: WriteObserver | undefined;
   readonly gate?: WriteGate | undefined;
+  /** See `WriteOptions`. */
+  readonly isDeletionStep?: boolean;
   readonly signal: AbortSignal;
 }
 
 /** The options of a storage write that come from its request. */
-export function writeOptions({ isDryRun, signal, observe, gate }: WriteContext): WriteOptions {
-  return { dryRun: isDryRun, signal, observe, gate };
+export function writeOptions(context: WriteContext): WriteOptions {
+  const { isDryRun, signal, observe, gate, isDeletionStep } = context;
+  return { dryRun: isDryRun, signal, observe, gate, isDeletionStep };
 }
 
 /** The object's key relative to its resource's prefix (K76). */

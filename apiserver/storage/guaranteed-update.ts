@@ -121,9 +121,11 @@ function exemptionOf(
   current: EncodedObject,
   next: KubernetesObject,
   value: Uint8Array,
+  { isDeletionStep = false }: WriteOptions,
 ): QuotaExemption | undefined {
   const { object: previous, jsonLength: previousBytes } = current;
-  return quotaExemptionOf({ resource, previous, next, previousBytes, nextBytes: value.length });
+  const nextBytes = value.length;
+  return quotaExemptionOf({ resource, previous, next, previousBytes, nextBytes, isDeletionStep });
 }
 
 /** The arguments of {@link guaranteedUpdate}. */
@@ -184,7 +186,7 @@ export async function guaranteedUpdate(
       const pending = writtenObject(path, value, expected, resource.format);
       await options.gate({ resource, path, previous: current, current: pending });
     }
-    const quotaExemption = current && exemptionOf(resource, current, result.object, value);
+    const quotaExemption = current && exemptionOf(resource, current, result.object, value, options);
     const written = await putValue(resource, { path, value, expected, quotaExemption }, ttlSeconds);
     if (written.succeeded) {
       return observed(current, writtenObject(path, value, written.revision, resource.format));

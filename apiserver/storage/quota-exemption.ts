@@ -6,8 +6,8 @@
  * or many small writes to a terminating object would get around the quota.
  */
 import type { QuotaExemption } from '../../store/index';
-import { isJsonObject } from '../machinery/json';
-import type { GroupResource, KubernetesObject } from '../machinery/object';
+import { isJsonObject, sameJson } from '../machinery/json';
+import type { GroupResource, Json, KubernetesObject } from '../machinery/object';
 
 /** Room for a mark, a few conditions and their managedFields. */
 const GROWTH_BYTES_MAX = 4 * 1024;
@@ -21,17 +21,36 @@ export interface Replacement {
   readonly next: KubernetesObject;
   readonly previousBytes: number;
   readonly nextBytes: number;
+  /** See `WriteOptions`. */
+  readonly isDeletionStep: boolean;
 }
 
 /** The exemption that an update may claim, if any. */
 export function quotaExemptionOf(update: Replacement): QuotaExemption | undefined {
   const { resource, previous, next, previousBytes, nextBytes } = update;
   if (nextBytes - previousBytes > GROWTH_BYTES_MAX) return undefined;
-  if (isTerminating(next) && !isTerminating(previous)) return 'deletion';
+  if (update.isDeletionStep) return 'deletion';
+  const exemption = advancesDeletion(previous, next) ? 'deletion' : 'upkeep';
+  if (isTerminating(next) && !isTerminating(previous)) return exemption;
   const isStep = isTerminating(next) || holdsOf(next) < holdsOf(previous);
-  if (isStep && growsOnlyNotes(previous, next)) return 'deletion';
+  if (isStep && growsOnlyNotes(previous, next)) return exemption;
   const isLease = resource.group === 'coordination.k8s.io' && resource.resource === 'leases';
   return isLease && nextBytes <= NOTE_BYTES_MAX ? 'upkeep' : undefined;
+}
+
+/** Only such a write is worth the move to format 3, which is final. */
+function advancesDeletion(previous: KubernetesObject, next: KubernetesObject): boolean {
+  if (!isTerminating(next)) return false;
+  const { deletionGracePeriodSeconds, finalizers = [] } = next.metadata;
+  // The request that makes this mark also removes the object, and can do so without it.
+  if (deletionGracePeriodSeconds === 0 && finalizers.length === 0) return false;
+  return holdsOf(next) < holdsOf(previous) || !sameJson(progressOf(previous), progressOf(next));
+}
+
+/** What a DELETE changes, and the finalizers of a namespace. */
+function progressOf({ metadata, spec }: KubernetesObject): Json {
+  const { deletionTimestamp = null, finalizers = [] } = metadata;
+  return [deletionTimestamp, finalizers, (isJsonObject(spec) && spec['finalizers']) ?? false];
 }
 
 function isTerminating({ metadata }: KubernetesObject): boolean {

@@ -132,6 +132,8 @@ export interface WriteOptions {
   readonly observe?: WriteObserver | undefined;
   /** For fault injection. Not called for a dry run. */
   readonly gate?: WriteGate | undefined;
+  /** The deletion of another object waits for this update, so a full store should take it (S59). */
+  readonly isDeletionStep?: boolean | undefined;
   readonly signal?: AbortSignal;
 }
 

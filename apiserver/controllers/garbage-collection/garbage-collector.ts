@@ -24,6 +24,8 @@ import { reportMisplacedOwner } from './misplaced-owner';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 
 const WORKERS = 20;
+/** Tells a full store that the deletion of an owner waits for this patch of a dependent (S59). */
+const AWAITED = { deletionStep: 'true' };
 
 /** An owner's state. `waiting` means that it is being deleted in the foreground. */
 type OwnerState = 'present' | 'absent' | 'waiting';
@@ -115,7 +117,7 @@ export class GarbageCollector implements Controller, Observer {
   async #orphan(owner: GraphNode): Promise<void> {
     await inParallel([...this.#graph.dependentsOf(owner.uid)], WORKERS, async (dependent) => {
       const ownerReferences = dependent.owners.filter(({ uid }) => uid !== owner.uid);
-      await this.#patch(dependent, { ownerReferences });
+      await this.#patch(dependent, { ownerReferences }, AWAITED);
     });
     await this.#removeFinalizer(owner, 'orphan');
   }
@@ -140,13 +142,14 @@ export class GarbageCollector implements Controller, Observer {
       states.set(owner, await this.#stateOf(owner, node));
     }
     const ownerReferences = node.owners.filter((owner) => states.get(owner) === 'present');
+    const isAwaited = [...states.values()].includes('waiting');
     if (ownerReferences.length > 0) {
       if (ownerReferences.length === node.owners.length) return;
-      await this.#patch(node, { ownerReferences });
+      await this.#patch(node, { ownerReferences }, isAwaited ? AWAITED : {});
       return;
     }
     const dependents = [...this.#graph.dependentsOf(node.uid)];
-    const isBefore = [...states.values()].includes('waiting') && dependents.length > 0;
+    const isBefore = isAwaited && dependents.length > 0;
     if (!isBefore) {
       await this.#delete(node, policyOf(node.metadata));
       return;
@@ -155,7 +158,7 @@ export class GarbageCollector implements Controller, Observer {
     const isCircle = dependents.some(({ metadata }) => waitsFor(metadata, 'foregroundDeletion'));
     const unblocked = node.owners.map((owner) => ({ ...owner, blockOwnerDeletion: false }));
     const current = isCircle
-      ? await this.#patch(node, { ownerReferences: unblocked })
+      ? await this.#patch(node, { ownerReferences: unblocked }, AWAITED)
       : node.metadata;
     await this.#delete({ ...node, metadata: current }, 'Foreground');
   }
@@ -198,11 +201,12 @@ export class GarbageCollector implements Controller, Observer {
   async #patch(
     { resource, metadata }: GraphNode,
     changes: { readonly [field: string]: Json },
+    query: Readonly<Record<string, string>> = {},
   ): Promise<ObjectMeta> {
     const { uid = '', resourceVersion = '' } = metadata;
     const body = { metadata: { uid, resourceVersion, ...changes } };
     const path = objectPath(resource, metadata);
-    const object = await this.#context.client.send({ method: 'PATCH', path, body });
+    const object = await this.#context.client.send({ method: 'PATCH', path, query, body });
     return (object as KubernetesObject).metadata;
   }
 

@@ -32,6 +32,7 @@ export async function handlePatch(
   const type = bodyTypeOf(definition, info.subresource);
   const patch = await readPatch(context, parts, definition);
   const change = { patch, type, fieldValidation: options.fieldValidation, resource };
+  const isDeletionStep = context.request.query.has('deletionStep') && parts.isOwn(context.request);
   const result = await store.update(
     info.name,
     {
@@ -41,7 +42,7 @@ export async function handlePatch(
       apply: (served = { metadata: {} }) =>
         Promise.resolve(patched(context, parts, { ...change, served })),
     },
-    writeContext(context, options),
+    { ...writeContext(context, options), isDeletionStep },
   );
   return showWritten(context, representation, { result, resource, parts });
 }
