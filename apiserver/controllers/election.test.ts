@@ -18,6 +18,8 @@ class World {
   writes = 0;
   /** Affects the server `a` only. */
   fault: 'slow' | 'unreachable' | 'responseLost' | 'writesFail' | 'full' | undefined;
+  /** Affects all servers. */
+  isFull = false;
 
   start(name: string): void {
     const client = { send: (request: LoopbackRequest) => this.#send(name, request) };
@@ -47,7 +49,9 @@ class World {
     if (this.lease === undefined && method !== 'POST') throw notFound(LEASES, 'lease');
     if (method === 'GET') return this.lease!;
     if (fault === 'writesFail') throw internalError(fault);
-    if (fault === 'full') throw internalError('Storage quota exceeded (NOSPACE alarm on 1)');
+    if (fault === 'full' || this.isFull) {
+      throw internalError('Storage quota exceeded (NOSPACE alarm on 1)');
+    }
     const { metadata, ...rest } = body as KubernetesObject;
     if (metadata.resourceVersion !== this.lease?.metadata.resourceVersion) {
       throw objectModified(LEASES, 'lease');
@@ -120,4 +124,47 @@ t.test('a server leads on a full store, and writes its Lease later or yields (S5
       t.match(world.lease, { spec: { holderIdentity: hasRival ? 'b_1' : 'a_1' } });
     }
   }
+});
+
+t.test(
+  'only the holder leads on a full store, and after it, whenever that ends (S59)',
+  async (t) => {
+    for (let fullMs = 10_000; fullMs < 22_000; fullMs += 500) {
+      const world = new World();
+      world.start('a');
+      await world.run(1_000);
+      world.start('b');
+      await world.run(5_000);
+      world.isFull = true;
+      await world.run(fullMs);
+      world.isFull = false;
+      await world.run(10_000);
+      t.strictSame(world.events, ['a leads'], `${fullMs} ms`);
+    }
+  },
+);
+
+t.test('the Lease of a dead server is taken once a full store accepts it (S59)', async (t) => {
+  const world = new World();
+  const spec = { holderIdentity: 'dead_1', leaseDurationSeconds: 4 };
+  world.lease = { metadata: { resourceVersion: '0' }, spec };
+  world.isFull = true;
+  world.start('a');
+  world.start('b');
+  await world.run(40_000);
+  t.strictSame(world.events, []);
+  world.isFull = false;
+  await world.run(6_000);
+  t.equal(world.events.length, 1);
+});
+
+t.test('a restarted holder leads on a full store although its first write fails', async (t) => {
+  const world = new World();
+  world.lease = { metadata: { resourceVersion: '0' }, spec: { holderIdentity: 'a_0' } };
+  world.fault = 'writesFail';
+  world.start('a');
+  await world.run(1_000);
+  world.fault = 'full';
+  await world.run(1_000);
+  t.strictSame(world.events, ['a leads']);
 });

@@ -16,7 +16,9 @@
  * create with `generateName` has none: both may create a Pod, and the surplus one is deleted again.
  *
  * A full store may reject the Lease (S59), yet only the controllers can finish the deletions that
- * empty it. So a server leads if it would have taken the Lease, and writes it when it can.
+ * empty it. So a server leads without a write if the Lease is absent, released or from its own last
+ * run. Another server's Lease is taken only by a write, and its time restarts once the store
+ * accepts writes again, since the holder could not renew it either.
  */
 import { childSignal } from '../../base/async/child-signal';
 import { delay, type Clock } from '../../base/ports/clock';
@@ -57,7 +59,9 @@ export class Election {
   #own: KubernetesObject | undefined;
   #renewedMs = 0;
   /** When the current version of another server's Lease was first observed. */
-  #seen: { readonly resourceVersion: string; readonly atMs: number } | undefined;
+  #seen: { readonly version: string; readonly atMs: number; readonly isFirst: boolean } | undefined;
+  /** Whether a full store has rejected an update of the Lease since the last that succeeded. */
+  #wasFull = false;
 
   constructor(options: ElectionOptions) {
     this.#options = options;
@@ -98,7 +102,7 @@ export class Election {
       this.#own = await (own === undefined ? this.#take(signal) : this.#renew(own, signal));
     } catch (error) {
       const isRace = isApiError(error, 'Conflict') || isApiError(error, 'AlreadyExists');
-      if (isRace || signal.aborted) return;
+      if (isRace || isQuotaAlarm(error) || signal.aborted) return;
       const cause = error instanceof Error ? error.message : String(error);
       this.#options.logger.warn('failed to update the controller Lease', { cause });
     }
@@ -137,14 +141,15 @@ export class Election {
     const lease = await this.#read(FROM_CACHE, signal);
     if (lease === undefined) return this.#create(signal);
     if (this.#isOwn(lease)) return this.#extend(lease, signal);
-    if (!this.#isFree(lease)) {
-      const shortened = { ...specOf(lease), leaseDurationSeconds: DURATION_MS / 1000 };
-      if (!isContested(lease)) await this.#put(lease, shortened, signal);
-      return undefined;
-    }
+    const standing = this.#standingOf(lease);
     const { leaseTransitions = 0 } = specOf(lease);
     const spec = this.#newSpec(leaseTransitions + 1);
-    return this.#claim({ ...lease, spec }, this.#put(lease, spec, signal));
+    if (standing === 'free') return this.#claim({ ...lease, spec }, this.#put(lease, spec, signal));
+    const shortened = { ...specOf(lease), leaseDurationSeconds: DURATION_MS / 1000 };
+    if (this.#wasFull) await this.#put(lease, { ...shortened, renewTime: this.#now() }, signal);
+    else if (standing === 'expired') return this.#put(lease, spec, signal);
+    else if (!isContested(lease)) await this.#put(lease, shortened, signal);
+    return undefined;
   }
 
   async #create(signal: AbortSignal): Promise<KubernetesObject> {
@@ -193,18 +198,18 @@ export class Election {
     }
   }
 
-  /** Whether the Lease is released, expired by the local clock, or from this server's last run. */
-  #isFree(lease: KubernetesObject): boolean {
+  /** A Lease is free if it is released or from this server's last run. It expires by our clock. */
+  #standingOf(lease: KubernetesObject): 'free' | 'expired' | 'held' {
     const { holderIdentity: holder = '' } = specOf(lease);
-    const { resourceVersion = '' } = lease.metadata;
+    const { resourceVersion: version = '' } = lease.metadata;
     const nowMs = this.#options.clock.monotonicMs();
-    const isFirstLook = this.#seen === undefined;
-    if (this.#seen?.resourceVersion !== resourceVersion) {
-      this.#seen = { resourceVersion, atMs: nowMs };
+    if (this.#seen?.version !== version) {
+      this.#seen = { version, atMs: nowMs, isFirst: this.#seen === undefined };
     }
-    if (holder === '') return true;
-    if (isFirstLook && holder.startsWith(`${this.#options.name}_`)) return true;
-    return nowMs - this.#seen.atMs >= (isContested(lease) ? DURATION_MS : LONE_DURATION_MS);
+    if (holder === '') return 'free';
+    if (this.#seen.isFirst && holder.startsWith(`${this.#options.name}_`)) return 'free';
+    const durationMs = isContested(lease) ? DURATION_MS : LONE_DURATION_MS;
+    return nowMs - this.#seen.atMs >= durationMs ? 'expired' : 'held';
   }
 
   async #put(
@@ -214,7 +219,14 @@ export class Election {
   ): Promise<KubernetesObject> {
     const path = `${LEASES}/${LEASE_NAME}`;
     const options = { method: 'PUT', path, body: { ...lease, spec }, signal };
-    return (await this.#options.client.send(options)) as KubernetesObject;
+    try {
+      const written = (await this.#options.client.send(options)) as KubernetesObject;
+      this.#wasFull = false;
+      return written;
+    } catch (error) {
+      this.#wasFull ||= isQuotaAlarm(error);
+      throw error;
+    }
   }
 
   /** Releases the Lease so that the next leader need not wait. On failure, it just expires. */
