@@ -103,7 +103,9 @@ export class Applier implements StateMachine {
       decoded.push(each);
       const command = each === undefined || each.isFencedOut ? undefined : each.command;
       const isConfChange = entry.kind === 'confChange';
-      stateEntries.push({ index: entry.index, term: entry.term, command, isConfChange });
+      const isQuotaExempt = each?.command.kind === 'txn' && each.command.isQuotaExempt === true;
+      const { index, term } = entry;
+      stateEntries.push({ index, term, command, isConfChange, isQuotaExempt });
     }
     this.#decoded = decoded;
     await this.#state.apply(stateEntries, confState);

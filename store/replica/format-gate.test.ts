@@ -6,9 +6,13 @@
 import { deepEqual } from 'node:assert';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
+import type { Term } from '../../raft';
 import type { QuotaExemption } from '../alarm';
+import { MemoryHome } from '../engine';
 import type { Revision } from '../kv';
+import { optimisticPutTxn } from '../command/optimistic';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
+import { CONF, entries, SnapshotMember } from '../test-support/snapshot-member';
 
 const HOLD = { holdFormat: true };
 const ACCEPTED = 'accepted';
@@ -116,4 +120,13 @@ t.test('a member that lags catches up before it moves the format (S60)', async (
   t.equal(members.length, 3, 'the follower has not heard of the fourth');
   t.equal(await run(follower.replica!.kv.openSession()), undefined);
   t.strictSame(await formats(), [1, 1, 1]);
+});
+
+t.test('an exempt entry moves the format even if it is fenced out (S59)', async (t) => {
+  const { applier, state } = await SnapshotMember.open(new MemoryHome({ location: 'fenced' }));
+  const txn = optimisticPutTxn(utf8('k'), utf8('v'), 0 as Revision);
+  const [entry] = entries(0, [{ kind: 'txn', txn, isQuotaExempt: true }]);
+  const revision = state.revision();
+  await applier.apply([{ ...entry!, term: 2 as Term }], CONF);
+  t.strictSame([state.revision(), state.schema()], [revision, 3]);
 });

@@ -11,6 +11,8 @@ export interface StateEntry {
   readonly command: Command | undefined;
   /** A membership change. The configuration passed to `apply` is its result. */
   readonly isConfChange?: boolean;
+  /** Older releases cannot decode it, so it moves the format even if it is fenced out (S59). */
+  readonly isQuotaExempt?: boolean;
 }
 
 /** The last applied entry, stored atomically with the state (R60). */

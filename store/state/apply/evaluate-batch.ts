@@ -35,6 +35,7 @@ export function evaluateBatch(
       assert(index === entries.at(-1)?.index, 'a change of the membership ends its batch (R52)');
       evaluateConfChange(staged, command, configuration);
     }
+    if (entry.isQuotaExempt === true) staged.schema = LATEST_SCHEMA_VERSION;
     results.push(command && evaluateOnce(staged, command, entry, changes, evaluate));
     // During a sweep the hash still covers deleted keys.
     if (isHashKept(index) && staged.sweeps.sweeps.length === 0) {
@@ -53,7 +54,6 @@ function evaluateOnce(
   evaluate: Evaluate,
 ): CommandResult {
   const { writeId } = command;
-  if (command.kind === 'txn' && command.isQuotaExempt) staged.schema = LATEST_SCHEMA_VERSION;
   if (writeId === undefined) return evaluate(staged, command, entry, changes);
   const { sessions, revision } = staged;
   const known = sessions.lookUp(writeId);
