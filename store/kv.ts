@@ -180,7 +180,7 @@ export interface LeaseGrant {
 /** Options of an optimistic put. */
 export interface OptimisticPutOptions {
   readonly leaseId?: string;
-  /** Ignored by etcd, and by replicas up to 0.3.0. */
+  /** Ignored for a create, by etcd, and by replicas up to 0.3.0. */
   readonly quotaExemption?: QuotaExemption | undefined;
 }
 

@@ -26,16 +26,21 @@ async function setUp(t: Test, seed: string, { isHeld = false } = {}) {
   const settle = () => simulator.runFor(3_000);
   await settle();
   const run = <T>(promise: Promise<T>) => simulator.runUntilSettled(promise);
-  let keys = 0;
-  /** Returns `ACCEPTED`, or the error's message. */
-  const put = (via: SimMember, quotaExemption?: QuotaExemption, bytes = 10): Promise<string> => {
+  const revisions = new Map<string, Revision>();
+  /** Creates or updates a key. Returns `ACCEPTED`, or the error's message. */
+  const put = (via: SimMember, quotaExemption?: QuotaExemption, key = 'k', bytes = 10) => {
     const { kv } = cluster.client([via.address]);
-    const [key, value] = [utf8(`k${++keys}`), new Uint8Array(bytes)];
-    const write = kv.optimisticPut(key, value, 0 as Revision, { quotaExemption });
-    return run(write.then(() => ACCEPTED).catch((error: unknown) => String(error)));
+    const expected = revisions.get(key) ?? (0 as Revision);
+    const write = kv.optimisticPut(utf8(key), new Uint8Array(bytes), expected, { quotaExemption });
+    const accepted = write.then(({ revision }) => {
+      revisions.set(key, revision);
+      return ACCEPTED;
+    });
+    return run(accepted.catch((error: unknown) => String(error)));
   };
   const fill = async () => {
-    await put(a, undefined, 60_000);
+    await put(a);
+    await put(a, undefined, 'filler', 60_000);
     await settle();
   };
   const formats = async () => {
@@ -55,11 +60,13 @@ t.test('only a deletion under the alarm moves the cluster to format 3 (S59)', as
   t.equal(await put(a, 'deletion'), ACCEPTED);
   await fill();
   t.match(await put(a, 'upkeep'), /NOSPACE/);
+  t.match(await put(a, 'deletion', 'new'), /NOSPACE/);
   t.strictSame(await formats(), [2, 2, 2]);
   t.equal(await put(a, 'deletion'), ACCEPTED);
   t.strictSame(await formats(), [3, 3, 3]);
   t.equal(await put(b, 'upkeep'), ACCEPTED);
   t.match(await put(b), /NOSPACE/);
+  t.match(await put(b, 'upkeep', 'new'), /NOSPACE/, 'a create is never exempt');
   await restart(a, HOLD);
   cluster.kill(c);
   t.strictSame(await formats(), [3, 3], 'for good');

@@ -154,7 +154,7 @@ export class ReplicatedStore implements ServedStore {
     const refusal = checkKey(key) ?? checkRequestBytes(key.length + value.length);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticPutTxn(key, value, expectedModRevision, options.leaseId);
-    return this.#writes.submitPut(txn, options).then(toOptimisticResult);
+    return this.#writes.submitPut(txn, options, expectedModRevision === 0).then(toOptimisticResult);
   }
 
   optimisticDelete(

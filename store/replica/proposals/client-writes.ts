@@ -58,9 +58,16 @@ export class ClientWrites {
       );
   }
 
-  /** Submits an optimistic put. Its exemption enters the log only under the alarm (S59). */
-  submitPut(txn: Txn, attempt: WriteAttempt & OptimisticPutOptions): Promise<CommandResult> {
-    if (attempt.quotaExemption !== undefined && this.#isFull()) {
+  /**
+   * Submits an optimistic put. Its exemption enters the log only under the alarm (S59). No deletion
+   * needs a new key, so a create has none.
+   */
+  submitPut(
+    txn: Txn,
+    attempt: WriteAttempt & OptimisticPutOptions,
+    isCreate: boolean,
+  ): Promise<CommandResult> {
+    if (attempt.quotaExemption !== undefined && !isCreate && this.#isFull()) {
       if (this.#options.state.schema() >= LATEST_SCHEMA_VERSION) {
         return this.submit({ kind: 'txn', txn, isQuotaExempt: true }, attempt);
       }
