@@ -39,6 +39,7 @@ export interface BootstrapParts {
 /** Delay between attempts while the store accepts no writes. */
 const RETRY_MS = 500;
 const FULL_RETRY_MS = 5_000;
+const RETRYING = 'cannot create the bootstrap objects; retrying';
 /** Status reasons of transient failures. */
 const PASSING: readonly string[] = ['Timeout', 'ServiceUnavailable', 'TooManyRequests'];
 
@@ -57,8 +58,7 @@ export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Pro
     } catch (error) {
       if (isQuotaAlarm(error)) return false;
       if (signal.aborted || !isApiError(error) || !PASSING.includes(error.reason)) throw error;
-      const cause = error.message;
-      parts.logger.warn('cannot create the bootstrap objects; retrying', { cause });
+      parts.logger.warn(RETRYING, { cause: error.message });
       await delay(parts.clock, RETRY_MS, signal);
     }
   }
@@ -67,14 +67,14 @@ export async function bootstrap(parts: BootstrapParts, signal: AbortSignal): Pro
 /** Completes a bootstrap that a full store has interrupted, or ends when the signal aborts. */
 export async function resumeBootstrap(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
   parts.logger.warn('the store is full; missing bootstrap objects are created once it has room');
-  try {
-    do await delay(parts.clock, FULL_RETRY_MS, signal);
-    while (!signal.aborted && !(await bootstrap(parts, signal)));
-  } catch (error) {
-    if (signal.aborted) return;
-    const cause = error instanceof Error ? error.message : String(error);
-    parts.logger.warn('cannot create the bootstrap objects', { cause });
-  }
+  const attempt = (): Promise<boolean> =>
+    bootstrap(parts, signal).catch((error: unknown) => {
+      const cause = error instanceof Error ? error.message : String(error);
+      if (!signal.aborted) parts.logger.warn(RETRYING, { cause });
+      return false;
+    });
+  do await delay(parts.clock, FULL_RETRY_MS, signal);
+  while (!signal.aborted && !(await attempt()));
 }
 
 /**

@@ -172,6 +172,23 @@ t.test('a server starts on a full store, and its controllers run (S59)', async (
   await api.until(async () => (await api.get(role)).status === 200);
 });
 
+t.test('a bootstrap that waits for room outlasts an unexpected error', async (t) => {
+  const { api: first, kv, store, start } = await setUp(t);
+  const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/view';
+  store.accepts = [];
+  await first.delete(role);
+  await first.close();
+  const api = await start();
+  const put = kv.optimisticPut.bind(kv);
+  kv.optimisticPut = (...asked: Parameters<Kv['optimisticPut']>) => {
+    if (!Buffer.from(asked[0]).includes('/clusterroles/view')) return put(...asked);
+    kv.optimisticPut = put;
+    store.accepts = undefined;
+    return Promise.reject(storeError('STORE_CORRUPT', 'unexpected'));
+  };
+  await api.until(async () => (await api.get(role)).status === 200);
+});
+
 t.test('a namespace is read in pages, which outlast compaction (S27)', async (t) => {
   const { api, kv, create } = await setUp(t, { withoutCache: true });
   for (let i = 0; i < 150; i++) await create(`held-${i}`, { finalizers: ['a.io/b'] });
