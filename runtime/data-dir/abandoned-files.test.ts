@@ -1,6 +1,6 @@
 /** A writer that is killed or fails leaves no temporary file with a private key for good. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { builtPath } from '../../base/node/package-info';
@@ -60,18 +60,19 @@ t.test('the key of a killed renewal is removed, although it is not written again
   t.strictSame(temporaries(paths.pki), []);
 });
 
-t.test('files of earlier releases are removed, but not those of a running writer', async (t) => {
+t.test("files of earlier releases are removed, but not a user's or a live writer's", async (t) => {
   const dataDir = await init(t);
-  const running = `pki/api-ca.key.${process.ppid}.tmp`;
-  for (const name of [running, 'pki/gone.key.tmp', `bundles/a/pki/x.key.${process.pid}.tmp`]) {
-    writeFileSync(join(dataDir, name), 'key');
-  }
+  const old = ['pki/admin.key.tmp', 'bundles/a/pki/service-account.key.12.tmp'];
+  const users = ['pki/notes.tmp', 'pki/my.key.tmp', 'pki/admin.key.20240101.tmp'];
+  const live = [`pki/api-ca.key.keelson-${process.ppid}.tmp`, 'pki/apiserver.key.tmp'];
+  for (const name of [...old, ...users, ...live]) writeFileSync(join(dataDir, name), 'key');
+  for (const name of [...old, ...users]) utimesSync(join(dataDir, name), 0, 0);
   await renewCertificates(dataDir, Date.now());
-  t.strictSame(temporaries(dataDir), [running]);
+  t.strictSame(temporaries(dataDir).sort(), [...users, ...live].sort());
 });
 
 t.test("a failed write leaves nothing, and a user's files stay", (t) => {
-  const others = ['config.tmp', `notes.${process.pid}.tmp`];
+  const others = ['config.20240101.tmp', 'config.tmp', `notes.${process.pid}.tmp`];
   const directory = t.testdir(Object.fromEntries(others.map((name) => [name, ''])));
   mkdirSync(join(directory, 'config'));
   t.throws(() => writePrivateFile(join(directory, 'config'), 'key'), { code: 'EISDIR' });

@@ -1,31 +1,39 @@
-/**
- * Deletes the temporary files of writers that were killed, since they may hold private keys. They
- * are named `NAME.PID.tmp`, or `NAME.tmp` by releases up to 0.3.0.
- */
-import { readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+/** Deletes the temporary files of writers that were killed, since they may hold private keys. */
+import { readdirSync, rmSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { systemCode } from '../../base/node';
 
-const TEMPORARY = /^(?<target>.+?)(?:\.(?<pid>\d+))?\.tmp$/;
+const TEMPORARY = /\.keelson-(?<pid>\d+)\.tmp$/;
+/** Releases up to 0.3.0 wrote `NAME.tmp` or `NAME.PID.tmp`, so only the name of a key tells. */
+const OLD_TEMPORARY = /^(?<key>.+)\.key(\.next)?(\.\d{1,7})?\.tmp$/;
+const OLD_KEYS =
+  /^(api-ca|(store|front-proxy)-(ca|client)|apiserver|admin|service-account|member-.+)$/;
+const WRITE_MS_MAX = 60_000;
 
 /** The name under which this process writes `path`. It must rename the file without suspending. */
 export function temporaryOf(path: string): string {
-  return `${path}.${process.pid}.tmp`;
+  return `${path}.keelson-${process.pid}.tmp`;
 }
 
-/** Cleans a directory that only keelson writes, or with `name` only after writers of that file. */
+/** Cleans a `pki/` directory, or with `name` any directory after the writers of that file. */
 export function removeAbandonedFiles(directory: string, name?: string): void {
   for (const entry of readdirSync(directory)) {
-    const { target, pid } = TEMPORARY.exec(entry)?.groups ?? {};
-    const isOurs = name === undefined ? target !== undefined : target === name && pid !== undefined;
-    if (!isOurs || (pid !== undefined && isOtherProcess(Number(pid)))) continue;
+    if (name !== undefined && !entry.startsWith(`${name}.keelson-`)) continue;
+    const path = join(directory, entry);
     try {
-      rmSync(join(directory, entry));
+      if (isAbandoned(path)) rmSync(path);
     } catch (error) {
       // Another process was faster, or the directory is read-only. Neither must fail a start.
       if (systemCode(error) === undefined) throw error;
     }
   }
+}
+
+function isAbandoned(path: string): boolean {
+  const pid = TEMPORARY.exec(path)?.groups?.['pid'];
+  if (pid !== undefined) return !isOtherProcess(Number(pid));
+  const key = OLD_TEMPORARY.exec(basename(path))?.groups?.['key'] ?? '';
+  return OLD_KEYS.test(key) && Date.now() - statSync(path).mtimeMs > WRITE_MS_MAX;
 }
 
 /** In a container, a killed writer often had the pid that this process has now. */
