@@ -15,6 +15,7 @@ import { assert } from '../../base/assert';
 import { damagedState, storeError, type StoreError } from '../errors';
 import type {
   EngineBatch,
+  EngineEntry,
   EngineIterateOptions,
   EngineIterator,
   EngineRange,
@@ -25,6 +26,7 @@ import type {
 import type { LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
 import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
+import { NativeGarbage } from './native-garbage';
 
 /** `level` also runs in browsers and so does not declare what only LevelDB has. */
 type Database = Level<Uint8Array, Uint8Array> & {
@@ -145,6 +147,7 @@ class LevelEngine implements KvEngine {
   readonly #database: Database;
   readonly #options: LevelEngineOptions;
   readonly #guard: LevelGuard | undefined;
+  readonly #garbage = new NativeGarbage();
   #unflushedBytes = 0;
   /** Written before the running flush began, and perhaps not in a table yet. */
   #flushingBytes = 0;
@@ -198,6 +201,8 @@ class LevelEngine implements KvEngine {
     const all = { reverse, highWaterMarkBytes: ITERATOR_BYTES, ...readOptions(options) };
     const next = this.#unlessClosed(() => iterate(this.#database, range, all));
     let position = range.start;
+    /** The iterator keeps a native copy of its last chunk. */
+    let lastChunk: readonly EngineEntry[] = [];
     return {
       next: async (count) => {
         assert(count >= 1, 'an iterator is asked for at least one pair', { count });
@@ -206,12 +211,17 @@ class LevelEngine implements KvEngine {
           const last = reverse ? undefined : entries.at(-1)?.key;
           this.#guard?.recordRead(position, last ?? range.end);
           position = last ?? position;
+          lastChunk = entries;
           return entries;
         } catch (error) {
           throw this.#readError(error);
         }
       },
-      close: () => next.close(),
+      close: () => {
+        for (const { key, value } of lastChunk) this.#garbage.add(key.length + value.length);
+        lastChunk = [];
+        return next.close();
+      },
     };
   }
 
@@ -241,6 +251,7 @@ class LevelEngine implements KvEngine {
           await batch.write({ sync: isSynced } as object);
         } finally {
           done?.();
+          this.#garbage.add(bytes);
           this.#writesInFlight -= 1;
         }
         if (this.#unflushedBytes >= this.#nextLookBytes) this.#lookForEnd?.();
