@@ -87,10 +87,12 @@ export interface KvEngine {
    */
   flush(onRoom?: () => void): Promise<void>;
   /**
-   * Frees the space of deleted and overwritten data in a range, except what snapshots pin. Takes as
-   * long as rewriting the range. Reads and writes continue meanwhile.
+   * A {@link KvEngine.flush} that also frees the space of deleted and overwritten data in a range,
+   * except what snapshots pin. Takes as long as rewriting the range.
    */
-  reclaim(range: EngineRange): Promise<void>;
+  reclaim(range: EngineRange, onRoom?: () => void): Promise<void>;
+  /** Cuts a range into consecutive pieces that take about `bytes` each on disk. */
+  split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]>;
   /**
    * Verifies the engine's files in the background, and fails with `STORE_CORRUPT` on corruption
    * that reads would miss. Calls `pause` after each piece, and resolves with the bytes read.

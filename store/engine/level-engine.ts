@@ -26,6 +26,7 @@ import type {
 import type { LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
 import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
+import { splitAtTables } from './level-manifest';
 import { NativeGarbage } from './native-garbage';
 
 /** `level` also runs in browsers and so does not declare what only LevelDB has. */
@@ -263,21 +264,39 @@ class LevelEngine implements KvEngine {
     return this.#unlessClosed(() => new LevelSnapshot(this.#database.snapshot()));
   }
 
-  async flush(onRoom: () => void = () => undefined): Promise<void> {
+  async flush(onRoom?: () => void): Promise<void> {
+    await this.#flush({ start: EMPTY_RANGE_KEY, end: EMPTY_RANGE_KEY }, onRoom);
+  }
+
+  async reclaim(range: EngineRange, onRoom?: () => void): Promise<void> {
+    const { compacted } = await this.#flush(range, onRoom);
+    await compacted;
+  }
+
+  async split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]> {
+    return splitAtTables(range, (await this.#options.files?.tables())?.values() ?? [], bytes);
+  }
+
+  /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
+  async #flush(
+    { start, end = FLUSH_KEY }: EngineRange,
+    onRoom?: () => void,
+  ): Promise<{ readonly compacted: Promise<void> }> {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(this.#lookForEnd === undefined, 'one flush at a time');
     const before = await this.#logs();
     // Sync the log before it is closed, or a power cut could leave a gap in the history (S3).
     await this.#database.del(FLUSH_KEY, { sync: true } as object);
-    const compacted = this.#database.compactRange(EMPTY_RANGE_KEY, EMPTY_RANGE_KEY);
+    const compacted = this.#database.compactRange(start, end);
     await Promise.race([compacted, this.#newLog(before)]);
     this.#flushingBytes = this.#unflushedBytes;
     this.#unflushedBytes = 0;
     this.#unsyncedBytes = 0;
-    onRoom();
+    onRoom?.();
     await Promise.race([compacted, this.#endOf(before)]);
     this.#lookForEnd = undefined;
     this.#flushingBytes = 0;
+    return { compacted };
   }
 
   /** Resolves once LevelDB writes to a new log; never, if that is unobservable or takes long. */
@@ -314,10 +333,6 @@ class LevelEngine implements KvEngine {
 
   async checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
     return (await this.#guard?.check(pause)) ?? 0;
-  }
-
-  async reclaim({ start, end = FLUSH_KEY }: EngineRange): Promise<void> {
-    await this.#database.compactRange(start, end);
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {

@@ -9,6 +9,7 @@
  */
 import { bytesId, concatBytes, EMPTY_BYTES, viewOf } from '../../base/encoding/bytes';
 import { VarintReader } from '../../base/encoding/varint';
+import type { EngineRange } from './engine';
 import { levelChecksum } from './level-checksum';
 
 /** How much of a manifest is read at a time. */
@@ -28,6 +29,27 @@ export interface LevelTable {
   readonly size: number;
   readonly smallest: string;
   readonly largest: string;
+}
+
+/** Cuts a range at the first keys of tables, so that about `bytes` of them start in each piece. */
+export function splitAtTables(
+  range: EngineRange,
+  tables: Iterable<LevelTable>,
+  bytes: number,
+): EngineRange[] {
+  const pieces: EngineRange[] = [];
+  const end = range.end && bytesId(range.end);
+  let [start, size] = [range.start, 0];
+  for (const table of [...tables].sort((a, b) => (a.smallest < b.smallest ? -1 : 1))) {
+    if (table.smallest <= bytesId(start)) continue;
+    if (end !== undefined && table.smallest >= end) break;
+    size += table.size;
+    if (size < bytes) continue;
+    const cut = Buffer.from(table.smallest, 'latin1');
+    pieces.push({ start, end: cut });
+    [start, size] = [cut, 0];
+  }
+  return [...pieces, { start, end: range.end }];
 }
 
 /** The tables after all changes that were read. */

@@ -214,9 +214,13 @@ export class MemoryEngine implements KvEngine {
     await this.#wait('flush');
   }
 
-  /** A no-op: deleted data takes no memory. */
-  reclaim(): Promise<void> {
-    return Promise.resolve();
+  /** Only flushes: deleted data takes no memory. */
+  reclaim(_range: EngineRange, onRoom?: () => void): Promise<void> {
+    return this.flush(onRoom);
+  }
+
+  split(range: EngineRange): Promise<readonly EngineRange[]> {
+    return Promise.resolve([range]);
   }
 
   /** A no-op: there are no files. */

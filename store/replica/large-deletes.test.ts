@@ -8,6 +8,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KvWatch, Operation, Revision, TxnKv } from '../kv';
+import { NAMESPACE } from '../mvcc';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
 import { WHOLE_REVISION_BYTES_MAX } from '../watch';
@@ -187,7 +188,9 @@ function keepCopies({ engines, process }: SimMember, copies: { bytes: number }):
   const engine = engines.current;
   const sizeBytes = engine.sizeBytes.bind(engine);
   engine.sizeBytes = async (range) => (await sizeBytes(range)) + (range ? 0 : copies.bytes);
-  engine.reclaim = async () => {
+  engine.reclaim = async (range, onRoom) => {
+    await engine.flush(onRoom);
+    if (range.start[0] !== NAMESPACE.current) return;
     await new Promise<void>((resolve) => process!.clock.after(5_000, resolve));
     copies.bytes = 0;
   };

@@ -34,6 +34,7 @@ import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
 import { openState, type OpenedState } from './open';
 import { RangeReader } from './read/range-reader';
+import { Reclaimer } from './reclaimer';
 import { StateExport, type ExportContent } from './snapshot/state-export';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { StateUpkeep } from './state-upkeep';
@@ -116,9 +117,12 @@ export class StateStore {
     });
     const isClosed = (): boolean => this.#isClosed;
     const common = { engine, serial: this.#serial, views: this.#views, isClosed };
+    const flusher = this.#flusher;
+    const reclaimer = new Reclaimer({ ...common, flusher, applied: () => this.#applied });
     this.sweeper = new Sweeper({
       ...common,
-      flusher: this.#flusher,
+      flusher,
+      reclaimer,
       faults,
       limits: batchLimits,
       position: () => this.#position,
@@ -132,7 +136,7 @@ export class StateStore {
       ...common,
       compactor: this.#compactor,
       sweeper: this.sweeper,
-      applied: () => this.#applied,
+      reclaimer,
       export: () => this.export(),
       flush: () => this.flush(),
     });

@@ -3,10 +3,10 @@ import type { Serial } from '../../base/async/serial';
 import type { KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
-import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter, type AppliedRecord } from '../mvcc';
+import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter } from '../mvcc';
 import type { Compactor } from './compactor';
 import { scrubState } from './integrity/scrub';
-import type { ReadViews } from './read/read-view';
+import type { Reclaimer } from './reclaimer';
 import type { StateExport } from './snapshot/state-export';
 import type { Sweeper } from './sweep/sweeper';
 
@@ -17,8 +17,7 @@ export interface StateUpkeepOptions {
   readonly serial: Serial;
   readonly compactor: Compactor;
   readonly sweeper: Sweeper;
-  readonly applied: () => AppliedRecord;
-  readonly views: Pick<ReadViews, 'close'>;
+  readonly reclaimer: Reclaimer;
   readonly export: () => StateExport;
   readonly flush: () => Promise<void>;
   readonly isClosed: () => boolean;
@@ -34,7 +33,6 @@ export class StateUpkeep {
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
   readonly #options: StateUpkeepOptions;
-  #scrubbed: StateExport | undefined;
 
   constructor(options: StateUpkeepOptions) {
     this.#options = options;
@@ -45,21 +43,17 @@ export class StateUpkeep {
    * mismatch. Calls `pause` after each piece, and resolves with the bytes read.
    */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<number> {
-    const { engine, sweeper } = this.#options;
+    const { engine, sweeper, reclaimer } = this.#options;
     const fileBytes = await this.#unlessReplaced(engine.checkFiles(pause));
     while (sweeper.isDue) await sweeper.finish();
     this.#throwIfReplaced();
-    this.#scrubbed = this.#options.export();
-    return fileBytes + (await scrubState(this.#scrubbed, engine.location, pause));
+    reclaimer.scrubbed = this.#options.export();
+    return fileBytes + (await scrubState(reclaimer.scrubbed, engine.location, pause));
   }
 
-  /** Makes a running scrub fail with `STORE_STOPPED`, if its snapshot pins removed records. */
+  /** See {@link Reclaimer.unpin}. */
   unpin(): void {
-    const { revision, compactRevision } = this.#options.applied();
-    const seen = this.#scrubbed?.applied;
-    if (seen?.revision !== revision || seen.compactRevision !== compactRevision) {
-      this.#scrubbed?.close();
-    }
+    this.#options.reclaimer.unpin();
   }
 
   /** See `KvEngine.checkUsedFiles`. */
@@ -94,39 +88,12 @@ export class StateUpkeep {
 
   /** Frees the space of removed records, while applies and reads continue. */
   async reclaim(): Promise<void> {
-    const { engine, serial, views, isClosed } = this.#options;
-    // The view kept for the next read may predate the compactor's deletes, and pin the records.
-    // So would a new view, as long as those deletes are only in the overlay.
-    await this.flush();
-    await serial.run(() => {
-      views.close();
-      return Promise.resolve();
-    });
-    for (const bounds of RECLAIMED) {
-      if (isClosed()) return;
-      await engine.reclaim(bounds);
-    }
+    for (const bounds of RECLAIMED) await this.#options.reclaimer.run(bounds, 'reclaim');
   }
 
-  /**
-   * Like {@link reclaim}, but rewrites every table. LevelDB rewrites a table of its lowest level
-   * only if a newer table overlaps it, so a record that got there with its tombstone stays.
-   * Tombstones at the bounds of the namespaces, where no record can be, overlap all tables.
-   */
+  /** Like {@link reclaim}, but rewrites every table. */
   async rewrite(): Promise<void> {
-    const { engine, serial, isClosed } = this.#options;
-    // The memtable can itself become a table of the lowest level.
-    await this.flush();
-    await serial.run(async () => {
-      if (isClosed()) return;
-      const batch = engine.batch();
-      for (const { start, end } of RECLAIMED) {
-        batch.delete(start);
-        if (end !== undefined) batch.delete(end);
-      }
-      await batch.write();
-    });
-    await this.reclaim();
+    for (const bounds of RECLAIMED) await this.#options.reclaimer.run(bounds, 'rewrite');
   }
 
   /** Durably marks the state as corrupt, so that every later open fails (S7). */

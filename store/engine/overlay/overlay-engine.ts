@@ -125,9 +125,13 @@ export class OverlayEngine implements KvEngine {
     await this.base.flush(onRoom);
   }
 
-  async reclaim(range: EngineRange): Promise<void> {
+  async reclaim(range: EngineRange, onRoom?: () => void): Promise<void> {
     await this.#drain();
-    await this.base.reclaim(range);
+    await this.base.reclaim(range, onRoom);
+  }
+
+  split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]> {
+    return this.base.split(range, bytes);
   }
 
   checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {

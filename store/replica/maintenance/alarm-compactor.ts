@@ -1,8 +1,8 @@
 /**
  * Drops all history while the `noSpace` alarm is raised (S27), however compaction is configured.
  * A deleted value takes space until it is compacted, and a full store writes no revisions that
- * would push it out of the retained history. While deletes go on, the last seconds are kept: a cache
- * that lost its watch would list everything again, and lose that too.
+ * would push it out of the retained history. While deletes go on, the last seconds are kept: a
+ * cache that lost its watch would list everything again, and lose that too.
  */
 import { hasCode } from '../../../base/error';
 import { delay, type Clock } from '../../../base/ports/clock';

@@ -90,7 +90,8 @@ t.test('the alarm does not wait for a slow reclaim (S27)', async (t) => {
   const { simulator } = cluster;
   await cluster.startAll();
   await simulator.runFor(70_000);
-  cluster.members[0]!.engines.current.reclaim = () => new Promise(() => undefined);
+  const engine = cluster.members[0]!.engines.current;
+  engine.reclaim = (_, onRoom) => engine.flush(onRoom).then(() => new Promise(() => undefined));
   const put = cluster.client().kv.optimisticPut(utf8('k'), new Uint8Array(20_000), 0 as Revision);
   await simulator.runUntilSettled(put);
   await simulator.runFor(2_200);

@@ -48,6 +48,8 @@ export interface Slice extends SweepPosition {
   readonly limits: BatchLimits;
 }
 
+type Sweeping = Slice & { sweptBytes: number };
+
 /** Records in key order, and whether there are no others. */
 export interface Taken {
   readonly entries: readonly EngineEntry[];
@@ -55,12 +57,15 @@ export interface Taken {
 }
 
 /** Fills the batch with the next slice of `sweep`, the first of the queue. */
-export async function sweepSlice(sweep: Sweep, before: Slice): Promise<SweepPosition> {
+export async function sweepSlice(
+  sweep: Sweep,
+  before: Slice,
+): Promise<SweepPosition & { readonly sweptBytes: number }> {
   const applied = { ...before.applied, stateHash: Int32Array.from(before.applied.stateHash) };
-  const slice = { ...before, applied };
+  const slice = { ...before, applied, sweptBytes: 0 };
   const cursor = await (sweep.leaseId === NO_ID ? sweepRange : sweepLease)(sweep, slice);
   if (cursor === undefined) slice.sink.delete(sweepKey(sweep.main));
-  return { applied, sweeps: slice.sweeps.advanced(cursor) };
+  return { applied, sweeps: slice.sweeps.advanced(cursor), sweptBytes: slice.sweptBytes };
 }
 
 /** Reads leading records of a range, until they reach one of the limits. */
@@ -79,7 +84,7 @@ export async function take({ engine, limits }: Slice, bounds: Bounds): Promise<T
   return { entries, isWhole: true };
 }
 
-async function sweepRange(sweep: Sweep, slice: Slice): Promise<SweepCursor | undefined> {
+async function sweepRange(sweep: Sweep, slice: Sweeping): Promise<SweepCursor | undefined> {
   const { engine, sink, sweeps } = slice;
   const [rest] = sweeps.unswept(sweep, { start: EMPTY_BYTES, end: undefined });
   const swept = rest && sweep.ranges.find((range) => isInRange(rest.start, range));
@@ -116,7 +121,7 @@ function endOf(
   return last && keyAfter(keyOfCurrent(toCurrent(last.key)));
 }
 
-async function sweepLease(sweep: Sweep, slice: Slice): Promise<SweepCursor | undefined> {
+async function sweepLease(sweep: Sweep, slice: Sweeping): Promise<SweepCursor | undefined> {
   const { engine, sweeps, limits } = slice;
   let { key, done } = sweeps.cursor;
   const { end } = leaseAttachmentBounds(sweep.leaseId);
@@ -125,20 +130,18 @@ async function sweepLease(sweep: Sweep, slice: Slice): Promise<SweepCursor | und
     requireAll(sweep, engine, done, sweep.changeCount);
     return undefined;
   }
-  let bytes = 0;
   for (const entry of entries) {
     const attached = decodeAttachment(engine.location, entry.key, entry.value);
     const record = readCurrent(engine, SweepQueue.EMPTY, attached);
     if (record === undefined) throw corrupt(engine.location, 'a key of a lease is missing');
     remove(sweep, slice, record, done++);
     key = keyAfter(attached);
-    bytes += record.engineValue.length;
-    if (bytes >= limits.bytesMax) break;
+    if (slice.sweptBytes >= limits.bytesMax) break;
   }
   return { key, done };
 }
 
-function remove(sweep: Sweep, slice: Slice, previous: CurrentRecord, sub: number): void {
+function remove(sweep: Sweep, slice: Sweeping, previous: CurrentRecord, sub: number): void {
   const { engine, writer, sink, applied, sweeps } = slice;
   const { main, changeCount } = sweep;
   const { key, leaseId } = previous.keyValue;
@@ -151,6 +154,7 @@ function remove(sweep: Sweep, slice: Slice, previous: CurrentRecord, sub: number
   const change = loggedChange({ main, sub, key, previous, record: undefined });
   putChange(writer, sink, change, changeCount);
   sink.delete(previous.engineKey);
+  slice.sweptBytes += previous.engineKey.length + previous.engineValue.length;
   removeFromStateHash(applied.stateHash, previous);
   if (leaseId === NO_ID) return;
   // A later put may have attached the key to the same lease again.

@@ -13,7 +13,7 @@ import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { mark } from '../../../base/mark';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import type { KvEngine } from '../../engine';
-import type { Revision } from '../../kv';
+import type { KeyRange, Revision } from '../../kv';
 import {
   currentBounds,
   joinRanges,
@@ -25,12 +25,14 @@ import {
   RecordWriter,
   SweepQueue,
   type RecordSink,
+  type Sweep,
 } from '../../mvcc';
 import type { BatchLimits } from '../apply/apply-outcome';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
+import { PIECE_BYTES, type Reclaimer } from '../reclaimer';
 import { refoldSlice } from './refold-slice';
-import { sweepSlice, type SweepPosition } from './sweep-slice';
+import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
 
 /** The meta records that an apply or a slice may change. */
 export interface StoredPosition extends SweepPosition {
@@ -45,6 +47,7 @@ export interface SweeperOptions {
   readonly serial: Serial;
   readonly views: ReadViews;
   readonly flusher: Flusher;
+  readonly reclaimer: Reclaimer;
   readonly faults: FaultPoint;
   readonly limits: BatchLimits;
   /** The position that reads see. */
@@ -84,6 +87,8 @@ export class Sweeper {
   /** The queue with which refolding has reached the log's end. */
   #refolded: SweepQueue | undefined;
   #changesSinceSlice = 0;
+  /** The part of the first sweep's range that it has passed since it last reclaimed. */
+  #unreclaimed: (KeyRange & { readonly bytes: number }) | undefined;
 
   constructor(options: SweeperOptions) {
     this.#options = options;
@@ -104,6 +109,7 @@ export class Sweeper {
     const { serial, views, flusher, position, publish, flush } = this.#options;
     // Waiting for a flush inside the queue would keep applies, and so reads, waiting too.
     await flusher.room();
+    await this.#reclaimPassed();
     const refolded = position().sweeps === this.#refolded ? this.#refolded : undefined;
     if (refolded !== undefined) await flush();
     await serial.run(async () => {
@@ -150,6 +156,32 @@ export class Sweeper {
     return bytes;
   }
 
+  /** LevelDB would otherwise make each list of the range skip all the records swept so far. */
+  async #reclaimPassed(): Promise<void> {
+    const passed = this.#unreclaimed;
+    if (passed === undefined || passed.bytes < PIECE_BYTES) return;
+    this.#unreclaimed = undefined;
+    const { reclaimer } = this.#options;
+    reclaimer.unpin();
+    await reclaimer.run(currentBounds(passed), 'reclaim');
+  }
+
+  async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
+    const { sweptBytes, ...after } = await sweepSlice(sweep, slice);
+    const { sweeps, cursor } = after.sweeps;
+    const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#unreclaimed ?? {};
+    const [first] = sweep.ranges;
+    this.#unreclaimed =
+      sweeps[0] === sweep && first !== undefined
+        ? {
+            start: start.length > 0 ? start : first.start,
+            end: cursor.key,
+            bytes: bytes + sweptBytes,
+          }
+        : undefined;
+    return after;
+  }
+
   async #write(before: StoredPosition, isLast: boolean): Promise<StoredPosition> {
     const { engine, faults } = this.#options;
     const writer = this.#writer;
@@ -157,7 +189,7 @@ export class Sweeper {
     const slice = { ...before, engine, writer, sink, limits: this.#nextLimits() };
     const { sweeps, refold } = before.sweeps;
     let after = { ...before, sweeps: SweepQueue.EMPTY };
-    if (sweeps[0] !== undefined) after = { ...before, ...(await sweepSlice(sweeps[0], slice)) };
+    if (sweeps[0] !== undefined) after = { ...before, ...(await this.#sweep(sweeps[0], slice)) };
     else if (refold !== undefined && !isLast) {
       after = { ...before, ...(await refoldSlice(refold, slice)) };
       if (after.applied !== before.applied) this.#refolded = after.sweeps;

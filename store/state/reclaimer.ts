@@ -1,0 +1,82 @@
+/**
+ * Frees the space of removed records, while applies and reads continue. It works in pieces, because
+ * LevelDB deletes the files of a merge under the lock that every read takes: 2 GiB at once would
+ * block the event loop for a second. Each piece is a flush too, since LevelDB switches its log (S4).
+ */
+import type { Serial } from '../../base/async/serial';
+import type { EngineRange, KvEngine } from '../engine';
+import type { AppliedRecord } from '../mvcc';
+import type { Flusher } from './flusher';
+import type { ReadViews } from './read/read-view';
+import type { StateExport } from './snapshot/state-export';
+
+/** About how much one piece covers. */
+export const PIECE_BYTES = 32 * 1024 * 1024;
+
+/** The parts of a state that it works on. */
+export interface ReclaimerOptions {
+  readonly engine: KvEngine;
+  /** Serializes work with the state's applies. */
+  readonly serial: Serial;
+  readonly flusher: Flusher;
+  readonly views: Pick<ReadViews, 'close'>;
+  readonly applied: () => AppliedRecord;
+  readonly isClosed: () => boolean;
+}
+
+/** Reclaims the ranges of one state. */
+export class Reclaimer {
+  /** The export of the last scrub. It lasts for minutes, and can be done again later. */
+  scrubbed: StateExport | undefined;
+  readonly #options: ReclaimerOptions;
+
+  constructor(options: ReclaimerOptions) {
+    this.#options = options;
+  }
+
+  /** Makes a running scrub fail with `STORE_STOPPED`, if its snapshot pins removed records. */
+  unpin(): void {
+    const { revision, compactRevision } = this.#options.applied();
+    const seen = this.scrubbed?.applied;
+    if (seen?.revision !== revision || seen.compactRevision !== compactRevision) {
+      this.scrubbed?.close();
+    }
+  }
+
+  /**
+   * `rewrite` also rewrites the tables of LevelDB's lowest level. It leaves those alone unless a
+   * newer table overlaps them, so a record that got there with its tombstone would stay.
+   */
+  async run(range: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
+    const { engine, flusher, views, applied, isClosed } = this.#options;
+    if (isClosed()) return;
+    for (const piece of await engine.split(range, PIECE_BYTES)) {
+      // Deletes that are only in the overlay would be pinned by the view for the next read.
+      await this.#betweenFlushes(() => flusher.begin(applied()));
+      await this.#betweenFlushes(async () => {
+        if (mode === 'rewrite') await this.#touchBounds(piece);
+        views.close();
+        await flusher.begin(applied(), piece);
+      });
+    }
+    await flusher.idle();
+  }
+
+  async #betweenFlushes(job: () => Promise<void>): Promise<void> {
+    const { serial, flusher, isClosed } = this.#options;
+    await flusher.idle();
+    if (!isClosed()) await serial.run(job);
+  }
+
+  /** Writes both bounds as they are, which makes a table that overlaps the whole range. */
+  #touchBounds({ start, end }: EngineRange): Promise<void> {
+    const { engine } = this.#options;
+    const batch = engine.batch();
+    for (const key of end === undefined ? [start] : [start, end]) {
+      const value = engine.getSync(key);
+      if (value === undefined) batch.delete(key);
+      else batch.put(key, value);
+    }
+    return batch.write();
+  }
+}
