@@ -18,7 +18,7 @@ import { ResidentMemory } from './resident-memory';
 const CAP_MIB = 768;
 const VALUE_BYTES = 100_000;
 const LONG_MS = 20 * 60_000;
-const OPTIONS = { timeout: 2 * LONG_MS, skip: process.platform !== 'linux' && 'needs /proc' };
+const skip = process.platform !== 'linux' && 'needs /proc';
 const NOISE = randomBytes(2 * 1024 * 1024);
 
 t.setTimeout(6 * LONG_MS);
@@ -99,7 +99,7 @@ async function fill(store: StoreClient, prefix: string, keysMax = Infinity, leas
   return keysMax;
 }
 
-t.test('a full store is copied, restored, and emptied by a prefix delete', OPTIONS, async (t) => {
+t.test('a full store is copied, restored, and emptied by a prefix delete', { skip }, async (t) => {
   const { cluster, store, capped, undisturbed, until, writable, reclaimed } = await setUp(t);
   const keys = await capped('fill', () => fill(store, '/big/'));
   t.ok(keys * VALUE_BYTES > 0.95 * 2 ** 31, `${keys} keys`);
@@ -125,7 +125,7 @@ t.test('a full store is copied, restored, and emptied by a prefix delete', OPTIO
   });
   await cluster.stop();
   await restore(t, file, restored);
-  await t.test('the restored store is emptied through leader kills', OPTIONS, async (t) => {
+  await t.test('the restored store is emptied through leader kills', { skip }, async (t) => {
     const next = await setUp(t, ['--quota-bytes', '1900MiB'], restored);
     const { count } = await next.capped('first count', () => next.store.count({ prefix: '/big/' }));
     t.equal(count, keys);
@@ -154,7 +154,7 @@ async function restore(t: Test, file: string, dataDir: string): Promise<void> {
   rmSync(file);
 }
 
-t.test('large transactions, revocations and compactions raise no alarm', OPTIONS, async (t) => {
+t.test('large transactions, revocations and compactions raise no alarm', { skip }, async (t) => {
   const { store, capped, undisturbed, reclaimed } = await setUp(t);
   const { leaseId } = await store.grantLease(3_600);
   const large = Array.from({ length: 128 }, (_, i) => `/large/${i}`);
@@ -193,7 +193,7 @@ t.test('large transactions, revocations and compactions raise no alarm', OPTIONS
   });
 });
 
-t.test('a full store is emptied by kubectl delete namespace', OPTIONS, async (t) => {
+t.test('a full store is emptied by kubectl delete namespace', { skip }, async (t) => {
   const { cluster, store, capped, undisturbed, writable } = await setUp(t);
   const kubectl = cluster.kubectl();
   await kubectl.ok(['create', 'namespace', 'big']);
