@@ -60,7 +60,7 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
   ),
   mutantsOf('program-machine', 'R96', SIMULATOR)(
     'a snapshot is taken of a disputed state',
-    `(query) => owner.gate.whenAgreed(query)`,
+    `(query, deadlineMs) => owner.gate.whenAgreed(query, deadlineMs)`,
     `async (query) => await query()`,
   ),
   mutantsOf('agreement-gate', 'R96', SIMULATOR)(
@@ -111,8 +111,18 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
   ),
   mutantsOf('snapshot-keeper', 'R47', SNAPSHOTS)(
     'a transfer serializes the state',
+    `whenAgreed(() => undefined, giveUpMs)`,
+    `whenAgreed(() => this.save(), giveUpMs)`,
+  ),
+  mutantsOf('snapshot-keeper', 'R96', SNAPSHOTS)(
+    'a transfer waits for the agreement of its receiver',
+    `whenAgreed(() => undefined, giveUpMs)`,
     `whenAgreed(() => undefined)`,
-    `whenAgreed(() => this.save())`,
+  ),
+  mutantsOf('snapshot-keeper', 'R96', DIVERGENCE)(
+    'a disputed file is sent',
+    `this.#owner.disputedIndex() <= meta.index`,
+    `false`,
   ),
   mutantsOf('snapshot-file', 'R47', SNAPSHOTS)(
     'a corrupt file is sent',

@@ -158,6 +158,12 @@ export class Agreement {
     return open;
   }
 
+  /** The lowest index at which a voter is known to have another outcome, or Infinity. */
+  disputedIndex(): number {
+    const peers = this.#options.voters().map((id) => this.#peers.get(id));
+    return Math.min(...peers.map((peer) => (peer?.differs === true ? peer.matched + 1 : Infinity)));
+  }
+
   /** The highest index that a majority matches, if silent voters match up to `silentIndex`. */
   #count(silentIndex: number): number {
     const { memberId, voters, isSilent } = this.#options;

@@ -138,6 +138,25 @@ t.test('a snapshot that the majority has left behind is neither served nor sent'
   t.strictSame(await cluster.items('a'), ['first', 'new']);
 });
 
+t.test('a disputed snapshot is not sent to the member that would decide', async (t) => {
+  const rarely = { snapshotEveryEntries: 10_000 };
+  const cluster = await Cluster.start('decider', { a: OLD, b: { ...OLD, ...rarely }, c: OLD });
+  await cluster.run(cluster.at('a').transferLeadership('a'));
+  cluster.powerCut('c');
+  await t.rejects(cluster.run(cluster.at('a').propose('new')), { code: 'RAFT_APPLY_FAILED' });
+  await cluster.fill(60);
+  await restart(cluster, 'b', rarely);
+  await cluster.simulator.runFor(1_000);
+  await cluster.start('c', OLD);
+  await cluster.simulator.runFor(3_000);
+  t.match(
+    [cluster.at('a').status(), cluster.at('c').status()],
+    [{ isLeader: true }, { snapshotIndex: 0 }],
+  );
+  await restart(cluster, 'b', OLD);
+  t.equal((await cluster.items('c')).length, 61);
+});
+
 t.test('a member that reaches only the leader is served', async (t) => {
   const cluster = await Cluster.start('star', { a: NEW, b: NEW, c: NEW, d: NEW, e: NEW });
   const [, follower, ...rest] = cluster.roles();

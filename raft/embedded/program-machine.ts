@@ -72,7 +72,8 @@ export class ProgramMachine implements StateMachine {
     this.#table = loadTable(snapshot.table);
     this.snapshots = new SnapshotKeeper(options, snapshot, {
       capture: () => this.#capture(),
-      whenAgreed: (query) => owner.gate.whenAgreed(query),
+      whenAgreed: (query, deadlineMs) => owner.gate.whenAgreed(query, deadlineMs),
+      disputedIndex: () => owner.agreement.disputedIndex(),
       onSaved: ({ outcomes }) => owner.agreement.forgetUpTo(outcomes?.since ?? 0),
       takesFormat2: owner.takesFormat2,
     });

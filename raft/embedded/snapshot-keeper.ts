@@ -9,6 +9,7 @@ import { assert } from '../../base/assert';
 import { Serial } from '../../base/async/serial';
 import { concatBytes } from '../../base/encoding/bytes';
 import { randomHexId } from '../../base/encoding/hex-id';
+import { hasCode } from '../../base/error';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import type { SnapshotSink, StateSnapshot } from '../transport';
@@ -45,7 +46,9 @@ export interface SnapshotOwner {
   /** Serializes the current state; throws if it cannot. */
   readonly capture: () => StoredSnapshot;
   /** Calls `query` once a majority has the current state (R96). Rejects if the member stops. */
-  readonly whenAgreed: <Value>(query: () => Value) => Promise<Awaited<Value>>;
+  readonly whenAgreed: <Value>(query: () => Value, deadlineMs?: number) => Promise<Awaited<Value>>;
+  /** The lowest index at which a voter is known to have another outcome, or Infinity. */
+  readonly disputedIndex: () => number;
   readonly onSaved: (snapshot: StoredSnapshot) => void;
   readonly takesFormat2: (id: MemberId) => boolean;
 }
@@ -112,8 +115,7 @@ export class SnapshotKeeper {
 
   /** The file, for a transfer to the member `to`. */
   async open(to: MemberId): Promise<StateSnapshot> {
-    // The file was agreed when it was written, but the others may have replayed their logs since.
-    await this.#owner.whenAgreed(() => undefined);
+    await this.#hearFromPeers();
     const { disk, random } = this.#options;
     const { file, meta } = await this.#inTurn(async () => ({
       meta: this.#durable.meta,
@@ -128,6 +130,7 @@ export class SnapshotKeeper {
       const { fields, format, next } = await readSnapshotFile(file).catch(this.#rewrite);
       // The receiver acts on the position before the checksum is known.
       if (JSON.stringify(fields.meta) !== JSON.stringify(meta)) this.#rewrite('another position');
+      if (this.#owner.disputedIndex() <= meta.index) throw new Error('its state is disputed');
       if (format === 2 && !this.#owner.takesFormat2(to)) {
         throw new Error('it has format 2, and the peer runs 0.3.0 or has "holdFormat"');
       }
@@ -184,6 +187,20 @@ export class SnapshotKeeper {
   /** Waits for a snapshot that is being written. */
   close(): Promise<void> {
     return this.#file.idle();
+  }
+
+  /**
+   * The file was agreed when it was written, but the others may have replayed their logs since. The
+   * wait is limited: the receiver may be needed for a majority, and cannot agree without the file.
+   */
+  async #hearFromPeers(): Promise<void> {
+    const { clock, settings } = this.#options;
+    const giveUpMs = clock.monotonicMs() + settings.electionTimeoutTicks * settings.tickMs;
+    try {
+      await this.#owner.whenAgreed(() => undefined, giveUpMs);
+    } catch (error) {
+      if (!hasCode(error, 'RAFT_READ_TIMEOUT')) throw error;
+    }
   }
 
   #saveInBackground(): void {

@@ -23,6 +23,17 @@ for (const count of [0, 25]) {
   });
 }
 
+t.test('a member that completes the majority gets the file that it needs to agree', async (t) => {
+  const cluster = await Cluster.start('needed');
+  await cluster.run(cluster.at('a').transferLeadership('a'));
+  cluster.powerCut('c');
+  await cluster.fill(60);
+  for (const name of ['a', 'b']) cluster.powerCut(name);
+  for (const name of ['a', 'c']) await cluster.start(name);
+  t.equal((await cluster.items('c')).length, 61);
+  t.equal(await cluster.run(cluster.at('a').propose('next')), 62);
+});
+
 t.test('a corrupt file is written again, and not installed', async (t) => {
   for (const text of ['"clusterId"', '"index":3', 'first']) {
     const cluster = await Cluster.start('corrupt', { a: {} });
