@@ -59,6 +59,8 @@ export class SnapshotKeeper {
   readonly #owner: SnapshotOwner;
   readonly #file = new Serial();
   #durable: DurableSnapshot;
+  /** The index of the last snapshot from a leader, whose mark the WAL may still lack (R44). */
+  #installedIndex: Index | undefined;
   #failure: string | undefined;
   #sinceAttempt = { entries: 0, bytes: 0 };
   #isSaving = false;
@@ -181,6 +183,7 @@ export class SnapshotKeeper {
   /** Makes a received snapshot the file. */
   install(snapshot: StoredSnapshot): Promise<void> {
     this.#sinceAttempt = { entries: 0, bytes: 0 };
+    this.#installedIndex = snapshot.meta.index;
     return this.#write(snapshot);
   }
 
@@ -226,7 +229,9 @@ export class SnapshotKeeper {
     return this.#inTurn(async () => {
       // A local snapshot may have been captured while a newer one was being installed.
       if (snapshot.meta.index < this.#durable.meta.index) return;
-      await this.#options.disk.replaceFile(SNAPSHOT_FILE, encodeSnapshotFile(snapshot));
+      const isInstalled = snapshot.meta.index === this.#installedIndex;
+      const bytes = encodeSnapshotFile({ ...snapshot, isInstalled });
+      await this.#options.disk.replaceFile(SNAPSHOT_FILE, bytes);
       this.#durable = describe(snapshot);
       this.#failure = undefined;
     });

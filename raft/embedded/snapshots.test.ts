@@ -3,6 +3,7 @@ import t from 'tap';
 import { fromUtf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
 import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
+import { decodeSnapshotFile } from './snapshot-file';
 
 const magicOf = (cluster: Cluster, name: string) =>
   fromUtf8(cluster.disks.get(name)!.snapshot().get('snapshot')!.subarray(0, 4));
@@ -33,6 +34,22 @@ t.test('a member that completes the majority gets the file that it needs to agre
   t.equal((await cluster.items('c')).length, 61);
   t.equal(await cluster.run(cluster.at('a').propose('next')), 62);
 });
+
+t.test(
+  'a snapshot right after an install still lets a start write the log mark (R44)',
+  async (t) => {
+    const cluster = await Cluster.start('mark');
+    await cluster.run(cluster.at('a').transferLeadership('a'));
+    await cluster.simulator.runFor(100);
+    cluster.network.partition(['c'], ['a', 'b']);
+    await cluster.simulator.runFor(10_000);
+    await cluster.fill(60);
+    const index = await cluster.run(cluster.at('a').snapshot());
+    cluster.network.heal();
+    t.equal(await cluster.run(cluster.at('c').snapshot()), index);
+    t.ok(decodeSnapshotFile(cluster.disks.get('c')!.snapshot().get('snapshot')!)?.isInstalled);
+  },
+);
 
 t.test('a corrupt file is written again, and not installed', async (t) => {
   for (const text of ['"clusterId"', '"index":3', 'first']) {
