@@ -7,7 +7,7 @@ export type {
   RaftMemberStatus,
   RaftStateMachine,
 } from '../raft/embedded';
-export type { RaftLogger, StartRaftNodeOptions } from './raft/options';
+export type { IndexedRaftNodeOptions, RaftLogger, StartRaftNodeOptions } from './raft/options';
 export { startRaftNode } from './raft/start-raft-node';
 
 export type { Cancel, Clock } from '../base/ports/clock';

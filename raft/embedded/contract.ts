@@ -7,10 +7,9 @@
 export interface RaftStateMachine<Command = unknown, Result = unknown, State = unknown> {
   /**
    * Applies a committed command. It runs on every member in the same order, and again after a
-   * restart for the commands since the last snapshot, so it must be deterministic. It gets the
-   * index of the log entry if it declares that parameter, without a default.
+   * restart for the commands since the last snapshot, so it must be deterministic.
    */
-  apply(command: Command, index?: number): Result;
+  readonly apply: (command: Command) => Result;
   /**
    * Returns the whole state, as plain data: it may have a `Map` or a shared reference, but no
    * instance of a class. It is serialized at once, so it need not be a copy.

@@ -2,7 +2,6 @@
 import { getEventListeners } from 'node:events';
 import t from 'tap';
 import { EmbeddedCluster as Cluster, SimNetwork, Simulator } from '../../cluster-test/sim';
-import type { RaftStateMachine } from './contract';
 import { decodeValue, encodeValue } from './value-codec';
 
 const FOUNDERS = ['a', 'b', 'c'];
@@ -166,24 +165,6 @@ t.test('a new member that forgot `join` fails instead of counting another quorum
   const failure = t.rejects(member.ended, { code: 'RAFT_CONFIG_INVALID', message: /join: true/ });
   await cluster.run(cluster.at('a').addMember('d', 'd:1', { learner: true }));
   await cluster.run(failure);
-});
-
-t.test('apply gets the index if it declares a second parameter', async (t) => {
-  const calls: unknown[][] = [];
-  const applies: RaftStateMachine['apply'][] = [
-    (command, index) => calls.push([command, index]),
-    (command, other: unknown = 'default') => calls.push([command, other]),
-    (...all) => calls.push(all),
-  ];
-  for (const apply of applies) {
-    const cluster = new Cluster('index', ['a']);
-    const { member } = await cluster.start('a', { machine: { apply } });
-    await cluster.run(member.read(() => undefined));
-    await cluster.simulator.runFor(100);
-    await cluster.run(member.propose('x'));
-    t.equal(member.status().appliedIndex, 3);
-  }
-  t.strictSame(calls, [['x', 3], ['x', 'default'], ['x']]);
 });
 
 t.test('an aborted proposal says whether it may still be applied', async (t) => {

@@ -17,7 +17,11 @@ export interface EmbeddedOptions {
   readonly idOf: (name: string) => MemberId;
   /** On an empty directory: wait to be added, instead of founding a cluster with `members`. */
   readonly isJoining: boolean;
-  readonly machine: RaftStateMachine;
+  readonly machine: Omit<RaftStateMachine, 'apply'> & {
+    apply(command: unknown, index?: number): unknown;
+  };
+  /** Whether `apply` gets the index of the entry. */
+  readonly passIndex: boolean;
   readonly settings: RaftSettings;
   readonly requestTimeoutMs: number;
   readonly snapshotEveryEntries: number;

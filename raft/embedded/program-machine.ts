@@ -166,11 +166,11 @@ export class ProgramMachine implements StateMachine {
 
   /** A throw is no failure by itself: if it happens on every member, they still agree. */
   #applyCommand(command: unknown, index: number): PromiseSettledResult<unknown> {
-    const { machine, logger } = this.#options;
+    const { machine, logger, passIndex } = this.#options;
     let value: unknown;
     try {
-      // A rest or default parameter, as in `(command, state = current)`, does not expect an index.
-      value = machine.apply.length < 2 ? machine.apply(command) : machine.apply(command, index);
+      // A program of 0.3.0 may have a second parameter of its own, such as `isDryRun`.
+      value = passIndex ? machine.apply(command, index) : machine.apply(command);
     } catch (reason) {
       this.#owner.agreement.threw(index);
       logger.warn('apply threw', { index, error: String(reason) });

@@ -27,9 +27,9 @@ export type RaftLogger = Pick<Logger, 'info' | 'warn' | 'error'>;
 
 /** Options of `startRaftNode`. */
 export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State = unknown>
-  extends Omit<RaftStateMachine<Command, Result, State>, 'apply'>, NetworkOptions {
-  /** See {@link RaftStateMachine.apply}. A member always passes a declared `index`. */
-  readonly apply: (command: Command, index: number) => Result;
+  extends RaftStateMachine<Command, Result, State>, NetworkOptions {
+  /** See {@link IndexedRaftNodeOptions}. */
+  readonly passIndex?: false | undefined;
   /** This member's key in `members`. */
   readonly id: string;
   /**
@@ -53,6 +53,17 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   readonly logger?: RaftLogger | undefined;
 }
 
+/** Options of `startRaftNode` for an `apply` that needs the index of each log entry. */
+export interface IndexedRaftNodeOptions<
+  Command = unknown,
+  Result = unknown,
+  State = unknown,
+> extends Omit<StartRaftNodeOptions<Command, Result, State>, 'apply' | 'passIndex'> {
+  readonly passIndex: true;
+  /** See {@link RaftStateMachine.apply}. `index` is the same on every member. */
+  readonly apply: (command: Command, index: number) => Result;
+}
+
 const CALLER = 'startRaftNode';
 
 const SYNCHRONOUS: Rule = required({
@@ -72,6 +83,7 @@ const RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = {
   apply: SYNCHRONOUS,
   snapshot: SYNCHRONOUS,
   restore: SYNCHRONOUS,
+  passIndex: BOOLEAN,
   join: BOOLEAN,
   ...NETWORK_RULES,
   profile: oneOf('default', 'up', 'fast'),

@@ -194,3 +194,21 @@ t.test('a wrong option or argument is a TypeError that names it', async (t) => {
   t.throws(() => createNetwork({ tsl: {} } as never), wrong(/unknown option "tsl"/));
   t.throws(() => toMemberId('a'), wrong(/16 lower-case hex digits/));
 });
+
+t.test('apply gets the index with passIndex, and otherwise only the command', async (t) => {
+  const { root, members } = await setUp(t, ['a']);
+  const common = { id: 'a', members, directory: root, snapshot: () => 0, restore: () => undefined };
+  {
+    const apply = (_: string, isDryRun?: boolean) => isDryRun;
+    await using node = await startRaftNode({ ...common, apply });
+    t.equal(await node.propose('x'), undefined);
+  }
+  await using node = await startRaftNode({
+    ...common,
+    passIndex: true,
+    apply: (_, index) => index,
+  });
+  const before = await node.read(() => node.status().appliedIndex);
+  const index = await node.propose('x');
+  t.ok(index > before && index <= node.status().appliedIndex);
+});

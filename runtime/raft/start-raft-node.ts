@@ -15,7 +15,12 @@ import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from
 import { EmbeddedMember, type EmbeddedOptions, type RaftMember } from '../../raft/embedded';
 import { memberIdOf } from '../data-dir/data-directory';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
-import { checkOptions, type RaftLogger, type StartRaftNodeOptions } from './options';
+import {
+  checkOptions,
+  type IndexedRaftNodeOptions,
+  type RaftLogger,
+  type StartRaftNodeOptions,
+} from './options';
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const SNAPSHOT_EVERY_ENTRIES = 10_000;
@@ -25,7 +30,8 @@ const SNAPSHOT_EVERY_ENTRIES = 10_000;
  * has restored its snapshot and listens; requests wait for a leader.
  */
 export async function startRaftNode<Command, Result, State>(
-  given: StartRaftNodeOptions<Command, Result, State>,
+  given:
+    StartRaftNodeOptions<Command, Result, State> | IndexedRaftNodeOptions<Command, Result, State>,
 ): Promise<RaftMember<Command, Result>> {
   const options = given as StartRaftNodeOptions;
   checkOptions(options);
@@ -55,7 +61,7 @@ async function takeDirectory(disk: RealDisk, directory: string): Promise<() => P
 }
 
 function settingsOf(
-  options: StartRaftNodeOptions,
+  options: StartRaftNodeOptions | IndexedRaftNodeOptions,
 ): Omit<EmbeddedOptions, 'directory' | 'disk' | 'network'> {
   const { id, apply, snapshot, restore, logger, cluster = DEFAULT_CLUSTER } = options;
   const clusterId = memberIdOf('cluster', cluster);
@@ -69,6 +75,7 @@ function settingsOf(
     idOf,
     isJoining: options.join === true,
     machine: { apply, snapshot, restore },
+    passIndex: options.passIndex === true,
     settings: {
       ...RAFT_PROFILES[options.profile ?? 'default'],
       maxLearners: RAFT_LIMITS.learnersMax,

@@ -26,7 +26,7 @@ export interface EmbeddedLife {
 export interface EmbeddedVariant extends Partial<Omit<EmbeddedOptions, 'machine'>> {
   /** Its `apply` throws for items that start with this, as well as for "bad". */
   readonly rejects?: string | undefined;
-  readonly machine?: Partial<RaftStateMachine>;
+  readonly machine?: Partial<EmbeddedOptions['machine']>;
 }
 
 /** `apply` appends an item, and returns the length of the list. */
@@ -71,6 +71,7 @@ export class EmbeddedCluster {
       requestTimeoutMs: 3_000,
       snapshotEveryEntries: 10,
       holdFormat: false,
+      passIndex: true,
       walSegmentBytes: 16 * 1024,
       isMutuallyAuthenticated: false,
       directory: name,

@@ -5,7 +5,7 @@
  */
 import { hasCode } from '../../../base/error';
 import type { Random } from '../../../base/ports/random';
-import type { RaftStateMachine } from '../../../raft/embedded';
+import type { EmbeddedOptions } from '../../../raft/embedded';
 import { isRaftError } from '../../../raft/errors';
 import { EmbeddedCluster } from './embedded-cluster';
 import { EmbeddedHistory, throwsFor, type ListState, type Version } from './embedded-history';
@@ -148,7 +148,7 @@ class EmbeddedRun {
   async #start(name: string): Promise<void> {
     const version = this.#versions.get(name) ?? 'old';
     let state = { items: [] as string[], index: 0 };
-    const machine: RaftStateMachine = {
+    const machine: EmbeddedOptions['machine'] = {
       apply: (command, index: number) => {
         const item = String(command);
         this.#history.applied(item, index);
