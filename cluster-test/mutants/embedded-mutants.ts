@@ -144,6 +144,7 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `this.#exceedJson(() => 'a shared reference');`,
     ``,
   ),
+  codec('a shared reference is lost while the format is held', `!sharing.isConstant`, `false`),
   survey('negative zero is saved as JSON', ` || Object.is(value, -0)`, ``),
   codec('an object gains a prototype', `Object.setPrototypeOf(each, null);`, `void each;`),
   codec(

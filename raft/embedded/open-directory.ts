@@ -84,16 +84,13 @@ function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
   return { clusterId, name, meta, isInstalled: false, table, state: firstState(options) };
 }
 
-/**
- * What only approximates JSON, such as an object with a getter, may still start as that JSON: every
- * founder restores it at once, so all begin alike. They would not if some held the format.
- */
+/** A joining member gets the leader's state, so its own may be inexact. */
 function firstState({ machine, holdFormat, isJoining }: EmbeddedOptions): Uint8Array {
   const state = machine.snapshot();
   try {
     return encodeState(state, holdFormat ? HELD_BY_OPTION : undefined);
   } catch (error) {
-    if ((holdFormat && !isJoining) || !isJsonLike(state)) throw error;
+    if (!isJoining || !isJsonLike(state)) throw error;
     return encodeJson(state);
   }
 }

@@ -63,6 +63,7 @@ export class ProgramMachine implements StateMachine {
   readonly #owner: MachineOwner;
   #applied: SnapshotMeta;
   #table: MemberTable;
+  #hasWarnedOfLoss = false;
 
   /** Restores the program's state from `snapshot`. */
   constructor(options: EmbeddedOptions, snapshot: StoredSnapshot, owner: MachineOwner) {
@@ -222,9 +223,15 @@ export class ProgramMachine implements StateMachine {
       isInstalled: false,
       table: storeTable(this.#table),
       outcomes: lastOutcomes(this.#owner.agreement.outcomes, kept),
-      state: encodeState(machine.snapshot(), this.#owner.formatHeldBy()),
+      state: encodeState(machine.snapshot(), this.#owner.formatHeldBy(), this.#warnOfLoss),
     };
   }
+
+  readonly #warnOfLoss = (reason: string): void => {
+    if (this.#hasWarnedOfLoss) return;
+    this.#hasWarnedOfLoss = true;
+    this.#options.logger.warn('a snapshot keeps only the JSON values of the state', { reason });
+  };
 }
 
 function applyFailed(cause: unknown): RaftError {

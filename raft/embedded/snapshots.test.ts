@@ -125,9 +125,15 @@ t.test('format 2 is written only if it is needed, and no member holds the format
   t.equal(magicOf(cluster, 'd'), 'KRS1');
 });
 
-t.test('a first state with a getter starts as its JSON, as it did in 0.3.0', async (t) => {
+t.test('a state with a getter is saved as its JSON, with one warning', async (t) => {
   const restored: unknown[] = [];
+  const warnings: unknown[] = [];
+  const logger = { ...nullLogger, warn: (_: string, fields?: object) => warnings.push(fields) };
   const snapshot = () => Object.defineProperty({}, 'size', { get: () => 0, enumerable: true });
-  await Cluster.start('getter', { a: { machine: { snapshot, restore: (x) => restored.push(x) } } });
-  t.strictSame(restored, [{ size: 0 }]);
+  const machine = { snapshot, restore: (state: unknown) => restored.push(state) };
+  const cluster = await Cluster.start('getter', { a: { machine, logger } });
+  await cluster.fill(25);
+  t.ok(cluster.at('a').status().snapshotIndex >= 20);
+  t.strictSame([restored, warnings.length], [[{ size: 0 }], 1]);
+  t.match(warnings[0], { reason: /\.size is a getter/ });
 });

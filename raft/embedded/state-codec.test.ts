@@ -1,15 +1,16 @@
-/** Any JavaScript value is restored exactly, or its snapshot fails. */
+/** Any JavaScript value is restored exactly, or its snapshot fails or reports the loss. */
 import { types } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
 import { decodeState, encodeState, formatOf } from './state-codec';
-import { decodeValue } from './value-codec';
+import { decodeValue, encodeValue } from './value-codec';
 
 /**
- * All that a program can observe of a value, as text. Objects are numbered as they are met, so it
- * shows which are shared. This is stricter than a deep comparison, and independent of the survey.
+ * All that a program can observe of a value but its locks, as text. Objects are numbered as they are
+ * met, so it shows which are shared. This is stricter than a deep comparison, and independent of the
+ * survey.
  */
 function observe(root: unknown): string {
   const ids = new Map<unknown, number>();
@@ -20,14 +21,10 @@ function observe(root: unknown): string {
     const object = value as object;
     const properties = Reflect.ownKeys(object).map((key) => {
       const property = Object.getOwnPropertyDescriptor(object, key)!;
-      return [see(key), { ...property, value: see(property.value) }];
+      return [see(key), property.enumerable, 'value' in property, see(property.value)];
     });
     const prototype = Object.getPrototypeOf(object) as object | null;
-    const traits = [
-      prototype?.constructor.name,
-      types.isProxy(object),
-      Object.isExtensible(object),
-    ];
+    const traits = [prototype?.constructor.name, types.isProxy(object)];
     return [traits, properties, inside(object)];
   };
   const inside = (value: object): unknown => {
@@ -122,9 +119,6 @@ const INEXACT: readonly (readonly [unknown, RegExp])[] = [
   [withProperty({}, { get: () => 1, enumerable: true }), /\.x is a getter/],
   [withProperty([], { get: () => 1, enumerable: true }, 0), /\[0\] is a getter/],
   [withProperty({}, { ...PLAIN, enumerable: false }), /not enumerable/],
-  [withProperty({}, { ...PLAIN, writable: false }), /read-only/],
-  [withProperty({}, { ...PLAIN, configurable: false }), /not configurable/],
-  [withProperty([], { writable: false }, 'length'), /fixed length/],
   [withProperty(new Map(), PLAIN), /Map with properties/],
   [withProperty(new Date(0), PLAIN), /Date with properties/],
   [withProperty(Buffer.alloc(1), PLAIN), /with properties/],
@@ -166,9 +160,9 @@ t.test('any graph of plain data is restored exactly (R49)', (t) => {
   t.end();
 });
 
-t.test('a value that cannot be exact fails wherever it is, and is named', (t) => {
+t.test('a value that cannot be exact fails or is reported wherever it is, and is named', (t) => {
   for (const [value, message] of INEXACT) {
-    t.throws(() => encodeState({ at: [value] }), { name: 'TypeError', message });
+    t.throws(() => encodeState({ at: [value], notJson: NaN }), { name: 'TypeError', message });
   }
   t.throws(() => encodeState({ at: [new Account()] }), /snapshot\(\)\.at\[0\] is an instance/);
   const wrappers = fc.array(
@@ -183,8 +177,9 @@ t.test('a value that cannot be exact fails wherever it is, and is named', (t) =>
   const property = fc.property(graph, fc.nat(INEXACT.length - 1), wrappers, (rest, at, wraps) => {
     const value = wraps.reduce((inner, wrap) => wrap(inner), INEXACT[at]![0]);
     try {
-      encodeState([rest, value]);
-      return false;
+      let isReported = false;
+      encodeState([rest, value], undefined, () => (isReported = true));
+      return isReported;
     } catch (error) {
       return error instanceof TypeError;
     }
@@ -208,5 +203,49 @@ t.test('a state that is too deep to be read again is not written', (t) => {
     Array.from({ length }).reduce<unknown>((next) => ({ next }), new Map());
   t.doesNotThrow(() => roundTrip(chain(1_000)));
   t.throws(() => encodeState(chain(1_001)), /more than 1000 levels/);
+  t.end();
+});
+
+t.test('what 0.3.0 saved as JSON is still saved, and the loss is reported', (t) => {
+  const constant = Object.freeze({ tags: Object.freeze([]) });
+  const deep = Array.from({ length: 1_001 }).reduce((next) => ({ next }), { gone: undefined });
+  const always = [
+    withProperty({}, { get: () => 1, enumerable: true }),
+    withProperty({}, PLAIN, Symbol('x')),
+    withProperty({}, { ...PLAIN, enumerable: false }),
+    new Proxy({ list: [1] }, {}),
+    deep,
+  ];
+  const whileHeld = [
+    { gone: undefined },
+    [-0],
+    Object.create(null) as object,
+    [constant, constant],
+  ];
+  for (const [heldBy, states] of [
+    [undefined, always],
+    ['it is held', [...always, ...whileHeld]],
+  ] as const) {
+    for (const state of states) {
+      const reasons: string[] = [];
+      const bytes = encodeState(state, heldBy, (reason) => reasons.push(reason));
+      t.strictSame([bytes, reasons.length], [encodeValue(state, 'state'), 1]);
+    }
+  }
+  t.end();
+});
+
+t.test('a shared reference that can change is never lost', (t) => {
+  const [constant, job] = [Object.freeze({}), Object.freeze({ steps: [] })];
+  const state = { constants: [constant, constant], byId: { job }, queue: [job] };
+  t.equal(observe(roundTrip(new Proxy(state, {}))), observe(state));
+  t.throws(() => encodeState(state, 'it is held'), /queue\[0\] is a shared reference.*it is held/);
+  t.end();
+});
+
+t.test('a frozen copy is restored as a state that can be changed, as in 0.3.0', (t) => {
+  const frozen = Object.freeze({ list: Object.freeze([1]) });
+  t.strictSame(encodeState(frozen), encodeValue(frozen, 'state'));
+  t.ok(Object.isExtensible(roundTrip(Object.freeze({ ...frozen, gone: undefined }))));
   t.end();
 });

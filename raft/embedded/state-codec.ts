@@ -1,14 +1,15 @@
 /**
- * A program's state as bytes, from which it is restored exactly (R49).
+ * A program's state as bytes, from which it is restored (R49).
  *
  *   format 1   as in `value-codec.ts`: JSON, or one byte array. Used whenever it is exact.
- *   format 2   2, then [state, traits] in V8's serialization format. 0.3.0 cannot read it.
+ *   format 2   2, then [state, bare] in V8's serialization format. 0.3.0 cannot read it.
  */
 import { types } from 'node:util';
 import { DefaultDeserializer, serialize } from 'node:v8';
 import { concatBytes } from '../../base/encoding/bytes';
-import { surveyState, type Traits } from './state-survey';
-import { decodeValue, encodeJson, encodeValue } from './value-codec';
+import { findSharing, plainCopy } from './json-like';
+import { surveyState } from './state-survey';
+import { decodeValue, encodeJson, encodeValue, isJsonLike } from './value-codec';
 
 const V8_TAG = 2;
 
@@ -16,18 +17,47 @@ const V8_TAG = 2;
 export type StateFormat = 1 | 2;
 
 /**
- * Throws a `TypeError` that names the first part which would not be restored exactly. `heldBy` says
- * why format 2 must not be used, if so.
+ * Throws a `TypeError` that names the first part which would not be restored. `heldBy` says why
+ * format 2 must not be used, if so.
+ *
+ * A state that 0.3.0 took for JSON must still be saved, even if not exactly: its `restore` may
+ * never have needed the rest. `onLoss` is then told why. A shared reference that can change is
+ * never lost.
  */
-export function encodeState(state: unknown, heldBy?: string): Uint8Array {
+export function encodeState(
+  state: unknown,
+  heldBy?: string,
+  onLoss?: (reason: string) => void,
+): Uint8Array {
   // An undefined state is a missing `return`, which would lose everything at the next start.
   if (state === undefined || types.isUint8Array(state)) return encodeValue(state, 'snapshot()');
-  const { beyondJson, traits } = surveyState(state);
-  if (beyondJson === undefined) return encodeJson(state);
-  if (heldBy !== undefined) {
-    throw new TypeError(`${beyondJson}, which needs snapshot format 2, but ${heldBy}`);
+  try {
+    return encodeExactly(state, heldBy);
+  } catch (error) {
+    if (!isJsonLike(state)) throw error;
+    const bytes = encodeJsonLike(state, heldBy);
+    onLoss?.(String(error));
+    return bytes;
   }
-  return concatBytes(Uint8Array.of(V8_TAG), serialize([state, traits]));
+}
+
+function encodeExactly(state: unknown, heldBy?: string): Uint8Array {
+  const { beyondJson, bare } = surveyState(state);
+  if (beyondJson === undefined) return encodeJson(state);
+  if (heldBy !== undefined) throw needsFormat2(beyondJson, heldBy);
+  return concatBytes(Uint8Array.of(V8_TAG), serialize([state, bare]));
+}
+
+function encodeJsonLike(state: unknown, heldBy: string | undefined): Uint8Array {
+  const sharing = findSharing(state);
+  if (sharing === undefined) return encodeJson(state);
+  if (heldBy === undefined) return encodeExactly(plainCopy(state));
+  if (!sharing.isConstant) throw needsFormat2(sharing.description, heldBy);
+  return encodeJson(state);
+}
+
+function needsFormat2(part: string, heldBy: string): TypeError {
+  return new TypeError(`${part}, which needs snapshot format 2, but ${heldBy}`);
 }
 
 /** Returns a state that shares no memory with `bytes`. */
@@ -35,11 +65,8 @@ export function decodeState(bytes: Uint8Array): unknown {
   if (formatOf(bytes) === 1) return decodeValue(bytes);
   const deserializer = new CopyingDeserializer(bytes.subarray(1));
   deserializer.readHeader();
-  const [state, traits] = deserializer.readValue() as [unknown, Traits];
-  for (const each of traits.nullPrototype) Object.setPrototypeOf(each, null);
-  for (const each of traits.frozen) Object.freeze(each);
-  for (const each of traits.sealed) Object.seal(each);
-  for (const each of traits.inextensible) Object.preventExtensions(each);
+  const [state, bare] = deserializer.readValue() as [unknown, object[]];
+  for (const each of bare) Object.setPrototypeOf(each, null);
   return state;
 }
 

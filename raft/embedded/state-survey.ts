@@ -3,6 +3,9 @@
  *
  * Both `JSON.stringify` and `v8.serialize` change some values silently. So only what is known to
  * survive is accepted, and the survey lists what `state-codec.ts` must put back itself.
+ *
+ * Being frozen, sealed or read-only is not part of a state, as for `structuredClone`. A program may
+ * return a frozen copy from `snapshot`, and change what `restore` gets.
  */
 import { isDeepStrictEqual, types } from 'node:util';
 import { isOptions, show } from '../../base/arguments/check-fields';
@@ -12,16 +15,12 @@ const DEPTH_MAX = 1_000;
 const NATIVE_CLASS = /^function (\w+)\(\) \{ \[native code\] \}$/;
 const VIEW_CLASS = /^(Buffer|DataView|(Big)?(Int|Uint)\d+(Clamped)?Array|Float(32|64)Array)$/;
 
-/** The objects with a trait that `v8.serialize` drops, by the trait. */
-export type Traits = Readonly<
-  Record<'nullPrototype' | 'frozen' | 'sealed' | 'inextensible', object[]>
->;
-
 /** The result of {@link surveyState}. */
 export interface Survey {
   /** Describes the first part that JSON would change; undefined if there is none. */
   readonly beyondJson: string | undefined;
-  readonly traits: Traits;
+  /** The objects without a prototype, to which `v8.deserialize` gives one. */
+  readonly bare: readonly object[];
 }
 
 /** Throws a `TypeError` that names the first part which no encoding restores exactly. */
@@ -34,7 +33,7 @@ export function surveyState(state: unknown): Survey {
 
 class Walk implements Survey {
   beyondJson: string | undefined;
-  readonly traits: Traits = { nullPrototype: [], frozen: [], sealed: [], inextensible: [] };
+  readonly bare: object[] = [];
   readonly #path: string[] = [];
   readonly #seen = new Set<object>();
   readonly #classes = new Map<object, string | undefined>();
@@ -69,20 +68,21 @@ class Walk implements Survey {
   #visitObject(value: object): void {
     if (types.isProxy(value)) this.#reject('a Proxy');
     const name = this.#classOf(value);
-    const lock = Object.isExtensible(value) ? undefined : lockOf(value);
-    if (lock !== undefined) this.#note(lock, value, lock);
     if (name === 'Array' && Array.isArray(value)) {
-      this.#visitProperties(value, lock);
+      this.#visitProperties(value);
     } else if ((name === 'Object' || name === 'none') && isOptions(value)) {
-      if (name === 'none') this.#note('nullPrototype', value, 'an object without a prototype');
-      this.#visitProperties(value, lock);
+      if (name === 'none') {
+        this.bare.push(value);
+        this.#exceedJson(() => 'an object without a prototype');
+      }
+      this.#visitProperties(value);
     } else {
       this.#exceedJson(() => show(value));
       this.#visitBuiltIn(value, name);
     }
   }
 
-  #visitProperties(value: object, lock: keyof Traits | undefined): void {
+  #visitProperties(value: object): void {
     const [symbol] = Object.getOwnPropertySymbols(value);
     if (symbol !== undefined) this.#reject(`an object with the key ${show(symbol)}`);
     const keys = Object.getOwnPropertyNames(value);
@@ -93,17 +93,12 @@ class Walk implements Survey {
         this.#exceedJson(() => 'an array with holes or named properties');
       }
       keys.splice(at, 1);
-      if (isLengthFixed(value) && lock !== 'frozen') this.#reject('an array of fixed length');
     }
-    const isConfigurable = lock === undefined || lock === 'inextensible';
     for (const key of keys) {
       const property = Object.getOwnPropertyDescriptor(value, key) ?? {};
       this.#enter(key);
       if (property.writable === undefined) this.#reject('a getter or setter');
       if (property.enumerable !== true) this.#reject('not enumerable');
-      if (property.writable === (lock === 'frozen') || property.configurable !== isConfigurable) {
-        this.#reject('read-only or not configurable');
-      }
       this.visit(property.value);
       this.#path.pop();
     }
@@ -168,11 +163,6 @@ class Walk implements Survey {
     this.#depth = Math.max(this.#depth, this.#path.push(key));
   }
 
-  #note(trait: keyof Traits, value: object, found: string): void {
-    this.traits[trait].push(value);
-    this.#exceedJson(() => found);
-  }
-
   #exceedJson(found: () => string): void {
     this.beyondJson ??= this.#describe(found());
   }
@@ -182,9 +172,14 @@ class Walk implements Survey {
   }
 
   #describe(found: string): string {
-    const steps = this.#path.map((key) => (/^\d+$/.test(key) ? `[${key}]` : `.${key}`));
-    return `snapshot()${steps.join('')} is ${found}`;
+    return describePart(this.#path, found);
   }
+}
+
+/** Such as "snapshot().jobs[0] is a Proxy". */
+export function describePart(path: readonly string[], found: string): string {
+  const steps = path.map((key) => (/^\d+$/.test(key) ? `[${key}]` : `.${key}`));
+  return `snapshot()${steps.join('')} is ${found}`;
 }
 
 /** Not by comparing prototypes: under jest, a state mixes the classes of two realms. */
@@ -193,14 +188,4 @@ function builtInName(prototype: object): string | undefined {
   const maker: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value;
   if (typeof maker !== 'function' || maker.prototype !== prototype) return undefined;
   return NATIVE_CLASS.exec(Function.prototype.toString.call(maker))?.[1];
-}
-
-/** V8 calls a sealed, empty array frozen, although its length can still be set. */
-function lockOf(value: object): keyof Traits {
-  if (Object.isFrozen(value) && (!Array.isArray(value) || isLengthFixed(value))) return 'frozen';
-  return Object.isSealed(value) ? 'sealed' : 'inextensible';
-}
-
-function isLengthFixed(array: readonly unknown[]): boolean {
-  return Object.getOwnPropertyDescriptor(array, 'length')?.writable === false;
 }
