@@ -77,6 +77,7 @@ export class ProgramMachine implements StateMachine {
       disputedIndex: () => owner.agreement.disputedIndex(),
       onSaved: ({ outcomes }) => owner.agreement.forgetUpTo(outcomes?.since ?? 0),
       takesFormat2: owner.takesFormat2,
+      isFormatHeld: () => owner.formatHeldBy() !== undefined,
     });
     this.#restore(snapshot, decodeState(snapshot.state));
   }

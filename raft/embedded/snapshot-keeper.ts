@@ -51,6 +51,7 @@ export interface SnapshotOwner {
   readonly disputedIndex: () => number;
   readonly onSaved: (snapshot: StoredSnapshot) => void;
   readonly takesFormat2: (id: MemberId) => boolean;
+  readonly isFormatHeld: () => boolean;
 }
 
 /** Writes, sends and receives snapshots. */
@@ -134,6 +135,8 @@ export class SnapshotKeeper {
       if (JSON.stringify(fields.meta) !== JSON.stringify(meta)) this.#rewrite('another position');
       if (this.#owner.disputedIndex() <= meta.index) throw new Error('its state is disputed');
       if (format === 2 && !this.#owner.takesFormat2(to)) {
+        // It was written before that peer connected. The state may fit format 1 as well.
+        if (this.#owner.isFormatHeld() && this.#failure === undefined) this.#saveInBackground();
         throw new Error('it has format 2, and the peer runs 0.3.0 or has "holdFormat"');
       }
       const header: TransferHeader = { ...fields.table, outcomes: fields.outcomes };

@@ -125,6 +125,15 @@ t.test('format 2 is written only if it is needed, and no member holds the format
   t.equal(magicOf(cluster, 'd'), 'KRS1');
 });
 
+t.test('a file of format 2 is written again for a member that holds the format', async (t) => {
+  const machine = { snapshot: () => ({ gone: undefined }), restore: () => undefined };
+  const cluster = await Cluster.start('again', { a: { machine } });
+  t.equal(magicOf(cluster, 'a'), 'KRS2');
+  await cluster.start('d', { machine, holdFormat: true });
+  await cluster.run(cluster.at('a').addMember('d', 'd:1'));
+  t.strictSame([magicOf(cluster, 'a'), magicOf(cluster, 'd')], ['KRS1', 'KRS1']);
+});
+
 t.test('a state with a getter is saved as its JSON, with one warning', async (t) => {
   const restored: unknown[] = [];
   const warnings: unknown[] = [];
