@@ -1,7 +1,7 @@
 /**
  * Frees the space of removed records, while applies and reads continue. It works in pieces, because
  * LevelDB deletes the files of a merge under the lock that every read takes: 2 GiB at once would
- * block the event loop for a second. Each piece is a flush too, since LevelDB switches its log (S4).
+ * block the event loop for a second. Each piece is a flush, since LevelDB switches its log (S4).
  */
 import type { Serial } from '../../base/async/serial';
 import type { EngineRange, KvEngine } from '../engine';

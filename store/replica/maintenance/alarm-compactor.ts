@@ -1,8 +1,8 @@
 /**
  * Drops all history while the `noSpace` alarm is raised (S27), however compaction is configured.
  * A deleted value takes space until it is compacted, and a full store writes no revisions that
- * would push it out of the retained history. While deletes go on, the last seconds are kept: a
- * cache that lost its watch would list everything again, and lose that too.
+ * would push it out of the retained history. The last seconds are kept: a cache that lost
+ * its watch during the deletes would list everything again, and lose that too.
  */
 import { hasCode } from '../../../base/error';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -24,7 +24,7 @@ export interface AlarmCompactorOptions {
 }
 
 const INTERVAL_MS = 1_000;
-const KEPT_INTERVALS = 5;
+const KEPT_INTERVALS = 4;
 
 /** Checks every second until it is stopped. Only the leader proposes. */
 export class AlarmCompactor {
@@ -48,8 +48,8 @@ export class AlarmCompactor {
       await delay(clock, INTERVAL_MS, signal);
       if (signal.aborted) return;
       const now = state.revision();
-      const isIdle = now === seen[0];
-      const revision = isIdle ? now : seen[KEPT_INTERVALS - 1];
+      const revision = seen[KEPT_INTERVALS - 1];
+      const isIdle = revision === now;
       seen = [now, ...seen].slice(0, KEPT_INTERVALS);
       // Under the alarm, compacting the current revision moves the compact revision one above it.
       if (revision === undefined || state.compactRevision() >= revision + Number(isIdle)) continue;

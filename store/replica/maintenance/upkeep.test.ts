@@ -74,7 +74,7 @@ t.test(
       const { cluster, kv, run, put } = await filled(t, JSON.stringify(config), config);
       const deletion = { kind: 'deleteRange', range: EVERYTHING, withPrevious: false } as const;
       await run(kv.txn({ compare: [], success: [deletion], failure: [] }));
-      await cluster.simulator.runFor(4_000);
+      await cluster.simulator.runFor(7_000);
       for (const { alarms } of await cluster.statuses()) t.same(alarms, [], JSON.stringify(config));
       const member = cluster.members[0]!;
       cluster.kill(member);

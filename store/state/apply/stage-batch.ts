@@ -59,7 +59,8 @@ export async function stageBatch(
     encoders,
   });
   const configuration = configurationAfter(entries.at(-1) as StateEntry);
-  const evaluation = { configuration, hashes, evaluate, bytesMax: limits.bytesMax };
+  // Evaluation blocks the event loop, so lookups of large values end a batch well below the limit.
+  const evaluation = { configuration, hashes, evaluate, bytesMax: limits.bytesMax / 4 };
   const { results, changes } = evaluateBatch(staged, entries, evaluation);
   const last = entries[results.length - 1] as StateEntry;
   const applied = staged.finish({
