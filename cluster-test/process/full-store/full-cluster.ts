@@ -51,7 +51,9 @@ export class FullCluster {
     this.#t = t;
     this.processes = processes;
     this.store = connectStore({ dataDir: processes.dataDir });
-    this.#memory = new ResidentMemory(() => processes.replicas().map(({ pid }) => pid));
+    this.#memory = new ResidentMemory(() =>
+      processes.hasUpFile() ? processes.replicas().map(({ pid }) => pid) : [],
+    );
     t.teardown(async () => {
       this.#memory.stop();
       this.store.close();
