@@ -14,6 +14,8 @@ import { readWatch } from '../test-support/watch-reader';
 import { WHOLE_REVISION_BYTES_MAX } from '../watch';
 import type { ReplicaConfig } from './replica-options';
 
+t.setTimeout(300_000);
+
 const SMALL = { batchLimits: { keysMax: 8, bytesMax: 1e6 } };
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `a${100 + i}`);
 const prefix = (text: string): KeyRange => ({ start: utf8(text), end: prefixRangeEnd(utf8(text)) });

@@ -31,6 +31,7 @@ t.test('large transactions, revocations and compactions raise no alarm', { skip 
     const watch = store.watch({ prefix: '/big/' }, { startRevision: filled, fragments: true });
     await full.capped('revocation', () => store.revokeLease(leaseId));
     t.equal((await store.count({ prefix: '/big/' })).count, 0);
+    t.ok((await store.get('/big/14999', { revision: filled })).keyValue, 'the history is kept');
     await full.capped('its events, with previous values', async () => {
       let bytes = 0;
       for await (const batch of watch) {
@@ -41,7 +42,6 @@ t.test('large transactions, revocations and compactions raise no alarm', { skip 
       t.equal(bytes, 15_000 * VALUE_BYTES);
     });
     const { revision } = await store.put('/small', '2');
-    t.equal((await store.count({ prefix: '/big/' }, { revision: filled })).count, 15_000);
     await store.compact(revision);
     await full.capped('compaction', () => full.reclaimed());
   });

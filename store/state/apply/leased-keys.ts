@@ -19,23 +19,41 @@ interface Run {
   count: number;
 }
 
-/** Walks the attachments beside the keyspace. A key between two attached ones ends a run. */
+/** Finds the runs of a lease, unless there are more than `runsMax`. */
 export async function leasedKeys(
+  leaseId: string,
+  source: FetchSource,
+  runsMax: number,
+): Promise<LeasedKeys> {
+  let all: Run | undefined;
+  for await (const keys of attachedKeyChunks(source.engine, source.sweeps, leaseId)) {
+    for (const key of keys) {
+      all ??= { start: key, last: key, count: 0 };
+      all.last = key;
+      all.count += 1;
+    }
+  }
+  if (all === undefined) return { count: 0, runs: [] };
+  // The count index recognizes a single run without touching the tables that hold its values.
+  const { count } = await source.ranges.count({ start: all.start, end: keyAfter(all.last) });
+  const runs = count === all.count ? [all] : await runsOf(leaseId, source, runsMax);
+  return { count: all.count, runs };
+}
+
+/** Walks the attachments beside the keyspace. A key between two attached ones ends a run. */
+async function runsOf(
   leaseId: string,
   { engine, sweeps, limits }: FetchSource,
   runsMax: number,
-): Promise<LeasedKeys> {
+): Promise<readonly Run[] | undefined> {
   const neighbours = new KeyFollower((start) =>
     iterateCurrent(engine, sweeps, { start, end: undefined }, { keysOnly: true }),
   );
   const runs: Run[] = [];
-  let [count, bytes] = [0, 0];
-  const fits = (): boolean => runs.length <= runsMax && bytes <= limits.bytesMax;
+  let bytes = 0;
   try {
     for await (const keys of attachedKeyChunks(engine, sweeps, leaseId)) {
-      count += keys.length;
       for (const key of keys) {
-        if (!fits()) break;
         const run = runs.at(-1);
         if (run !== undefined && (await neighbours.isNext(key))) {
           run.last = key;
@@ -44,13 +62,14 @@ export async function leasedKeys(
         }
         runs.push({ start: key, last: key, count: 1 });
         bytes += 2 * key.length;
+        if (runs.length > runsMax || bytes > limits.bytesMax) return undefined;
         await neighbours.moveAfter(key);
       }
     }
   } finally {
     await neighbours.close();
   }
-  return { count, runs: fits() ? runs : undefined };
+  return runs;
 }
 
 /** Reads the keys after a position, in growing chunks, since most runs are short. */

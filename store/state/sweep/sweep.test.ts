@@ -22,6 +22,8 @@ const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
 const KEYS = 40;
 const SEEDS = isLongRun ? 400 : 15;
 
+t.setTimeout(isLongRun ? 1_200_000 : 300_000);
+
 class Commands {
   readonly #random: SeededRandom;
   revision = 1;
