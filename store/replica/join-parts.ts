@@ -75,10 +75,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const failed = new Promise<never>((_resolve, reject) => (fail = reject));
   // `run` reports the failure, even one that occurs before it is called.
   failed.catch(() => undefined);
-  // Corruption that background work meets must survive the restart (S7).
-  const failInBackground = (error: unknown): void =>
-    void state.condemn(error).then(() => fail(error));
-  const applier = new Applier(state, failInBackground, state);
+  const applier = new Applier(state, condemning(state, fail), state);
   let leave: () => void = () => undefined;
   const removed = new Promise<void>((resolve) => (leave = resolve));
   const onApplication = (from: MemberId, data: Uint8Array): void => upkeep.receive(from, data);
@@ -125,7 +122,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       upkeep.applied();
     },
     isDiskStuck: () => node.diskState() === 'stuck',
-    fail: failInBackground,
+    fail: condemning(state, fail),
     onDamage: (error) => upkeep.damaged(error),
   });
   const onChange = (): void => void server.tellMembers().catch(fail);
@@ -137,6 +134,11 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
   const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
   return { clock, electionTimeoutMs, node, transport, state, applier, assembled, ...ends };
+}
+
+/** Records corruption that background work has met, so that the next start rebuilds (S7). */
+function condemning(state: ReplicaState, fail: Parts['fail']): Parts['fail'] {
+  return (error) => void state.condemn(error).then(() => fail(error));
 }
 
 function logEndOf({ log }: Wal): NonNullable<AssemblyOptions['logEnd']> {

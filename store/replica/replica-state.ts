@@ -224,13 +224,13 @@ export class ReplicaState implements ServedState, StateSnapshots {
   async snapshot(): Promise<StateSnapshot> {
     const source = this.#watched(() => this.#current.export());
     const { index, term, configuration } = source.applied;
-    return {
+    return Promise.resolve({
       id: randomHexId(this.#options.random),
       meta: { index, term, confState: configuration } as unknown as SnapshotMeta,
       header: source.header,
       next: (bytesMax) => source.next(bytesMax).catch((error: unknown) => this.#rethrow(error)),
       close: () => source.close(),
-    };
+    });
   }
 
   async receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
