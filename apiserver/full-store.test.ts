@@ -87,6 +87,7 @@ t.test('neither a terminating object nor a Lease gets around the quota (S59)', a
   t.equal(await patch(`${CM}/held`, note(1)), 500, 'a live object');
   await api.delete(`${CM}/held`);
   t.equal(await patch(`${CM}/held`, { data: { a: 'x' } }), 500, 'its content');
+  t.equal(await patch(`${CM}/held`, note(5_000)), 500, 'in one large step');
   const bulky = { metadata: { finalizers: ['a.io/two'] }, data: { a: 'x'.repeat(5_000) } };
   t.equal(await patch(`${CM}/held`, bulky), 500, 'beside a real step');
   for (const url of [`${CM}/held`, `${LEASES}/operator`]) {

@@ -58,6 +58,7 @@ async function setUp(t: Test, seed: string, { isHeld = false } = {}) {
 t.test('only a deletion under the alarm moves the cluster to format 3 (S59)', async (t) => {
   const { cluster, a, b, c, put, fill, formats, restart } = await setUp(t, 'exempt');
   t.equal(await put(a, 'deletion'), ACCEPTED);
+  t.equal(await put(a, 'deletion'), ACCEPTED, 'an update, without the alarm');
   await fill();
   t.match(await put(a, 'upkeep'), /NOSPACE/);
   t.match(await put(a, 'deletion', 'new'), /NOSPACE/);

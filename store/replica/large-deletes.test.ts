@@ -185,6 +185,14 @@ t.test('corruption that a sweep meets is recorded for the next start (S7)', asyn
   t.ok(first.engines.current.getSync(utf8('\0damaged')));
 });
 
+t.test('a member knows its number of keys before it serves', async (t) => {
+  const { cluster, first, fill } = await setUp(t, 1);
+  await fill(20);
+  await cluster.stop(first);
+  await cluster.start(first);
+  t.equal(first.replica!.figures().keys, 20);
+});
+
 /** Adds the copies that LevelDB would keep of deleted values, until a pass of 5 s has run. */
 function keepCopies({ engines, process }: SimMember, copies: { bytes: number }): void {
   const engine = engines.current;

@@ -96,7 +96,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
     const { engine } = options;
-    return new ReplicaState(options, await StateStore.open({ ...options.store, engine }));
+    return new ReplicaState(options, await openCounted({ ...options.store, engine }));
   }
 
   private constructor(options: ReplicaStateOptions, current: StateStore) {
@@ -267,7 +267,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
     this.#received = this.#received.filter((each) => each !== receiver);
     const { home, store } = this.#options;
     const { engine } = receiver;
-    const next = await StateStore.open({ ...store, engine });
+    const next = await openCounted({ ...store, engine });
     this.#checkForward(next);
     next.setSyncEveryBatch(isAlone(next.applied().confState));
     const { faults = noFaults } = store;
@@ -328,6 +328,16 @@ export class ReplicaState implements ServedState, StateSnapshots {
     if (isStoreError(error) && error.code === 'STORE_CORRUPT') this.#options.onDamage(error);
     throw error;
   }
+}
+
+/**
+ * Opens a state and builds its count index. Without one, the first count of a million keys can
+ * outlast its request on a member that reports ready, and a large delete would keep reads waiting.
+ */
+async function openCounted(options: StateStoreOptions): Promise<StateStore> {
+  const state = await StateStore.open(options);
+  while (state.counter.isDue) await state.counter.readSlice();
+  return state;
 }
 
 /** Whether the receiver's header is of this very snapshot. */

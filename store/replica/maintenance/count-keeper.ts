@@ -1,5 +1,5 @@
 /**
- * Builds the count index in the background: slowly after a start and as keys are added, and without
+ * Builds the count index in the background: slowly as keys are added or swept, and without
  * pauses once a count has had to scan a missing block.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';

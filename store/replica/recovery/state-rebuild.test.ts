@@ -124,14 +124,13 @@ t.test('two of three suffice, and no client sees the older state of the peer (R8
   member!.engines.beforeChange = (operation) => {
     if (operation === 'open') throw corrupt('memory', 'a table file is damaged');
   };
-  const started = Promise.all([cluster.start(lagging!), cluster.start(member!)]);
-  await cluster.simulator.runUntil('it runs', () => member!.replica !== undefined);
+  await cluster.start(lagging!);
+  await cluster.start(member!);
   t.notOk(member!.replica!.mayServe, 'nor may anybody else answer for it');
   const { kv } = cluster.client([member!.address]);
   const read = kv.get(utf8('later 29'), { serializable: true });
   t.ok((await cluster.simulator.runUntilSettled(read)).keyValue, 'it was there before');
   t.ok(member!.replica!.mayServe);
-  await started;
   t.ok((await statusOf(cluster, member!)).rebuiltMs > 0);
 });
 

@@ -338,6 +338,23 @@ t.test('a sweep does not copy values that are compacted already (S9)', async (t)
   t.ok((await store.sizeBytes()) < 30_000);
 });
 
+t.test('a sweep keeps the previous values at the compact revision (S9, S31)', async (t) => {
+  const { bench } = await filled();
+  const { revision } = await bench.apply(DELETE_ALL);
+  await bench.apply({ kind: 'compact', revision });
+  const events = (await eventsOf(bench.store, revision)) as WatchEvent[];
+  t.strictSame([...new Set(events.map(({ previous }) => previous?.value.length))], [1_000]);
+});
+
+t.test('a count from the index omits the keys of a sweep (S9)', async (t) => {
+  const { bench } = await filled();
+  const { counter, ranges } = bench.store;
+  while (counter.isDue) await counter.readSlice();
+  t.equal(counter.total, 100);
+  await bench.apply({ ...DELETE_ALL, range: { start: utf8('k150'), end: undefined } } as never);
+  t.equal((await ranges.count(ALL)).count, 50);
+});
+
 t.test('a sweep that misses a key reports corruption (S7)', async (t) => {
   const { bench } = await filled();
   await bench.apply(DELETE_ALL);
