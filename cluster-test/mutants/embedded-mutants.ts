@@ -80,7 +80,7 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `[Math.floor((indexes.length - 1) / 2)]`,
   ),
   agreement(
-    'a tie stops nobody',
+    'a tie stops no member',
     `2 * others.length >= voters.length`,
     `2 * others.length > voters.length`,
   ),

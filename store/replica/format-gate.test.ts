@@ -71,7 +71,7 @@ t.test('only a deletion under the alarm moves the cluster to format 3 (S59)', as
   await restart(a, HOLD);
   cluster.kill(c);
   t.strictSame(await formats(), [3, 3], 'for good');
-  t.equal(await put(a, 'deletion'), ACCEPTED, 'and nobody is asked again');
+  t.equal(await put(a, 'deletion'), ACCEPTED, 'and no member is asked again');
 });
 
 t.test('one member holds the cluster at format 1, and then at 2 (S60)', async (t) => {
