@@ -1,4 +1,6 @@
-/** Every rule id that is cited is defined in docs/, and the core rules each have a test. */
+/**
+ * Every rule id that is cited is defined in docs/internals, and the core rules each have a test.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -55,7 +57,7 @@ const testStrings = sourceFiles
   });
 
 function definedIds({ letter, page }: Series): readonly string[] {
-  const text = read(`docs/${page}`);
+  const text = read(`docs/internals/${page}`);
   return text.match(new RegExp(`(?<=^\\| )${letter}\\d+(?= \\|)`, 'gm')) ?? [];
 }
 
@@ -75,7 +77,7 @@ for (const series of SERIES) {
     const cited = citations(series, files);
     t.ok(cited.length > 0, 'citations are found');
     const unknown = cited.filter(({ id }) => !defined.includes(id));
-    t.same(unknown, [], `ids without a row in docs/${series.page}`);
+    t.same(unknown, [], `ids without a row in docs/internals/${series.page}`);
     t.same(defined, [...new Set(defined)], 'no id has two rows');
     t.end();
   });

@@ -1,6 +1,6 @@
 /**
  * The invariants that simulated and real runs are checked against, each with its group number in
- * docs/testing.md, "Invariants". Group 0 concerns the run itself.
+ * docs/internals/testing.md, "Invariants". Group 0 concerns the run itself.
  */
 export const INVARIANTS = {
   // 0: the run

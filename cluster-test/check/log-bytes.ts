@@ -1,6 +1,6 @@
 /**
- * An independent parser of WAL batches, based only on docs/wal-format.md. It lets an observer
- * determine what is durable without relying on the code under test.
+ * An independent parser of WAL batches, based only on docs/internals/wal-format.md. It lets an
+ * observer determine what is durable without relying on the code under test.
  */
 
 /** One record of a batch. */

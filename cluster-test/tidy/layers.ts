@@ -1,6 +1,6 @@
 /**
- * The layers of docs/ARCHITECTURE.md as tables: which layer may import which, and which files may
- * import each restricted external module.
+ * The layers of docs/internals/ARCHITECTURE.md as tables: which layer may import which, and which
+ * files may import each restricted external module.
  */
 
 /** The first matching prefix decides a path's layer. */

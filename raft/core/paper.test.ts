@@ -1,4 +1,7 @@
-/** Elections and terms: tests for rules R1 to R13 of docs/raft-rules.md, on in-memory clusters. */
+/**
+ * Elections and terms: tests for rules R1 to R13 of docs/internals/raft-rules.md, on in-memory
+ * clusters.
+ */
 import t from 'tap';
 import { change, CoreNetwork, entry, memberId, memberIds, memberWithLog } from '../test-support';
 import { RAFT_DEFAULTS, RAFT_UP } from './config';

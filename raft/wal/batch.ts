@@ -1,6 +1,6 @@
 /**
  * The layout of one batch: the hard state if any, a position mark at the start of a segment, the
- * entries, then the seal, in a different block from the hard state (docs/wal-format.md).
+ * entries, then the seal, in a different block from the hard state (docs/internals/wal-format.md).
  */
 import { assert } from '../../base/assert';
 import type { Entry, EntryKind, HardState, Index, SnapshotMeta, Term } from '../core';

@@ -1,6 +1,6 @@
 /**
- * The fixed payloads of log records: hard state, seal and snapshot mark (docs/wal-format.md).
- * Entries carry their data unchanged.
+ * The fixed payloads of log records: hard state, seal and snapshot mark
+ * (docs/internals/wal-format.md). Entries carry their data unchanged.
  *
  * | record       | payload                                                                     |
  * |--------------|-----------------------------------------------------------------------------|

@@ -1,6 +1,6 @@
 /**
  * One record of the log on disk: its header, its payload and the checksums that cover both
- * (docs/wal-format.md). Records are 8-byte aligned, little-endian:
+ * (docs/internals/wal-format.md). Records are 8-byte aligned, little-endian:
  *
  * | offset | size | field                                                                     |
  * |--------|------|---------------------------------------------------------------------------|

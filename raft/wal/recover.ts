@@ -1,7 +1,8 @@
 /**
- * Reads a log at open (docs/wal-format.md): finds the live segments, verifies them and replays
- * them. It writes nothing except copies of torn tails (`*.broken`); the caller then starts a new
- * segment. Damage that may hide acknowledged data fails with `RAFT_LOG_DAMAGED` (R63, R65, R66).
+ * Reads a log at open (docs/internals/wal-format.md): finds the live segments, verifies them and
+ * replays them. It writes nothing except copies of torn tails (`*.broken`); the caller then starts
+ * a new segment. Damage that may hide acknowledged data fails with `RAFT_LOG_DAMAGED` (R63, R65,
+ * R66).
  */
 import type { Disk } from '../../base/ports/disk';
 import type { Logger } from '../../base/ports/logger';

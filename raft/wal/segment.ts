@@ -1,5 +1,6 @@
 /**
- * One segment file: its name, its header and a scan over its batches (docs/wal-format.md).
+ * One segment file: its name, its header and a scan over its batches
+ * (docs/internals/wal-format.md).
  *
  * | offset | field                                                       |
  * |--------|-------------------------------------------------------------|

@@ -69,7 +69,7 @@ export class StableLog implements LogReader {
   /**
    * Appends durable entries; the first may lie below the last held and then replaces it and all
    * after it. One at or below the base says that older entries are gone: the log then begins after
-   * it (docs/wal-format.md, position marks).
+   * it (docs/internals/wal-format.md, position marks).
    */
   append(entries: readonly Entry[]): void {
     const first = entries[0];

@@ -1,6 +1,6 @@
 /**
- * The write-ahead log (docs/wal-format.md). Entries are appended in batches that are synced before
- * they are acknowledged, and released one segment at a time.
+ * The write-ahead log (docs/internals/wal-format.md). Entries are appended in batches that are
+ * synced before they are acknowledged, and released one segment at a time.
  *
  *   save -> group commit -> one batch: encode, write, fdatasync -> StableLog -> onDurable
  *

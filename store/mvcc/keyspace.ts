@@ -1,7 +1,7 @@
 /**
- * The namespaces of the engine and their keys (docs/keyspace.md): the one place that knows the
- * first byte. Numbers in keys are big-endian, so that byte order is numeric order; `u64` of a
- * complement puts the newest first.
+ * The namespaces of the engine and their keys (docs/internals/keyspace.md): the one place that
+ * knows the first byte. Numbers in keys are big-endian, so that byte order is numeric order; `u64`
+ * of a complement puts the newest first.
  *
  *   00 name                                   meta
  *   01 u64(lastIndex)                         journal

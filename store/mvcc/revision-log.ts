@@ -2,7 +2,7 @@
  * The revision log: one record per change of the uncompacted window, in the order of revisions,
  * with a pointer to the version it replaced. It feeds watches that are behind. It never holds
  * values: the value is in the current column while it is current and in the history afterwards
- * (docs/keyspace.md), and `valueCrc` ties it to this record.
+ * (docs/internals/keyspace.md), and `valueCrc` ties it to this record.
  *
  *   key    20 ‖ u64(main) ‖ u32(sub)
  *   body   u8 type · [sub 0: varint changeCount] · varint keyLength · key · varint create ·

@@ -40,7 +40,8 @@ export function distinct<T>(
 }
 
 function pagesOf(version: string, root: string): Page[] {
-  const docs = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
+  const names = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' });
+  const docs = names.filter((name) => name.endsWith('.md'));
   return ['README.md', ...docs.map((name) => `docs/${name}`)].map((path) => {
     const blocks = [...readFileSync(join(root, path), 'utf8').matchAll(/^```(\w*)\n([^]*?)^```/gm)];
     const written = (...languages: string[]): string[] =>
