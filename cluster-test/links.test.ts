@@ -1,0 +1,59 @@
+/** Every relative link in a Markdown file, and every page that a source file cites, resolves. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import t from 'tap';
+import { packageRoot } from '../base/node/package-info';
+import { sourcePaths } from './tidy/source-tree';
+
+const root = packageRoot();
+const read = (path: string) => readFileSync(join(root, path), 'utf8');
+const proseOf = (page: string) => read(page).replace(/^```[^]*?^```/gm, '');
+
+const pages = [
+  ...readdirSync(root),
+  ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).map((name) =>
+    join('docs', name),
+  ),
+  'examples/README.md',
+].filter((path) => path.endsWith('.md'));
+
+/** The anchors that GitHub derives from the headings of a page. */
+function anchorsOf(page: string): string[] {
+  return (proseOf(page).match(/(?<=^#+ ).+/gm) ?? []).map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+function resolves(path: string, anchor: string | undefined): boolean {
+  return existsSync(join(root, path)) && (anchor === undefined || anchorsOf(path).includes(anchor));
+}
+
+t.test('links between pages resolve', (t) => {
+  const links = pages.flatMap((page) =>
+    (proseOf(page).match(/(?<=\]\()[^:)]+(?=\))/g) ?? []).map((link) => ({ page, link })),
+  );
+  const broken = links.filter(({ page, link }) => {
+    const [file = '', anchor] = link.split('#');
+    return !resolves(file === '' ? page : join(dirname(page), file), anchor);
+  });
+  t.ok(links.length > 100, `${links.length} links`);
+  t.strictSame(broken, []);
+  t.end();
+});
+
+t.test('pages that the source cites exist', (t) => {
+  const citations = sourcePaths(root).flatMap((source) =>
+    [...read(source).matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)].map(
+      ([, page = '', anchor]) => ({ source, page, anchor }),
+    ),
+  );
+  t.ok(citations.length > 20, `${citations.length} citations`);
+  t.strictSame(
+    citations.filter(({ page, anchor }) => !resolves(page, anchor)),
+    [],
+  );
+  t.end();
+});
