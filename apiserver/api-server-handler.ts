@@ -35,7 +35,6 @@ import { newUid, type ClusterIpRanges, type ResourceDefinition } from './registr
 import type { BuiltinTypes } from './schema';
 import { routedResources, storeOptions, type Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
-import { loadPodLogs } from './simulation';
 
 /** The handler's dependencies, in addition to the options. */
 export interface Assembly {
@@ -100,7 +99,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     metrics: requestMetrics,
     watches: assembly.watches,
     isOwn: (request: ApiRequest) => assembly.loopback.isOwn(request),
-    podLogs: options.workloads ? loadPodLogs(assembly.loopback, clock) : undefined,
+    podLogs: options.workloads?.podLogs(assembly.loopback, clock),
     reviews: builtinReviews({
       authenticators,
       authorizer,

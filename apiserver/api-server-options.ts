@@ -16,9 +16,9 @@ import type { AuditLog } from './http';
 import type { ApiServerLimits } from './limits';
 import type { GroupResource } from './machinery/object';
 import type { Authorities } from './registry';
-import type { WorkloadOptions } from './simulation';
 import type { Encryption, Storage } from './storage';
 import type { ServiceResolver, WebhookClient } from './webhook';
+import type { Workloads } from './workloads';
 
 /** The server's facilities that injected parts (RBAC, admission plugins) may use. */
 export interface ApiServerParts {
@@ -78,8 +78,8 @@ export interface ApiServerOptions {
   readonly emptyNamespaces?: boolean | undefined;
   /** Which controllers this server runs when it is elected for them; all by default (K87). */
   readonly controllers?: readonly ControllerName[];
-  /** Runs the simulated controllers, scheduler and kubelet too; false by default. */
-  readonly workloads?: boolean | WorkloadOptions | undefined;
+  /** The simulated controllers, scheduler and kubelet that run too; none by default. */
+  readonly workloads?: Workloads | undefined;
   /** Replaces the controllers' leader election, for a server that has its store to itself. */
   readonly leadership?: Leadership;
   /** Lets the controllers ignore a resource until it has an object. */

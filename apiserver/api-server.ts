@@ -36,7 +36,6 @@ import {
 import { loadBuiltinTypes, type BuiltinTypes } from './schema';
 import { Storages } from './served-resources';
 import { Shutdown } from './shutdown';
-import { loadRuleRoutes, loadSimulation } from './simulation';
 import { storageMetrics } from './storage';
 import { checkDecodable } from './undecodable';
 import { parseServiceAddresses, ServiceResolver, WebhookClient } from './webhook';
@@ -149,7 +148,7 @@ function controlOptions({ control = {}, workloads }: ApiServerOptions): ControlO
   if (!workloads || control.faults !== true) return control;
   return {
     ...control,
-    routes: (parts) => [...(control.routes?.(parts) ?? []), ...loadRuleRoutes(parts.loopback)],
+    routes: (parts) => [...(control.routes?.(parts) ?? []), ...workloads.routes(parts.loopback)],
   };
 }
 
@@ -195,12 +194,11 @@ function createControllers(
   options: ApiServerOptions,
   server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types'>,
 ): Controllers {
-  const workloads = options.workloads === true ? {} : options.workloads;
   const hasFaults = options.control?.faults === true;
   const { kubernetesVersion } = server.types;
   return new Controllers({
     ...server,
-    simulated: workloads ? loadSimulation({ workloads, hasFaults, kubernetesVersion }) : undefined,
+    simulated: options.workloads?.controllers({ hasFaults, kubernetesVersion }),
     clock: options.clusterClock ?? options.clock,
     realClock: options.clock,
     random: options.random.fork('reconciles'),

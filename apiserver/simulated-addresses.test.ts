@@ -9,6 +9,7 @@ import { CONTROLLER_NAMES } from './controllers';
 import { widgetDefinition } from './crd/schema/test-support/definitions';
 import type { JsonObject } from './machinery/object';
 import { ADMISSION_API, webhookSpec } from './test-support/admission-webhooks';
+import { EMPTY_WORKLOADS } from './test-support/controlled-api';
 import { allPlugins } from './test-support/guarded-api';
 import { startTestApi } from './test-support/test-api';
 
@@ -129,7 +130,7 @@ t.test('the option skips only webhooks without a process, with a warning', async
 t.test(
   'without simulated Nodes, the addresses count as real unless workloads are on',
   async (t) => {
-    for (const workloads of [false, { controllers: [] }]) {
+    for (const workloads of [undefined, EMPTY_WORKLOADS]) {
       const { api, dialed, writeThrough } = await start(t, { workloads });
       await api.delete(NODES);
       for (const [clientConfig] of SIMULATED) await writeThrough(clientConfig);

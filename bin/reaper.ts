@@ -1,7 +1,7 @@
 /** What a command's watchdog runs after its owner was killed. The argument is a job as JSON. */
 import { rmSync } from 'node:fs';
-import { ProcessTree } from '../runtime/command/process-tree';
-import type { ReaperJob } from '../runtime/command/watchdog';
+import { ProcessTree } from '../testing/command/process-tree';
+import type { ReaperJob } from '../testing/command/watchdog';
 
 const GRACE_MS = 1000;
 

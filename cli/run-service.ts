@@ -12,7 +12,7 @@ import {
   openChildChannel,
   REMOVED_EXIT_CODE,
   type ChildChannel,
-} from '../runtime/supervisor/child-channel';
+} from '../runtime/cluster/supervisor/child-channel';
 
 /** A stop that takes longer than this is cut off: an orphan is worse than an unclean end. */
 const STOP_MS = 15_000;

@@ -49,8 +49,8 @@ t.test('a folder with an index is imported through it', (t) => {
       const folder = dirname(target);
       const isInside = file.path.startsWith(`${folder}/`);
       if (isInside || OPEN_FOLDERS.includes(folder) || !byPath.has(`${folder}/index.ts`)) continue;
-      // The root files of a top-level folder are its contract, which its subfolders may import.
-      if (!folder.includes('/') && file.path.startsWith(`${folder}/`)) continue;
+      // The root files of the API server are the contract of the controllers that run in it.
+      if (folder === 'apiserver' && file.path.startsWith('workloads/')) continue;
       if (target !== `${folder}/index.ts`) {
         complaints.push(`${file.path}:${String(line)} enters ${target}: import ${folder}`);
       }
@@ -98,10 +98,11 @@ t.test('a folder cycle is found through lazy requires, type imports and tests', 
   t.end();
 });
 
-t.test('runtime/ does not parse arguments, print or exit', (t) => {
+t.test('runtime/ and testing/ do not parse arguments, print or exit', (t) => {
   const forbidden = /'commander'|\bconsole\.\w+|\bprocess\.(argv|std(out|err)|exit)|\bfd: [12]\b/g;
   const complaints = sources
-    .filter((file) => file.path.startsWith('runtime/') && !file.isTest)
+    // In a worker thread, exiting ends only the thread.
+    .filter((file) => /^(runtime|testing(?!\/(thread|worker)))\//.test(file.path) && !file.isTest)
     .flatMap(({ path, text }) => (text.match(forbidden) ?? []).map((use) => `${path}: ${use}`));
   none(t, complaints, 'that belongs in cli/');
   t.end();

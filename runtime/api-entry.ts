@@ -5,10 +5,10 @@ export {
   createApiServer,
   standardPlugins,
   type ListeningApiServer,
-} from './embedded-api/create-api-server';
-export type { Endpoint, EndpointOptions } from './embedded-api/listen';
-export { openMemoryStore, type InMemoryStore } from './embedded-api/open-memory-store';
-export type { CreateApiServerOptions } from './embedded-api/options';
+} from './library/api/create-api-server';
+export type { Endpoint, EndpointOptions } from './library/api/listen';
+export { openMemoryStore, type InMemoryStore } from './library/api/open-memory-store';
+export type { ApiServerOptions, CreateApiServerOptions } from './library/api/options';
 
 export type { AdmissionAttributes, AdmissionParts, AdmissionPlugin } from '../apiserver/admission';
 export {

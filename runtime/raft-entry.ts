@@ -7,8 +7,12 @@ export type {
   RaftMemberStatus,
   RaftStateMachine,
 } from '../raft/embedded';
-export type { IndexedRaftNodeOptions, RaftLogger, StartRaftNodeOptions } from './raft/options';
-export { startRaftNode } from './raft/start-raft-node';
+export type {
+  IndexedRaftNodeOptions,
+  RaftLogger,
+  StartRaftNodeOptions,
+} from './library/raft/options';
+export { startRaftNode } from './library/raft/start-raft-node';
 
 export type { Cancel, Clock } from '../base/ports/clock';
 export type { DirectoryLock, Disk, DiskFile } from '../base/ports/disk';
@@ -27,4 +31,4 @@ export { SeededRandom, type Random } from '../base/ports/random';
 export { RealClock } from '../base/node/real-clock';
 export { RealDisk } from '../base/node/real-disk';
 export { systemRandom } from '../base/node/real-random';
-export { createNetwork, type NetworkOptions, type RaftTls } from './raft/create-network';
+export { createNetwork, type NetworkOptions, type RaftTls } from './library/raft/create-network';

@@ -17,10 +17,10 @@ import type { ClusterOptions } from './cluster/options';
 import { prepareCluster, startCluster } from './cluster/start-cluster';
 import { dataPaths, requireClusterFile } from './data-dir/data-directory';
 import { checkEtcdAccess } from './etcd/check-access';
-import { initCluster } from './machines/init';
+import { initCluster } from './cluster/machines/init';
 import { pkiPaths, readPem } from './pki/pki';
 import { startReplica } from './replica/start-replica';
-import { openStoreAccess } from './store-access';
+import { openStoreAccess } from './client/store-access';
 
 const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
 

@@ -3,7 +3,7 @@ import { installNativeCrc32 } from '../base/node';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';
-import type { BackupStatus } from './backups/status';
+import type { BackupStatus } from './cluster/backups/status';
 
 /** What the caller provides to a service. */
 export interface ServiceContext {

@@ -23,4 +23,4 @@ export type {
   Watch,
 } from '../store/client';
 export type { EndpointStatus, KvClient } from '../store/wire';
-export { connectStore, type ConnectStoreOptions } from './connect-store';
+export { connectStore, type ConnectStoreOptions } from './library/store/connect-store';

@@ -12,9 +12,9 @@ export type {
   RequestMatch,
   WatchStatus,
 } from '../apiserver/control';
-export type { PodMatch, PodRuleSpec, PodRuleStatus } from '../apiserver/simulation';
-export type { ApplyOptions, DeleteOptions } from '../runtime/objects/object-client';
-export type { CollectionTarget, ObjectTarget } from '../runtime/objects/object-target';
+export type { PodMatch, PodRuleSpec, PodRuleStatus } from '../workloads';
+export type { ApplyOptions, DeleteOptions } from '../runtime/client/objects/object-client';
+export type { CollectionTarget, ObjectTarget } from '../runtime/client/objects/object-target';
 export type { ListTarget } from './client/object-calls';
 export type { ApiAccess, TlsCredentials } from './client/api-access';
 export type { FetchInit } from './client/fetch';
@@ -26,7 +26,7 @@ export type { FindingsOptions, MinimalRolesOptions, RequestFilter } from './cont
 export type { Fault, Faults, Held } from './control/faults';
 export type { Nodes, PodRule, Pods } from './control/pod-rules';
 export type { WaitOptions } from './control/wait-for';
-export { explore, type ExploreOptions, type ExploreResult } from './explore/explore';
+export { explore, type ExploreOptions, type ExploreResult } from './explore/start-exploration';
 export type { Keelson, Snapshot, WebhookServing } from './keelson';
 export type { KeelsonOptions, UserOptions, WebhookOptions } from './options';
 export { startKeelson } from './start-keelson';

@@ -18,7 +18,7 @@ import {
   type GivenOptions,
   type OfferedBy,
 } from '../base/arguments/settings';
-import { isManifestText } from '../runtime/manifests/manifest';
+import { isManifestText } from '../runtime/memory/manifests/manifest';
 import { API_SETTINGS } from '../runtime/settings';
 
 /** Where the test's webhook server will listen. */

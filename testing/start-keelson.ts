@@ -1,5 +1,5 @@
 /** Starts an in-memory server in the worker thread, and builds the test's handle to it. */
-import { ControlClient } from '../runtime/control/client';
+import { ControlClient } from '../runtime/client/control/client';
 import { isOptions, isRecord } from '../base/arguments/check-fields';
 import { readFields } from '../base/arguments/read-fields';
 import { ApiClients } from './client/api-access';

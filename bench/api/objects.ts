@@ -1,6 +1,6 @@
 /** Objects for the benchmarks, written to the store at once and past the API server. */
 import { RealClock, systemRandom } from '../../base/node';
-import { openStoreAccess } from '../../runtime/store-access';
+import { openStoreAccess } from '../../runtime/client/store-access';
 import type { Revision } from '../../store';
 import { createKvClient } from '../../store/wire';
 import type { ApiCluster } from './cluster';

@@ -8,7 +8,7 @@ import {
   type EtcdProcess,
 } from '../../cluster-test/etcd/etcd-process';
 import { freePorts, waitFor } from '../../cluster-test/harness/processes';
-import { Links } from '../../runtime/faults/links';
+import { Links } from '../../testing/faults/links';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
 import type { FaultName, Subject } from './subject';
 

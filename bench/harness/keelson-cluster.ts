@@ -14,8 +14,8 @@ import {
   type DataPaths,
 } from '../../runtime/data-dir/data-directory';
 import type { PROFILES } from '../../runtime/replica/start-replica';
-import { startChild } from '../../runtime/supervisor/child-process';
-import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
+import { startChild } from '../../runtime/cluster/supervisor/child-process';
+import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 import type { KeyValue, KvWatch } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { etcdPeer, type EtcdPeer } from '../store/etcd-peer';

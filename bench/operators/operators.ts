@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { writeAssets } from '../../runtime/envtest/assets';
+import { writeAssets } from '../../testing/envtest/assets';
 import { printComparison, printHead, runtimeOf, type Comparison } from '../harness/comparison';
 import { printControlPlaneVersions, startControlPlane } from '../harness/control-plane';
 import { percentile } from '../harness/workload';

@@ -1,5 +1,5 @@
 /** A cluster under measurement whose members are killed, started again and asked to hand over. */
-import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
+import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 
 /** The process of a keelson or etcd member. */
 export type MemberProcess = Pick<SupervisedChild, 'pid' | 'kill' | 'start'>;

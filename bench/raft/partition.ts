@@ -7,7 +7,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import type { Direction } from '../../runtime/faults/links';
+import type { Direction } from '../../testing/faults/links';
 import { Observer } from '../../cluster-test/harness/observer';
 import { TestCluster } from '../../cluster-test/harness/test-cluster';
 import { put } from './fault-keelson';

@@ -1,6 +1,6 @@
 /** Flags and output that the commands for faults, Pod rules and Nodes share. */
-import type { Query } from '../../runtime/control/client';
-import type { TargetOptions } from '../../runtime/control/target';
+import type { Query } from '../../runtime/client/control/client';
+import type { TargetOptions } from '../../runtime/client/control/target';
 import { print, printJson } from '../output/print';
 
 /** The common flags. The others are named after the fields and parameters of the routes. */

@@ -3,7 +3,7 @@ import { hasCode } from '../../base/error';
 import { CommandError, describeFailure } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import type { StoreOptions } from '../../runtime/options';
-import { openStoreAccess } from '../../runtime/store-access';
+import { openStoreAccess } from '../../runtime/client/store-access';
 import { createKvClient, type KvClient } from '../../store/wire';
 
 /** Runs `run` with a client of the store that the flags name. */

@@ -15,9 +15,9 @@ import { CATALOGUE, faultsOf } from '../faults/catalogue';
 import { describePlanned, drawSchedule } from '../faults/schedule';
 import { eventually, isAlive } from '../process/process-cluster';
 import { unexplainedEnds } from '../run/own-ends';
-import { Guard } from '../../runtime/faults/guard';
-import { Links } from '../../runtime/faults/links';
-import { reset } from '../../runtime/faults/relay';
+import { Guard } from '../../testing/faults/guard';
+import { Links } from '../../testing/faults/links';
+import { reset } from '../../testing/faults/relay';
 import { ThreadedLinks } from './threaded-links';
 
 /** The one method of a test that the functions below need. */

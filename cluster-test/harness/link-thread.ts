@@ -1,7 +1,7 @@
 /** The thread that all links of a cluster run on; `threaded-links.ts` starts it. */
 import { parentPort } from 'node:worker_threads';
-import { Links, type Direction } from '../../runtime/faults/links';
-import type { Flow } from '../../runtime/faults/relay';
+import { Links, type Direction } from '../../testing/faults/links';
+import type { Flow } from '../../testing/faults/relay';
 
 /** A command to the thread. Commands are executed in order. */
 export type LinkOrder =

@@ -16,14 +16,18 @@ import {
   freeAddress,
   makePrivateDirectory,
 } from '../../runtime/data-dir/data-directory';
-import { Guard } from '../../runtime/faults/guard';
-import { routedNodeArgs, Routes } from '../../runtime/faults/routes';
+import { Guard } from '../../testing/faults/guard';
+import { routedNodeArgs, Routes } from '../../testing/faults/routes';
 import type { NamedMember } from '../../runtime/options';
 import { pkiPaths, readPem } from '../../runtime/pki/pki';
 import type { PROFILES } from '../../runtime/replica/start-replica';
-import { openStoreAccess, type StoreAccess } from '../../runtime/store-access';
-import type { ChildEvents, ChildSpec, RunningChild } from '../../runtime/supervisor/child-process';
-import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
+import { openStoreAccess, type StoreAccess } from '../../runtime/client/store-access';
+import type {
+  ChildEvents,
+  ChildSpec,
+  RunningChild,
+} from '../../runtime/cluster/supervisor/child-process';
+import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
 import type { AdminIdentity, ApiServerPlace, RunningCluster } from './running-cluster';

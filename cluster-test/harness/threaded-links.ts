@@ -6,8 +6,8 @@
 import { Worker } from 'node:worker_threads';
 import { builtPath } from '../../base/node/package-info';
 import type { LinkOrder, OpenedWay } from './link-thread';
-import type { Direction, Links } from '../../runtime/faults/links';
-import type { Flow } from '../../runtime/faults/relay';
+import type { Direction, Links } from '../../testing/faults/links';
+import type { Flow } from '../../testing/faults/relay';
 
 /** Like `Links`, but calls take effect asynchronously, in order. */
 export class ThreadedLinks implements Pick<Links, keyof Links> {

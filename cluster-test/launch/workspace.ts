@@ -6,7 +6,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { Guard } from '../../runtime/faults/guard';
+import { Guard } from '../../testing/faults/guard';
 import { waitFor } from '../harness/processes';
 
 const LOG_TAIL_LENGTH = 2000;

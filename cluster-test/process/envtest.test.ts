@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createSigningKey } from '../../base/node';
 import { isLongRun } from '../../base/test-support/run-size';
-import { writeAssets } from '../../runtime/envtest/assets';
+import { writeAssets } from '../../testing/envtest/assets';
 import { runKeelson } from '../harness/command';
 import { freePorts, waitFor } from '../harness/processes';
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { connectStore } from '../../runtime/connect-store';
+import { connectStore } from '../../runtime/library/store/connect-store';
 import { startCluster } from '../../testing';
 import { pageClient } from '../../testing/control/test-support';
 import { CONFIG_MAPS, send } from '../../testing/test-support';

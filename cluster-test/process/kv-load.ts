@@ -7,7 +7,7 @@ import { fromUtf8, keyAfter, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { RealClock, systemRandom } from '../../base/node';
 import type { Random } from '../../base/ports/random';
-import { openStoreAccess } from '../../runtime/store-access';
+import { openStoreAccess } from '../../runtime/client/store-access';
 import { isStoreError, type KeyRange, type KeyValue, type Revision } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
 import type { History, KeyState, ReadCall, WatchedEvent, WriteCall } from '../check';

@@ -25,7 +25,7 @@ t.test('the package has the command, the API tables and the licence, and no test
     'dist/bin/worker.js',
     'dist/testing/index.js',
     'dist/api/resources.json',
-    'dist/runtime/machines/keelson.service',
+    'dist/runtime/cluster/machines/keelson.service',
     'LICENSE',
   ]) {
     t.ok(paths.includes(path), path);

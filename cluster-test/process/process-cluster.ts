@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { open1, type Http1Request } from '../../apiserver/test-support/tls-client';
 import { builtPath } from '../../base/node/package-info';
 import type { UpFile } from '../../runtime/cluster/up-file';
-import type { SupervisedProcess } from '../../runtime/supervisor/supervisor';
+import type { SupervisedProcess } from '../../runtime/cluster/supervisor/supervisor';
 import type { MemberFormat } from '../../store';
 import { Kubectl, run, type CommandResult, type KubectlRelease } from './kubectl';
 

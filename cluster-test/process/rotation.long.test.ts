@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { connectStore } from '../../runtime/connect-store';
+import { connectStore } from '../../runtime/library/store/connect-store';
 import { freePorts } from '../harness/processes';
 import { ManualHosts } from './manual-hosts';
 import { eventually, keelson, ProcessCluster } from './process-cluster';

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { isLongRun } from '../../base/test-support/run-size';
-import { findProcess } from '../../runtime/command/process-table';
+import { findProcess } from '../../testing/command/process-table';
 
 const KEELSON = [process.execPath, builtPath('bin/keelson.ts')];
 const skip = !isLongRun;
@@ -41,7 +41,7 @@ const script = (line: string, ...flags: string[]) => [
 
 /** A request as a user without roles. */
 const DENIED = `${process.execPath} -e '
-  const { findControlTarget } = require("${builtPath('runtime/control/target.ts')}");
+  const { findControlTarget } = require("${builtPath('runtime/client/control/target.ts')}");
   const { url, tls } = findControlTarget({ kubeconfig: process.env.KUBECONFIG });
   const headers = { "impersonate-user": "dev" };
   https.get(url + "/api/v1/pods", { ...tls, headers, agent: false }, (response) => response.resume());'`;

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { textOf } from '../../apiserver/test-support/tls-client';
-import type { SupervisedProcess } from '../../runtime/supervisor/supervisor';
+import type { SupervisedProcess } from '../../runtime/cluster/supervisor/supervisor';
 import { eventually, ProcessCluster } from './process-cluster';
 
 t.setTimeout(240_000);

@@ -1,7 +1,7 @@
 /** Simulated workloads in real processes: under `keelson serve`, and with a killed API server. */
 import t from 'tap';
 import type { Job } from '../../apiserver/controllers';
-import { connectStore } from '../../runtime/connect-store';
+import { connectStore } from '../../runtime/library/store/connect-store';
 import { startCluster } from '../../testing';
 import { freePorts } from '../harness/processes';
 import { Kubectl } from './kubectl';

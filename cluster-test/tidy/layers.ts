@@ -45,6 +45,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['apiserver/audit/', 6],
   ['apiserver/http/', 7],
   ['apiserver/', 8],
+  ['workloads/', 8],
   ['ui/', 8],
   ['bin/', 9],
   ['cli/', 9],
@@ -85,6 +86,7 @@ export function importViolation(from: string, to: string): string | undefined {
       ? undefined
       : 'only store/replica and store/backup may import raft';
   }
+  if (fromFolder === 'workloads' && toFolder === 'apiserver') return undefined;
   if (fromFolder === 'apiserver' && toFolder === 'store') {
     return to === 'store/index.ts' ? undefined : 'apiserver sees store/index.ts alone';
   }
@@ -120,7 +122,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],
   [/^js-yaml$/, /^apiserver\/machinery\/yaml\/|^ui\/model\/object-yaml\.ts$/],
   [/^(preact|uplot)/, /^ui\/page\//],
-  [/^croner$/, /^apiserver\/simulation\/batch\/cron-job\/schedule\.ts$/],
+  [/^croner$/, /^workloads\/batch\/cron-job\/schedule\.ts$/],
   [/^csv-parse/, /^apiserver\/auth\/token-file\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.

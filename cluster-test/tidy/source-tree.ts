@@ -28,6 +28,7 @@ export const CODE_FOLDERS = [
   'raft',
   'store',
   'apiserver',
+  'workloads',
   'cluster-test',
   'bin',
   'cli',

@@ -3,7 +3,7 @@ import { RealClock } from '../../base/node';
 import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
 import { replicaSpec } from '../../runtime/cluster/processes';
 import { dataPaths } from '../../runtime/data-dir/data-directory';
-import { SupervisedChild } from '../../runtime/supervisor/supervised-child';
+import { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 import { run } from '../process/kubectl';
 import { KEELSON } from '../process/process-cluster';
 

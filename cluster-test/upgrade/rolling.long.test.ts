@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
-import type { SupervisedChild } from '../../runtime/supervisor/supervised-child';
+import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 import { judgeRevisionOrder } from '../check';
 import { KvLoad } from '../process/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../process/process-cluster';

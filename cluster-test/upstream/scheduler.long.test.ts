@@ -5,9 +5,9 @@
  */
 import t from 'tap';
 import { conditionOf, type Node, type Pod } from '../../apiserver/controllers';
-import { chooseNode } from '../../apiserver/simulation/scheduler/choose-node';
-import { Placements } from '../../apiserver/simulation/scheduler/placements';
-import { SIMULATED_LABEL, ZONE_LABEL } from '../../apiserver/simulation/simulated-node';
+import { chooseNode } from '../../workloads/scheduler/choose-node';
+import { Placements } from '../../workloads/scheduler/placements';
+import { SIMULATED_LABEL, ZONE_LABEL } from '../../workloads/simulated-node';
 import { SeededRandom, type Random } from '../../base/ports/random';
 import { startKeelson } from '../../testing';
 import { missingPrograms, runDuringTest } from './programs';

@@ -13,8 +13,8 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { bundleDirectory, rejectBundle } from '../machines/admin-directory';
-import { apiAddressOf, apiServerNameOf } from '../machines/plan';
+import { bundleDirectory, rejectBundle } from '../cluster/machines/admin-directory';
+import { apiAddressOf, apiServerNameOf } from '../cluster/machines/plan';
 import { digestOf, LOADED_FILES_ROUTE, type LoadedFiles } from '../pki/loaded-files';
 import { peerNameOf, pkiPaths, readPem } from '../pki/pki';
 import { listMembers } from './members';

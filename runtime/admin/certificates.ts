@@ -11,8 +11,8 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { replaceKubeconfigCredentials } from '../kubeconfig';
-import { checkAuthorities, issueCredentials } from '../machines/admin-directory';
+import { replaceKubeconfigCredentials } from '../data-dir/kubeconfig';
+import { checkAuthorities, issueCredentials } from '../cluster/machines/admin-directory';
 import type { IssuerOptions } from '../pki/issuer';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';

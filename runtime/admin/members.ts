@@ -20,12 +20,12 @@ import {
   updateClusterFile,
   type ClusterMember,
 } from '../data-dir/data-directory';
-import { checkAuthorities } from '../machines/admin-directory';
-import { recordChange, type MembershipChange } from '../machines/membership';
-import { checkMember } from '../machines/plan';
+import { checkAuthorities } from '../cluster/machines/admin-directory';
+import { recordChange, type MembershipChange } from '../cluster/machines/membership';
+import { checkMember } from '../cluster/machines/plan';
 import type { StoreOptions } from '../options';
 import { ensureMemberCertificate } from '../pki/pki';
-import { openStoreAccess } from '../store-access';
+import { openStoreAccess } from '../client/store-access';
 
 const BUSY_RETRY_MS = 100;
 const BUSY_TIMEOUT_MS = 10_000;

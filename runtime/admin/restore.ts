@@ -19,8 +19,8 @@ import {
 } from '../data-dir/data-directory';
 import { writeMemberFile } from '../data-dir/member-file';
 import { withKeelsonSnapshot } from '../etcd/snapshot/convert';
-import { bundleDirectory, createAdminDirectory } from '../machines/admin-directory';
-import { planCluster, type MachinesOptions } from '../machines/plan';
+import { bundleDirectory, createAdminDirectory } from '../cluster/machines/admin-directory';
+import { planCluster, type MachinesOptions } from '../cluster/machines/plan';
 import { withMemberStorage } from './offline-member';
 
 /** Options of {@link restoreCluster}. */

@@ -10,7 +10,7 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { checkAuthorities } from '../machines/admin-directory';
+import { checkAuthorities } from '../cluster/machines/admin-directory';
 import { pkiPaths } from '../pki/pki';
 import { checkNextKeys, rotateSigners } from '../pki/rotation-files';
 import {

@@ -4,7 +4,7 @@ import type { OnProgress } from '../../store/backup/progress';
 import { downloadSnapshot, type CheckedSnapshot } from '../../store/backup/save';
 import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
 import type { StoreOptions } from '../options';
-import { openStoreAccess } from '../store-access';
+import { openStoreAccess } from '../client/store-access';
 import { prepareTarget } from './snapshot-target';
 
 /** What `-o json` prints of a snapshot. */

@@ -1,12 +1,12 @@
 /** Queries each member of a cluster's store for its status. */
 import { RealClock, systemRandom } from '../../base/node';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
-import { fetchBackupStatus } from '../backups/fetch-status';
-import type { BackupStatus } from '../backups/status';
+import { fetchBackupStatus } from '../cluster/backups/fetch-status';
+import type { BackupStatus } from '../cluster/backups/status';
 import { readUpFile } from '../cluster/up-file';
 import { dataPaths, type ClusterMember } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
-import { openStoreAccess } from '../store-access';
+import { openStoreAccess } from '../client/store-access';
 
 /** The status of every endpoint; an unreachable one is reported, not thrown. */
 export interface ClusterStatus {

@@ -4,7 +4,7 @@ import { RealClock, systemRandom, type WsNetwork } from '../../base/node';
 import type { MemberStatus, TransferReason, TransferResult } from '../../store';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
 import type { StoreOptions } from '../options';
-import { openStoreAccess } from '../store-access';
+import { openStoreAccess } from '../client/store-access';
 
 /** Options of {@link transferLeadership}. */
 export interface TransferOptions extends StoreOptions {

@@ -7,7 +7,7 @@ import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/se
 import type { StoreOptions } from '../options';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import type { ServiceContext } from '../service';
-import { openStoreAccess } from '../store-access';
+import { openStoreAccess } from '../client/store-access';
 import { etcdMembers, replicaMembers } from './store-members';
 
 /** An open one. */

@@ -2,7 +2,7 @@
 import { selectPlugins } from '../../apiserver/admission';
 import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
 import { parseClusterIpRanges } from '../../apiserver/registry';
-import { checkNodeOptions } from '../../apiserver/simulation';
+import { checkNodeOptions } from '../../workloads';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';

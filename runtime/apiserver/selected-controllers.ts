@@ -1,7 +1,12 @@
 /** The controllers that an API server's options select. */
 import { selectControllers, type ControllerName } from '../../apiserver/controllers';
-import { SIMULATED_CONTROLLER_NAMES, type WorkloadOptions } from '../../apiserver/simulation';
+import type { Workloads } from '../../apiserver/workloads';
 import { termsOf } from '../../base/arguments/settings';
+import {
+  SIMULATED_CONTROLLER_NAMES,
+  simulatedWorkloads,
+  type WorkloadOptions,
+} from '../../workloads';
 import type { ApiFeatureOptions, WorkloadSettings } from '../options';
 
 /** All by default. Throws a `RangeError` for an unknown name. */
@@ -22,6 +27,12 @@ export function workloadsOf(options: WorkloadSettings): WorkloadOptions | undefi
   } = options;
   if (workloads === false) return undefined;
   return { controllers: selectParts(termsOf(workloads)), nodes: { count, cpu, memory, pods } };
+}
+
+/** The simulation that the options select; undefined if workloads are off. */
+export function simulationOf(options: WorkloadSettings): Workloads | undefined {
+  const selected = workloadsOf(options);
+  return selected && simulatedWorkloads(selected);
 }
 
 /** As for controllers, except that terms which only remove start from all. */

@@ -2,8 +2,8 @@
 import type { Clock } from '../../base/ports/clock';
 import type { ClusterMember } from '../data-dir/data-directory';
 import type { PROFILES } from '../replica/start-replica';
-import type { SupervisedChild, SupervisorOptions } from '../supervisor/supervised-child';
-import type { SupervisedProcess } from '../supervisor/supervisor';
+import type { SupervisedChild, SupervisorOptions } from './supervisor/supervised-child';
+import type { SupervisedProcess } from './supervisor/supervisor';
 
 /** What the hosting program provides. */
 export interface ClusterHost extends Pick<SupervisorOptions, 'start' | 'backoff' | 'onCrash'> {

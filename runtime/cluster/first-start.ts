@@ -1,6 +1,6 @@
 /** Decides from each process's first start whether a cluster can come up. */
 import { CommandError } from '../../base/failure';
-import type { StartOutcome } from '../supervisor/supervised-child';
+import type { StartOutcome } from './supervisor/supervised-child';
 
 type Start = Promise<StartOutcome>;
 

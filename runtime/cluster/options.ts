@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import { defaultsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
-import type { BackupOptions } from '../backups/options';
+import type { BackupOptions } from './backups/options';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
 import type {
   AccessOptions,

@@ -17,7 +17,7 @@ import {
   type DataPaths,
 } from '../data-dir/data-directory';
 import { CommandError } from '../../base/failure';
-import type { SupervisedProcess } from '../supervisor/supervisor';
+import type { SupervisedProcess } from './supervisor/supervisor';
 import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
 import { readUpFile } from './up-file';
 import { LOOPBACK, type ClusterOptions } from './options';

@@ -4,7 +4,7 @@ import { argumentsOf } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import type { DataPaths } from '../data-dir/data-directory';
 import { STORAGE_SETTINGS } from '../settings';
-import type { ChildSpec } from '../supervisor/child-process';
+import type { ChildSpec } from './supervisor/child-process';
 import { apiArguments, retentionArguments } from './arguments';
 import type { ClusterHost } from './cluster';
 import { apiServerAddress, type ClusterOptions } from './options';

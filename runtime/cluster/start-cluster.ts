@@ -10,8 +10,8 @@ import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { auditWarning } from '../apiserver/audit-options';
-import { backupScheduleOf } from '../backups/options';
-import type { RunningBackups } from '../backups/start-backups';
+import { backupScheduleOf } from './backups/options';
+import type { RunningBackups } from './backups/start-backups';
 import {
   dataPaths,
   makePrivateDirectory,
@@ -23,11 +23,11 @@ import {
 } from '../data-dir/data-directory';
 import { ensureGitIgnore } from '../data-dir/git-ignore';
 import { withWholePaths, type EtcdServers } from '../etcd/servers';
-import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
+import { checkKubeconfigPath, writeKubeconfig } from '../data-dir/kubeconfig';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
-import type { StartOutcome, SupervisedChild } from '../supervisor/supervised-child';
-import { Supervisor } from '../supervisor/supervisor';
+import type { StartOutcome, SupervisedChild } from './supervisor/supervised-child';
+import { Supervisor } from './supervisor/supervisor';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitFirstStart } from './first-start';
 import { openFrontPort, type FrontPort } from './front-port';
@@ -319,8 +319,7 @@ class SupervisedCluster implements Cluster {
   #startBackups(): void {
     const schedule = backupScheduleOf(this.#options);
     if (schedule === undefined) return;
-    const backups =
-      require('../backups/start-backups') as typeof import('../backups/start-backups');
+    const backups = require('./backups/start-backups') as typeof import('./backups/start-backups');
     this.#backups = backups.startBackups({
       schedule,
       paths: this.#paths,

@@ -4,7 +4,7 @@ import { systemCode } from '../../base/node';
 import type { ClusterFile } from '../data-dir/data-directory';
 import type { EtcdServers } from '../etcd/servers';
 import type { PkiPaths } from '../pki/pki';
-import type { SupervisedProcess } from '../supervisor/supervisor';
+import type { SupervisedProcess } from './supervisor/supervisor';
 
 /** The contents of `up.json`. */
 export interface UpFile {

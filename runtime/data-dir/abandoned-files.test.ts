@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { renewCertificates } from '../admin/certificates';
 import { rotateAuthorities } from '../admin/rotation';
-import { initCluster } from '../machines/init';
+import { initCluster } from '../cluster/machines/init';
 import { ensureCertificates } from '../pki/pki';
 import { dataPaths, requireClusterFile, writePrivateFile } from './data-directory';
 

@@ -14,10 +14,10 @@ import { ManualClock } from '../../base/test-support/manual-clock';
 import { addMember } from '../admin/members';
 import { readUpFile, UpFileWriter } from '../cluster/up-file';
 import { UpMembers } from '../cluster/up-members';
-import { checkKubeconfigPath, writeKubeconfig } from '../kubeconfig';
+import { checkKubeconfigPath, writeKubeconfig } from './kubeconfig';
 import { clientNameOf, ensureCertificates, peerNameOf, pkiPaths } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
-import { openStoreAccess } from '../store-access';
+import { openStoreAccess } from '../client/store-access';
 import {
   dataPaths,
   makePrivateDirectory,

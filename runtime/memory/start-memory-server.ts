@@ -19,8 +19,8 @@ import {
   type ServeApiOptions,
   type ServingCertificates,
 } from '../apiserver/serve-api';
-import { installManifests } from '../manifests/install-manifests';
-import type { Manifest } from '../manifests/manifest';
+import { installManifests } from './manifests/install-manifests';
+import type { Manifest } from './manifests/manifest';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { API_SETTINGS, SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import { loadBootstrapImage } from './bootstrap-image';

@@ -13,9 +13,9 @@ import { get1, open2, session2 } from '../../apiserver/test-support/tls-client';
 import { http2Client, WsNetwork, type WebHandler } from '../../base/node';
 import { testCertificate, type TestCertificate } from '../../base/test-support/ca-hierarchy';
 import { certifiedNameOf } from '../../store/etcd/grpc/certified-name';
-import { ControlClient } from '../control/client';
-import { findControlTarget } from '../control/target';
-import { renderKubeconfig } from '../kubeconfig-text';
+import { ControlClient } from '../client/control/client';
+import { findControlTarget } from '../client/control/target';
+import { renderKubeconfig } from '../data-dir/kubeconfig-text';
 
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const nothing = (): void => undefined;

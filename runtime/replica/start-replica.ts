@@ -23,7 +23,7 @@ import {
   type DataPaths,
 } from '../data-dir/data-directory';
 import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
-import { followMembership } from '../machines/membership';
+import { followMembership } from '../cluster/machines/membership';
 import type { NamedMember, RetentionOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';

@@ -10,13 +10,13 @@ import {
   STRING,
   type Rule,
 } from '../../base/arguments/check-fields';
-import type { Manifest } from '../../runtime/manifests/manifest';
-import type * as reading from '../../runtime/manifests/read-manifests';
+import type { Manifest } from '../../runtime/memory/manifests/manifest';
+import type * as reading from '../../runtime/memory/manifests/read-manifests';
 import type {
   ApplyOptions,
   DeleteOptions,
   ObjectClient,
-} from '../../runtime/objects/object-client';
+} from '../../runtime/client/objects/object-client';
 import {
   isNamedObject,
   targetOf,
@@ -24,7 +24,7 @@ import {
   type CollectionTarget,
   type NamedObject,
   type ObjectTarget,
-} from '../../runtime/objects/object-target';
+} from '../../runtime/client/objects/object-target';
 
 /** Selects the objects of `list`. */
 export interface ListTarget extends CollectionTarget {
@@ -88,7 +88,8 @@ function objectTarget(caller: string, target: ObjectTarget | NamedObject): Objec
 
 function manifestsOf(given: unknown): readonly Manifest[] {
   // Loaded here because of its YAML parser, which would slow every import of the kit.
-  const { readManifests } = require('../../runtime/manifests/read-manifests') as typeof reading;
+  const { readManifests } =
+    require('../../runtime/memory/manifests/read-manifests') as typeof reading;
   return readManifests([given].flat().map(sourceOf));
 }
 

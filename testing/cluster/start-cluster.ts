@@ -1,6 +1,6 @@
 /** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
 import { builtPath } from '../../base/node/package-info';
-import { ControlClient } from '../../runtime/control/client';
+import { ControlClient } from '../../runtime/client/control/client';
 import { checkFields, DURATION } from '../../base/arguments/check-fields';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';

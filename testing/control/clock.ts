@@ -1,6 +1,6 @@
 /** The `clock` of a test kit handle. */
 import { checkArgument, STRING } from '../../base/arguments/check-fields';
-import type { ControlCalls } from '../../runtime/control/client';
+import type { ControlCalls } from '../../runtime/client/control/client';
 import type { ClockReading } from '../../runtime/memory/clock/routes';
 
 /** The cluster's time. Only an in-memory server has it; see docs/workloads.md. */

@@ -9,8 +9,8 @@ import type {
   RequestMatch,
   WatchStatus,
 } from '../../apiserver/control';
-import type { ControlCalls, Query } from '../../runtime/control/client';
-import { fetchHistory } from '../../runtime/control/history';
+import type { ControlCalls, Query } from '../../runtime/client/control/client';
+import { fetchHistory } from '../../runtime/client/control/history';
 import {
   BOOLEAN,
   checkArgument,

@@ -1,7 +1,7 @@
 /** `k.pods` and `k.nodes`: failures of simulated Pods and Nodes, through `/keelson/v1/`. */
-import type { PodRuleSpec, PodRuleStatus } from '../../apiserver/simulation';
+import type { PodRuleSpec, PodRuleStatus } from '../../workloads';
 import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
-import { ControlError } from '../../runtime/control/client';
+import { ControlError } from '../../runtime/client/control/client';
 import type { ClientFor } from './wait-for';
 
 /** An installed rule. */

@@ -1,7 +1,7 @@
 /** `k.waitFor()`: checks a condition on every change. It sets no timer; the server does. */
 import { inspect } from 'node:util';
 import type { FollowEvent } from '../../apiserver/control';
-import type { ControlCalls } from '../../runtime/control/client';
+import type { ControlCalls } from '../../runtime/client/control/client';
 import { isOptions } from '../../base/arguments/check-fields';
 import { readExactFields, TIMEOUT } from '../../base/arguments/read-fields';
 import {
@@ -11,7 +11,7 @@ import {
   type CollectionTarget,
   type NamedObject,
   type ObjectTarget,
-} from '../../runtime/objects/object-target';
+} from '../../runtime/client/objects/object-target';
 import { queryOf } from './query';
 
 /** Returns the client for a call of `method`, or throws if the server was stopped. */

@@ -1,8 +1,8 @@
 /** The entry point of an exploration's worker thread. */
-import { explore, type ExploreOptions } from '../../runtime/explore/explore';
-import { formatJunit } from '../../runtime/explore/report/junit';
-import type { ExploreReport } from '../../runtime/explore/report/report';
-import { formatReport } from '../../runtime/explore/report/text';
+import { explore, type ExploreOptions } from './explore';
+import { formatJunit } from './report/junit';
+import type { ExploreReport } from './report/report';
+import { formatReport } from './report/text';
 import { serveCalls } from '../thread/serve-calls';
 
 /** What the thread does on request. */

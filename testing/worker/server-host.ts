@@ -1,8 +1,8 @@
 /** The servers of the worker thread. */
 import type { JsonObject } from '../../apiserver/machinery/object';
 import { RealClock, StderrLogger, systemRandom, type CertifiedKey } from '../../base/node';
-import { withLocalWebhooks } from '../../runtime/manifests/local-webhooks';
-import { readManifests } from '../../runtime/manifests/read-manifests';
+import { withLocalWebhooks } from '../../runtime/memory/manifests/local-webhooks';
+import { readManifests } from '../../runtime/memory/manifests/read-manifests';
 import { createMemoryPki, issueUserCertificate } from '../../runtime/memory/credentials';
 import { startMemoryServer, type MemoryServer } from '../../runtime/memory/start-memory-server';
 import type { ServiceContext } from '../../runtime/service';

@@ -7,7 +7,11 @@ import { Loopback } from '../../loopback';
 import type { ApiHandler } from '../../machinery/api-handler';
 import { builtinResources } from '../../registry';
 import { loadBuiltinTypes } from '../../schema';
-import { startSimulation, type Simulation } from '../../simulation/test-support';
+import {
+  EMPTY_WORKLOADS,
+  startControlledApi,
+  type ControlledApi,
+} from '../../test-support/controlled-api';
 import { ResourceTable } from '../resource-table';
 import {
   Activity,
@@ -64,8 +68,8 @@ async function start(
   t: Test,
   factory: ControllerFactory,
   wrap = (handle: ApiHandler): ApiHandler => handle,
-): Promise<Simulation & { context: ControllerContext }> {
-  const sim = await startSimulation(t, { controllers: [] });
+): Promise<ControlledApi & { context: ControllerContext }> {
+  const sim = await startControlledApi(t, { workloads: EMPTY_WORKLOADS });
   const { clock } = sim;
   const loopback = new Loopback();
   loopback.connect(wrap(sim.api.server.handle));
@@ -92,7 +96,7 @@ async function start(
 const labels = { app: 'web' };
 const spec = { containers: [{ name: 'c', image: 'i' }] };
 
-function createSet({ client }: Simulation, count: number): Promise<ReplicaSet> {
+function createSet({ client }: ControlledApi, count: number): Promise<ReplicaSet> {
   const template = { metadata: { labels }, spec };
   return client.create(REPLICA_SETS, {
     metadata: { namespace: 'default', name: 'web' },
@@ -100,7 +104,7 @@ function createSet({ client }: Simulation, count: number): Promise<ReplicaSet> {
   });
 }
 
-function createOrphan({ client }: Simulation, name: string): Promise<Pod> {
+function createOrphan({ client }: ControlledApi, name: string): Promise<Pod> {
   return client.create(PODS, { metadata: { namespace: 'default', name, labels }, spec });
 }
 

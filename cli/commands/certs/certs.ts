@@ -2,8 +2,8 @@
 import { RealClock } from '../../../base/node';
 import { listCertificates, renewCertificates } from '../../../runtime/admin/certificates';
 import type { ClusterFile } from '../../../runtime/data-dir/data-directory';
-import { bundleDirectory } from '../../../runtime/machines/admin-directory';
-import { hostOf } from '../../../runtime/machines/plan';
+import { bundleDirectory } from '../../../runtime/cluster/machines/admin-directory';
+import { hostOf } from '../../../runtime/cluster/machines/plan';
 import { print, printJson, printTable } from '../../output/print';
 
 /** Flags of `keelson certs`. */

@@ -1,6 +1,6 @@
 /** `keelson clock`: calls the clock routes of an in-memory server. */
-import { ControlClient } from '../../../runtime/control/client';
-import { findControlTarget, type TargetOptions } from '../../../runtime/control/target';
+import { ControlClient } from '../../../runtime/client/control/client';
+import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
 import type { ClockReading } from '../../../runtime/memory/clock/routes';
 import { print } from '../../output/print';
 

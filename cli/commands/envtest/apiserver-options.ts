@@ -5,7 +5,7 @@ import type { ApiServerLimits } from '../../../apiserver/limits';
 import { CommandError } from '../../../base/failure';
 import { formatAddress } from '../../../base/node';
 import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
-import type { ApiServerStandInOptions } from '../../../runtime/envtest/start-apiserver';
+import type { ApiServerStandInOptions } from '../../../testing/envtest/start-apiserver';
 import type { AccessOptions, ApiFileOptions, LogOptions } from '../../../runtime/options';
 import type { GoFlags } from './flags/go-flags';
 

@@ -11,7 +11,7 @@ export async function runApiServer(args: readonly string[], own: EnvtestFlags): 
   const { logOptionsOf, standInOptionsOf } =
     require('./apiserver-options') as typeof import('./apiserver-options');
   const { startApiServerStandIn } =
-    require('../../../runtime/envtest/start-apiserver') as typeof import('../../../runtime/envtest/start-apiserver');
+    require('../../../testing/envtest/start-apiserver') as typeof import('../../../testing/envtest/start-apiserver');
   const { runService } = require('../../run-service') as typeof import('../../run-service');
   // Workloads need garbage collection, service accounts and the rest.
   const controllers = own.workloads !== undefined;

@@ -6,7 +6,7 @@ import {
   type OfferedBy,
 } from '../../../base/arguments/settings';
 import { checkApiFeatures } from '../../../runtime/apiserver/check-options';
-import { writeAssets } from '../../../runtime/envtest/assets';
+import { writeAssets } from '../../../testing/envtest/assets';
 import { API_SETTINGS } from '../../../runtime/settings';
 import { print } from '../../output/print';
 

@@ -1,7 +1,7 @@
 /** The `etcd` stand-in. */
 import { CommandError } from '../../../base/failure';
 import { packageVersion } from '../../../base/node/package-info';
-import { startEtcdStandIn } from '../../../runtime/envtest/start-etcd';
+import { startEtcdStandIn } from '../../../testing/envtest/start-etcd';
 import { runService } from '../../run-service';
 import type { EnvtestFlags } from './envtest';
 import { ETCD_FLAGS } from './flags/etcd-flags';

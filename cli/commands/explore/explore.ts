@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
-import { exitCodeOf } from '../../../runtime/command/start-command';
-import { explore, type ExploreHooks, type Progress } from '../../../runtime/explore/explore';
-import { formatJunit } from '../../../runtime/explore/report/junit';
-import type { ExploreReport } from '../../../runtime/explore/report/report';
-import { formatReport } from '../../../runtime/explore/report/text';
+import { exitCodeOf } from '../../../testing/command/start-command';
+import { explore, type ExploreHooks, type Progress } from '../../../testing/explore/explore';
+import { formatJunit } from '../../../testing/explore/report/junit';
+import type { ExploreReport } from '../../../testing/explore/report/report';
+import { formatReport } from '../../../testing/explore/report/text';
 import { reportFailure } from '../../output/failure';
 import { print, printJson } from '../../output/print';
 

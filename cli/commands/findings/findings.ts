@@ -1,8 +1,8 @@
 /** `keelson findings`: reads a server's findings and prints them. */
 import type { FindingPage } from '../../../apiserver/control';
-import { ControlClient, type ControlTarget } from '../../../runtime/control/client';
-import { formatFindings } from '../../../runtime/control/format-findings';
-import { findControlTarget, type TargetOptions } from '../../../runtime/control/target';
+import { ControlClient, type ControlTarget } from '../../../runtime/client/control/client';
+import { formatFindings } from '../../../runtime/client/control/format-findings';
+import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { print, printJson } from '../../output/print';
 

@@ -5,9 +5,9 @@ import type { Json } from '../../../apiserver/machinery/object';
 import { utf8 } from '../../../base/encoding/bytes';
 import { escapeLines } from '../../../base/encoding/escape-controls';
 import { CommandError } from '../../../base/failure';
-import { ControlClient } from '../../../runtime/control/client';
-import { fetchHistory } from '../../../runtime/control/history';
-import { findControlTarget, type TargetOptions } from '../../../runtime/control/target';
+import { ControlClient } from '../../../runtime/client/control/client';
+import { fetchHistory } from '../../../runtime/client/control/history';
+import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
 import { print } from '../../output/print';
 import { formatHistory } from './format';
 

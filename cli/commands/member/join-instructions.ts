@@ -1,7 +1,7 @@
 /** What `keelson member add` prints about starting the new member. */
 import { memberOf, type AddedMember } from '../../../runtime/admin/members';
-import { bundleDirectory } from '../../../runtime/machines/admin-directory';
-import { hostOf } from '../../../runtime/machines/plan';
+import { bundleDirectory } from '../../../runtime/cluster/machines/admin-directory';
+import { hostOf } from '../../../runtime/cluster/machines/plan';
 import type { StoreOptions } from '../../../runtime/options';
 import { peerNameOf } from '../../../runtime/pki/pki';
 import { serveCommand } from '../../output/bundles';

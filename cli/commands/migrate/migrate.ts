@@ -6,7 +6,7 @@ import { readUpFile } from '../../../runtime/cluster/up-file';
 import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import { openEtcd } from '../../../runtime/etcd/client';
 import { checkedServers, type EtcdServers } from '../../../runtime/etcd/servers';
-import { openStoreAccess } from '../../../runtime/store-access';
+import { openStoreAccess } from '../../../runtime/client/store-access';
 import type { TxnKv } from '../../../store';
 import { migrate } from '../../../store/migrate/migration';
 import { createKvClient } from '../../../store/wire';

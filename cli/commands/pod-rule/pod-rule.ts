@@ -1,7 +1,7 @@
 /** `keelson pod-rule …`: calls the routes of Pod rules and prints the results. */
-import type { PodRuleStatus } from '../../../apiserver/simulation';
-import { ControlClient } from '../../../runtime/control/client';
-import { findControlTarget } from '../../../runtime/control/target';
+import type { PodRuleStatus } from '../../../workloads';
+import { ControlClient } from '../../../runtime/client/control/client';
+import { findControlTarget } from '../../../runtime/client/control/target';
 import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
 import { printTable } from '../../output/print';
 

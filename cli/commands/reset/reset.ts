@@ -1,6 +1,6 @@
 /** `keelson reset`: calls the reset and snapshot routes of an in-memory server. */
-import { ControlClient } from '../../../runtime/control/client';
-import { findControlTarget, type TargetOptions } from '../../../runtime/control/target';
+import { ControlClient } from '../../../runtime/client/control/client';
+import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
 import type { SnapshotInfo } from '../../../runtime/memory/reset/snapshots';
 import { print } from '../../output/print';
 

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { describeFailure } from '../../../base/failure';
-import { CommandStartError, startCommand } from '../../../runtime/command/start-command';
-import type { ControlTarget } from '../../../runtime/control/client';
-import { formatFindings } from '../../../runtime/control/format-findings';
-import { findControlTarget } from '../../../runtime/control/target';
+import { CommandStartError, startCommand } from '../../../testing/command/start-command';
+import type { ControlTarget } from '../../../runtime/client/control/client';
+import { formatFindings } from '../../../runtime/client/control/format-findings';
+import { findControlTarget } from '../../../runtime/client/control/target';
 import {
   startMemoryCluster,
   type MemoryCluster,

@@ -1,6 +1,6 @@
 /** Passes the signals of `keelson run` on to its command, whose teardown still needs the server. */
-import { onParentExit } from '../../../runtime/command/parent';
-import { exitCodeOf, type RunningCommand } from '../../../runtime/command/start-command';
+import { onParentExit } from '../../../testing/command/parent';
+import { exitCodeOf, type RunningCommand } from '../../../testing/command/start-command';
 
 const RELAYED = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 

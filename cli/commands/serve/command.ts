@@ -1,6 +1,6 @@
 /** Flags and help of `keelson serve`. */
 import type { Command } from 'commander';
-import type { MachineOptions } from '../../../runtime/machines/machine-processes';
+import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
 import { apiOptionGroups } from '../../flags/api-flags';
 import { backupOptions } from '../../flags/backup-flags';
 import { logOptions, retentionOptions } from '../../flags/flags';

@@ -1,7 +1,7 @@
 /** `keelson serve`: runs a machine in the foreground. */
-import { startMachineWithBackups } from '../../../runtime/backups/machine-backups';
-import type { MachineOptions } from '../../../runtime/machines/machine-processes';
-import { startMachine } from '../../../runtime/machines/start-machine';
+import { startMachineWithBackups } from '../../../runtime/cluster/backups/machine-backups';
+import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
+import { startMachine } from '../../../runtime/cluster/machines/start-machine';
 import { runService } from '../../run-service';
 
 /** Runs until it is stopped or its member is removed. */

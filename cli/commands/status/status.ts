@@ -1,8 +1,8 @@
 /** `keelson status`: one row a member, asked of each member itself. */
 import { CommandError } from '../../../base/failure';
 import { clusterStatus, isServed } from '../../../runtime/admin/status';
-import type { BackupStatus } from '../../../runtime/backups/status';
-import { undecodableObjects } from '../../../runtime/control/undecodable';
+import type { BackupStatus } from '../../../runtime/cluster/backups/status';
+import { undecodableObjects } from '../../../runtime/client/control/undecodable';
 import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
 import type { StoreOptions } from '../../../runtime/options';
 import type { Alarm, Alarms, MemberFormat } from '../../../store';

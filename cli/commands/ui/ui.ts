@@ -1,9 +1,9 @@
 /** `keelson ui`: prints the link, and serves the page until it is stopped. */
 import { hasCode } from '../../../base/error';
-import { ControlClient } from '../../../runtime/control/client';
-import { findControlTarget, type TargetOptions } from '../../../runtime/control/target';
-import { startUiServer } from '../../../runtime/ui/ui-server';
-import type { UiTargets } from '../../../runtime/ui/upstream';
+import { ControlClient } from '../../../runtime/client/control/client';
+import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
+import { startUiServer } from '../../../runtime/client/ui/ui-server';
+import type { UiTargets } from '../../../runtime/client/ui/upstream';
 import { print } from '../../output/print';
 
 /** The command's flags. */

@@ -4,8 +4,8 @@ import { decodeTextFile } from '../../../base/encoding/text-file';
 import { CommandError } from '../../../base/failure';
 import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
-import { ManifestText } from '../../../runtime/manifests/manifest';
-import type { ManifestSource } from '../../../runtime/manifests/read-manifests';
+import { ManifestText } from '../../../runtime/memory/manifests/manifest';
+import type { ManifestSource } from '../../../runtime/memory/manifests/read-manifests';
 import {
   startMemoryCluster,
   type MemoryClusterOptions,

@@ -5,7 +5,7 @@ import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
-import { undecodableObjects } from '../../../runtime/control/undecodable';
+import { undecodableObjects } from '../../../runtime/client/control/undecodable';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { undecodableLines } from '../../output/undecodable';

@@ -1,0 +1,23 @@
+/** What the API server needs of simulated workloads. `workloads/` implements it. */
+import type { Clock } from '../base/ports/clock';
+import type { ControlRoute } from './control';
+import type { ControllerFactory } from './controllers';
+import type { PodLogSource } from './http';
+import type { Loopback } from './loopback';
+
+/** What simulated controllers are told about their server. */
+export interface WorkloadHost {
+  /** Whether fault injection is enabled. Pod rules are ignored otherwise. */
+  readonly hasFaults: boolean;
+  /** Such as `1.36`. */
+  readonly kubernetesVersion: string;
+}
+
+/** The controllers, scheduler and kubelet that make Pods run without containers. */
+export interface Workloads {
+  /** By name. Throws a `RangeError` if the options of the workloads are invalid. */
+  controllers(host: WorkloadHost): ReadonlyMap<string, ControllerFactory>;
+  /** The routes for Pod rules and Node failures. */
+  routes(loopback: Loopback): readonly ControlRoute[];
+  podLogs(loopback: Loopback, clock: Clock): PodLogSource;
+}

@@ -1,0 +1,140 @@
+/**
+ * A client for the `/keelson/v1/` routes. It has connections of its own, which injected resets
+ * cannot hit, and only socket timeouts, which fake timers cannot stop.
+ */
+import type { IncomingMessage } from 'node:http';
+import { Agent, request, type AgentOptions } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { isRegExp } from 'node:util/types';
+import { CommandError } from '../../../base/failure';
+
+/** An API server and the credentials for it. */
+export interface ControlTarget {
+  readonly url: string;
+  readonly tls: Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
+  readonly token?: string | undefined;
+  /** Sent with every request, to impersonate a user. */
+  readonly headers?: Readonly<Record<string, string[]>>;
+  /** What to try if the server is unreachable, as a sentence. */
+  readonly unreachableHint?: string | undefined;
+}
+
+/** Query parameters. A list repeats its parameter, and undefined omits it. */
+export type Query = Readonly<
+  Record<string, string | number | boolean | readonly string[] | undefined>
+>;
+
+/** The part of {@link ControlClient} that parses responses. */
+export type ControlCalls = Pick<ControlClient, 'call' | 'stream'>;
+
+/** Options of one call. */
+export interface CallOptions {
+  readonly query?: Query;
+  readonly body?: unknown;
+  readonly signal?: AbortSignal | undefined;
+  /** How long the server may stay silent; 0 for no limit. */
+  readonly idleTimeoutMs?: number;
+  /** Parses the response of `call`; `JSON.parse` by default. */
+  readonly parse?: (text: string) => unknown;
+}
+
+/** A failure Status from the server. */
+export class ControlError extends CommandError {
+  /** The HTTP status code. */
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Slightly more than the server's own request timeout. */
+const IDLE_TIMEOUT_MS = 65_000;
+
+/** Calls one API server. Paths are relative to `/keelson/v1/`. */
+export class ControlClient {
+  readonly #target: ControlTarget;
+  readonly #agent: Agent;
+
+  constructor(target: ControlTarget) {
+    this.#target = target;
+    // Idle connections do not keep the process alive.
+    this.#agent = new Agent({ ...target.tls, keepAlive: true, timeout: IDLE_TIMEOUT_MS });
+  }
+
+  /** Resolves with the parsed response, or rejects with a `CommandError`. */
+  async call<Result>(method: string, path: string, options: CallOptions = {}): Promise<Result> {
+    const response = await this.open(method, path, options);
+    await this.#checkStatus(response);
+    return (options.parse ?? JSON.parse)(await text(response)) as Result;
+  }
+
+  /** Yields the lines of a streaming route. Leaving the loop closes the connection. */
+  async *stream<Line>(path: string, options: CallOptions = {}): AsyncGenerator<Line, void> {
+    const response = await this.open('GET', path, { idleTimeoutMs: 0, ...options });
+    await this.#checkStatus(response);
+    let partial = '';
+    for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+      const lines = (partial + chunk).split('\n');
+      partial = lines.pop() ?? '';
+      for (const line of lines) {
+        const value = JSON.parse(line) as { kind?: string; code: number; message: string };
+        if (value.kind === 'Status') throw new ControlError(value.code, value.message);
+        yield value as Line;
+      }
+    }
+  }
+
+  /** Resolves with the raw response, whatever its status. */
+  open(method: string, path: string, options: CallOptions = {}): Promise<IncomingMessage> {
+    const { url: server, token, unreachableHint } = this.#target;
+    const { query = {}, body, signal, idleTimeoutMs = IDLE_TIMEOUT_MS } = options;
+    const url = new URL(`${server.replace(/\/$/, '')}/keelson/v1/${path}`);
+    for (const [name, value] of Object.entries(query)) {
+      for (const each of [value ?? []].flat()) url.searchParams.append(name, String(each));
+    }
+    const payload = body === undefined ? '' : JSON.stringify(body, rejectFunctions);
+    const headers = {
+      'content-type': 'application/json',
+      'content-length': Buffer.byteLength(payload),
+      'user-agent': 'keelson',
+      ...this.#target.headers,
+      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+    };
+    return new Promise((resolve, reject) => {
+      const outgoing = request(url.href, { method, headers, signal, agent: this.#agent }, resolve);
+      outgoing.setTimeout(idleTimeoutMs, () => outgoing.destroy(new Error('timed out')));
+      outgoing.on('error', (cause) => {
+        const message = `Cannot reach the API server at ${server}: ${cause.message}`;
+        const hint = unreachableHint === undefined ? '' : `. ${unreachableHint}`;
+        reject(new CommandError(message + hint, { cause }));
+      });
+      outgoing.end(payload);
+    });
+  }
+
+  /** Closes all connections, including those of calls in flight. */
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  async #checkStatus(response: IncomingMessage): Promise<void> {
+    const { statusCode = 0, headers } = response;
+    if (statusCode < 300) return;
+    const body = await text(response);
+    const isJson = headers['content-type']?.startsWith('application/json') === true;
+    const { message } = (isJson ? JSON.parse(body) : {}) as { message?: string };
+    const fallback =
+      statusCode === 404
+        ? 'does not serve /keelson/v1/: it is not keelson, or is an older version'
+        : `responded with ${statusCode}: ${body.trim()}`;
+    throw new ControlError(statusCode, message ?? `${this.#target.url} ${fallback}`);
+  }
+}
+
+/** JSON omits a function, which would turn `match: (request) => ...` into matching everything. */
+function rejectFunctions(key: string, value: unknown): unknown {
+  if (typeof value !== 'function' && !isRegExp(value)) return value;
+  throw new TypeError(`"${key}" must be JSON data, not a function or a regular expression.`);
+}

@@ -1,0 +1,116 @@
+/** Turns the cluster and user of a kubeconfig into a connection, with the identity of kubectl's. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { JsonObject } from '../../../../apiserver/machinery/object';
+import { trustAnchors } from '../../../../base/tls';
+import type { ControlTarget } from '../client';
+import { execCredentials, type Credentials } from './exec-plugin';
+import type { Section } from './section';
+
+/** The entries that a context names. */
+export interface ContextEntries {
+  readonly cluster: Section;
+  readonly user: Section;
+  /** The folder of the kubeconfig, which its paths are relative to. */
+  readonly directory: string;
+}
+
+const UNSUPPORTED_USER_FIELDS = ['username', 'password', 'auth-provider'];
+const EXEC_EXTENSION = 'client.authentication.k8s.io/exec';
+
+/** Rejects a field that it cannot honour, if ignoring it could change the user or the server. */
+export function connectionOf(entries: ContextEntries): ControlTarget {
+  const { cluster, user, directory } = entries;
+  const url = cluster.text('server');
+  if (!/^https:\/\//i.test(url) || !URL.canParse(url)) {
+    throw new Error(`server "${url}" is not an https URL`);
+  }
+  const headers = impersonationHeaders(user);
+  const servername = cluster.text('tls-server-name');
+  const authority = pemOf(cluster, 'certificate-authority', directory);
+  const rejectUnauthorized = !cluster.flag('insecure-skip-tls-verify');
+  // The connection is direct. Without the proxy, the same address may be another server.
+  if (cluster.text('proxy-url') !== '' && !rejectUnauthorized) {
+    throw cluster.error('proxy-url', 'is not supported with insecure-skip-tls-verify');
+  }
+  const { token, cert, key } = credentialsOf(entries, authority);
+  const ca = authority === undefined ? undefined : trustAnchors(authority, Date.now());
+  const tls = { ca, cert, key, rejectUnauthorized, ...(servername !== '' && { servername }) };
+  return { url, tls, token, headers };
+}
+
+/**
+ * A certificate or token decides who the user is, whatever else the entry has. As in client-go, a
+ * plugin runs only for a user without credentials of its own.
+ */
+function credentialsOf(entries: ContextEntries, authority: string | undefined): Credentials {
+  const { cluster, user, directory } = entries;
+  const token = tokenOf(user, directory);
+  const cert = pemOf(user, 'client-certificate', directory);
+  const key = cert === undefined ? undefined : pemOf(user, 'client-key', directory);
+  if (cert !== undefined && key === undefined) {
+    throw user.error('client-key', 'or client-key-data is required with a client certificate');
+  }
+  if (token !== undefined || cert !== undefined) return { token, cert, key };
+  const unsupported = UNSUPPORTED_USER_FIELDS.find((name) => (user.value(name) ?? '') !== '');
+  if (unsupported !== undefined) {
+    throw user.error(unsupported, 'is not supported; use a client certificate, a token or exec');
+  }
+  if (user.value('exec') === undefined) {
+    throw new Error('the user of the context has no client certificate, token or exec plugin');
+  }
+  const clusterInfo = clusterInfoOf(cluster, authority);
+  return execCredentials(user.section('exec'), { directory, clusterInfo });
+}
+
+/** A token file that can be read takes precedence over an inline token. */
+function tokenOf(user: Section, directory: string): string | undefined {
+  const inline = user.secret('token').trim() || undefined;
+  const file = user.text('tokenFile');
+  if (file === '') return inline;
+  try {
+    return readFileSync(resolve(directory, file), 'utf8').trim() || inline;
+  } catch (error) {
+    if (inline === undefined) throw error;
+    return inline;
+  }
+}
+
+function pemOf(entry: Section, field: string, directory: string): string | undefined {
+  const inline = entry.decoded(`${field}-data`);
+  if (inline !== '') return inline;
+  const file = entry.text(field);
+  return file === '' ? undefined : readFileSync(resolve(directory, file), 'utf8');
+}
+
+function impersonationHeaders(user: Section): NonNullable<ControlTarget['headers']> {
+  const extra = user.section('as-user-extra');
+  const all: readonly (readonly [string, readonly string[]])[] = [
+    ['impersonate-user', [user.text('as')].filter((name) => name !== '')],
+    ['impersonate-uid', [user.text('as-uid')].filter((uid) => uid !== '')],
+    ['impersonate-group', user.texts('as-groups')],
+    ...extra.names.map(
+      (key) => [`impersonate-extra-${encodeURIComponent(key)}`, extra.texts(key)] as const,
+    ),
+  ];
+  const given = all.filter(([, values]) => values.length > 0);
+  if (given.length > 0 && user.text('as') === '') {
+    throw user.error('as', 'is required with as-uid, as-groups and as-user-extra');
+  }
+  // Node.js writes each character of a header as one byte, and Go writes UTF-8.
+  const asBytes = (value: string): string => Buffer.from(value).toString('latin1');
+  return Object.fromEntries(given.map(([name, values]) => [name, values.map(asBytes)]));
+}
+
+function clusterInfoOf(cluster: Section, authority: string | undefined): JsonObject {
+  const extension = cluster
+    .sections('extensions')
+    .find((each) => each.text('name') === EXEC_EXTENSION);
+  return {
+    server: cluster.text('server'),
+    'tls-server-name': cluster.text('tls-server-name') || undefined,
+    'insecure-skip-tls-verify': cluster.flag('insecure-skip-tls-verify') || undefined,
+    'certificate-authority-data': authority && Buffer.from(authority).toString('base64'),
+    config: extension?.value('extension') ?? null,
+  };
+}

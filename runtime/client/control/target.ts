@@ -1,0 +1,83 @@
+/** Finds an API server and its credentials from a data directory or a kubeconfig. */
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { CommandError } from '../../../base/failure';
+import { loadConfigFile } from '../../apiserver/config-file';
+import { readUpFile } from '../../cluster/up-file';
+import { dataPaths } from '../../data-dir/data-directory';
+import type { ControlTarget } from './client';
+import { connectionOf } from './kubeconfig/connection';
+import { parseSection, type Section } from './kubeconfig/section';
+
+/** Selects a server. `$KUBECONFIG` is ignored on purpose: it may point at production. */
+export interface TargetOptions {
+  readonly dataDir: string;
+  /** Takes precedence over `dataDir`. */
+  readonly kubeconfig?: string;
+  readonly context?: string;
+}
+
+/** A server found in a kubeconfig. */
+export interface FoundTarget extends ControlTarget {
+  readonly context: string;
+  /** If the URL balances across several API servers, the context of each; otherwise empty. */
+  readonly backendContexts: readonly string[];
+}
+
+const PROXY_HINT = "keelson connects directly, and ignores the kubeconfig's proxy-url.";
+
+/** Throws a `CommandError` if there is no usable kubeconfig. */
+export function findControlTarget(options: TargetOptions): FoundTarget {
+  const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
+  return loadConfigFile('kubeconfig', file, (text) => {
+    const config = parseSection(text);
+    return targetOf(config, options.context ?? config.text('current-context'), dirname(file));
+  });
+}
+
+function kubeconfigOf(dataDir: string): string {
+  const paths = dataPaths(dataDir);
+  const file = readUpFile(paths.up)?.kubeconfig ?? paths.kubeconfig;
+  if (existsSync(file)) return file;
+  throw new CommandError(
+    `No cluster is running in ${paths.root}. Run \`keelson up\`, or set --data-dir or --kubeconfig.`,
+  );
+}
+
+function targetOf(config: Section, contextName: string, directory: string): FoundTarget {
+  if (contextName === '') throw new Error('it has no current-context; set --context');
+  const context = namedEntry(config, 'context', contextName);
+  const cluster = namedEntry(config, 'cluster', context.text('cluster'));
+  const user = namedEntry(config, 'user', context.text('user'));
+  const backendContexts = config
+    .sections('contexts')
+    .map((each) => each.text('name'))
+    .filter((name) => name.startsWith(`${context.text('cluster')}-apiserver-`));
+  return {
+    ...connectionOf({ cluster, user, directory }),
+    unreachableHint:
+      cluster.text('proxy-url') !== ''
+        ? PROXY_HINT
+        : otherContextsHint(config, contextName, context.text('user')),
+    context: contextName,
+    backendContexts,
+  };
+}
+
+/** A cluster with several API servers has a context for each, all with the same user. */
+function otherContextsHint(config: Section, current: string, user: string): string | undefined {
+  const others = config
+    .sections('contexts')
+    .filter((each) => each.section('context').text('user') === user)
+    .map((each) => each.text('name'))
+    .filter((name) => name !== current);
+  if (others.length === 0) return undefined;
+  return `To use another API server, set --context to one of: ${others.join(', ')}.`;
+}
+
+function namedEntry(config: Section, kind: string, name: string): Section {
+  const [entry, second] = config.sections(`${kind}s`).filter((each) => each.text('name') === name);
+  if (entry === undefined) throw new Error(`it has no ${kind} "${name}"`);
+  if (second !== undefined) throw new Error(`it has more than one ${kind} "${name}"`);
+  return entry.section(kind);
+}

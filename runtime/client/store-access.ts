@@ -1,0 +1,95 @@
+/** How a command reaches the store: which replicas, over which network, with which certificate. */
+import { CommandError } from '../../base/failure';
+import { WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../../base/node';
+import { dialCheckOf, redirectsOf, rejectCopy } from '../data-dir/copies';
+import { dataPaths, requireClusterFile, type ClusterMember } from '../data-dir/data-directory';
+import type { StoreOptions } from '../options';
+import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
+import { clientNameOf, peerNameOf, pkiPaths } from '../pki/pki';
+
+/** A way to the store. */
+export interface StoreAccess {
+  readonly network: WsNetwork;
+  readonly endpoints: readonly string[];
+  /** The members by name, as far as the data directory tells. */
+  readonly members: readonly ClusterMember[];
+  /** The credentials at the time of opening, for HTTPS requests to a replica. */
+  readonly tls?: { readonly identity: TlsIdentity; readonly peerName: string };
+}
+
+/** Finds the store by `--endpoints` and certificates, or by `--data-dir`. */
+export function openStoreAccess(
+  options: StoreOptions,
+  certificates: CertificateLoader = loadOnce,
+): StoreAccess {
+  return options.endpoints === undefined
+    ? accessByDirectory(options, certificates)
+    : accessByEndpoints(options, options.endpoints, certificates);
+}
+
+function accessByDirectory(options: StoreOptions, certificates: CertificateLoader): StoreAccess {
+  const paths = dataPaths(options.dataDir);
+  const cluster = requireClusterFile(paths);
+  if (cluster.storage === 'etcd') {
+    throw new CommandError(
+      `The cluster in ${paths.root} uses an external etcd: use etcdctl instead.`,
+    );
+  }
+  rejectCopy(paths, cluster);
+  const pki = pkiPaths(paths.pki);
+  const secured = tlsNetwork(certificates, {
+    files: { ...pki.storeClient, authority: pki.storeAuthority.certificate },
+    names: [clientNameOf(cluster.clusterId)],
+    peerName: peerNameOf(cluster.clusterId),
+    redirects: redirectsOf(cluster),
+    checkDial: dialCheckOf(paths, cluster),
+  });
+  return {
+    ...secured,
+    endpoints: cluster.members.map((member) => member.address),
+    members: cluster.members,
+  };
+}
+
+function accessByEndpoints(
+  options: StoreOptions,
+  endpoints: readonly string[],
+  certificates: CertificateLoader,
+): StoreAccess {
+  if (options.insecurePlaintext === true) {
+    const network = new WsNetwork({ security: { kind: 'plaintext' } });
+    return { network, endpoints, members: [] };
+  }
+  const { ca, cert, key, peerName } = options;
+  if (ca === undefined || cert === undefined || key === undefined || peerName === undefined) {
+    throw new CommandError(
+      '--endpoints requires --ca, --cert, --key and --peer-name (or --insecure-plaintext for ' +
+        'replicas without TLS). For a local cluster, use --data-dir instead.',
+    );
+  }
+  const files = { certificate: cert, key, authority: ca };
+  return { ...tlsNetwork(certificates, { files, names: [], peerName }), endpoints, members: [] };
+}
+
+interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects' | 'checkDial'> {
+  readonly files: TlsIdentity;
+  /** Expected in the client's own certificate. */
+  readonly names: readonly string[];
+  readonly peerName: string;
+}
+
+function tlsNetwork(
+  certificates: CertificateLoader,
+  options: TlsNetworkOptions,
+): Pick<StoreAccess, 'network' | 'tls'> {
+  const { files, names, peerName, ...routing } = options;
+  const identity: TlsIdentity = certificates.load(
+    { files, names, usages: ['client'], hasSharedCa: true },
+    (renewed) => network.replaceIdentity(renewed),
+  );
+  const network = new WsNetwork({
+    ...routing,
+    security: { kind: 'mutualTls', identity, peerName },
+  });
+  return { network, tls: { identity, peerName } };
+}

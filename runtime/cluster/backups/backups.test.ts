@@ -1,0 +1,231 @@
+/** Scheduled backups on real files and a manual clock. `cluster-test/process` has a real cluster. */
+import { EventEmitter, once } from 'node:events';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import t, { type Test } from 'tap';
+import { CommandError } from '../../../base/failure';
+import type { Clock } from '../../../base/ports/clock';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
+import { Bench, CLUSTER, put } from '../../../store/state/test-support';
+import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
+import { backupScheduleOf } from './options';
+import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
+import type { BackupStatus } from './status';
+
+const MINUTE = 60_000;
+const HOUR = 60 * MINUTE;
+const NOON = Date.parse('2026-01-31T12:00:00Z');
+const named = (time: string, owner = 'me') => `keelson-${owner}-20260131T${time}Z.snapshot`;
+
+async function writeSnapshot(path: string): Promise<void> {
+  const bench = await Bench.open();
+  await bench.apply(put('key', 'value'));
+  const source = bench.store.export();
+  async function* pieces() {
+    for (let piece; (piece = await source.next(999)) !== undefined;) yield piece;
+  }
+  await writeSnapshotFile(path, { madeMs: NOON, header: source.header }, pieces());
+}
+
+function setUp(t: Test, keep = 2) {
+  const directory = join(t.testdir(), 'new', 'backups');
+  const manual = new ManualClock();
+  const events = new EventEmitter();
+  let offsetMs = NOON - manual.wallMs();
+  let isBusy = false;
+  const clock: Clock = {
+    monotonicMs: () => manual.monotonicMs(),
+    wallMs: () => manual.wallMs() + offsetMs,
+    after: (ms, run) => {
+      // Longer timers watch an attempt; the others are the scheduler's waits.
+      if (ms > 10 * MINUTE) return manual.after(ms, run);
+      isBusy = false;
+      events.emit('idle');
+      return manual.after(ms, () => {
+        isBusy = true;
+        run();
+      });
+    },
+  };
+  let stop = new AbortController();
+  let ended = Promise.resolve();
+  const idle = async () => {
+    if (isBusy) await once(events, 'idle');
+  };
+  const bench = {
+    directory,
+    manual,
+    lines: [] as string[],
+    status: undefined as BackupStatus | undefined,
+    download: writeSnapshot as BackupDirectoryOptions['download'],
+    files: (options: Partial<BackupDirectoryOptions> = {}) =>
+      new BackupDirectory({
+        directory,
+        owner: 'me',
+        clusterId: CLUSTER,
+        download: (path, onProgress) => bench.download(path, onProgress),
+        ...options,
+      }),
+    names: () => readdirSync(directory).sort(),
+    setClock: (byMs: number) => void (offsetMs += byMs),
+    start(files?: BackupSchedulerOptions['files']) {
+      stop = new AbortController();
+      isBusy = true;
+      ended = new BackupScheduler({
+        schedule: { directory, intervalMs: HOUR, keep },
+        files: files ?? bench.files(),
+        clock,
+        log: (level, line) => bench.lines.push(`${level} ${line}`),
+        onStatus: (status) => (bench.status = status),
+      }).run(stop.signal);
+      return idle();
+    },
+    stop() {
+      stop.abort();
+      return ended;
+    },
+    async pass(ms: number) {
+      for (let passed = 0; passed < ms; passed += 5_000) {
+        manual.advance(5_000);
+        await idle();
+      }
+    },
+  };
+  return bench;
+}
+
+t.test('a backup is taken at once and at each interval, and the newest are kept', async (t) => {
+  const bench = setUp(t);
+  await bench.start();
+  t.same(bench.names(), [named('120000')]);
+  await bench.pass(2 * HOUR);
+  t.same(bench.names(), [named('130000'), named('140000')]);
+  const file = join(bench.directory, named('140000'));
+  const { size: bytes, mode } = statSync(file);
+  t.same(bench.status?.latest, { file, time: '2026-01-31T14:00:00Z', bytes });
+  t.same([mode & 0o777, statSync(bench.directory).mode & 0o777], [0o600, 0o700]);
+  await bench.stop();
+  t.equal(bench.manual.pending, 0);
+});
+
+t.test('restarts neither postpone nor repeat a backup', async (t) => {
+  const bench = setUp(t, 99);
+  for (let restart = 0; restart < 5; restart++) {
+    await bench.start();
+    await bench.pass(25 * MINUTE);
+    await bench.stop();
+  }
+  t.same(
+    bench.names(),
+    ['120000', '130000', '140000'].map((time) => named(time)),
+  );
+  bench.setClock(6 * HOUR);
+  await bench.start();
+  await bench.pass(30 * MINUTE);
+  t.same(bench.names().slice(3), [named('200500')], 'one backup makes up for the downtime');
+  bench.setClock(2 * HOUR);
+  await bench.pass(MINUTE);
+  t.same(bench.names().slice(4), [named('223600')], 'and for a suspended machine');
+});
+
+t.test('a clock that is set back stops no backups and deletes no later ones', async (t) => {
+  const bench = setUp(t, 1);
+  await bench.start();
+  bench.setClock(-10 * HOUR);
+  await bench.pass(HOUR + MINUTE);
+  t.same(bench.names(), [named('030100'), named('120000')]);
+  await bench.stop();
+  await bench.start();
+  t.equal(basename(bench.status!.latest!.file), named('030100'));
+});
+
+t.test('a backup that is corrupt on the disk is discarded, and replaces nothing', async (t) => {
+  const bench = setUp(t, 1);
+  await bench.start();
+  bench.download = async (path) => {
+    await writeSnapshot(path);
+    const bytes = readFileSync(path);
+    bytes[bytes.length - 40]! ^= 1;
+    writeFileSync(path, bytes);
+  };
+  await bench.pass(HOUR + 35_000);
+  t.same(bench.names(), [named('120000')]);
+  t.match(bench.status, {
+    latest: { time: '2026-01-31T12:00:00Z' },
+    failure: { message: /corrupt at byte/ },
+    failuresTotal: 4,
+  });
+  t.match(bench.lines.at(-1), /^error backup to .*backups failed: .*corrupt/);
+  bench.download = writeSnapshot;
+  await bench.pass(40_000);
+  t.same(bench.names(), [named('130115')], 'the retries came after 5, 10, 20 and 40 s');
+  t.equal(bench.status?.failure, null);
+});
+
+t.test('only its own backups and partial files are deleted', async (t) => {
+  const bench = setUp(t, 1);
+  const path = (name: string) => join(bench.directory, name);
+  mkdirSync(path(named('010000')), { recursive: true });
+  await writeSnapshot(path('manual'));
+  writeFileSync(path(named('020000')), 'not a snapshot');
+  symlinkSync('manual', path(named('030000')));
+  const copies = [`${named('040000')}.bak`, named('050000', 'me-2'), named('990000')];
+  for (const name of [...copies, `${named('050000', 'you')}.partial`]) {
+    copyFileSync(path('manual'), path(name));
+  }
+  const foreign = bench.names();
+  copyFileSync(path('manual'), path(named('060000')));
+  writeFileSync(path(`${named('070000')}.partial`), '');
+  writeFileSync(path(`${named('080000')}.partial.0123456789abcdef.partial`), '');
+  t.same(await bench.files({ clusterId: 'f'.repeat(16) }).list(NOON), [], 'another cluster');
+  await bench.start();
+  t.same(bench.names(), [...foreign, named('120000')].sort());
+});
+
+t.test('an unusable directory is reported until it is repaired', async (t) => {
+  const bench = setUp(t);
+  writeFileSync(join(bench.directory, '..'), '');
+  await bench.start();
+  t.match(bench.status, { failure: { message: /ENOTDIR/ }, failuresTotal: 1 });
+  rmSync(join(bench.directory, '..'));
+  await bench.pass(5_000);
+  t.same([bench.names(), bench.status?.failure], [[named('120005')], null]);
+});
+
+t.test('a failed deletion is reported, and does not repeat the backup', async (t) => {
+  const bench = setUp(t);
+  const prune = () => Promise.reject(new CommandError('EPERM'));
+  await bench.start(Object.assign(bench.files(), { prune }));
+  await bench.pass(30 * MINUTE);
+  t.same(bench.names(), [named('120000')]);
+  t.equal(bench.status?.failure?.message, 'cannot delete old backups: EPERM');
+});
+
+t.test('a hanging backup is reported; stopping it leaves no file', async (t) => {
+  const bench = setUp(t);
+  const disk = new EventEmitter();
+  bench.download = async (path) => {
+    await writeSnapshot(path);
+    disk.emit('hangs');
+    await once(disk, 'resumes');
+  };
+  bench.start();
+  await once(disk, 'hangs');
+  bench.manual.advance(15 * MINUTE);
+  t.equal(bench.status?.failure?.message, 'still running after 15 minutes');
+  const stopped = bench.stop();
+  disk.emit('resumes');
+  await stopped;
+  t.same([bench.names(), bench.status?.failuresTotal], [[], 1]);
+});
+
+t.test('options have defaults, and conflicts are errors', (t) => {
+  t.equal(backupScheduleOf({}), undefined);
+  t.same(backupScheduleOf({ backupDir: '/b' }), { directory: '/b', intervalMs: HOUR, keep: 24 });
+  t.throws(() => backupScheduleOf({ backupKeep: 3 }), /require --backup-dir/);
+  t.throws(() => backupScheduleOf({ backupDir: '' }), /must not be empty/);
+  t.throws(() => backupScheduleOf({ backupDir: 'b', storage: 'etcd' }), /etcdctl snapshot save/);
+  t.end();
+});

@@ -1,0 +1,58 @@
+/**
+ * Runs scheduled backups in a supervisor. It downloads snapshots like any client, so checksums,
+ * a slow backup disk and failures stay out of the replicas' processes.
+ */
+import { installNativeCrc32 } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
+import { downloadSnapshot } from '../../../store/backup/save';
+import { instanceId } from '../../data-dir/copies';
+import { requireClusterFile, type DataPaths } from '../../data-dir/data-directory';
+import { openStoreAccess } from '../../client/store-access';
+import { BackupDirectory } from './backup-directory';
+import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
+
+/** Options of {@link startBackups}. */
+export interface StartBackupsOptions extends Omit<BackupSchedulerOptions, 'files'> {
+  readonly paths: DataPaths;
+  /** The replica to try first: on several machines, the local one. */
+  readonly preferredEndpoint?: string;
+}
+
+/** Scheduled backups that are running. */
+export interface RunningBackups {
+  /** Interrupts a running backup, and briefly waits for its partial file to be removed. */
+  close(): Promise<void>;
+}
+
+/** A hung backup disk must not delay a shutdown. The next start removes the partial file. */
+const STOP_WAIT_MS = 500;
+
+/** Starts the schedule for the cluster in a data directory that the caller has locked. */
+export function startBackups(options: StartBackupsOptions): RunningBackups {
+  const { paths, clock, schedule, preferredEndpoint } = options;
+  installNativeCrc32();
+  const cluster = requireClusterFile(paths);
+  const { bundleOf, clusterId } = cluster;
+  const files = new BackupDirectory({
+    directory: schedule.directory,
+    // Copies of a data directory, and the machines of one cluster, may share a backup directory.
+    owner: bundleOf === undefined ? instanceId(cluster) : `${clusterId}-${bundleOf}`,
+    clusterId,
+    download: (path, onProgress) => {
+      // Read for each backup, because members and certificates change.
+      const { network, endpoints: all } = openStoreAccess({ dataDir: paths.root });
+      const endpoints = [...new Set([preferredEndpoint ?? [], all].flat())];
+      return downloadSnapshot(path, { network, clock, endpoints, serializable: false, onProgress });
+    },
+  });
+  const stop = new AbortController();
+  const ended = new BackupScheduler({ ...options, files }).run(stop.signal);
+  return {
+    close: async () => {
+      stop.abort();
+      const waiting = new AbortController();
+      await Promise.race([ended, delay(clock, STOP_WAIT_MS, waiting.signal)]);
+      waiting.abort();
+    },
+  };
+}

@@ -1,0 +1,61 @@
+/** The command lines of a machine's two processes. Both log to the supervisor's stderr. */
+import { retentionArguments } from '../arguments';
+import { LOOPBACK, type ClusterOptions } from '../options';
+import { apiServerSpec, processSpec, type ClusterContext } from '../processes';
+import { dataPaths, type ClusterMember } from '../../data-dir/data-directory';
+import type { StartReplicaOptions } from '../../replica/start-replica';
+import type { ChildSpec } from '../supervisor/child-process';
+import { apiAddressOf, apiServerNameOf, defaultListenAddress } from './plan';
+
+/** The flags of `keelson serve`. */
+export interface MachineOptions
+  extends
+    Omit<ClusterOptions, 'apiservers' | 'port' | 'bindAddress' | 'restart'>,
+    Pick<StartReplicaOptions, 'listen' | 'metricsListen' | 'profile'> {
+  readonly apiListen?: string;
+}
+
+/** A machine, in the terms of a local cluster. */
+export interface MachineContext extends ClusterContext {
+  readonly options: MachineOptions & ClusterOptions;
+}
+
+/** `port` and `bindAddress` stay unused, since each process is given its listen address. */
+export function machineContext(
+  options: MachineOptions,
+  nodeArgs: readonly string[],
+): MachineContext {
+  return {
+    options: { ...options, apiservers: 1, port: 0, bindAddress: LOOPBACK, restart: true },
+    paths: dataPaths(options.dataDir),
+    nodeArgs,
+    // Only "more than one" matters, and even a lone machine can be joined while it runs.
+    apiserverCount: 2,
+  };
+}
+
+/** The replica. `hasStarted` is asked at each start: a member that ran once must find its data. */
+export function machineReplica(
+  context: MachineContext,
+  { name, address }: ClusterMember,
+  hasStarted: () => boolean,
+): ChildSpec {
+  const { listen = defaultListenAddress(address), metricsListen, profile } = context.options;
+  const spec = processSpec(context, name, 'replica', () => [
+    `--name=${name}`,
+    `--listen=${listen}`,
+    `--profile=${profile}`,
+    ...(metricsListen === undefined ? [] : [`--metrics-listen=${metricsListen}`]),
+    ...(hasStarted() ? ['--existing'] : []),
+    ...retentionArguments(context.options),
+  ]);
+  return { ...spec, logFile: undefined };
+}
+
+/** The API server. */
+export function machineApiServer(context: MachineContext, member: ClusterMember): ChildSpec {
+  const advertised = apiAddressOf(member);
+  const { apiListen = defaultListenAddress(advertised) } = context.options;
+  const spec = apiServerSpec(context, { name: apiServerNameOf(member), index: 0 }, () => apiListen);
+  return { ...spec, args: () => [...spec.args(), `--advertise=${advertised}`], logFile: undefined };
+}

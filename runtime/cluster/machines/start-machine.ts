@@ -1,0 +1,123 @@
+/**
+ * Runs one machine of a cluster from its bundle: a replica and an API server, each in its own
+ * process and restarted if it exits. The machine is ready once its API server is and its own
+ * replica has joined a quorum; the API server alone could be served by the other replicas.
+ */
+import { CommandError } from '../../../base/failure';
+import { formatAddress, type HostPort } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
+import { storeError } from '../../../store';
+import { createKvClient } from '../../../store/wire';
+import { reachable } from '../options';
+import { checkApiOptions, takeDirectory } from '../preparation';
+import { updateClusterFile, type DataPaths } from '../../data-dir/data-directory';
+import { startService, type Defer, type RunningService, type ServiceContext } from '../../service';
+import { openStoreAccess } from '../../client/store-access';
+import type { ChildSpec } from '../supervisor/child-process';
+import { Supervisor } from '../supervisor/supervisor';
+import { checkBundle } from './check-bundle';
+import {
+  machineApiServer,
+  machineContext,
+  machineReplica,
+  type MachineContext,
+  type MachineOptions,
+} from './machine-processes';
+
+/** Together within the 15 s that a service has to stop. */
+const API_GRACE_MS = 11_000;
+const REPLICA_GRACE_MS = 3_500;
+const LEADER_POLL_MS = 250;
+
+/** Resolves when ready, however long the other machines take. `nodeArgs` run the keelson CLI. */
+export function startMachine(
+  options: MachineOptions,
+  nodeArgs: readonly string[],
+  context: ServiceContext,
+): Promise<RunningService> {
+  const machine = machineContext(options, nodeArgs);
+  return startService(context.logger, (defer) => assemble(machine, context, defer));
+}
+
+async function assemble(
+  machine: MachineContext,
+  context: ServiceContext,
+  defer: Defer,
+): Promise<Omit<RunningService, 'close'>> {
+  const { paths } = machine;
+  const member = checkBundle(paths, context.clock.wallMs());
+  checkApiOptions(machine.options);
+  const lock = await takeDirectory(paths, 'serve');
+  defer(() => lock.release());
+  const { supervisor, removed } = supervise(context, defer);
+  const start = async (spec: ChildSpec): Promise<string> => {
+    const { failure } = await Promise.race([removed, supervisor.start(spec, [])]);
+    if (failure !== undefined) throw new CommandError(`${spec.name} failed to start: ${failure}`);
+    return supervisor.addressesOf(spec.name).join();
+  };
+  const closed = new AbortController();
+  defer(() => closed.abort());
+  let { hasStarted } = member;
+  const startMember = async (): Promise<string> => {
+    const address = await start(machineReplica(machine, member, () => hasStarted));
+    if (!hasStarted) noteStarted(paths);
+    hasStarted = true;
+    await Promise.race([removed, awaitLeader(paths, address, context, closed.signal)]);
+    return address;
+  };
+  return {
+    addresses: await Promise.all([startMember(), start(machineApiServer(machine, member))]),
+    ended: removed,
+    renewCertificates: () => supervisor.renewCertificates(),
+    reportBackups: (status) => supervisor.reportBackups(status),
+  };
+}
+
+/** `removed` rejects when the replica exits because it is no longer a member. */
+function supervise(
+  { clock, logger }: ServiceContext,
+  defer: Defer,
+): { readonly supervisor: Supervisor; readonly removed: Promise<never> } {
+  let reject: (error: Error) => void;
+  const removed = new Promise<never>((_resolve, rejectWith) => (reject = rejectWith));
+  const supervisor = new Supervisor({
+    clock,
+    restart: true,
+    say: (line) => logger.warn(line),
+    onFinalExit: () =>
+      reject(storeError('STORE_MEMBER_REMOVED', 'This machine was removed from the cluster')),
+  });
+  defer(() => supervisor.stop('replica', REPLICA_GRACE_MS));
+  defer(() => supervisor.stop('apiserver', API_GRACE_MS));
+  return { supervisor, removed };
+}
+
+function noteStarted(paths: DataPaths): void {
+  updateClusterFile(paths, (cluster) => ({
+    ...cluster,
+    members: cluster.members.map((each) =>
+      each.name === cluster.bundleOf ? { ...each, hasStarted: true } : each,
+    ),
+  }));
+}
+
+/** The replica itself logs what it is waiting for. */
+async function awaitLeader(
+  paths: DataPaths,
+  listenAddress: string,
+  { clock, random }: ServiceContext,
+  signal: AbortSignal,
+): Promise<void> {
+  const { network } = openStoreAccess({ dataDir: paths.root });
+  const endpoints = [formatAddress(reachable(listenAddress) as HostPort)];
+  const client = createKvClient({ network, endpoints, clock, random });
+  try {
+    while (!signal.aborted) {
+      const [own] = await client.endpointStatus();
+      if (own?.reachable === true && own.status.leaderId !== undefined) return;
+      await delay(clock, LEADER_POLL_MS, signal);
+    }
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,69 @@
+/** The main export, used as its page describes. */
+import { KubeConfig } from '@kubernetes/client-node';
+import t from 'tap';
+import { get1, type Http1Request } from '../../../apiserver/test-support/tls-client';
+import { createApiServer, forbidden, openMemoryStore, standardPlugins } from '../../api-entry';
+import type { AdmissionPlugin } from '../../api-entry';
+
+const CONFIGMAPS = '/api/v1/namespaces/default/configmaps';
+
+t.test('with only a store and a plugin, it serves the API under RBAC', async (t) => {
+  const plugin: AdmissionPlugin = {
+    name: 'NoTemp',
+    resources: ['configmaps'],
+    validate: ({ resource, name }) =>
+      name === 'temp' ? Promise.reject(forbidden(resource, name, 'no')) : Promise.resolve(),
+  };
+  await using store = await openMemoryStore();
+  await using api = createApiServer({
+    kv: store.kv,
+    admissionPlugins: (parts) => [...standardPlugins(parts), plugin],
+    limits: { shutdownWatchSpreadMs: 0 },
+  });
+  await api.start();
+  const { url, ca, kubeconfig } = await api.listen();
+  const config = new KubeConfig();
+  config.loadFromString(kubeconfig);
+  const { certData = '', keyData = '' } = config.getCurrentUser()!;
+  const admin = { pair: { certificate: atob(certData), key: atob(keyData) } };
+  const target = { port: Number(new URL(url).port), authority: ca };
+  const create = async (user: Http1Request, name: string, path = CONFIGMAPS) => {
+    const body = JSON.stringify({ metadata: { name } });
+    return (await get1(target, { ...user, method: 'POST', path, body })).status;
+  };
+  t.equal(await create(admin, 'kept'), 201);
+  t.equal(await create(admin, 'temp'), 403, 'the added plugin');
+  t.equal(await create(admin, 'a', CONFIGMAPS.replace('default', 'none')), 404, 'a standard one');
+  t.equal(await create({}, 'anonymous'), 403, 'RBAC');
+  await t.rejects(api.listen({ port: target.port }), /address already in use/);
+  await t.rejects(api.listen({ port: '80' } as never), /"port" must be a port number/);
+});
+
+t.test('parsed flags may come along with what they configure', async (t) => {
+  await using store = await openMemoryStore();
+  const flags = { port: 0, anonymousAuth: false, encryption: null, limits: { retired: 1 } };
+  await using api = createApiServer({ ...flags, kv: store.kv, allowAnonymous: 0 } as never);
+  await api.start();
+  const { url, ca } = await api.listen();
+  const target = { port: Number(new URL(url).port), authority: ca };
+  t.equal((await get1(target, { path: '/api' })).status, 401);
+});
+
+t.test('a wrong option is a TypeError that names it', async (t) => {
+  await using store = await openMemoryStore();
+  for (const [extra, message] of [
+    [{ kv: undefined }, /"kv" must be a store/],
+    [{ kv: store }, /"kv" must be a store/],
+    [{ anonymousAuth: false }, /unknown option "anonymousAuth"/],
+    [{ allowAnonymous: 'false' }, /"allowAnonymous" must be true or false/],
+    [{ authenticators: [] }, /"authenticators" must be a function/],
+    [{ controllers: ['*'] }, /"controllers" must be an array of/],
+    [{ limits: { requestTimeoutMs: '5s' } }, /limits: "requestTimeoutMs" must be a number/],
+    [{ authoriser: () => undefined }, /unknown option "authoriser"/],
+    [{ control: { faults: 'no' } }, /control: "faults" must be/],
+    [{ undecodable: true }, /"undecodable" must be 'reject' or 'report' or 'allow'/],
+  ] as const) {
+    const options = { kv: store.kv, ...extra };
+    t.throws(() => createApiServer(options as never), { name: 'TypeError', message });
+  }
+});

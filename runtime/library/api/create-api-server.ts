@@ -1,0 +1,93 @@
+/** The public `createApiServer`: validates its options, and fills in the missing parts. */
+import * as apiserver from '../../../apiserver';
+import type { AdmissionParts, AdmissionPlugin } from '../../../apiserver/admission';
+import {
+  mastersAuthorizer,
+  rbacAuthorizer,
+  ServiceAccountAuthenticator,
+  unionAuthorizer,
+  X509Authenticator,
+} from '../../../apiserver/auth';
+import { STRINGS } from '../../../base/arguments/check-fields';
+import { essential, readFields } from '../../../base/arguments/read-fields';
+import {
+  isCertificate,
+  readApiFile,
+  RealClock,
+  requestedOrganizations,
+  systemRandom,
+} from '../../../base/node';
+import { nullLogger } from '../../../base/ports/logger';
+import { simulatedWorkloads } from '../../../workloads';
+import { serviceAccountTokens } from '../../memory/start-memory-server';
+import { listen, type Endpoint, type EndpointOptions } from './listen';
+import { readOptions, type CreateApiServerOptions } from './options';
+
+/** An API server that can open its own ports. `close` closes them. */
+export interface ListeningApiServer extends apiserver.ApiServer {
+  /** Serves the API over HTTPS, with certificates that are generated for this call. */
+  listen(options?: EndpointOptions): Promise<Endpoint>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+type PluginParts = Parameters<typeof apiserver.standardPlugins>[0];
+
+/** Kubernetes' default admission plugins, changed by `selection`, in Kubernetes' order. */
+export function standardPlugins(
+  parts: AdmissionParts & Partial<PluginParts>,
+  selection: apiserver.PluginSelection = {},
+): readonly AdmissionPlugin[] {
+  const names = readFields('standardPlugins', selection, {
+    enableAdmissionPlugins: essential(STRINGS),
+    disableAdmissionPlugins: essential(STRINGS),
+  });
+  const { certificates = { isCertificate, requestedOrganizations } } = parts;
+  return apiserver.standardPlugins({ ...parts, certificates }, names);
+}
+
+/**
+ * Assembles an API server on the store `kv`; nothing runs before `start`. By default it accepts
+ * client certificates and service account tokens, enforces RBAC, and runs the standard admission
+ * plugins and all controllers.
+ */
+export function createApiServer(given: CreateApiServerOptions): ListeningApiServer {
+  const options = withDefaults(readOptions(given));
+  const api = apiserver.createApiServer(options);
+  const ports: apiserver.ApiHttpServer[] = [];
+  const close = async (): Promise<void> => {
+    await api.close();
+    await Promise.all(ports.splice(0).map((http) => http.close()));
+  };
+  return {
+    ...api,
+    listen: async (where = {}) => {
+      const { endpoint, http } = await listen(api, options, where);
+      ports.push(http);
+      return endpoint;
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions {
+  const { clock = new RealClock(), serviceAccountTokens: tokens = serviceAccountTokens() } = given;
+  const { workloads } = given;
+  const defaultAuthenticators: apiserver.ApiServerOptions['authenticators'] = (parts) => [
+    new X509Authenticator(),
+    new ServiceAccountAuthenticator({ ...parts, tokens }),
+  ];
+  return {
+    ...given,
+    clock,
+    workloads: workloads ? simulatedWorkloads(workloads === true ? {} : workloads) : undefined,
+    random: given.random ?? systemRandom().random,
+    logger: given.logger ?? nullLogger,
+    readApiFile: given.readApiFile ?? readApiFile,
+    serviceAccountTokens: tokens,
+    authenticators: given.authenticators ?? defaultAuthenticators,
+    authorizer:
+      given.authorizer ?? ((parts) => unionAuthorizer(mastersAuthorizer, rbacAuthorizer(parts))),
+    admissionPlugins: given.admissionPlugins ?? ((parts) => standardPlugins(parts)),
+  };
+}

@@ -1,0 +1,119 @@
+/** The options of the public `createApiServer`, and their validation. */
+import { DEFAULT_API_SERVER_LIMITS, type ApiServerOptions as Parts } from '../../../apiserver';
+import { DEFAULT_CACHER_LIMITS } from '../../../apiserver/cacher';
+import { CONTROLLER_NAMES } from '../../../apiserver/controllers';
+import {
+  FUNCTION,
+  isRecord,
+  oneOf,
+  required,
+  type Rule,
+} from '../../../base/arguments/check-fields';
+import {
+  essential,
+  FLAG,
+  orDigits,
+  orFalsy,
+  readFields,
+  type LenientRule,
+} from '../../../base/arguments/read-fields';
+import { offeredBy, rulesOf } from '../../../base/arguments/settings';
+import type { WorkloadOptions } from '../../../workloads';
+import { API_SETTINGS } from '../../settings';
+
+/** The parts and settings of an API server. */
+export interface ApiServerOptions extends Omit<Parts, 'workloads'> {
+  /** Runs the simulated controllers, scheduler and kubelet too; false by default. */
+  readonly workloads?: boolean | WorkloadOptions | undefined;
+}
+
+/** Only the store has no default. */
+export type CreateApiServerOptions = Pick<ApiServerOptions, 'kv'> & Partial<ApiServerOptions>;
+
+const CALLER = 'createApiServer';
+const OBJECT = orFalsy({ expected: 'an object', accepts: isRecord });
+const TEXT: Rule = { expected: 'a string', accepts: (value) => typeof value === 'string' };
+const AMOUNT = orDigits({
+  expected: 'a number that is not negative',
+  accepts: (value) => typeof value === 'number' && value >= 0,
+});
+
+function withMethods(what: string, ...names: readonly string[]): Rule {
+  return {
+    expected: `${what}, with the methods ${names.join(', ')}`,
+    accepts: (value) => isRecord(value) && names.every((name) => typeof value[name] === 'function'),
+  };
+}
+
+function arrayOf(...values: readonly string[]): Rule {
+  const item = oneOf(...values);
+  return {
+    expected: `an array of ${item.expected}`,
+    accepts: (value) => Array.isArray(value) && value.every(item.accepts),
+  };
+}
+
+const CLOCK = withMethods('a clock', 'monotonicMs', 'wallMs', 'after');
+
+/** The aliases are flags of `keelson up`. Parsed flags may come along with what they configure. */
+const RULES: Readonly<Record<keyof ApiServerOptions, LenientRule>> = {
+  kv: required(withMethods('a store', 'get', 'list', 'optimisticPut', 'watch')),
+  clock: CLOCK,
+  clusterClock: CLOCK,
+  random: withMethods('a random source', 'fork'),
+  logger: withMethods('a logger', 'debug', 'info', 'warn', 'error'),
+  readApiFile: FUNCTION,
+  authenticators: essential(FUNCTION, 'tokenFile', 'clientCa'),
+  allowAnonymous: essential(FLAG, 'anonymousAuth', 'anonymous'),
+  authorizer: essential(FUNCTION, 'authorizationMode'),
+  serviceAccountTokens: OBJECT,
+  admissionPlugins: essential(FUNCTION, 'enableAdmissionPlugins', 'disableAdmissionPlugins'),
+  control: OBJECT,
+  limits: OBJECT,
+  cacheLimits: OBJECT,
+  keyPrefix: essential(TEXT),
+  name: TEXT,
+  authorities: OBJECT,
+  frontProxy: OBJECT,
+  emptyNamespaces: FLAG,
+  controllers: essential(arrayOf(...CONTROLLER_NAMES)),
+  workloads: {
+    expected: 'a boolean or an object',
+    accepts: (value) => typeof value === 'boolean' || isRecord(value),
+  },
+  leadership: withMethods('an election', 'run'),
+  whenPopulated: FUNCTION,
+  bootstrap: arrayOf('defaults', 'keptObjects'),
+  https: OBJECT,
+  apiserverCount: AMOUNT,
+  withoutCache: FLAG,
+  encryption: essential(OBJECT, 'encryptionProviderConfig'),
+  undecodable: oneOf('reject', 'report', 'allow'),
+  auditLog: essential(OBJECT, 'auditLogPath'),
+  flags: OBJECT,
+  ...rulesOf(offeredBy(API_SETTINGS, 'library')),
+};
+
+/** The rules of the options that are objects of options. */
+const NESTED_RULES = {
+  limits: amounts(DEFAULT_API_SERVER_LIMITS),
+  cacheLimits: amounts(DEFAULT_CACHER_LIMITS),
+  authorities: { clients: TEXT, serving: TEXT },
+  control: { faults: FLAG, members: OBJECT, routes: FUNCTION, onWrite: FUNCTION },
+};
+
+/** Returns the known options. Throws a `TypeError` that names the first wrong one. */
+export function readOptions(given: CreateApiServerOptions): CreateApiServerOptions {
+  const options = readFields(CALLER, given, RULES);
+  const nested = Object.entries(NESTED_RULES)
+    .filter(([name]) => name in options)
+    .map(([name, rules]) => {
+      const fields = options[name as keyof typeof NESTED_RULES] as object;
+      return [name, readFields(`${CALLER}: ${name}`, fields, rules)] as const;
+    });
+  return { ...options, ...Object.fromEntries(nested) };
+}
+
+function amounts(defaults: object): Record<string, LenientRule> {
+  return Object.fromEntries(Object.keys(defaults).map((name) => [name, AMOUNT]));
+}

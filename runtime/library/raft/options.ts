@@ -1,0 +1,124 @@
+/** The options of `startRaftNode`, and their validation. */
+import { types } from 'node:util';
+import {
+  BOOLEAN,
+  checkArgument,
+  checkFields,
+  isOptions,
+  isRecord,
+  oneOf,
+  required,
+  STRING,
+  type Rule,
+} from '../../../base/arguments/check-fields';
+import type { Logger } from '../../../base/ports/logger';
+import { RAFT_LIMITS } from '../../../raft';
+import type { RaftStateMachine } from '../../../raft/embedded';
+import {
+  ADDRESS,
+  checkPlaintext,
+  NAME,
+  NETWORK_RULES,
+  type NetworkOptions,
+} from './create-network';
+
+/** Receives a message and its fields. `console` fits. */
+export type RaftLogger = Pick<Logger, 'info' | 'warn' | 'error'>;
+
+/** Options of `startRaftNode`. */
+export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State = unknown>
+  extends RaftStateMachine<Command, Result, State>, NetworkOptions {
+  /** See {@link IndexedRaftNodeOptions}. */
+  readonly passIndex?: false | undefined;
+  /** This member's key in `members`. */
+  readonly id: string;
+  /**
+   * `host:port` by id. At the first start these are the voters, and must be the same on all of
+   * them. Afterwards they only supply addresses.
+   */
+  readonly members: Readonly<Record<string, string>>;
+  /** Holds the WAL and the snapshot. It is created if missing, and locked. */
+  readonly directory: string;
+  /** At the first start, waits for `addMember` on an existing cluster instead of founding one. */
+  readonly join?: boolean | undefined;
+  /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */
+  readonly profile?: 'default' | 'up' | 'fast' | undefined;
+  /** How long a request may take, elections included. Default 10 s. */
+  readonly requestTimeoutMs?: number | undefined;
+  /** Takes a snapshot and compacts the log after this many entries. Default 10,000. */
+  readonly snapshotEveryEntries?: number | undefined;
+  /** Writes nothing that keelson 0.3.0 cannot open, so that an upgrade can be undone. */
+  readonly holdFormat?: boolean | undefined;
+  /** By default, warnings and errors go to stderr. */
+  readonly logger?: RaftLogger | undefined;
+}
+
+/** Options of `startRaftNode` for an `apply` that needs the index of each log entry. */
+export interface IndexedRaftNodeOptions<
+  Command = unknown,
+  Result = unknown,
+  State = unknown,
+> extends Omit<StartRaftNodeOptions<Command, Result, State>, 'apply' | 'passIndex'> {
+  readonly passIndex: true;
+  /** See {@link RaftStateMachine.apply}. `index` is the same on every member. */
+  readonly apply: (command: Command, index: number) => Result;
+}
+
+const CALLER = 'startRaftNode';
+
+const SYNCHRONOUS: Rule = required({
+  expected: 'a synchronous function',
+  accepts: (value) => typeof value === 'function' && !types.isAsyncFunction(value),
+});
+
+const POSITIVE_INTEGER: Rule = {
+  expected: 'a positive integer',
+  accepts: (value) => Number.isSafeInteger(value) && Number(value) > 0,
+};
+
+const RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = {
+  id: required(NAME),
+  members: required({ expected: 'an object of "host:port" by id', accepts: isOptions }),
+  directory: required(STRING),
+  apply: SYNCHRONOUS,
+  snapshot: SYNCHRONOUS,
+  restore: SYNCHRONOUS,
+  passIndex: BOOLEAN,
+  join: BOOLEAN,
+  ...NETWORK_RULES,
+  profile: oneOf('default', 'up', 'fast'),
+  requestTimeoutMs: POSITIVE_INTEGER,
+  snapshotEveryEntries: POSITIVE_INTEGER,
+  holdFormat: BOOLEAN,
+  logger: {
+    expected: 'an object with the methods info, warn and error',
+    accepts: (value) =>
+      isRecord(value) &&
+      ['info', 'warn', 'error'].every((name) => typeof value[name] === 'function'),
+  },
+};
+
+/** Throws a `TypeError` that names the first wrong option. */
+export function checkOptions(options: StartRaftNodeOptions): void {
+  checkFields(CALLER, options, RULES);
+  const { id, members, join = false, listen } = options;
+  const entries = Object.entries(members);
+  for (const [name, address] of entries) {
+    checkArgument(CALLER, 'an id in members', name, NAME);
+    checkArgument(CALLER, `members.${name}`, address, ADDRESS);
+    checkPlaintext(CALLER, options, address);
+  }
+  if (listen !== undefined) checkPlaintext(CALLER, options, listen);
+  if (!Object.hasOwn(members, id)) throw invalidMembers(`must include the id "${id}"`);
+  if (new Set(Object.values(members)).size < entries.length) {
+    throw invalidMembers('must have a different address for each member');
+  }
+  if (join && entries.length === 1) throw invalidMembers('must name a member to join');
+  if (!join && entries.length > RAFT_LIMITS.votersMax) {
+    throw invalidMembers(`may name at most ${RAFT_LIMITS.votersMax} voters`);
+  }
+}
+
+function invalidMembers(rule: string): TypeError {
+  return new TypeError(`${CALLER}: "members" ${rule}`);
+}

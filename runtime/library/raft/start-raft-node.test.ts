@@ -1,0 +1,219 @@
+/** `startRaftNode` on real files and sockets. Its logic is tested in `raft/embedded`. */
+import assert from 'node:assert';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { format } from 'node:util';
+import t, { type Test } from 'tap';
+import { WebSocket } from 'ws';
+import { createAuthority, issueCertificate, systemRandom } from '../../../base/node';
+import { freeAddress } from '../../data-dir/data-directory';
+import {
+  createNetwork,
+  startRaftNode,
+  toMemberId,
+  type StartRaftNodeOptions,
+} from '../../raft-entry';
+
+type Options = StartRaftNodeOptions<number, number, number>;
+
+async function setUp(t: Test, ids: readonly string[]) {
+  const root = mkdtempSync(join(tmpdir(), 'keelson-raft-'));
+  const stops: (() => Promise<void>)[] = [];
+  t.teardown(async () => {
+    await Promise.all(stops.map((stop) => stop()));
+    rmSync(root, { recursive: true, force: true });
+  });
+  const members: Record<string, string> = {};
+  const { random } = systemRandom();
+  for (const id of ids) {
+    members[id] = await freeAddress('127.0.0.1', random, new Set(Object.values(members)));
+  }
+  const start = async (id: string, extra: object = {}) => {
+    let count = 0;
+    const node = await startRaftNode({
+      id,
+      members,
+      directory: join(root, id),
+      apply: (n) => (count += n),
+      snapshot: () => count,
+      restore: (saved) => (count = saved),
+      ...(extra as Partial<Options>),
+    } satisfies Options);
+    stops.push(() => node.stop());
+    return Object.assign(node, { count: () => node.read(() => count) });
+  };
+  return { root, members, start };
+}
+
+async function issuer() {
+  const validity = { validDays: 1, nowMs: Date.now() };
+  const ca = await createAuthority({ commonName: 'test', ...validity });
+  return async (...dnsNames: string[]) => {
+    const { certificate, key } = await issueCertificate(ca, {
+      ...validity,
+      commonName: 'member',
+      organizations: [],
+      dnsNames,
+      ipAddresses: [],
+      usages: ['server', 'client'],
+    });
+    return { ca: ca.certificate, cert: Buffer.from(certificate), key };
+  };
+}
+
+t.test('over TLS, a member joins by snapshot and a foreign CA stays out', async (t) => {
+  const { members, start } = await setUp(t, ['a', 'b', 'c']);
+  const [issue, issueForeign] = [await issuer(), await issuer()];
+  const a = await start('a', { members: { a: members['a'] }, tls: await issue('a', 'raft') });
+  t.equal(await a.propose(5), 5);
+  const lines = new Map<string, object>();
+  const log = (message: string, fields: object) => lines.set(message, fields);
+  const logger = { info: log, warn: log, error: log };
+  const b = await start('b', { join: true, logger, tls: await issue('b', 'raft') });
+  await a.addMember('b', members['b']!);
+  t.equal(await b.propose(2), 7);
+  t.equal(await a.count(), 7);
+  t.match(lines.get('receiving a snapshot'), { member: /^b$/, peer: /^a$/ });
+
+  const tls = await issueForeign('c', 'raft');
+  const c = await start('c', { join: true, tls, requestTimeoutMs: 300 });
+  await b.addMember('c', members['c']!, { learner: true });
+  await t.rejects(c.count(), { code: 'RAFT_NO_LEADER', message: /waiting to be added/ });
+  t.match(b.status().members, [
+    { id: 'a', role: 'voter', connectionError: undefined },
+    { id: 'b', role: 'voter' },
+    { id: 'c', role: 'learner', connectionError: String },
+  ]);
+  await t.rejects(start('c', { tls: await issue('b') }), /lacks .* DNS:c, DNS:raft/);
+  await t.rejects(start('c', { tls: { ...tls, key: (await issue('c')).key } }), /does not belong/);
+  await t.rejects(start('c', { tls: { ...tls, ca: 'ca.pem' } }), /"tls.ca" must be the content/);
+});
+
+t.test('a directory is reopened by its own member only, and only if it is whole', async (t) => {
+  const { root, members, start } = await setUp(t, ['a']);
+  const directory = join(root, 'a');
+  const unusable = (message: RegExp) => ({ code: 'RAFT_DIRECTORY_UNUSABLE', message });
+  {
+    await using node = await start('a', { snapshotEveryEntries: 4 });
+    for (let i = 0; i < 10; i++) await node.propose(1);
+    await t.rejects(start('a'), unusable(/locked by process/));
+    const busy = start('a', { directory: join(root, 'other') });
+    await t.rejects(busy, { code: 'NETWORK_ADDRESS_IN_USE' });
+  }
+  const node = await start('a');
+  t.ok(node.status().snapshotIndex > 0);
+  t.equal(await node.count(), 10);
+  await node.stop();
+  t.equal(await node.ended, 'stopped');
+
+  await t.rejects(start('a', { cluster: 'other' }), unusable(/another cluster/));
+  await t.rejects(start('b', { directory, members: { b: members['a'] } }), unusable(/member "a"/));
+  await t.rejects(start('a', { directory: root }), unusable(/needs an empty directory/));
+  const path = join(directory, 'snapshot');
+  const whole = readFileSync(path);
+  writeFileSync(path, Buffer.concat([whole, Buffer.from('0')]));
+  await t.rejects(start('a'), unusable(/snapshot is corrupt/));
+  rmSync(path);
+  await t.rejects(start('a'), /missing.*call removeMember/);
+  writeFileSync(path, whole);
+  rmSync(join(directory, 'wal'), { recursive: true });
+  await t.rejects(start('a'), { code: 'RAFT_LOG_DAMAGED', message: /call removeMember/ });
+});
+
+t.test('a state machine that breaks its contract ends the member, and loses nothing', async (t) => {
+  const { start } = await setUp(t, ['a']);
+  const node = await start('a', { apply: () => Promise.resolve(1) });
+  const ended = t.rejects(node.ended, /apply\(\) must be synchronous/);
+  await t.rejects(node.propose(3), { code: 'RAFT_OUTCOME_UNKNOWN' });
+  await ended;
+  t.equal(await (await start('a')).count(), 3);
+});
+
+t.test('without a logger, failures reach stderr, and a repeated one only once', async (t) => {
+  const printed = t.capture(console, 'error');
+  const { start } = await setUp(t, ['a']);
+  const apply = (n: number) => (n > 0 ? Promise.resolve(n) : assert.fail('not positive'));
+  const node = await start('a', { apply });
+  const ended = t.rejects(node.ended);
+  for (const n of [0, 0, 1]) await t.rejects(node.propose(n));
+  await ended;
+  const lines = printed.args().map((args) => format(...(args as unknown[])));
+  t.equal(lines.filter((line) => /member=a index=\d.*not positive/.test(line)).length, 1);
+  t.match(lines.at(-1), /ERROR keelson\/raft: .*must be synchronous/);
+});
+
+t.test('propose takes a signal, and ignores any other second argument', async (t) => {
+  const node = await (await setUp(t, ['a'])).start('a');
+  await t.rejects(node.propose(9, { signal: AbortSignal.abort() }), { name: 'AbortError' });
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- as a program of 0.3.0 may
+  await Promise.all([1, 2].map(node.propose));
+  for (const extra of [null, { signal: null }, { id: 1 }]) await node.propose(1, extra as never);
+  t.equal(await node.count(), 6);
+});
+
+t.test('a web page cannot connect as a peer', async (t) => {
+  const listener = await createNetwork().listen('127.0.0.1:0', () => ({
+    onFrame: () => undefined,
+    onClose: () => undefined,
+  }));
+  t.teardown(() => listener.close());
+  const open = (options: object) =>
+    once(new WebSocket(`ws://${listener.address}`, 'keelson-raft.v1', options), 'open');
+  await t.resolves(open({}));
+  await t.rejects(open({ origin: 'https://page.invalid' }), /no subprotocol/);
+});
+
+t.test('a wrong option or argument is a TypeError that names it', async (t) => {
+  const { members, start } = await setUp(t, ['a']);
+  const wrong = (message: RegExp) => ({ name: 'TypeError', message });
+  for (const [extra, message] of [
+    [{ dir: 'x' }, /unknown option "dir"/],
+    [{ id: 1 }, /"id" must be a name/],
+    [{ id: 'b' }, /must include the id "b"/],
+    [{ members: ['127.0.0.1:1'] }, /"members" must be an object/],
+    [{ members: { a: 7001 } }, /"members.a" must be "host:port"/],
+    [{ members: { ...members, b: members['a'] } }, /different address/],
+    [{ members: { ...members, b: 'b.invalid:7001' } }, /not a loopback address/],
+    [{ listen: '0.0.0.0:7001' }, /not a loopback address/],
+    [{ insecurePlaintext: 'false' }, /"insecurePlaintext" must be true or false/],
+    [{ join: true }, /must name a member to join/],
+    [{ apply: async () => Promise.resolve() }, /"apply" must be a synchronous function/],
+    [{ restore: undefined }, /"restore" must be/],
+    [{ snapshot: () => new WeakMap() }, /snapshot\(\) is an instance of a class: WeakMap/],
+    [{ snapshot: () => undefined }, /snapshot\(\) is undefined/],
+    [{ snapshot: () => new Map(), holdFormat: true }, /format 2, but "holdFormat" is set/],
+    [{ requestTimeoutMs: '5' }, /"requestTimeoutMs" must be/],
+  ] as const) {
+    await t.rejects(start('a', extra), wrong(message));
+  }
+  const node = await start('a');
+  await t.rejects(node.propose(NaN), wrong(/command is NaN/));
+  await t.rejects(node.propose(Buffer.alloc(3 << 20) as never), { name: 'RangeError' });
+  await t.rejects(node.read(undefined as never), wrong(/"query" must be a function/));
+  await t.rejects(node.addMember('b', 'b.invalid:7001'), wrong(/not a loopback address/));
+  await t.rejects(node.removeMember(1 as never), wrong(/"id" must be/));
+  await t.rejects(node.transferLeadership(1 as never), wrong(/"id" must be/));
+  t.equal(await node.count(), 0);
+  t.throws(() => createNetwork({ tsl: {} } as never), wrong(/unknown option "tsl"/));
+  t.throws(() => toMemberId('a'), wrong(/16 lower-case hex digits/));
+});
+
+t.test('apply gets the index with passIndex, and otherwise only the command', async (t) => {
+  const { root, members } = await setUp(t, ['a']);
+  const common = { id: 'a', members, directory: root, snapshot: () => 0, restore: () => undefined };
+  {
+    const apply = (_: string, isDryRun?: boolean) => isDryRun;
+    await using node = await startRaftNode({ ...common, apply });
+    t.equal(await node.propose('x'), undefined);
+  }
+  await using node = await startRaftNode({
+    ...common,
+    passIndex: true,
+    apply: (_, index) => index,
+  });
+  const before = await node.read(() => node.status().appliedIndex);
+  const index = await node.propose('x');
+  t.ok(index > before && index <= node.status().appliedIndex);
+});

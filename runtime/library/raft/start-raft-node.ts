@@ -1,0 +1,160 @@
+/** Runs a member of a program's own Raft cluster on the real clock, disk and network. */
+import { resolve } from 'node:path';
+import {
+  BOOLEAN,
+  checkArgument,
+  checkFields,
+  FUNCTION,
+  isRecord,
+  SIGNAL,
+} from '../../../base/arguments/check-fields';
+import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
+import { libraryLogger } from '../../../base/node/library-logger';
+import type { LogFields, Logger } from '../../../base/ports/logger';
+import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../../raft';
+import { EmbeddedMember, type EmbeddedOptions, type RaftMember } from '../../../raft/embedded';
+import { memberIdOf } from '../../data-dir/data-directory';
+import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
+import {
+  checkOptions,
+  type IndexedRaftNodeOptions,
+  type RaftLogger,
+  type StartRaftNodeOptions,
+} from './options';
+
+const REQUEST_TIMEOUT_MS = 10_000;
+const SNAPSHOT_EVERY_ENTRIES = 10_000;
+
+/**
+ * Starts one member of a cluster that replicates the given state machine. Resolves once the member
+ * has restored its snapshot and listens; requests wait for a leader.
+ */
+export async function startRaftNode<Command, Result, State>(
+  given:
+    StartRaftNodeOptions<Command, Result, State> | IndexedRaftNodeOptions<Command, Result, State>,
+): Promise<RaftMember<Command, Result>> {
+  const options = given as StartRaftNodeOptions;
+  checkOptions(options);
+  installNativeCrc32();
+  const network = openNetwork('startRaftNode', options, [options.id]);
+  const directory = resolve(options.directory);
+  const disk = new RealDisk(directory);
+  const release = await takeDirectory(disk, directory);
+  try {
+    const member = await EmbeddedMember.open({ ...settingsOf(options), directory, disk, network });
+    return checkedMember(member, options, release) as RaftMember<Command, Result>;
+  } catch (error) {
+    await release();
+    throw error;
+  }
+}
+
+/** Returns how to release it. */
+async function takeDirectory(disk: RealDisk, directory: string): Promise<() => Promise<void>> {
+  await disk.makeDirectory('');
+  const lock = await disk.lock('');
+  if ('release' in lock) return () => disk.close().finally(() => lock.release());
+  throw raftError(
+    'RAFT_DIRECTORY_UNUSABLE',
+    `Cannot use the directory ${directory}: it is locked by ${lock.heldBy ?? 'another process'}`,
+  );
+}
+
+function settingsOf(
+  options: StartRaftNodeOptions | IndexedRaftNodeOptions,
+): Omit<EmbeddedOptions, 'directory' | 'disk' | 'network'> {
+  const { id, apply, snapshot, restore, logger, cluster = DEFAULT_CLUSTER } = options;
+  const clusterId = memberIdOf('cluster', cluster);
+  const idOf = (name: string): MemberId => toMemberId(memberIdOf(clusterId, name));
+  const names = new Map(Object.keys(options.members).map((name) => [idOf(name), name]));
+  const clock = new RealClock();
+  return {
+    clusterId,
+    name: id,
+    members: new Map(Object.entries(options.members)),
+    idOf,
+    isJoining: options.join === true,
+    machine: { apply, snapshot, restore },
+    passIndex: options.passIndex === true,
+    settings: {
+      ...RAFT_PROFILES[options.profile ?? 'default'],
+      maxLearners: RAFT_LIMITS.learnersMax,
+    },
+    requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
+    snapshotEveryEntries: options.snapshotEveryEntries ?? SNAPSHOT_EVERY_ENTRIES,
+    holdFormat: options.holdFormat === true,
+    isMutuallyAuthenticated: options.tls !== undefined,
+    clock,
+    random: systemRandom().random,
+    logger: adaptLogger(logger ?? libraryLogger('keelson/raft', clock), names, { member: id }),
+  };
+}
+
+/** Shows peers by the ids that the program chose, where `names` has them. */
+function adaptLogger(
+  logger: RaftLogger,
+  names: ReadonlyMap<unknown, string>,
+  common: LogFields,
+): Logger {
+  const complete = (fields: LogFields = {}): LogFields => {
+    const peer = names.get(fields['peer']);
+    return { ...common, ...fields, ...(peer !== undefined && { peer }) };
+  };
+  return {
+    debug: () => undefined,
+    info: (message, fields) => logger.info(message, complete(fields)),
+    warn: (message, fields) => logger.warn(message, complete(fields)),
+    error: (message, fields) => logger.error(message, complete(fields)),
+    with: (fields) => adaptLogger(logger, names, complete(fields)),
+  };
+}
+
+/** Anything else is ignored, as it was in 0.3.0: `commands.map(node.propose)` passes a number. */
+function signalOf(extra: unknown): AbortSignal | undefined {
+  const signal = isRecord(extra) ? extra['signal'] : undefined;
+  return SIGNAL.accepts(signal) ? (signal as AbortSignal) : undefined;
+}
+
+/** Validates arguments, and releases the directory when the member ends. */
+function checkedMember(
+  member: EmbeddedMember,
+  options: StartRaftNodeOptions,
+  release: () => Promise<void>,
+): RaftMember {
+  const released = member.ended.finally(release);
+  const stop = async (): Promise<void> => {
+    await Promise.allSettled([member.stop(), released]);
+  };
+  return {
+    propose: (command, extra?: unknown) => member.propose(command, { signal: signalOf(extra) }),
+    read: async (query) => {
+      checkArgument('read', 'query', query, FUNCTION);
+      return member.read(query);
+    },
+    addMember: async (id, address, extra = {}) => {
+      checkArgument('addMember', 'id', id, NAME);
+      checkArgument('addMember', 'address', address, ADDRESS);
+      checkFields('addMember', extra, { learner: BOOLEAN });
+      checkPlaintext('addMember', options, address);
+      return member.addMember(id, address, extra);
+    },
+    removeMember: async (id) => {
+      checkArgument('removeMember', 'id', id, NAME);
+      return member.removeMember(id);
+    },
+    snapshot: () => member.snapshot(),
+    transferLeadership: async (id) => {
+      if (id !== undefined) checkArgument('transferLeadership', 'id', id, NAME);
+      return member.transferLeadership(id);
+    },
+    status: () => member.status(),
+    onLeaderChange: (listener) => {
+      checkArgument('onLeaderChange', 'listener', listener, FUNCTION);
+      return member.onLeaderChange(listener);
+    },
+    stop,
+    [Symbol.asyncDispose]: stop,
+    // A promise of its own, so that `stop` does not mark a failure as handled.
+    ended: released.then((ending) => ending),
+  };
+}

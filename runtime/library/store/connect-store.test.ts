@@ -1,0 +1,40 @@
+/** Options of `connectStore`. It runs against real replicas in testing/cluster. */
+import t from 'tap';
+import { connectStore, storeError } from '../../store-entry';
+
+t.test('bad options are rejected by name', (t) => {
+  const endpoints = ['127.0.0.1:1'];
+  const cases = [
+    [{}, /either dataDir or endpoints/],
+    [{ dataDir: 'a', endpoints }, /either dataDir or endpoints/],
+    [{ datadir: 'a' }, /unknown option "datadir"/],
+    [{ endpoints: [] }, /non-empty array/],
+    [{ endpoints: '127.0.0.1:1' }, /non-empty array/],
+    [{ endpoints: ['127.0.0.1'] }, /host:port/],
+    [{ endpoints }, /requires ca, cert, key and peerName/],
+    [{ dataDir: 'a', requestTimeoutMs: '5s' }, /positive number/],
+    ['.keelson', /expected an object of options/],
+    [{ dataDir: 7 }, /"dataDir" must be a non-empty string/],
+    [{ endpoints, insecurePlaintext: 'true' }, /"insecurePlaintext" must be true or false/],
+    [{ endpoints, key: '-----BEGIN PRIVATE KEY-----' }, /"key" must be the path .* content$/],
+    [{ endpoints, ca: Buffer.from('a') }, /"ca" must be the path/],
+  ] as const;
+  for (const [options, message] of cases) {
+    t.throws(() => connectStore(options as never), { name: 'TypeError', message });
+  }
+  t.end();
+});
+
+t.test('an empty TLS option counts as absent', (t) => {
+  const options = { endpoints: ['127.0.0.1:1'], insecurePlaintext: true, ca: '', cert: null };
+  t.doesNotThrow(() => connectStore(options as never).close());
+  t.end();
+});
+
+t.test('storeError rejects what is not a code, and ignores extra fields', (t) => {
+  t.match(storeError('STORE_TIMEOUT', 'late'), { retriable: true, outcome: 'unknown' });
+  t.throws(() => storeError('TIMEOUT' as never, 'late'), /"code" must be a key of STORE_ERRORS/);
+  const options = { retriable: false, status: 503 };
+  t.equal(storeError('STORE_TIMEOUT', 'late', options as never).retriable, false);
+  t.end();
+});

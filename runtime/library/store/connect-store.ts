@@ -1,0 +1,92 @@
+/** A store client for programs: the real network and clock, wired from plain options. */
+import { BOOLEAN, isRecord, STRING } from '../../../base/arguments/check-fields';
+import { orFalsy, readExactFields, type LenientRule } from '../../../base/arguments/read-fields';
+import { parseAddress, RealClock, systemRandom } from '../../../base/node';
+import { StoreClient } from '../../../store/client';
+import { createKvClient } from '../../../store/wire';
+import { openStoreAccess } from '../../client/store-access';
+
+/**
+ * Either the `dataDir` of a local cluster, or `endpoints` with the files `ca`, `cert` and `key`
+ * and the `peerName` in the replicas' certificates.
+ */
+export interface ConnectStoreOptions {
+  // Not derived from `StoreOptions`, whose declarations need `@types/ws`.
+  readonly dataDir?: string;
+  /** Each is `host:port`. */
+  readonly endpoints?: readonly string[];
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly peerName?: string;
+  /** For replicas that run without TLS. */
+  readonly insecurePlaintext?: boolean;
+  /** How long a request may take, failover included. Default 10 s. */
+  readonly requestTimeoutMs?: number;
+}
+
+const OPTION_RULES: Record<keyof ConnectStoreOptions, LenientRule> = {
+  dataDir: STRING,
+  endpoints: {
+    expected: 'a non-empty array of "host:port"',
+    accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
+  },
+  ca: orFalsy(STRING),
+  cert: orFalsy(STRING),
+  key: orFalsy(STRING),
+  peerName: orFalsy(STRING),
+  insecurePlaintext: orFalsy(BOOLEAN),
+  requestTimeoutMs: {
+    expected: 'a positive number',
+    accepts: (value) => Number.isFinite(value) && Number(value) > 0,
+  },
+};
+
+/**
+ * A client of a cluster's replicas. It connects at its first request, fails over, and follows
+ * membership changes. Close it when done, or declare it with `await using`.
+ */
+export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
+  const options = readOptions(given);
+  const { dataDir = '', requestTimeoutMs } = options;
+  const { network, endpoints } = openStoreAccess({ ...options, dataDir });
+  const clock = new RealClock();
+  const kv = createKvClient({
+    network,
+    endpoints,
+    clock,
+    random: systemRandom().random,
+    followsMembers: true,
+    ...(requestTimeoutMs !== undefined && { requestTimeoutMs }),
+  });
+  return new StoreClient(kv, clock);
+}
+
+function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {
+  // First, because the other messages show the value, which may be a private key.
+  if (isRecord(given)) rejectPem(given);
+  const options = readExactFields('connectStore', given, OPTION_RULES);
+  const { dataDir, endpoints, ca, cert, key, peerName } = options;
+  if ((dataDir === undefined) === (endpoints === undefined)) {
+    throw new TypeError('connectStore: pass either dataDir or endpoints');
+  }
+  if (endpoints === undefined || options.insecurePlaintext === true) return options;
+  if ([ca, cert, key, peerName].includes(undefined)) {
+    throw new TypeError(
+      'connectStore: endpoints requires ca, cert, key and peerName, or insecurePlaintext',
+    );
+  }
+  return options;
+}
+
+function rejectPem(options: Readonly<Record<string, unknown>>): void {
+  for (const name of ['ca', 'cert', 'key']) {
+    const value = options[name];
+    if (!ArrayBuffer.isView(value) && !String(value).includes('-----BEGIN')) continue;
+    throw new TypeError(`connectStore: "${name}" must be the path of a PEM file, not its content`);
+  }
+}
+
+function isAddress(value: unknown): boolean {
+  return typeof value === 'string' && parseAddress(value) !== undefined;
+}

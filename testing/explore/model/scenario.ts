@@ -1,0 +1,66 @@
+/** A scenario as it was read from its file. docs/explore.md describes the format. */
+import type { JsonObject } from '../../../apiserver/machinery/object';
+import type { Manifest } from '../../../runtime/memory/manifests/manifest';
+
+/** One object, with its resource as a user types it. */
+export interface StepTarget {
+  readonly resource: string;
+  readonly namespace: string | undefined;
+  readonly name: string;
+}
+
+/** What a `wait` step waits for. */
+export type WaitCondition =
+  | { readonly kind: 'deleted' }
+  | { readonly kind: 'fields'; readonly fields: JsonObject }
+  | { readonly kind: 'condition'; readonly type: string; readonly status: string };
+
+/** What a step does. */
+export type StepAction =
+  | { readonly kind: 'apply'; readonly manifests: readonly Manifest[] }
+  | { readonly kind: 'patch'; readonly target: StepTarget; readonly patch: JsonObject }
+  | { readonly kind: 'delete'; readonly targets: readonly (StepTarget | Manifest)[] }
+  | { readonly kind: 'wait'; readonly target: StepTarget; readonly until: WaitCondition }
+  | { readonly kind: 'run'; readonly script: string };
+
+/** An action of the administrator. */
+export type Step = StepAction & {
+  /** From 1. Step 0 is the start of the operator. */
+  readonly number: number;
+  /** Such as `apply site.yaml`. */
+  readonly title: string;
+  /** `file:line`. */
+  readonly location: string;
+};
+
+/** All but the timeout count idle time only, so they hold on a loaded machine. */
+export interface Timing {
+  /** After this long without activity, the operator is quiet. */
+  readonly quietMs: number;
+  /** How long a quiet operator is given to correct a wrong state. */
+  readonly patienceMs: number;
+  /** Added to the patience in the replay that confirms a failure. */
+  readonly retryDelayMs: number;
+  /** The limit on one step, in real time. The waits above do not use it up. */
+  readonly timeoutMs: number;
+}
+
+/** A validated scenario. */
+export interface Scenario {
+  readonly file: string;
+  readonly manifests: readonly Manifest[];
+  readonly workloads: boolean | readonly string[];
+  readonly controllers: boolean | readonly string[];
+  /** The operator's identity. Without one, it has all permissions. */
+  readonly serviceAccount: { readonly namespace: string; readonly name: string } | undefined;
+  /** Kinds and fields, such as `Pod` and `Site.status.lastSync`. */
+  readonly ignore: ReadonlySet<string>;
+  readonly timing: Timing;
+  readonly steps: readonly Step[];
+}
+
+/** `step 2 (apply site.yaml)`, or `the start`. */
+export function describeStep({ steps }: Pick<Scenario, 'steps'>, number: number): string {
+  const step = steps.find((each) => each.number === number);
+  return step === undefined ? 'the start' : `step ${number} (${step.title})`;
+}

@@ -1,0 +1,150 @@
+/** Performs the steps of a scenario, as the administrator. */
+import { dirname } from 'node:path';
+import { CommandError } from '../../../base/failure';
+import type { Manifest } from '../../../runtime/memory/manifests/manifest';
+import { ApiStatusError } from '../../../runtime/client/objects/object-client';
+import {
+  targetOf,
+  type AnyObject,
+  type ObjectTarget,
+} from '../../../runtime/client/objects/object-target';
+import type { Step, StepTarget } from '../model/scenario';
+import { whyUnmet } from '../model/waits';
+import { describeExit, Process } from './process';
+import type { Recorder } from './recorder';
+import type { Testbed } from './testbed';
+
+/** A step that has begun. */
+export interface RunningStep {
+  /** Set for a shell command. */
+  readonly process?: Process;
+  /** Rejects if the step has failed. */
+  isDone(): Promise<boolean>;
+  /** The command's last output, or what the step is still waiting for. */
+  details(): readonly string[];
+}
+
+/** What steps need. */
+export interface StepContext {
+  readonly testbed: Testbed;
+  readonly recorder: Recorder;
+  readonly scenarioFile: string;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+interface Wait {
+  readonly targets: readonly ObjectTarget[];
+  readonly wasServed: boolean;
+  /** Why the wait for one target goes on; undefined if it is over. */
+  readonly why: (object: AnyObject | undefined, index: number) => string | undefined;
+}
+
+const DONE: RunningStep = { isDone: () => Promise.resolve(true), details: () => [] };
+
+/** Makes the step's writes, or starts its command. */
+export async function beginStep(step: Step, context: StepContext): Promise<RunningStep> {
+  const { objects } = context.testbed;
+  switch (step.kind) {
+    case 'apply':
+      await objects.applyAll(step.manifests, { fieldManager: 'keelson-explore' });
+      return DONE;
+    case 'patch':
+      await objects.mergePatch(objectTarget(step.target), step.patch);
+      return DONE;
+    case 'delete':
+      return beginDelete(step.targets, context);
+    case 'wait':
+      return waitUntil(context, {
+        targets: [objectTarget(step.target)],
+        wasServed: false,
+        why: (object) => whyUnmet(object, step.until),
+      });
+    case 'run':
+      return runShell(step.script, context);
+  }
+}
+
+async function beginDelete(
+  items: readonly (StepTarget | Manifest)[],
+  context: StepContext,
+): Promise<RunningStep> {
+  const { objects, parts } = context.testbed;
+  const targets = items.map((item) => {
+    if (!('object' in item)) return objectTarget(item);
+    const { namespace, ...target } = targetOf('delete', item.object);
+    // An apply, like kubectl, ignores the namespace in the manifest of a cluster-scoped object.
+    const definition = parts.resources.ofKind(target.apiVersion, item.object.kind ?? '');
+    return definition?.isNamespaced === true && namespace ? { ...target, namespace } : target;
+  });
+  const uids = (await Promise.all(targets.map((target) => objects.get(target)))).map(uidOf);
+  // The deletion of one may take the next with it.
+  for (const target of targets) {
+    await orMissing(objects.delete(target, { propagationPolicy: 'Background' }), {
+      wasServed: true,
+    });
+  }
+  // A controller may create another object with the same name at once.
+  const why: Wait['why'] = (object, index) =>
+    uidOf(object) === uids[index] ? whyUnmet(object, { kind: 'deleted' }) : undefined;
+  return waitUntil(context, { targets, wasServed: true, why });
+}
+
+function objectTarget({ namespace, ...rest }: StepTarget): ObjectTarget {
+  return namespace === undefined ? rest : { ...rest, namespace };
+}
+
+function uidOf(object: AnyObject | undefined): unknown {
+  return (object?.['metadata'] as AnyObject | undefined)?.['uid'];
+}
+
+/** A resource that was served may have gone with its CRD. An unknown one is otherwise misspelt. */
+function orMissing<Result>(
+  request: Promise<Result>,
+  { wasServed }: { readonly wasServed: boolean },
+): Promise<Result | undefined> {
+  return request.catch((error: unknown) => {
+    if (!(error instanceof ApiStatusError)) throw error;
+    const isUnknown = error.message.includes('unknown resource');
+    if (error.status === 404 || (wasServed && isUnknown)) return undefined;
+    throw error;
+  });
+}
+
+function waitUntil(
+  { testbed, recorder }: StepContext,
+  { targets, wasServed, why }: Wait,
+): RunningStep {
+  const read = (target: ObjectTarget): Promise<AnyObject | undefined> =>
+    orMissing(testbed.objects.get(target), { wasServed });
+  let checkedRevision: number | undefined;
+  let unmet: readonly string[] = [];
+  return {
+    isDone: async () => {
+      if (checkedRevision === recorder.revision) return false;
+      checkedRevision = recorder.revision;
+      const objects = await Promise.all(targets.map(read));
+      unmet = targets.flatMap(({ resource, name }, index) => {
+        const reason = why(objects[index], index);
+        return reason === undefined ? [] : [`${resource}/${name} ${reason}`];
+      });
+      return unmet.length === 0;
+    },
+    details: () => unmet,
+  };
+}
+
+async function runShell(script: string, context: StepContext): Promise<RunningStep> {
+  const { testbed, scenarioFile, env } = context;
+  const process = await Process.start({
+    command: ['sh', '-ec', script],
+    cwd: dirname(scenarioFile),
+    env: { ...env, KUBECONFIG: testbed.adminKubeconfig },
+    temporaryDirectory: testbed.directory,
+  });
+  const isDone = (): Promise<boolean> => {
+    const { exit } = process;
+    if (exit === undefined || exit.code === 0) return Promise.resolve(exit !== undefined);
+    return Promise.reject(new CommandError(`the command ${describeExit(exit)}`));
+  };
+  return { process, isDone, details: () => process.lastLines };
+}

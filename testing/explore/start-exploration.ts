@@ -1,0 +1,87 @@
+/** `explore` for a test. It runs in a worker thread, which keeps real timers. */
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { checkFields, isRecord, STRING, STRINGS } from '../../base/arguments/check-fields';
+import { builtPath } from '../../base/node/package-info';
+import type { ExploreReport } from './report/report';
+import { CallThread } from '../thread/call-thread';
+import type { ExploreCalls } from './worker';
+
+/** Options of {@link explore}. Most are named after the flags of `keelson explore`. */
+export interface ExploreOptions {
+  /** The scenario file. */
+  readonly scenario: string | URL;
+  /** The operator: a program and its arguments. No shell is involved. */
+  readonly command: readonly string[];
+  /** The operator's working directory; that of this process by default. */
+  readonly cwd?: string | URL;
+  /** Added to the environment of the operator and of shell steps. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Names of disturbances and ids of plans; all plans by default. */
+  readonly plans?: readonly string[];
+  /** How many runs at once; 1 by default. */
+  readonly jobs?: number;
+  /** No plan starts after this time. */
+  readonly budgetMs?: number;
+}
+
+/** What `keelson explore --output json` prints, and its other two formats. */
+export interface ExploreResult extends ExploreReport {
+  readonly text: string;
+  readonly junit: string;
+}
+
+const PATH = {
+  expected: 'a path or a file URL',
+  accepts: (value: unknown) => STRING.accepts(value) || value instanceof URL,
+};
+
+/**
+ * Runs a scenario with one disturbance after another, and resolves with the findings. It rejects
+ * only if it cannot run. Either way no process is left. See docs/explore.md.
+ */
+export async function explore(options: ExploreOptions): Promise<ExploreResult> {
+  checkOptions(options);
+  const { scenario, cwd, env } = options;
+  const thread = new CallThread<ExploreCalls>(builtPath('testing/explore/worker.ts'));
+  try {
+    return await thread.call('explore', {
+      ...options,
+      scenario: pathOf(scenario),
+      cwd: cwd === undefined ? undefined : pathOf(cwd),
+      env: { ...process.env, ...env },
+    });
+  } finally {
+    await thread.exit();
+  }
+}
+
+function pathOf(path: string | URL): string {
+  return typeof path === 'string' ? resolve(path) : fileURLToPath(path.href);
+}
+
+function checkOptions(options: ExploreOptions): void {
+  checkFields('explore', options, {
+    scenario: { ...PATH, isRequired: true },
+    command: {
+      expected: "an array of a program and its arguments, such as ['node', 'operator.js']",
+      accepts: (value) => STRINGS.accepts(value) && (value as string[]).length > 0,
+      isRequired: true,
+    },
+    cwd: PATH,
+    env: {
+      expected: 'an object of strings',
+      accepts: (value) =>
+        isRecord(value) && Object.values(value).every((each) => typeof each === 'string'),
+    },
+    plans: STRINGS,
+    jobs: {
+      expected: 'an integer from 1 to 64',
+      accepts: (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= 64,
+    },
+    budgetMs: {
+      expected: 'a positive number',
+      accepts: (value) => typeof value === 'number' && value > 0,
+    },
+  });
+}

@@ -1,0 +1,101 @@
+/**
+ * The ControllerRevisions of StatefulSets and DaemonSets.
+ *
+ * A revision holds a strategic merge patch that restores a template. `kubectl rollout undo` applies
+ * it, and compares it byte by byte with a patch that it builds itself, so keys are in Go's order.
+ */
+import { utf8 } from '../../base/encoding/bytes';
+import {
+  CONTROLLER_REVISIONS,
+  controllerRef,
+  keyIn,
+  type Client,
+  type ControllerRevision,
+  type DaemonSet,
+  type Draft,
+  type Lister,
+  type PodTemplateSpec,
+  type StatefulSet,
+} from '../../apiserver/controllers';
+import { objectAt } from '../../apiserver/machinery/fields';
+import { canonicalJson, parseTrustedJson, sameJson } from '../../apiserver/machinery/json';
+import { byAge } from './order';
+import { templateHash } from './template-hash';
+
+/** On a Pod: its revision's hash (DaemonSet) or name (StatefulSet). */
+export const REVISION_LABEL = 'controller-revision-hash';
+const NAME_PREFIX_LENGTH_MAX = 223;
+
+type Owner = StatefulSet | DaemonSet;
+
+/** The revisions of one owner. */
+export interface History {
+  /** The revision that has the owner's template. */
+  readonly latest: ControllerRevision;
+  /** The others, lowest number first. */
+  readonly old: readonly ControllerRevision[];
+  readonly collisionCount: number;
+}
+
+/** Returns the template that a revision restores. */
+export function templateOf(revision: ControllerRevision): PodTemplateSpec {
+  const { metadata, spec } = objectAt(revision.data, 'spec', 'template') as PodTemplateSpec;
+  // Kubernetes before 1.34 wrote `creationTimestamp: null`, which a stored template lacks.
+  const creationTimestamp = metadata?.creationTimestamp ?? undefined;
+  return { metadata: { ...metadata, creationTimestamp }, spec };
+}
+
+function hasTemplate(revision: ControllerRevision, { spec }: Owner): boolean {
+  return sameJson(templateOf(revision), spec.template);
+}
+
+function newRevision(
+  owner: Owner,
+  revision: number,
+  collisionCount: number,
+): Draft<ControllerRevision> {
+  const { metadata, spec } = owner;
+  const patch = { spec: { template: { ...spec.template, $patch: 'replace' } } };
+  const hash = templateHash(patch, collisionCount);
+  const hashLabel = owner.kind === 'DaemonSet' ? REVISION_LABEL : 'controller.kubernetes.io/hash';
+  return {
+    metadata: {
+      name: `${metadata.name.slice(0, NAME_PREFIX_LENGTH_MAX)}-${hash}`,
+      namespace: metadata.namespace,
+      labels: { ...spec.template.metadata?.labels, [hashLabel]: hash },
+      annotations: metadata.annotations,
+      ownerReferences: [controllerRef(owner)],
+    },
+    data: parseTrustedJson(utf8(canonicalJson(patch))),
+    revision,
+  };
+}
+
+/** Makes the owner's template its highest revision: a new one or, in a rollback, an old one. */
+export async function recordTemplate(
+  {
+    client,
+    revisions,
+  }: { readonly client: Client; readonly revisions: Lister<ControllerRevision> },
+  owner: Owner,
+  owned: readonly ControllerRevision[],
+): Promise<History> {
+  const sorted = owned.toSorted((a, b) => a.revision - b.revision || byAge(a, b));
+  const found = sorted.findLast((each) => hasTemplate(each, owner));
+  const old = sorted.filter((each) => each !== found);
+  const revision = (old.at(-1)?.revision ?? 0) + 1;
+  let collisionCount = owner.status.collisionCount ?? 0;
+  if (found !== undefined) {
+    if (found.revision >= revision) return { latest: found, old, collisionCount };
+    const latest = await client.update(CONTROLLER_REVISIONS, { ...found, revision });
+    return { latest, old, collisionCount };
+  }
+  for (; ; collisionCount++) {
+    const draft = newRevision(owner, revision, collisionCount);
+    const holder = revisions.get(keyIn(draft.metadata.namespace, draft.metadata.name ?? ''));
+    // A holder with the same template was left by a deleted owner of the same name.
+    if (holder !== undefined && !hasTemplate(holder, owner)) continue;
+    const latest = holder ?? (await client.create(CONTROLLER_REVISIONS, draft));
+    return { latest, old, collisionCount };
+  }
+}

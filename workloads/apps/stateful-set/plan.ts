@@ -1,0 +1,159 @@
+/**
+ * Decides which Pods a StatefulSet creates and deletes next, and computes its status. Pure.
+ *
+ * Missing Pods come first, then surplus ones go, then outdated ones are replaced from the highest
+ * ordinal down. OrderedReady takes one step at a time and waits for the Pods before it. Parallel
+ * scales at once, but still updates one Pod at a time.
+ */
+import {
+  isPodReady,
+  isPodTerminal,
+  type ControllerRevision,
+  type Pod,
+  type StatefulSet,
+  type StatefulSetStatus,
+} from '../../../apiserver/controllers';
+import { isAvailable } from '../availability';
+import { REVISION_LABEL, type History } from '../history';
+import { BURST_PODS_MAX } from '../pacing';
+import { ordinalsOf } from './identity';
+
+/** What the controller found for one set. */
+export interface Observation {
+  readonly set: StatefulSet;
+  /** By ordinal. */
+  readonly pods: ReadonlyMap<number, Pod>;
+  readonly history: History;
+  readonly nowMs: number;
+}
+
+/** The next step. */
+export interface Plan {
+  readonly creations: readonly number[];
+  readonly deletions: readonly Pod[];
+}
+
+const WAIT: Plan = { creations: [], deletions: [] };
+
+function revisionOf(pod: Pod): string | undefined {
+  return pod.metadata.labels?.[REVISION_LABEL];
+}
+
+function isLive(pod: Pod): boolean {
+  return pod.metadata.deletionTimestamp === undefined;
+}
+
+function isHealthy(pod: Pod, { set, nowMs }: Observation): boolean {
+  const minReadySeconds = set.spec.minReadySeconds ?? 0;
+  return (
+    isLive(pod) && pod.status.phase === 'Running' && isAvailable(pod, { minReadySeconds, nowMs })
+  );
+}
+
+/** The revision that the Pods had before the update in progress. */
+function currentRevision({ set, history }: Observation): ControllerRevision {
+  const isCurrent = ({ metadata }: ControllerRevision): boolean =>
+    metadata.name === set.status.currentRevision;
+  return history.old.find(isCurrent) ?? history.latest;
+}
+
+/** Returns the revision of a new Pod. Below the partition it is not the latest. */
+export function revisionFor(ordinal: number, observed: Observation): ControllerRevision {
+  const { spec, status } = observed.set;
+  const { type, rollingUpdate } = spec.updateStrategy ?? {};
+  // Without a partition, the Pods that the update has not reached yet keep their revision.
+  const unreached = type === 'RollingUpdate' ? (status.currentReplicas ?? 0) : 0;
+  const held = rollingUpdate === undefined ? unreached : (rollingUpdate.partition ?? 0);
+  const isHeld = ordinal < ordinalsOf(observed.set).start + held;
+  return isHeld ? currentRevision(observed) : observed.history.latest;
+}
+
+/** Returns the next step. */
+export function planPods(observed: Observation): Plan {
+  const { set, pods } = observed;
+  const { start, end } = ordinalsOf(set);
+  const surplus = [...pods]
+    .filter(([ordinal]) => ordinal < start || ordinal >= end)
+    .sort(([a], [b]) => b - a)
+    .map(([, pod]) => pod);
+  const isParallel = set.spec.podManagementPolicy === 'Parallel';
+  return isParallel ? parallelPlan(observed, surplus) : orderedPlan(observed, surplus);
+}
+
+function orderedPlan(observed: Observation, surplus: readonly Pod[]): Plan {
+  const { start, end } = ordinalsOf(observed.set);
+  for (let ordinal = start; ordinal < end; ordinal++) {
+    const pod = observed.pods.get(ordinal);
+    if (pod === undefined) return { ...WAIT, creations: [ordinal] };
+    if (isPodTerminal(pod) && isLive(pod)) return { ...WAIT, deletions: [pod] };
+    if (!isHealthy(pod, observed)) return WAIT;
+  }
+  const [highest, ...lower] = surplus;
+  if (highest === undefined) return { ...WAIT, deletions: outdated(observed) };
+  // An unhealthy Pod may go only if it is the only one: a second failure could cost the quorum.
+  const mayGo = isHealthy(highest, observed) || lower.every((pod) => isHealthy(pod, observed));
+  return mayGo && isLive(highest) ? { ...WAIT, deletions: [highest] } : WAIT;
+}
+
+function parallelPlan(observed: Observation, surplus: readonly Pod[]): Plan {
+  const { start, end } = ordinalsOf(observed.set);
+  const creations: number[] = [];
+  for (let ordinal = start; ordinal < end && creations.length < BURST_PODS_MAX; ordinal++) {
+    if (!observed.pods.has(ordinal)) creations.push(ordinal);
+  }
+  const finished = [...observed.pods.values()].filter(isPodTerminal);
+  const deletions = [...new Set([...finished, ...surplus, ...outdated(observed)])].filter(isLive);
+  return { creations, deletions: deletions.slice(0, BURST_PODS_MAX) };
+}
+
+/** The Pod that a rolling update replaces next, if those above it are healthy. */
+function outdated(observed: Observation): Pod[] {
+  const { type, rollingUpdate } = observed.set.spec.updateStrategy ?? {};
+  if (type === 'OnDelete') return [];
+  const { start, end } = ordinalsOf(observed.set);
+  for (let ordinal = end - 1; ordinal >= start + (rollingUpdate?.partition ?? 0); ordinal--) {
+    const pod = observed.pods.get(ordinal);
+    if (pod === undefined) break;
+    if (isLive(pod) && revisionOf(pod) !== observed.history.latest.metadata.name) return [pod];
+    if (!isHealthy(pod, observed)) break;
+  }
+  return [];
+}
+
+/** Returns the status that the set should have. */
+export function statefulSetStatus(observed: Observation): StatefulSetStatus {
+  const { set, history, nowMs } = observed;
+  const { replicas = 1, minReadySeconds = 0, updateStrategy } = set.spec;
+  const pods = [...observed.pods.values()];
+  const ready = pods.filter((pod) => pod.status.phase === 'Running' && isPodReady(pod));
+  const countAt = ({ metadata }: ControllerRevision): number =>
+    pods.filter((pod) => isLive(pod) && revisionOf(pod) === metadata.name).length;
+  const updatedReplicas = countAt(history.latest);
+  // During a scale-down, updated Pods that are surplus must not stand in for outdated ones.
+  const isComplete =
+    updateStrategy?.type === 'RollingUpdate' &&
+    [pods.length, updatedReplicas, ready.length].every((count) => count === replicas);
+  const current = isComplete ? history.latest : currentRevision(observed);
+  return {
+    observedGeneration: set.metadata.generation,
+    replicas: pods.length,
+    readyReplicas: ready.length,
+    currentReplicas: countAt(current),
+    updatedReplicas,
+    currentRevision: current.metadata.name,
+    updateRevision: history.latest.metadata.name,
+    collisionCount: history.collisionCount,
+    conditions: set.status.conditions,
+    availableReplicas: ready.filter((pod) => isAvailable(pod, { minReadySeconds, nowMs })).length,
+  };
+}
+
+/** Returns the revisions beyond the history limit. Those in use do not count towards it. */
+export function expiredRevisions(observed: Observation): ControllerRevision[] {
+  const { set, history, pods } = observed;
+  const limit = set.spec.revisionHistoryLimit ?? Infinity;
+  if (limit < 0 || history.old.length <= limit) return [];
+  const inUse = new Set([set.status.currentRevision, ...[...pods.values()].map(revisionOf)]);
+  const unused = history.old.filter(({ metadata }) => !inUse.has(metadata.name));
+  return unused.slice(0, Math.max(0, unused.length - limit));
+}

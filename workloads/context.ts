@@ -1,0 +1,19 @@
+/** What the simulated controllers are given, beyond what every controller gets. */
+import type { Controller, ControllerContext } from '../apiserver/controllers';
+import type { WorkloadHost } from '../apiserver/workloads';
+import type { NodeOptions } from './node-options';
+
+/** The settings of the simulation. */
+export interface WorkloadOptions {
+  /** The simulated controllers to run; all by default. */
+  readonly controllers?: readonly string[] | undefined;
+  readonly nodes?: NodeOptions | undefined;
+}
+
+/** The dependencies of a simulated controller. */
+export interface SimulationContext extends ControllerContext, WorkloadHost {
+  readonly workloads: WorkloadOptions;
+}
+
+/** Creates a simulated controller for one leadership term. */
+export type SimulatedController = (context: SimulationContext) => Controller;

@@ -1,0 +1,91 @@
+/**
+ * The simulated controllers, which make workloads run without containers (layer 8). They are off
+ * unless a server has the option `workloads`, and the code of each is loaded only if it runs.
+ */
+/* eslint-disable @typescript-eslint/no-require-imports -- `require` is what the bundler follows */
+import type { ControllerFactory } from '../apiserver/controllers';
+import type { WorkloadHost, Workloads } from '../apiserver/workloads';
+import type { SimulatedController, WorkloadOptions } from './context';
+import { checkNodeOptions } from './node-options';
+import { podLimitedClient } from './pod-limit';
+
+export type { SimulationContext, WorkloadOptions } from './context';
+export { checkNodeOptions } from './node-options';
+export type { PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
+
+const kubelet = (): typeof import('./kubelet') =>
+  require('./kubelet') as typeof import('./kubelet');
+
+const apps = (): typeof import('./apps') => require('./apps') as typeof import('./apps');
+const batch = (): typeof import('./batch') => require('./batch') as typeof import('./batch');
+const network = (): typeof import('./network') =>
+  require('./network') as typeof import('./network');
+const storage = (): typeof import('./storage') =>
+  require('./storage') as typeof import('./storage');
+
+/** By the names that turn them off. */
+const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>> = {
+  // Deployments, ReplicaSets, StatefulSets and DaemonSets.
+  deployment: () => apps().deploymentController,
+  replicaset: () => apps().replicaSetController,
+  replicationcontroller: () => apps().replicationController,
+  statefulset: () => apps().statefulSetController,
+  daemonset: () => apps().daemonSetController,
+
+  // Jobs, endpoints, addresses and storage.
+  job: () => batch().jobController,
+  'job-ttl': () => batch().jobTtlController,
+  cronjob: () => batch().cronJobController,
+  endpoints: () => network().endpointsController,
+  endpointslice: () => network().endpointSliceController,
+  'endpointslice-mirroring': () => network().mirroringController,
+  'load-balancer': () => network().loadBalancerController,
+  'ingress-address': () => network().ingressAddressController,
+  'storage-class': () => storage().storageClassController,
+  'volume-binder': () => storage().volumeBinderController,
+  'volume-provisioner': () => storage().volumeProvisionerController,
+  'ephemeral-volume': () => storage().ephemeralVolumeController,
+
+  // Nodes and Pods.
+  nodes: () => kubelet().nodesController,
+  'node-lifecycle': () => kubelet().nodeLifecycleController,
+  scheduler: () => (require('./scheduler') as typeof import('./scheduler')).schedulerController,
+  kubelet: () => kubelet().kubeletController,
+};
+
+/** The names of all simulated controllers. */
+export const SIMULATED_CONTROLLER_NAMES: readonly string[] = Object.keys(SIMULATED_CONTROLLERS);
+
+/** A workload that keeps failing, as one over its quota does, should cost little. */
+const RETRY_MS_MAX = 30_000;
+
+/** The workloads for an API server. */
+export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
+  return {
+    controllers: (host) => loadControllers(options, host),
+    routes: (loopback) => (require('./rules') as typeof import('./rules')).ruleRoutes(loopback),
+    podLogs: (loopback, clock) => kubelet().simulatedLogs(loopback, clock),
+  };
+}
+
+function loadControllers(
+  workloads: WorkloadOptions,
+  host: WorkloadHost,
+): ReadonlyMap<string, ControllerFactory> {
+  checkNodeOptions(workloads.nodes ?? {});
+  const factories = new Map<string, ControllerFactory>();
+  for (const name of workloads.controllers ?? SIMULATED_CONTROLLER_NAMES) {
+    if (!SIMULATED_CONTROLLER_NAMES.includes(name)) {
+      const available = SIMULATED_CONTROLLER_NAMES.join(', ');
+      throw new RangeError(
+        `Controller ${JSON.stringify(name)} is unknown. Available: ${available}.`,
+      );
+    }
+    const create = (SIMULATED_CONTROLLERS[name] as () => SimulatedController)();
+    factories.set(name, (context) => ({
+      retryMsMax: RETRY_MS_MAX,
+      ...create({ ...context, ...host, workloads, client: podLimitedClient(context) }),
+    }));
+  }
+  return factories;
+}

@@ -1,0 +1,219 @@
+/**
+ * The state machine of one container. Pure: its whole state is its ContainerStatus.
+ *
+ *   waiting ──> running ──> terminated ──> running (restart)
+ *    ▲   │                      │             ▲
+ *    └───┘ image or             └─> waiting ──┘
+ *          configuration error      (CrashLoopBackOff)
+ *
+ * A step makes at most one transition, so that watchers see each state. Events belong to
+ * transitions, so a step that changes nothing has none.
+ */
+import type { ContainerStateTerminated, ContainerStatus } from '../../apiserver/controllers';
+import { formatTime, parseTime } from '../../apiserver/machinery/time';
+import { containerId, digestOf, startedMsOf } from './container-id';
+import type { Referenced } from './references';
+import {
+  backoffMs,
+  COMPLETED,
+  endsReplica,
+  isFailing,
+  isRestarted,
+  KILLED_EXIT_CODE,
+  plannedExit,
+  podLabel,
+  REPLICA_LIFE_MS_MIN,
+  type Exit,
+  type PlannedExit,
+  type PodEvent,
+  type SimulatedContainer,
+} from './simulated-container';
+import { startProblem, type StartProblem } from './start-problems';
+
+/** A container with its next status. */
+export interface Step extends SimulatedContainer {
+  readonly events?: readonly PodEvent[];
+  /** When time alone causes the next transition. */
+  readonly dueMs?: number;
+}
+
+/** What a step depends on besides the container. */
+export interface Surroundings {
+  readonly nowMs: number;
+  readonly objects: Referenced;
+}
+
+/** Advances a container whose turn to run has come. */
+export function stepContainer(container: SimulatedContainer, around: Surroundings): Step {
+  const { state, lastState } = container.status;
+  if (state?.running !== undefined) return keepRunning(container, around);
+  if (state?.terminated !== undefined && !isRestarted(container, state.terminated.exitCode)) {
+    return container;
+  }
+  const last = state?.terminated ?? lastState?.terminated;
+  return (last && backOff(container, last, around.nowMs)) ?? start(container, last, around);
+}
+
+/** Ends a container for good, because its Pod ends. `exit` applies if it is running. */
+export function stopContainer(container: SimulatedContainer, exit: Exit, nowMs: number): Step {
+  const { status, spec } = container;
+  if (status.state?.terminated !== undefined) return container;
+  if (status.state?.running !== undefined) {
+    const events = [normal('Killing', `Stopping container ${spec.name}`)];
+    return { ...terminate(container, exit, nowMs), events };
+  }
+  const terminated = status.lastState?.terminated ?? {
+    exitCode: KILLED_EXIT_CODE,
+    reason: 'ContainerStatusUnknown',
+    message: 'The container could not be located when the pod was terminated',
+  };
+  return { ...container, status: { ...status, state: { terminated }, lastState: {} } };
+}
+
+function keepRunning(container: SimulatedContainer, around: Surroundings): Step {
+  const { spec, status } = container;
+  const { nowMs } = around;
+  if (status.image !== spec.image) {
+    const stopped = terminate(container, COMPLETED, nowMs);
+    const step = start(stopped, stopped.status.state?.terminated, around);
+    const message = `Container ${spec.name} definition changed, will be restarted`;
+    return { ...step, events: [normal('Killing', message), ...(step.events ?? [])] };
+  }
+  const exit = plannedExit(container, status.restartCount);
+  const isOver = exit !== undefined && nowMs >= exitMs(container, exit);
+  return isOver ? terminate(container, exit, nowMs) : probe(container, nowMs);
+}
+
+/** When a running container exits. */
+function exitMs(container: SimulatedContainer, exit: PlannedExit | undefined): number {
+  if (exit === undefined) return Infinity;
+  const runMsMin = endsReplica(container, exit) ? REPLICA_LIFE_MS_MIN : 0;
+  return startedMsOf(container.status) + Math.max(exit.afterMs, runMsMin);
+}
+
+/** Sets the readiness of a running container. */
+function probe(container: SimulatedContainer, nowMs: number): Step {
+  const { spec, status, rule, role } = container;
+  const startedMs = startedMsOf(status);
+  const exit = plannedExit(container, status.restartCount);
+  const readyMs = rule?.action === 'slow-start' ? startedMs + rule.ms : -Infinity;
+  const isStarting = nowMs < readyMs;
+  // Even an instant of readiness would let a rollout of a crashing image proceed.
+  const exitsAtOnce =
+    exit?.afterMs === 0 &&
+    (exit.exitCode !== 0 || isRestarted(container, 0) || endsReplica(container, exit));
+  const isServing = role === 'app' || role === 'sidecar';
+  const ready = isServing && !isStarting && !exitsAtOnce && rule?.action !== 'never-ready';
+  const started = !exitsAtOnce && !(isStarting && spec.startupProbe !== undefined);
+  const resources = {
+    resources: spec.resources ?? {},
+    allocatedResources: spec.resources?.requests,
+  };
+  return {
+    ...container,
+    status: { ...status, ...resources, ready, started },
+    events: rule?.action === 'never-ready' && status.ready ? [UNHEALTHY] : [],
+    dueMs: Math.min(isStarting ? readyMs : Infinity, exitMs(container, exit)),
+  };
+}
+
+const UNHEALTHY: PodEvent = {
+  type: 'warning',
+  reason: 'Unhealthy',
+  message: 'Readiness probe failed: simulated by a never-ready rule',
+};
+
+function terminate(container: SimulatedContainer, exit: Exit, nowMs: number): Step {
+  const { status, role } = container;
+  const terminated = {
+    exitCode: exit.exitCode,
+    reason: exit.reason,
+    message: exit.message,
+    startedAt: status.state?.running?.startedAt,
+    finishedAt: formatTime(nowMs),
+    containerID: status.containerID,
+  };
+  const ready = role === 'init' && exit.exitCode === 0;
+  return { ...container, status: { ...status, state: { terminated }, ready, started: false } };
+}
+
+/** Undefined if the container may restart now. Unlike a kubelet, this knows when a fix has come. */
+function backOff(
+  container: SimulatedContainer,
+  last: ContainerStateTerminated,
+  nowMs: number,
+): Step | undefined {
+  const { pod, spec, status } = container;
+  const wouldRepeat =
+    last.exitCode === 0
+      ? plannedExit(container, status.restartCount + 1) !== undefined
+      : isFailing(container);
+  const delayMs = backoffMs(status.restartCount, last);
+  const dueMs = (parseTime(last.finishedAt ?? '') ?? 0) + delayMs;
+  if (!wouldRepeat || status.image !== spec.image || nowMs >= dueMs) return undefined;
+  const seconds = delayMs / 1000;
+  const delay = seconds < 60 ? `${seconds}s` : `${Math.floor(seconds / 60)}m${seconds % 60}s`;
+  const event = `Back-off restarting failed container ${spec.name} in pod ${podLabel(pod)}`;
+  const problem: StartProblem = {
+    reason: 'CrashLoopBackOff',
+    message: `back-off ${delay} restarting failed container=${spec.name} pod=${podLabel(pod)}`,
+    events: [{ type: 'warning', reason: 'BackOff', message: event }],
+  };
+  return { ...wait(container, last, problem), dueMs };
+}
+
+function wait(
+  container: SimulatedContainer,
+  last: ContainerStateTerminated | undefined,
+  { reason, message, events }: StartProblem,
+): Step {
+  const { status, spec } = container;
+  const known = status.state?.waiting;
+  return {
+    ...container,
+    status: {
+      ...status,
+      image: spec.image ?? '',
+      state: { waiting: { reason, message } },
+      lastState: { terminated: last },
+      ready: false,
+      started: false,
+    },
+    events: known?.reason === reason && known.message === message ? [] : events,
+  };
+}
+
+function start(
+  container: SimulatedContainer,
+  last: ContainerStateTerminated | undefined,
+  { nowMs, objects }: Surroundings,
+): Step {
+  const problem = startProblem(container, objects);
+  if (problem !== undefined) return wait(container, last, problem);
+  const { pod, spec, rule } = container;
+  const { name, image = '' } = spec;
+  const restartCount = container.status.restartCount + (last === undefined ? 0 : 1);
+  const status: ContainerStatus = {
+    name,
+    image,
+    imageID: image.includes('@')
+      ? image
+      : `${image.replace(/:[^:/]*$/, '')}@sha256:${digestOf(image)}`,
+    containerID: containerId(`${pod.metadata.uid}/${name}/${restartCount}`, nowMs),
+    restartCount,
+    state: { running: { startedAt: formatTime(nowMs) } },
+    lastState: { terminated: last },
+    ready: false,
+  };
+  const events = [
+    normal('Pulled', `Container image "${image}" already present on machine`),
+    normal('Created', `Created container: ${name}`),
+    normal('Started', `Started container ${name}`),
+    ...(rule?.action === 'never-ready' ? [UNHEALTHY] : []),
+  ];
+  return { ...probe({ ...container, status }, nowMs), events };
+}
+
+function normal(reason: string, message: string): PodEvent {
+  return { type: 'normal', reason, message };
+}

@@ -1,0 +1,185 @@
+/**
+ * The `node-lifecycle` controller does for simulated Nodes what kube-controller-manager's node
+ * lifecycle, taint eviction and Pod garbage collection do:
+ *
+ *   Node fails ─> conditions Unknown ─> taints, Pods not ready ─> eviction after their toleration
+ *
+ * It learns of a failure from the Node's annotation at once, instead of from missing heartbeats.
+ * A key is a Node's name, or `namespace/name` of a Pod.
+ */
+import {
+  conditionOf,
+  isPodActive,
+  isPodReady,
+  isPodTerminal,
+  keyOf,
+  NODES,
+  PODS,
+  sameStatus,
+  watch,
+  type Controller,
+  type EventRecorder,
+  type Lister,
+  type Node,
+  type Pod,
+  type PodCondition,
+  type PodStatus,
+  type Requeue,
+} from '../../apiserver/controllers';
+import { formatTime, parseTime } from '../../apiserver/machinery/time';
+import type { SimulationContext } from '../context';
+import { withConditions } from '../pod-conditions';
+import { hasFailed, isSimulated, nodeNumber } from '../simulated-node';
+import { nodeIp } from './addresses';
+import { HEALTHY_CONDITIONS, withNodeConditions } from './node-objects';
+import { NODE_DEFAULTS } from '../node-options';
+import { currentTaints, evictionMs } from './node-taints';
+
+const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
+
+/** Lets a deletion in progress finish. Its timestamp is cut to whole seconds. */
+const REMOVAL_PATIENCE_MS = 2_000;
+
+const UNKNOWN_CONDITIONS = HEALTHY_CONDITIONS.map(({ type }) => ({
+  type,
+  status: 'Unknown',
+  reason: 'NodeStatusUnknown',
+  message: 'Kubelet stopped posting node status.',
+}));
+
+const EVICTED: PodCondition = {
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'DeletionByTaintManager',
+  message: 'Taint manager: deleting due to NoExecute taint',
+};
+
+const ORPHANED: PodCondition = {
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'DeletionByPodGC',
+  message: 'PodGC: node no longer exists',
+};
+
+/** Creates the `node-lifecycle` controller. */
+export function nodeLifecycleController(context: SimulationContext): Controller {
+  const pods = context.lister(PODS);
+  const lifecycle = new NodeLifecycle(context);
+  return {
+    for: NODES,
+    watches: [
+      watch(PODS, (pod) =>
+        pod.spec.nodeName !== undefined || awaitsRemoval(pod) ? [keyOf(pod)] : [],
+      ),
+      watch(NODES, ({ metadata }) => pods.onNode(metadata.name).map(keyOf)),
+    ],
+    reconcile: (key) => (key.includes('/') ? lifecycle.syncPod(key) : lifecycle.syncNode(key)),
+  };
+}
+
+/**
+ * The API server marks a Pod with a grace period of 0 and then removes it, in two writes. If it
+ * fails between them, the Pod's owner takes the deletion as done and waits for it.
+ */
+function awaitsRemoval({ metadata }: Pod): boolean {
+  return metadata.deletionGracePeriodSeconds === 0 && (metadata.finalizers ?? []).length === 0;
+}
+
+class NodeLifecycle {
+  readonly #context: SimulationContext;
+  readonly #nodes: Lister<Node>;
+  readonly #pods: Lister<Pod>;
+  readonly #events: EventRecorder;
+  readonly #evictionEvents: EventRecorder;
+
+  constructor(context: SimulationContext) {
+    this.#context = context;
+    this.#nodes = context.lister(NODES);
+    this.#pods = context.lister(PODS);
+    this.#events = context.recorder('node-controller');
+    this.#evictionEvents = context.recorder('taint-eviction-controller');
+  }
+
+  async syncNode(name: string): Promise<undefined> {
+    const node = this.#nodes.get(name);
+    if (node === undefined || !isSimulated(node)) return;
+    const { client } = this.#context;
+    if (hasFailed(node) && conditionOf(node, 'Ready')?.status !== 'Unknown') {
+      const conditions = withNodeConditions(node.status, UNKNOWN_CONDITIONS, this.#now());
+      await client.updateStatus(NODES, { ...node, status: { ...node.status, conditions } });
+      this.#events.normal(node, 'NodeNotReady', `Node ${name} status is now: NodeNotReady`);
+      return;
+    }
+    const spec = { ...node.spec, taints: currentTaints(node, this.#now()) };
+    if (!sameStatus(spec, node.spec)) await client.update(NODES, { ...node, spec });
+  }
+
+  async syncPod(key: string): Promise<Requeue | undefined> {
+    const pod = this.#pods.get(key);
+    if (pod !== undefined && awaitsRemoval(pod)) return this.#finishRemoval(pod);
+    const name = pod?.spec.nodeName;
+    if (pod === undefined || name === undefined) return undefined;
+    const node = this.#nodes.get(name);
+    if (node === undefined) {
+      const { count = NODE_DEFAULTS.count } = this.#context.workloads.nodes ?? {};
+      const registersAgain = (nodeNumber(name) ?? Infinity) <= count;
+      // Only the address shows that the Node was a simulated one.
+      if (!registersAgain && pod.status.hostIP === nodeIp(name))
+        await this.#remove(pod, [ORPHANED]);
+      return undefined;
+    }
+    return isSimulated(node) ? this.#syncOnNode(pod, node) : undefined;
+  }
+
+  async #syncOnNode(pod: Pod, node: Node): Promise<Requeue | undefined> {
+    if (hasFailed(node) && isPodReady(pod)) {
+      await this.#setConditions(pod, [{ type: 'Ready', status: 'False' }]);
+      this.#events.warning(pod, 'NodeNotReady', 'Node is not ready');
+      return undefined;
+    }
+    if (pod.metadata.deletionTimestamp !== undefined) {
+      const isOutOfService = node.spec.taints?.some(({ key }) => key === OUT_OF_SERVICE) === true;
+      if (hasFailed(node) && isOutOfService) await this.#remove(pod, []);
+      return undefined;
+    }
+    const leftMs = evictionMs(pod, node) - this.#context.clock.wallMs();
+    if (leftMs > 0) return leftMs === Infinity ? undefined : { requeueAfterMs: leftMs };
+    if (isPodActive(pod)) await this.#setConditions(pod, [EVICTED]);
+    await this.#context.client.delete(PODS, pod);
+    this.#evictionEvents.normal(
+      pod,
+      'TaintManagerEviction',
+      `Marking for deletion Pod ${keyOf(pod)}`,
+    );
+    return undefined;
+  }
+
+  async #finishRemoval(pod: Pod): Promise<Requeue | undefined> {
+    const { client, clock } = this.#context;
+    const markedMs = parseTime(pod.metadata.deletionTimestamp ?? '') ?? 0;
+    const leftMs = markedMs + REMOVAL_PATIENCE_MS - clock.wallMs();
+    if (leftMs > 0) return { requeueAfterMs: leftMs };
+    await client.delete(PODS, pod, { gracePeriodSeconds: 0 });
+    return undefined;
+  }
+
+  /** Ends and removes a Pod that no kubelet will. */
+  async #remove(pod: Pod, conditions: readonly PodCondition[]): Promise<void> {
+    if (!isPodTerminal(pod)) await this.#setConditions(pod, conditions, 'Failed');
+    if (pod.metadata.deletionGracePeriodSeconds === 0) return;
+    await this.#context.client.delete(PODS, pod, { gracePeriodSeconds: 0 });
+  }
+
+  async #setConditions(
+    pod: Pod,
+    updates: readonly PodCondition[],
+    phase: PodStatus['phase'] = pod.status.phase,
+  ): Promise<void> {
+    const status = { ...pod.status, phase, conditions: withConditions(pod, updates, this.#now()) };
+    await this.#context.client.updateStatus(PODS, { ...pod, status });
+  }
+
+  #now(): string {
+    return formatTime(this.#context.clock.wallMs());
+  }
+}

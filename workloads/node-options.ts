@@ -1,0 +1,37 @@
+/** The number and size of the simulated Nodes. */
+import { parseQuantity } from '../apiserver/machinery/quantity';
+
+/** Sizes are per Node. */
+export interface NodeOptions {
+  readonly count?: number | undefined;
+  /** A quantity, such as `4` or `500m`. */
+  readonly cpu?: string | undefined;
+  /** A quantity, such as `16Gi`. */
+  readonly memory?: string | undefined;
+  readonly pods?: number | undefined;
+}
+
+/** Large enough that a chart's requests fit without tuning. */
+export const NODE_DEFAULTS = { count: 3, cpu: '32', memory: '128Gi', pods: 250 } as const;
+
+/** The scheduler examines every Node for every Pod. */
+export const NODES_MAX = 1000;
+
+/** Throws a `RangeError` that names the invalid option. */
+export function checkNodeOptions({ count, cpu, memory, pods }: NodeOptions): void {
+  if (count !== undefined && !(Number.isInteger(count) && count >= 0 && count <= NODES_MAX)) {
+    throw new RangeError(`the number of Nodes must be from 0 to ${NODES_MAX}, got ${count}`);
+  }
+  if (pods !== undefined && !(Number.isSafeInteger(pods) && pods > 0)) {
+    throw new RangeError(`the Pods per Node must be a positive integer, got ${pods}`);
+  }
+  checkQuantity('CPU', cpu, '4 or 500m');
+  checkQuantity('memory', memory, '16Gi');
+}
+
+function checkQuantity(name: string, text: string | undefined, example: string): void {
+  if (text === undefined || (parseQuantity(text)?.nanos ?? 0n) > 0n) return;
+  throw new RangeError(
+    `a Node's ${name} must be a positive quantity such as ${example}, got ${JSON.stringify(text)}`,
+  );
+}

@@ -1,0 +1,45 @@
+/** Events as values, so that a pure plan can say what to record. */
+import {
+  EVENTS,
+  type Client,
+  type EventRecorder,
+  type StoredObject,
+} from '../apiserver/controllers';
+
+/** An Event without its subject. */
+export interface Notice {
+  readonly type: 'normal' | 'warning';
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** A notice of type Normal. */
+export function normal(reason: string, message: string): Notice {
+  return { type: 'normal', reason, message };
+}
+
+/** A notice of type Warning. */
+export function warning(reason: string, message: string): Notice {
+  return { type: 'warning', reason, message };
+}
+
+/** Records something that has just happened. */
+export function announce(events: EventRecorder, object: StoredObject, notice: Notice): void {
+  events[notice.type](object, notice.reason, notice.message);
+}
+
+/**
+ * Records a lasting state, unless an Event already says so. Kubernetes repeats such Events at each
+ * resync; here a waiting object causes no writes, not even when the controllers restart.
+ */
+export async function announceOnce(
+  client: Client,
+  events: EventRecorder,
+  object: StoredObject,
+  notice: Notice,
+): Promise<void> {
+  const { namespace = 'default', uid } = object.metadata;
+  const fieldSelector = `involvedObject.uid=${uid},reason=${notice.reason}`;
+  const stored = await client.list(EVENTS, { namespace, fieldSelector });
+  if (!stored.some(({ message }) => message === notice.message)) announce(events, object, notice);
+}

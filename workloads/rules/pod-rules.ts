@@ -1,0 +1,92 @@
+/** Finds the rule that applies to a container. Pure. */
+import type { Container, Pod } from '../../apiserver/controllers';
+import {
+  labelsSatisfy,
+  parseLabelSelector,
+  type LabelRequirement,
+} from '../../apiserver/machinery/label-selector';
+import type { PodMatch, PodRuleSpec } from './spec';
+
+type Named = Pick<Container, 'name' | 'image'>;
+
+interface CompiledRule {
+  readonly spec: PodRuleSpec;
+  readonly requirements: readonly LabelRequirement[];
+}
+
+/** The actions that are a property of the image, and so affect init containers too. */
+const IMAGE_FAULTS: readonly PodRuleSpec['action'][] = ['crash', 'out-of-memory', 'pull-error'];
+
+/** A set of valid rules. Where several match, the newest applies. */
+export class PodRules {
+  readonly #newestFirst: readonly CompiledRule[];
+
+  /** Takes the rules in the order in which they were added. */
+  constructor(specs: readonly PodRuleSpec[] = []) {
+    this.#newestFirst = specs
+      .map((spec) => ({ spec, requirements: requirementsOf(spec.match?.labels) }))
+      .reverse();
+  }
+
+  /** The rule for a container until its Pod is deleted. */
+  forContainer(pod: Pod, container: Named): PodRuleSpec | undefined {
+    return this.#newestFirst.find(
+      (rule) => rule.spec.action !== 'slow-stop' && applies(rule, pod, container),
+    )?.spec;
+  }
+
+  /** How long a container takes to exit when its Pod is deleted. */
+  stopMs(pod: Pod, container: Named): number {
+    for (const rule of this.#newestFirst) {
+      if (rule.spec.action === 'slow-stop' && applies(rule, pod, container)) return rule.spec.ms;
+    }
+    return 0;
+  }
+}
+
+function applies({ spec, requirements }: CompiledRule, pod: Pod, container: Named): boolean {
+  const { action, match = {} } = spec;
+  const { namespace = '', name, labels = {} } = pod.metadata;
+  const isAppContainer = pod.spec.containers.some((each) => each.name === container.name);
+  const isImageFault = match.image !== undefined && IMAGE_FAULTS.includes(action);
+  return (
+    (isAppContainer || isImageFault || match.container !== undefined) &&
+    matchesAny(match.namespace, [namespace]) &&
+    matchesAny(match.name, [name]) &&
+    matchesAny(match.container, [container.name]) &&
+    matchesAny(match.image, imageNames(container.image ?? '')) &&
+    requirements.every((each) => labelsSatisfy(labels, each))
+  );
+}
+
+function requirementsOf(labels: PodMatch['labels'] = {}): readonly LabelRequirement[] {
+  if (typeof labels === 'string') return parseLabelSelector(labels);
+  return Object.entries(labels).map(([key, value]) => ({ key, operator: 'in', values: [value] }));
+}
+
+/** The image as written, without its digest, and without its tag. */
+function imageNames(image: string): readonly string[] {
+  const [tagged = ''] = image.split('@');
+  const colon = tagged.lastIndexOf(':');
+  return [image, tagged, colon > tagged.lastIndexOf('/') ? tagged.slice(0, colon) : tagged];
+}
+
+function matchesAny(patterns: PodMatch['name'], texts: readonly string[]): boolean {
+  if (patterns === undefined) return true;
+  return [patterns].flat().some((pattern) => texts.some((text) => matchesGlob(pattern, text)));
+}
+
+/** Never backtracks, unlike a regular expression with many `.*`. */
+function matchesGlob(pattern: string, text: string): boolean {
+  const [first = '', ...rest] = pattern.split('*');
+  const last = rest.pop();
+  if (last === undefined) return text === first;
+  if (!text.startsWith(first)) return false;
+  let position = first.length;
+  for (const part of rest) {
+    const found = text.indexOf(part, position);
+    if (found === -1) return false;
+    position = found + part.length;
+  }
+  return text.slice(position).endsWith(last);
+}

@@ -1,0 +1,102 @@
+/**
+ * The scheduling decision for one Pod. Pure and deterministic: filters remove Nodes, in
+ * kube-scheduler's order so that the reasons match, and then each cost breaks the ties of the one
+ * before. kube-scheduler instead adds weighted scores and picks among equals at random.
+ */
+import type { Node, PersistentVolumeClaim, Pod } from '../../apiserver/controllers';
+import { isSimulated, ZONE_LABEL } from '../simulated-node';
+import {
+  domainCounts,
+  type ClusterView,
+  type Cost,
+  type Filter,
+  type Rejection,
+} from './cluster-view';
+import { namedNodes, nodePreference } from './node-affinity';
+import { nodeFilter, portFilter, resourceFilter } from './node-filters';
+import { podAffinityCost, podAffinityFilter } from './pod-affinity';
+import { addCount } from './pod-counts';
+import { untoleratedTaint } from './taints';
+import { spreadCost, spreadFilter } from './topology-spread';
+import { planVolumes } from './volumes';
+
+/** The result of {@link chooseNode}. */
+export type Decision =
+  | { readonly kind: 'unschedulable'; readonly message: string }
+  | {
+      readonly kind: 'chosen';
+      readonly node: string;
+      /** The Pod is bound after these claims are. */
+      readonly delayedClaims: readonly PersistentVolumeClaim[];
+    };
+
+const NOT_NAMED = ["node(s) didn't satisfy plugin(s) [NodeAffinity]"];
+
+/** Picks the best Node that fits, or says why none does. */
+export function chooseNode(pod: Pod, view: ClusterView): Decision {
+  const nodes = [...view.nodes.values()];
+  if (nodes.length === 0) return unschedulable('no nodes available to schedule pods');
+  const volumes = planVolumes(pod, view);
+  if (volumes.kind === 'blocked') {
+    return unschedulable(`0/${nodes.length} nodes are available: ${volumes.reason}.`);
+  }
+  const names = namedNodes(pod.spec);
+  const filters: readonly Filter[] = [
+    ({ metadata }) => (names?.has(metadata.name) === false ? NOT_NAMED : undefined),
+    nodeFilter(pod),
+    portFilter(pod, view),
+    resourceFilter(pod, view),
+    volumes.filter,
+    spreadFilter(pod, view),
+    podAffinityFilter(pod, view),
+  ];
+  const rejections = nodes.map((node) => firstRejection(filters, node));
+  const fitting = nodes.filter((_, i) => rejections[i] === undefined);
+  const [best] = [volumes.cost, ...costsOf(pod, view)].reduce(cheapest, fitting);
+  if (best === undefined)
+    return unschedulable(explain(rejections.filter((each) => each !== undefined)));
+  return { kind: 'chosen', node: best.metadata.name, delayedClaims: volumes.delayed };
+}
+
+function unschedulable(message: string): Decision {
+  return { kind: 'unschedulable', message };
+}
+
+function firstRejection(filters: readonly Filter[], node: Node): Rejection | undefined {
+  for (const filter of filters) {
+    const rejection = filter(node);
+    if (rejection !== undefined) return rejection;
+  }
+  return undefined;
+}
+
+function costsOf(pod: Pod, view: ClusterView): readonly Cost[] {
+  const { spec } = pod;
+  const siblings = view.placements.siblings(pod);
+  return [
+    // A Node that the user created may have no kubelet to run the Pod.
+    (node) => (isSimulated(node) ? 0 : 1),
+    (node) => (untoleratedTaint(spec.tolerations, node.spec.taints, ['PreferNoSchedule']) ? 1 : 0),
+    (node) => -nodePreference(spec, node),
+    podAffinityCost(pod, view),
+    spreadCost(pod, view),
+    ({ metadata: { name } }) => siblings.get(name) ?? 0,
+    domainCounts(view, ZONE_LABEL, [siblings]),
+    ({ metadata: { name } }) => Number(view.placements.requested(name).get('pods') ?? 0n),
+  ];
+}
+
+function cheapest(nodes: readonly Node[], cost: Cost): readonly Node[] {
+  if (nodes.length <= 1) return nodes;
+  const costs = nodes.map(cost);
+  const least = Math.min(...costs);
+  return nodes.filter((_, i) => costs[i] === least);
+}
+
+/** `0/3 nodes are available: 1 Too many pods, 2 node(s) were unschedulable.` */
+function explain(rejections: readonly Rejection[]): string {
+  const counts = new Map<string, number>();
+  for (const reasons of rejections) for (const reason of reasons) addCount(counts, reason, 1);
+  const parts = [...counts].map(([reason, count]) => `${count} ${reason}`).sort();
+  return `0/${rejections.length} nodes are available: ${parts.join(', ')}.`;
+}

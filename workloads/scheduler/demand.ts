@@ -1,0 +1,68 @@
+/** What a Pod occupies on its Node: resources, host ports and claims. Pure. */
+import { amountsOfPod } from '../../apiserver/machinery/amounts';
+import {
+  isControlledBy,
+  keyOf,
+  type PersistentVolumeClaim,
+  type Pod,
+} from '../../apiserver/controllers';
+
+/** A port on a Node. The address `0.0.0.0` stands for all. */
+export interface HostPort {
+  /** Such as `TCP/80`. */
+  readonly port: string;
+  readonly address: string;
+}
+
+/** A claim that one of a Pod's volumes uses. */
+export interface ClaimUse {
+  readonly volume: string;
+  readonly name: string;
+  /** Created from the volume's template, for this Pod alone. */
+  readonly isEphemeral: boolean;
+}
+
+/** The address of a host port without `hostIP`. */
+export const ALL_ADDRESSES = '0.0.0.0';
+
+const ONE_POD = 1_000_000_000n;
+
+/** Positive requests in billionths, with the Pod itself under `pods`. */
+export function requestsOf({ spec }: Pod): ReadonlyMap<string, bigint> {
+  const requests = new Map([['pods', ONE_POD]]);
+  for (const [name, { nanos }] of amountsOfPod(spec, 'requests')) {
+    if (nanos > 0n) requests.set(name, nanos);
+  }
+  return requests;
+}
+
+/** The host ports of the containers and sidecars. */
+export function hostPortsOf({ spec }: Pod): readonly HostPort[] {
+  const sidecars = spec.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? [];
+  return [...sidecars, ...spec.containers]
+    .flatMap(({ ports }) => ports ?? [])
+    .filter(({ hostPort = 0 }) => hostPort > 0)
+    .map(({ protocol = 'TCP', hostPort = 0, hostIP = ALL_ADDRESSES }) => ({
+      port: `${protocol}/${hostPort}`,
+      address: hostIP,
+    }));
+}
+
+/** The claims in the Pod's namespace that its volumes use. */
+export function claimsOf({ metadata, spec }: Pod): readonly ClaimUse[] {
+  return (spec.volumes ?? []).flatMap(({ name: volume, persistentVolumeClaim, ephemeral }) => {
+    const isEphemeral = ephemeral !== undefined;
+    const name = isEphemeral ? `${metadata.name}-${volume}` : persistentVolumeClaim?.claimName;
+    return name === undefined ? [] : [{ volume, name, isEphemeral }];
+  });
+}
+
+/** Set if an ephemeral volume's claim is not the Pod's own, such as that of its predecessor. */
+export function ownershipProblem(
+  pod: Pod,
+  { isEphemeral }: Pick<ClaimUse, 'isEphemeral'>,
+  claim: PersistentVolumeClaim,
+): string | undefined {
+  if (!isEphemeral || isControlledBy(claim, pod)) return undefined;
+  return `PVC ${keyOf(claim)} was not created for pod ${keyOf(pod)} (pod is not owner)`;
+}

@@ -1,0 +1,206 @@
+/**
+ * The `scheduler` controller. A decision is synchronous and enters {@link Placements} before its
+ * binding is sent, so concurrent workers never claim the same capacity. A Pod that does not fit is
+ * tried again only after a change that could help; there is no timer.
+ */
+import {
+  conditionOf,
+  isPodTerminal,
+  keyIn,
+  keyOf,
+  NAMESPACES,
+  NODES,
+  PERSISTENT_VOLUME_CLAIMS,
+  PERSISTENT_VOLUMES,
+  PODS,
+  STORAGE_CLASSES,
+  watch,
+  watchChanges,
+  type Client,
+  type Controller,
+  type EventRecorder,
+  type Lister,
+  type Node,
+  type PersistentVolumeClaim,
+  type Pod,
+  type Watch,
+} from '../../apiserver/controllers';
+import { formatTime } from '../../apiserver/machinery/time';
+import type { SimulationContext } from '../context';
+import { withConditions } from '../pod-conditions';
+import { chooseNode } from './choose-node';
+import type { ClusterView } from './cluster-view';
+import { claimsOf } from './demand';
+import { Placements } from './placements';
+import { SELECTED_NODE } from './volumes';
+
+const SCHEDULER_NAME = 'default-scheduler';
+
+/** Keys that requeue waiting Pods. The queue merges a burst of changes into one pass. */
+const RETRY_ALL = '#all';
+const RETRY_ATTRACTED = '#attracted';
+
+/** Creates the `scheduler` controller. */
+export function schedulerController(context: SimulationContext): Controller {
+  const scheduler = new Scheduler(context);
+  return { watches: scheduler.watches, workers: 16, reconcile: (key) => scheduler.reconcile(key) };
+}
+
+class Scheduler {
+  readonly watches: readonly Watch[];
+  readonly #context: SimulationContext;
+  readonly #client: Client;
+  readonly #events: EventRecorder;
+  readonly #pods: Lister<Pod>;
+  readonly #nodes: Lister<Node>;
+  readonly #lookups: Omit<ClusterView, 'nodes'>;
+  readonly #placements = new Placements();
+  /** The Pods that did not fit, or wait for a volume. */
+  readonly #waiting = new Set<string>();
+  #sortedNodes: ClusterView['nodes'] | undefined;
+
+  constructor(context: SimulationContext) {
+    this.#context = context;
+    this.#client = context.client;
+    this.#events = context.recorder(SCHEDULER_NAME);
+    this.#pods = context.lister(PODS);
+    this.#nodes = context.lister(NODES);
+    const namespaces = context.lister(NAMESPACES);
+    const claims = context.lister(PERSISTENT_VOLUME_CLAIMS);
+    const volumes = context.lister(PERSISTENT_VOLUMES);
+    const classes = context.lister(STORAGE_CLASSES);
+    this.#lookups = {
+      placements: this.#placements,
+      namespaceLabels: (name) => namespaces.get(name)?.metadata.labels ?? {},
+      claim: (namespace, name) => claims.get(keyIn(namespace, name)),
+      volume: (name) => volumes.get(name),
+      volumes: () => volumes.all(),
+      storageClass: (name) => classes.get(name),
+    };
+    const usersOfClaim = this.#pods.index('unscheduled-by-claim', (pod) =>
+      isSchedulable(pod)
+        ? claimsOf(pod).map(({ name }) => keyIn(pod.metadata.namespace, name))
+        : [],
+    );
+    this.watches = [
+      watchChanges(PODS, (previous, current) => this.#podChanged(previous, current)),
+      watch(NODES, () => {
+        this.#sortedNodes = undefined;
+        return [RETRY_ALL];
+      }),
+      watch(PERSISTENT_VOLUME_CLAIMS, (claim) => usersOfClaim(keyOf(claim)).map(keyOf)),
+      watch(PERSISTENT_VOLUMES, () => [RETRY_ALL]),
+      watch(STORAGE_CLASSES, () => [RETRY_ALL]),
+      watch(NAMESPACES, () => [RETRY_ALL]),
+    ];
+  }
+
+  async reconcile(key: string): Promise<undefined> {
+    if (key === RETRY_ALL || key === RETRY_ATTRACTED) {
+      this.#retry(key === RETRY_ALL ? () => true : dependsOnOtherPods);
+      return;
+    }
+    this.#waiting.delete(key);
+    const pod = this.#pods.get(key);
+    if (pod === undefined || !isSchedulable(pod)) return;
+    const reserved = this.#placements.delete(key);
+    const decision = chooseNode(pod, { ...this.#lookups, nodes: this.#nodesByName() });
+    const node = decision.kind === 'chosen' ? decision.node : undefined;
+    if (reserved !== undefined && reserved !== node) this.#context.queue.add(RETRY_ALL);
+    if (decision.kind === 'unschedulable') {
+      this.#waiting.add(key);
+      await this.#reportUnschedulable(pod, decision.message);
+      return;
+    }
+    // The place is held during provisioning too, or all volumes would land on one Node.
+    this.#placements.set(key, pod, decision.node);
+    if (decision.delayedClaims.length === 0) {
+      await this.#bind(pod, decision.node);
+      return;
+    }
+    this.#waiting.add(key);
+    for (const claim of decision.delayedClaims) await this.#selectNode(claim, decision.node);
+  }
+
+  #podChanged(previous: Pod | undefined, current: Pod | undefined): readonly string[] {
+    const key = keyOf(current ?? (previous as Pod));
+    const node = current?.spec.nodeName ?? '';
+    if (current !== undefined && node !== '' && !isPodTerminal(current)) {
+      const wasPlaced = previous?.spec.nodeName !== undefined;
+      const hasChanged = this.#placements.set(key, current, node);
+      return hasChanged ? [wasPlaced ? RETRY_ALL : RETRY_ATTRACTED] : [];
+    }
+    if (current !== undefined && isSchedulable(current)) {
+      const isRecreated = previous?.metadata.uid !== current.metadata.uid;
+      return isRecreated && this.#placements.delete(key) ? [key, RETRY_ALL] : [key];
+    }
+    this.#waiting.delete(key);
+    return this.#placements.delete(key) ? [RETRY_ALL] : [];
+  }
+
+  #retry(isAffected: (pod: Pod) => boolean): void {
+    const pods = [...this.#waiting].flatMap((key) => this.#pods.get(key) ?? []).filter(isAffected);
+    pods.sort((a, b) => (b.spec.priority ?? 0) - (a.spec.priority ?? 0));
+    for (const key of pods.map(keyOf)) {
+      this.#waiting.delete(key);
+      this.#context.queue.add(key);
+    }
+  }
+
+  #nodesByName(): ClusterView['nodes'] {
+    this.#sortedNodes ??= new Map(
+      this.#nodes
+        .all()
+        .map((node) => [node.metadata.name, node] as const)
+        .sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1)),
+    );
+    return this.#sortedNodes;
+  }
+
+  async #bind(pod: Pod, node: string): Promise<void> {
+    const key = keyOf(pod);
+    try {
+      await this.#client.bind(pod, node);
+    } catch (error) {
+      const isBound = (this.#pods.get(key)?.spec.nodeName ?? '') !== '';
+      if (!isBound && this.#placements.delete(key)) this.#context.queue.add(RETRY_ALL);
+      throw error;
+    }
+    this.#events.normal(pod, 'Scheduled', `Successfully assigned ${key} to ${node}`);
+    this.#context.queue.add(RETRY_ATTRACTED);
+  }
+
+  async #selectNode(claim: PersistentVolumeClaim, node: string): Promise<void> {
+    const { annotations, resourceVersion } = claim.metadata;
+    if (annotations?.[SELECTED_NODE] === node) return;
+    const metadata = { resourceVersion, annotations: { [SELECTED_NODE]: node } };
+    await this.#client.patch(PERSISTENT_VOLUME_CLAIMS, claim, { metadata });
+  }
+
+  async #reportUnschedulable(pod: Pod, message: string): Promise<void> {
+    if (conditionOf(pod, 'PodScheduled')?.message === message) return;
+    const conditions = withConditions(
+      pod,
+      [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }],
+      formatTime(this.#context.clock.wallMs()),
+    );
+    await this.#client.updateStatus(PODS, { ...pod, status: { ...pod.status, conditions } });
+    this.#events.warning(pod, 'FailedScheduling', message);
+  }
+}
+
+function isSchedulable(pod: Pod): boolean {
+  const { nodeName = '', schedulerName = SCHEDULER_NAME, schedulingGates = [] } = pod.spec;
+  return (
+    nodeName === '' &&
+    schedulerName === SCHEDULER_NAME &&
+    schedulingGates.length === 0 &&
+    pod.metadata.deletionTimestamp === undefined &&
+    !isPodTerminal(pod)
+  );
+}
+
+/** Whether placing another Pod can make room for this one. */
+function dependsOnOtherPods({ spec }: Pod): boolean {
+  return spec.affinity?.podAffinity !== undefined || spec.topologySpreadConstraints !== undefined;
+}
