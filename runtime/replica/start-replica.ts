@@ -33,6 +33,7 @@ import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace } from './etcd-api';
 import { observeCluster } from './observe-cluster';
+import type { ReplicaPorts } from './ports';
 import { replicaPages, startReplicaListener } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 
@@ -53,6 +54,8 @@ export interface StartReplicaOptions extends RetentionOptions {
   /** Default: the member's address, which is what peers and clients dial. */
   readonly listen?: string;
   readonly metricsListen?: string;
+  /** Separate ports for peers and clients. Requires `members`. */
+  readonly ports?: ReplicaPorts;
 }
 
 /** Times of Raft, by what lies between the members. */
