@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { packageRoot } from '../../base/node/package-info';
-import type { KubectlCase, KubectlGroup } from './kubectl-case';
+import type { KubectlGroup } from './kubectl-case';
 import { reading } from './reading-cases';
 import { writing } from './writing-cases';
 
@@ -26,31 +26,24 @@ export function compatibilityPage(): { readonly committed: string; readonly gene
 }
 
 function section(): string {
-  const works = kubectlGroups.map(({ name, cases }) => {
-    const commands = cases.filter((each) => each.differs === undefined).map(shown);
-    return commands.length === 0 ? '' : `| ${name} | ${[...new Set(commands)].join(', ')} |\n`;
-  });
-  const differs = kubectlGroups
-    .flatMap(({ cases }) => cases)
-    .filter((each) => each.differs !== undefined)
-    .map((each) => `| ${shown(each)} | \`${each.refused ?? ''}\` | ${each.differs ?? ''} |\n`);
+  const cases = kubectlGroups.flatMap((group) => group.cases);
+  const works = cases
+    .filter(({ differs }) => differs === undefined)
+    .map(({ command }) => `\`${command.replace(/ .*/, '')}\``);
+  const differing = cases.flatMap(({ command, differs }) =>
+    differs === undefined ? [] : [`| \`${command}\` | ${differs} |\n`],
+  );
   return [
-    '\n| as in Kubernetes | commands |\n|---|---|\n',
-    ...works,
-    '\n| differs | error | reason |\n|---|---|---|\n',
-    ...differs,
+    `\nThese work as in Kubernetes: ${[...new Set(works)].sort().join(', ')}.\n`,
+    '\n| fails | reason |\n|---|---|\n',
+    ...differing,
     '\n',
   ].join('');
 }
 
-function shown({ command, since }: KubectlCase): string {
-  const code = `\`${command.replaceAll('|', '\\|')}\``;
-  return since === undefined ? code : `${code} (since 1.${String(since)})`;
-}
-
 if (require.main === module) {
   new Command('npm run docs:kubectl --')
-    .description('Regenerate the kubectl tables of docs/compatibility.md.')
+    .description('Regenerate the kubectl section of docs/compatibility.md.')
     .action(() => writeFileSync(path, compatibilityPage().generated))
     .parse();
 }
