@@ -1,0 +1,139 @@
+/**
+ * Derives a member's identity from etcd's bootstrap flags. Every member computes the same ids from
+ * the same `--initial-cluster` and token, so `keelson snapshot restore` and `keelson etcd` need no
+ * coordination. The ids differ from etcd's on purpose: the term starts again after a move, and
+ * clients such as Patroni reject a lower term under a cluster id that they know.
+ */
+import { createHash } from 'node:crypto';
+import { isIP } from 'node:net';
+import { join, resolve } from 'node:path';
+import { CommandError } from '../../../base/failure';
+import { parseAddress } from '../../../base/node';
+import type { ReplicaPeer } from '../../../store/replica';
+import { memberIdOf } from '../../data-dir/data-directory';
+
+/** The flags that etcd and `etcdutl snapshot restore` share. An absent one has etcd's default. */
+export interface BootstrapFlags {
+  readonly name?: string | undefined;
+  readonly dataDir?: string | undefined;
+  readonly initialCluster?: string | undefined;
+  readonly initialClusterToken?: string | undefined;
+  /** Comma-separated. */
+  readonly initialAdvertisePeerUrls?: string | undefined;
+}
+
+/** A URL of one of etcd's flags. */
+export interface EtcdUrl {
+  readonly scheme: 'http' | 'https';
+  /** `host:port`. */
+  readonly address: string;
+}
+
+/** One of the first members of a cluster. */
+export interface EtcdIdentity {
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly name: string;
+  /** All members, this one included, sorted by name. */
+  readonly members: readonly ReplicaPeer[];
+  /** The absolute path of `--data-dir`. */
+  readonly dataDir: string;
+  /** The member directory inside it, which holds `member.json`, the WAL and the state. */
+  readonly directory: string;
+}
+
+const DEFAULT_NAME = 'default';
+const DEFAULT_PEER_URL = 'http://localhost:2380';
+
+/** Throws a `CommandError` if the flags are malformed or contradict each other. */
+export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
+  const { name = DEFAULT_NAME, initialAdvertisePeerUrls = DEFAULT_PEER_URL } = flags;
+  const advertised = parseUrls('initial-advertise-peer-urls', initialAdvertisePeerUrls);
+  const cluster =
+    flags.initialCluster === undefined
+      ? new Map([[name, advertised]])
+      : parseInitialCluster(flags.initialCluster);
+  checkOwnEntry(name, cluster, advertised);
+  const listed = [...cluster]
+    .map(([each, urls]) => ({ name: each, address: peerAddressOf(urls) }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const clusterId = createHash('sha256')
+    .update(JSON.stringify([flags.initialClusterToken ?? 'etcd-cluster', listed]))
+    .digest('hex')
+    .slice(0, 16);
+  const members = listed.map((each) => ({ memberId: memberIdOf(clusterId, each.name), ...each }));
+  return { clusterId, memberId: memberIdOf(clusterId, name), name, members, ...etcdPaths(flags) };
+}
+
+/** Where a member's files are. etcd keeps its own in `member`, so the two never mix. */
+export function etcdPaths(flags: BootstrapFlags): Pick<EtcdIdentity, 'dataDir' | 'directory'> {
+  const dataDir = resolve(flags.dataDir ?? `${flags.name ?? DEFAULT_NAME}.etcd`);
+  return { dataDir, directory: join(dataDir, 'keelson') };
+}
+
+/** Parses the comma-separated URLs of `--flag`. */
+export function parseUrls(flag: string, text: string): readonly EtcdUrl[] {
+  return text.split(',').map((url) => {
+    const [, scheme, address = ''] = /^(https?):\/\/([^/?#@]+)$/.exec(url.trim()) ?? [];
+    if (parseAddress(address) === undefined) {
+      throw new CommandError(
+        `--${flag} must have URLs of the form http://host:port or https://host:port, got "${url}".`,
+      );
+    }
+    return { scheme: scheme === 'https' ? 'https' : 'http', address };
+  });
+}
+
+/** The inverse of {@link parseUrls}, for one URL. */
+export function formatUrl({ scheme, address }: EtcdUrl): string {
+  return `${scheme}://${address}`;
+}
+
+/** Parses `name=URL,name=URL`. A name that is repeated has several URLs. */
+function parseInitialCluster(text: string): ReadonlyMap<string, readonly EtcdUrl[]> {
+  const cluster = new Map<string, readonly EtcdUrl[]>();
+  const addresses = new Set<string>();
+  for (const entry of text.split(',').filter((each) => each.trim() !== '')) {
+    const [, name, url] = /^([^=]+)=(.*)$/s.exec(entry.trim()) ?? [];
+    if (name === undefined || url === undefined) {
+      throw new CommandError(`--initial-cluster must have entries name=URL, got "${entry}".`);
+    }
+    const urls = parseUrls('initial-cluster', url);
+    for (const { address } of urls) {
+      if (addresses.has(address)) throw new CommandError(`--initial-cluster has ${address} twice.`);
+      addresses.add(address);
+    }
+    cluster.set(name, [...(cluster.get(name) ?? []), ...urls]);
+  }
+  return cluster;
+}
+
+/** Peers dial one address of a member. All of them must choose the same. */
+function peerAddressOf(urls: readonly EtcdUrl[]): string {
+  return urls.map(({ address }) => address).reduce((a, b) => (a < b ? a : b));
+}
+
+/** etcd accepts a host name in place of its IP address, so only two IP addresses can conflict. */
+function checkOwnEntry(
+  name: string,
+  cluster: ReadonlyMap<string, readonly EtcdUrl[]>,
+  advertised: readonly EtcdUrl[],
+): void {
+  const own = cluster.get(name);
+  if (own === undefined) {
+    const names = [...cluster.keys()].join(', ');
+    throw new CommandError(`--name is ${name}, but --initial-cluster lists only: ${names}.`);
+  }
+  if (own.length === advertised.length && own.every((a) => advertised.some((b) => mayMatch(a, b))))
+    return;
+  throw new CommandError(
+    `--initial-cluster gives ${name} the URL ${own.map(formatUrl).join(',')}, but ` +
+      `--initial-advertise-peer-urls is ${advertised.map(formatUrl).join(',')}. They must match.`,
+  );
+}
+
+function mayMatch(a: EtcdUrl, b: EtcdUrl): boolean {
+  const [first, second] = [parseAddress(a.address), parseAddress(b.address)];
+  if (a.scheme !== b.scheme || first?.port !== second?.port) return false;
+  return first?.host === second?.host || [first, second].some((at) => isIP(at?.host ?? '') === 0);
+}
