@@ -23,7 +23,7 @@ export interface LogRetention {
 /**
  * Keeps 5,000 entries; releases every 10,000, or at 24 MiB down to 16. At 1,600 objects of 3 KB a
  * second, that covers an outage of 3 s. Limits of 64 and 32 MiB cost a starting member 37 MB more
- * memory (docs/performance.md), and a snapshot is soon cheaper than that many entries.
+ * memory, and a snapshot is soon cheaper than that many entries.
  */
 export const DEFAULT_LOG_RETENTION: LogRetention = {
   catchUpEntries: 5_000,

@@ -47,7 +47,7 @@ const EMPTY_RANGE_KEY = new Uint8Array(33).fill(0xff);
 /**
  * New keys and log records are appended to their namespaces, so each merge rewrites the files where
  * one namespace ends and the next begins. Halving the file size halves that cost. Larger blocks
- * save system calls (docs/performance.md).
+ * save system calls.
  */
 const TABLES = { maxFileSize: 1024 * 1024, blockSize: 16 * 1024 } as const;
 /** The default of 16 KiB cuts chunks short and doubles the cost of a scan. */
