@@ -37,6 +37,18 @@ t.test('the package has the command, the API tables and the licence, and no test
   t.end();
 });
 
+t.test('the package has the examples, without what installing them leaves behind', (t) => {
+  const examples = paths.filter((path) => path.startsWith('examples/'));
+  for (const path of ['README.md', 'package.json', 'operator/operator.test.mjs']) {
+    t.ok(examples.includes(`examples/${path}`), path);
+  }
+  t.strictSame(
+    examples.filter((path) => /node_modules|package-lock|\.tgz$/.test(path)),
+    [],
+  );
+  t.end();
+});
+
 t.test('the package requires only its own files and its dependencies', (t) => {
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     dependencies: object;
