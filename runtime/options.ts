@@ -1,20 +1,17 @@
 /** Options shared by replicas, API servers and clusters. Each field is named after its CLI flag. */
 import type { OptionsOf } from '../base/arguments/settings';
-import type { LogFormat, LogLevel } from '../base/node';
+import type { LOG_SETTINGS } from './cluster-settings';
 import type {
   ACCESS_SETTINGS,
   FEATURE_SETTINGS,
   FILE_SETTINGS,
-  RETENTION_SETTINGS,
   SERVER_SETTINGS,
   WORKLOAD_SETTINGS,
 } from './settings';
+import type { RETENTION_SETTINGS, STORE_CLIENT_SETTINGS } from './store-settings';
 
 /** Log level and format. */
-export interface LogOptions {
-  readonly logLevel: LogLevel;
-  readonly logFormat: LogFormat;
-}
+export type LogOptions = OptionsOf<typeof LOG_SETTINGS>;
 
 /** A replica's storage quota, history retention and storage format. */
 export type RetentionOptions = OptionsOf<typeof RETENTION_SETTINGS>;
@@ -26,15 +23,7 @@ export type ServerOptions = OptionsOf<typeof SERVER_SETTINGS>;
 export type AccessOptions = OptionsOf<typeof ACCESS_SETTINGS>;
 
 /** The store's endpoints and client credentials, given directly or by a data directory. */
-export interface StoreOptions {
-  readonly dataDir: string;
-  readonly endpoints?: readonly string[];
-  readonly ca?: string;
-  readonly cert?: string;
-  readonly key?: string;
-  readonly peerName?: string;
-  readonly insecurePlaintext?: boolean;
-}
+export type StoreOptions = OptionsOf<typeof STORE_CLIENT_SETTINGS> & { readonly dataDir: string };
 
 /** A member of a statically configured cluster. */
 export interface NamedMember {

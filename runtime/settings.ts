@@ -1,7 +1,7 @@
 /**
- * The options of `keelson apiserver`, and those that `up` and `serve` pass to a replica. An entry
- * yields the option's type, its flag, its argument for child processes and its line in `/flagz`,
- * so none may hold a secret. Names are those of Kubernetes and etcd where these have one.
+ * The options of an API server; `store-settings.ts` and `cluster-settings.ts` have the others. An
+ * entry yields the option's type, its flag, its argument for child processes and its line in
+ * `/flagz`, so none may hold a secret. Names are those of Kubernetes and etcd where these have one.
  *
  * `also` offers it elsewhere under the same name: `kit` in `startKeelson` and `startCluster`,
  * `cluster` in `startCluster` alone, `envtest` in `keelson envtest`. `library` passes it on to the
@@ -12,36 +12,10 @@ import type { Settings } from '../base/arguments/settings';
 /** The API server's port, as other local clusters have it. */
 export const DEFAULT_API_PORT = 6443;
 
-/** A replica's storage quota, history retention and storage format. */
-export const RETENTION_SETTINGS = {
-  quotaBytes: {
-    kind: 'bytes',
-    placeholder: '<size>',
-    help: 'storage quota per replica; above it, writes that add data are rejected (default: 2GiB)',
-    min: 1024 ** 2,
-  },
-  compactionKeepRevisions: {
-    kind: 'integer',
-    placeholder: '<n>',
-    help: 'revisions of history that compaction keeps (default: the last 5 minutes)',
-  },
-  /** Progress keeps idle watches within the retained history. */
-  watchProgressNotifyInterval: {
-    kind: 'interval',
-    placeholder: '<time>',
-    help: 'how often idle watches of the store get a progress notification (default: 5s)',
-  },
-  holdFormat: {
-    kind: 'switch',
-    help: 'keep the cluster in its current storage format, so that an upgrade can be undone',
-  },
-} as const satisfies Settings;
-
 /** Authentication and authorization. */
 export const ACCESS_SETTINGS = {
   tokenFile: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'static bearer tokens, one per line: token,user,uid[,"group,..."]',
   },
   authorizationMode: {
@@ -54,7 +28,6 @@ export const ACCESS_SETTINGS = {
   },
   anonymousAuth: {
     kind: 'boolean',
-    placeholder: '<bool>',
     help: 'serve unauthenticated requests as system:anonymous',
     default: true,
     also: ['kit'],
@@ -65,20 +38,17 @@ export const ACCESS_SETTINGS = {
 export const FEATURE_SETTINGS = {
   enableAdmissionPlugins: {
     kind: 'list',
-    placeholder: '<names>',
     help: 'comma-separated admission plugins to run in addition to the default ones',
     also: ['kit'],
   },
   disableAdmissionPlugins: {
     kind: 'list',
-    placeholder: '<names>',
     help: 'comma-separated default admission plugins to turn off',
     also: ['kit'],
   },
   /** `false` is like envtest. */
   controllers: {
     kind: 'selection',
-    placeholder: '<names>',
     help: "comma-separated controllers: '*' runs all, 'name' adds one, '-name' removes one (default: *)",
     also: ['kit'],
   },
@@ -118,7 +88,6 @@ export const WORKLOAD_SETTINGS = {
   },
   nodes: {
     kind: 'integer',
-    placeholder: '<n>',
     help: 'number of simulated Nodes (default: 3)',
     max: 1_000,
     ...OF_WORKLOADS,
@@ -137,7 +106,6 @@ export const WORKLOAD_SETTINGS = {
   },
   nodePods: {
     kind: 'integer',
-    placeholder: '<n>',
     help: 'Pods that fit on each simulated Node (default: 250)',
     min: 1,
     max: 1_000_000,
@@ -154,15 +122,13 @@ export const WORKLOAD_SETTINGS = {
 export const FILE_SETTINGS = {
   encryptionProviderConfig: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'EncryptionConfiguration for encryption at rest; reloaded on change',
   },
   auditLogPath: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'audit log file, or - for stdout; requires --audit-policy-file',
   },
-  auditPolicyFile: { kind: 'file', placeholder: '<file>', help: 'audit policy file' },
+  auditPolicyFile: { kind: 'file', help: 'audit policy file' },
   auditLogMaxsize: {
     kind: 'integer',
     placeholder: '<megabytes>',
@@ -173,7 +139,6 @@ export const FILE_SETTINGS = {
   },
   auditLogMaxbackup: {
     kind: 'integer',
-    placeholder: '<n>',
     help: 'rotated audit logs to keep; 0 keeps all',
     max: 1_000_000,
     default: 0,
@@ -192,13 +157,11 @@ export const API_SETTINGS = {
 export const ETCD_TLS_SETTINGS = {
   etcdCafile: {
     kind: 'file',
-    placeholder: '<file>',
     help: "CA that verifies etcd's certificates (PEM)",
   },
-  etcdCertfile: { kind: 'file', placeholder: '<file>', help: 'client certificate for etcd (PEM)' },
+  etcdCertfile: { kind: 'file', help: 'client certificate for etcd (PEM)' },
   etcdKeyfile: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'private key for --etcd-certfile (PEM)',
   },
 } as const satisfies Settings;
@@ -222,16 +185,14 @@ export const STORAGE_SETTINGS = {
 
 /** The serving certificate and the client CA. By default they come from the data directory. */
 export const TLS_SETTINGS = {
-  tlsCert: { kind: 'file', placeholder: '<file>', help: 'serving certificate (PEM)' },
-  tlsKey: { kind: 'file', placeholder: '<file>', help: 'private key for --tls-cert (PEM)' },
+  tlsCert: { kind: 'file', help: 'serving certificate (PEM)' },
+  tlsKey: { kind: 'file', help: 'private key for --tls-cert (PEM)' },
   rootCaFile: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'CA of --tls-cert, to publish as kube-root-ca.crt (PEM)',
   },
   clientCa: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'CA that verifies client certificates (PEM)',
   },
 } as const satisfies Settings;
@@ -243,17 +204,15 @@ export const SERVICE_ACCOUNT_SETTINGS = {
     kind: 'text',
     placeholder: '<url>',
     help: 'issuer (iss claim) of service account tokens',
-    format: 'issuer',
+    format: 'issuerUrl',
     default: 'https://kubernetes.default.svc.cluster.local',
   },
   serviceAccountSigningKeyFile: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'private key that signs service account tokens (PEM)',
   },
   serviceAccountKeyFile: {
     kind: 'files',
-    placeholder: '<file>',
     help: 'additional key that verifies service account tokens (PEM); repeatable',
   },
 } as const satisfies Settings;
@@ -264,19 +223,17 @@ export const SERVER_SETTINGS = {
     kind: 'text',
     placeholder: '<name>',
     help: 'server name in logs',
-    format: 'name',
+    format: 'memberName',
     default: 'apiserver',
   },
   listen: {
     kind: 'text',
-    placeholder: '<host:port>',
     help: 'listen address',
     format: 'address',
     default: `127.0.0.1:${DEFAULT_API_PORT}`,
   },
   advertise: {
     kind: 'text',
-    placeholder: '<host:port>',
     help: 'address to publish for the kubernetes Service (default: from --listen)',
     format: 'address',
   },
@@ -284,7 +241,6 @@ export const SERVER_SETTINGS = {
   ...SERVICE_ACCOUNT_SETTINGS,
   apiserverCount: {
     kind: 'integer',
-    placeholder: '<n>',
     help: 'API servers that share the store; above 1, a new webhook or policy applies on all at once',
     min: 1,
     max: 1_000,
@@ -297,42 +253,34 @@ export const SERVER_SETTINGS = {
 export const FRONT_PROXY_SETTINGS = {
   proxyClientCertFile: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'client certificate for aggregated API servers (PEM; default: from --data-dir)',
   },
   proxyClientKeyFile: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'private key for --proxy-client-cert-file (PEM)',
   },
   requestheaderClientCaFile: {
     kind: 'file',
-    placeholder: '<file>',
     help: 'CA of --proxy-client-cert-file, published to aggregated API servers (PEM)',
   },
   requestheaderAllowedNames: {
     kind: 'list',
-    placeholder: '<names>',
     help: 'tells aggregated API servers which common names to accept from that CA',
   },
   requestheaderUsernameHeaders: {
     kind: 'list',
-    placeholder: '<names>',
     help: 'tells aggregated API servers where the user is (default: X-Remote-User)',
   },
   requestheaderUidHeaders: {
     kind: 'list',
-    placeholder: '<names>',
     help: 'tells aggregated API servers where the UID is (default: X-Remote-Uid)',
   },
   requestheaderGroupHeaders: {
     kind: 'list',
-    placeholder: '<names>',
     help: 'tells aggregated API servers where the groups are (default: X-Remote-Group)',
   },
   requestheaderExtraHeadersPrefix: {
     kind: 'list',
-    placeholder: '<names>',
     help: 'tells aggregated API servers where extra fields are (default: X-Remote-Extra-)',
   },
 } as const satisfies Settings;

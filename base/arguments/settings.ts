@@ -29,14 +29,14 @@ interface Values {
 /** One option. Its key in a table is its name; its flag is that name in kebab case. */
 export interface Setting {
   readonly kind: keyof Values;
-  /** Follows the flag in the help: `<name>`, or `[name]` if the value may be left out. */
+  /** Replaces the kind's own in the help: `<name>`, or `[name]` if the value may be left out. */
   readonly placeholder?: string;
   readonly help: string;
   readonly default?: string | number | boolean;
   /** The allowed values of a text. */
   readonly choices?: readonly string[];
-  /** A syntax that the command line enforces on a text or list. */
-  readonly format?: 'address' | 'name' | 'issuer' | 'etcdUrls';
+  /** The parser of `cli/flags/parsers.ts` that the command line uses instead of the kind's own. */
+  readonly format?: string;
   /** The bounds of a number, inclusive. */
   readonly min?: number;
   readonly max?: number;

@@ -29,23 +29,3 @@ export function machineApiOptions(): readonly Option[] {
     ).argParser(nameList),
   ];
 }
-
-/** A replica's listeners and timing. */
-export function replicaNetworkOptions(): readonly Option[] {
-  return [
-    new Option(
-      '--listen <host:port>',
-      "replica's listen address, if not the member's advertised one",
-    ).argParser(address),
-    new Option(
-      '--profile <profile>',
-      'Raft timing: up (one host), default (any network), fast (one rack)',
-    )
-      .choices(['up', 'default', 'fast'])
-      .default('default'),
-    new Option(
-      '--metrics-listen <host:port>',
-      "serve the replica's /livez, /readyz, /healthz, /metrics and /version over plain HTTP",
-    ).argParser(address),
-  ];
-}

@@ -40,14 +40,23 @@ export function byteSize(min: number): (text: string) => number {
   };
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+const DAY_MS = 86_400_000;
+const UNIT_MS: Record<string, number> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: DAY_MS };
 
 /** An interval such as `5s`, in milliseconds. */
 export function intervalMs(text: string): number {
   const [, count, unit = ''] = /^(\d+)(ms|s|m|h)$/.exec(text) ?? [];
   const ms = Number(count) * (UNIT_MS[unit] ?? NaN);
-  if (ms >= 100 && ms <= 24 * 3_600_000) return ms;
+  if (ms >= 100 && ms <= DAY_MS) return ms;
   throw new InvalidArgumentError('Must be an integer and a unit (ms, s, m, h), from 100ms to 24h.');
+}
+
+/** An interval of whole seconds, such as `6h` or `1h30m`, in milliseconds. */
+export function longIntervalMs(text: string): number {
+  const parts = /^(\d+[smhd])+$/.test(text) ? [...text.matchAll(/(\d+)(.)/g)] : [];
+  const ms = parts.reduce((sum, [, n, unit = '']) => sum + Number(n) * (UNIT_MS[unit] ?? 0), 0);
+  if (ms >= 1_000 && ms <= 365 * DAY_MS) return ms;
+  throw new InvalidArgumentError('Must be a duration such as 30m, 1h30m or 1d, from 1s to 365d.');
 }
 
 /** One of the words of a table, in any case: etcdctl has them in capitals. */

@@ -1,59 +1,37 @@
 /** Derives flags from a table of settings. */
 import { Option } from 'commander';
-import { flagOf, type Setting, type Settings } from '../../base/arguments/settings';
-import {
-  address,
-  byteSize,
-  commaList,
-  etcdUrls,
-  fileList,
-  intervalMs,
-  issuerUrl,
-  memberName,
-  trueOrFalse,
-  wholeNumber,
-} from './parsers';
+import { flagOf, type Setting } from '../../base/arguments/settings';
+import * as parsers from './parsers';
 
-const FORMATS: Record<NonNullable<Setting['format']>, (text: string) => unknown> = {
-  address,
-  name: memberName,
-  issuer: issuerUrl,
-  etcdUrls,
-};
+type Flag = Setting & { readonly format?: keyof typeof parsers };
 
 /** One flag for each setting, in the table's order. */
-export function flagsOf(table: Settings): readonly Option[] {
+export function flagsOf(table: Readonly<Record<string, Flag>>): readonly Option[] {
   return Object.entries(table).map(([name, setting]) => {
-    const { placeholder = '', help } = setting;
-    const option = withParser(
-      new Option(`${flagOf(name, setting)} ${placeholder}`.trim(), help),
-      setting,
-    );
+    const [usual, parser] = syntaxOf(setting);
+    const { placeholder = usual, help, format, choices } = setting;
+    const option = new Option(`${flagOf(name, setting)} ${placeholder}`.trim(), help);
+    const parse = format === undefined ? parser : parsers[format];
+    if (parse !== undefined) option.argParser(parse as (text: string) => unknown);
+    if (choices !== undefined) option.choices(choices);
+    if (option.optional) option.preset('*');
     return setting.default === undefined ? option : option.default(setting.default);
   });
 }
 
-function withParser(option: Option, setting: Setting): Option {
-  const { format, choices, min = 0, max = Number.MAX_SAFE_INTEGER } = setting;
-  if (format !== undefined) return option.argParser(FORMATS[format]);
-  switch (setting.kind) {
-    case 'switch':
-    case 'file':
-      return option;
-    case 'files':
-      return option.argParser(fileList);
-    case 'text':
-      return choices === undefined ? option : option.choices(choices);
-    case 'boolean':
-      return option.argParser(trueOrFalse);
-    case 'list':
-    case 'selection':
-      return (option.optional ? option.preset('*') : option).argParser(commaList);
-    case 'integer':
-      return option.argParser(wholeNumber(min, max));
-    case 'bytes':
-      return option.argParser(byteSize(min));
-    case 'interval':
-      return option.argParser(intervalMs);
-  }
+function syntaxOf(setting: Flag): [placeholder: string, parser?: (text: string) => unknown] {
+  const { kind, format, min = 0, max = Number.MAX_SAFE_INTEGER } = setting;
+  const syntax: Record<Flag['kind'], ReturnType<typeof syntaxOf>> = {
+    switch: [''],
+    boolean: ['<bool>', parsers.trueOrFalse],
+    text: [format === 'address' ? '<host:port>' : '<text>'],
+    file: ['<file>'],
+    files: ['<file>', parsers.fileList],
+    list: ['<names>', parsers.commaList],
+    selection: ['<names>', parsers.commaList],
+    integer: ['<n>', parsers.wholeNumber(min, max)],
+    bytes: ['<size>', parsers.byteSize(min)],
+    interval: ['<time>', parsers.intervalMs],
+  };
+  return syntax[kind];
 }

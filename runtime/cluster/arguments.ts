@@ -2,13 +2,7 @@
 import { extname } from 'node:path';
 import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
-import type { RetentionOptions } from '../options';
-import { API_SETTINGS, RETENTION_SETTINGS } from '../settings';
-
-/** Quota, compaction and format arguments of a replica. */
-export function retentionArguments(options: RetentionOptions): string[] {
-  return argumentsOf(RETENTION_SETTINGS, options);
-}
+import { API_SETTINGS } from '../settings';
 
 /** The settings of the API server `name`. Each of several servers has its own audit log. */
 export function apiArguments(

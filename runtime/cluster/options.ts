@@ -1,38 +1,21 @@
 /** A supervised cluster's options, and the addresses and names derived from them. */
 import { isIPv6 } from 'node:net';
-import { defaultsOf } from '../../base/arguments/settings';
+import { defaultsOf, type OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
 import type { BackupOptions } from './backups/options';
+import { LOG_SETTINGS, type SERVING_SETTINGS, type UP_SETTINGS } from '../cluster-settings';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
-import type {
-  AccessOptions,
-  ApiFeatureOptions,
-  ApiFileOptions,
-  LogOptions,
-  RetentionOptions,
-} from '../options';
+import type { LogOptions, RetentionOptions } from '../options';
 import { API_SETTINGS } from '../settings';
 
 /** Options of a supervised cluster; `keelson up` has a flag for each. */
-export interface ClusterOptions
-  extends
-    LogOptions,
-    RetentionOptions,
-    BackupOptions,
-    StorageOptions,
-    AccessOptions,
-    ApiFeatureOptions,
-    ApiFileOptions {
-  readonly replicas?: number;
-  readonly apiservers: number;
-  readonly dataDir: string;
-  readonly port: number;
-  readonly kubeconfig?: string;
-  readonly restart: boolean;
-  readonly bindAddress: string;
-  readonly tlsSan?: readonly string[];
-}
+export type ClusterOptions = OptionsOf<typeof UP_SETTINGS & typeof SERVING_SETTINGS> &
+  OptionsOf<typeof API_SETTINGS> &
+  LogOptions &
+  RetentionOptions &
+  BackupOptions &
+  StorageOptions;
 
 /** Where replicas listen, and what clients on this machine dial. */
 export const LOOPBACK = '127.0.0.1';
@@ -44,8 +27,7 @@ export const LOCAL_DEFAULTS = {
   bindAddress: LOOPBACK,
   restart: true,
   ...defaultsOf(API_SETTINGS),
-  logLevel: 'info',
-  logFormat: 'human',
+  ...defaultsOf(LOG_SETTINGS),
 } as const satisfies Omit<ClusterOptions, 'dataDir'>;
 
 /** The etcd that objects are kept in, for which no replica runs; undefined without one. */

@@ -1,11 +1,13 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
 import { join } from 'node:path';
-import { argumentsOf } from '../../base/arguments/settings';
+import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
+import { LOG_SETTINGS } from '../cluster-settings';
 import type { DataPaths } from '../data-dir/data-directory';
 import { STORAGE_SETTINGS } from '../settings';
+import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS } from '../store-settings';
 import type { ChildSpec } from './supervisor/child-process';
-import { apiArguments, retentionArguments } from './arguments';
+import { apiArguments } from './arguments';
 import type { ClusterHost } from './cluster';
 import { apiServerAddress, type ClusterOptions } from './options';
 
@@ -25,13 +27,17 @@ export function replicaSpec(
   context: ClusterContext,
   name: string,
   hasStarted: () => boolean,
+  network: GivenOptions<typeof REPLICA_NETWORK_SETTINGS> = {
+    profile: context.profile ?? 'up',
+    metricsListen: '127.0.0.1:0',
+  },
 ): ChildSpec {
-  return processSpec(context, name, 'replica', () => {
-    const metrics = ['--metrics-listen', '127.0.0.1:0'];
-    const existing = hasStarted() ? ['--existing'] : [];
-    const keep = retentionArguments(context.options);
-    return ['--name', name, '--profile', context.profile ?? 'up', ...metrics, ...existing, ...keep];
-  });
+  return processSpec(context, name, 'replica', () => [
+    `--name=${name}`,
+    ...(hasStarted() ? ['--existing'] : []),
+    ...argumentsOf(REPLICA_NETWORK_SETTINGS, network),
+    ...argumentsOf(RETENTION_SETTINGS, context.options),
+  ]);
 }
 
 /**
@@ -76,13 +82,13 @@ const REPLICA_ENV: ChildSpec['env'] = {
 };
 
 /** A process of either role; `args` are added to the common ones. */
-export function processSpec(
+function processSpec(
   { options, paths, nodeArgs }: ClusterContext,
   name: string,
   role: ChildSpec['role'],
   args: () => readonly string[],
 ): ChildSpec {
-  const log = ['--log-level', options.logLevel, '--log-format', options.logFormat];
+  const log = argumentsOf(LOG_SETTINGS, options);
   return {
     name,
     role,

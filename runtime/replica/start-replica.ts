@@ -1,6 +1,7 @@
 /** Wires up one member of the store, Raft and all, on its own data directory. */
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import {
@@ -29,6 +30,7 @@ import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
 import { peerNameOf, pkiPaths, type CertificatePaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
+import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
 import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace } from './etcd-api';
@@ -38,22 +40,12 @@ import { replicaPages, startReplicaListener } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 
 /** Options of {@link startReplica}. */
-export interface StartReplicaOptions extends RetentionOptions {
+export interface StartReplicaOptions
+  extends RetentionOptions, OptionsOf<typeof MEMBER_SETTINGS & typeof REPLICA_NETWORK_SETTINGS> {
   readonly name: string;
   readonly dataDir: string;
   readonly existing?: boolean;
-  readonly memberDir?: string;
-  readonly clusterId?: string;
   readonly members?: readonly NamedMember[];
-  readonly join?: boolean;
-  readonly ca?: string;
-  readonly cert?: string;
-  readonly key?: string;
-  readonly insecurePlaintext?: boolean;
-  readonly profile: keyof typeof PROFILES;
-  /** Default: the member's address, which is what peers and clients dial. */
-  readonly listen?: string;
-  readonly metricsListen?: string;
   /** Separate ports for peers and clients. Requires `members`. */
   readonly ports?: ReplicaPorts;
 }

@@ -1,10 +1,11 @@
 /** Flags and help of `keelson apiserver`. */
 import type { Command } from 'commander';
 import type { StartApiServerOptions } from '../../../runtime/apiserver/start-apiserver';
+import { LOG_SETTINGS } from '../../../runtime/cluster-settings';
 import type { LogOptions } from '../../../runtime/options';
 import { FRONT_PROXY_SETTINGS, SERVER_SETTINGS, STORAGE_SETTINGS } from '../../../runtime/settings';
 import { apiOptionGroups } from '../../flags/api-flags';
-import { logOptions, storeOptions } from '../../flags/flags';
+import { storeOptions } from '../../flags/flags';
 import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
 
@@ -27,6 +28,6 @@ export function registerApiServer(program: Command): void {
     'External etcd': flagsOf(STORAGE_SETTINGS),
     ...apiOptionGroups(),
     Aggregation: flagsOf(FRONT_PROXY_SETTINGS),
-    Logging: logOptions(),
+    Logging: flagsOf(LOG_SETTINGS),
   });
 }

@@ -1,10 +1,16 @@
 /** Flags and help of `keelson replica`. */
 import type { Command } from 'commander';
+import { LOG_SETTINGS } from '../../../runtime/cluster-settings';
 import type { LogOptions } from '../../../runtime/options';
 import type { StartReplicaOptions } from '../../../runtime/replica/start-replica';
-import { dataDirOption, logOptions, retentionOptions } from '../../flags/flags';
-import { replicaNetworkOptions } from '../../flags/machine-flags';
-import { hexId, memberList, memberName } from '../../flags/parsers';
+import {
+  MEMBER_SETTINGS,
+  REPLICA_NETWORK_SETTINGS,
+  RETENTION_SETTINGS,
+} from '../../../runtime/store-settings';
+import { dataDirOption } from '../../flags/flags';
+import { memberList, memberName } from '../../flags/parsers';
+import { flagsOf } from '../../flags/setting-flags';
 
 /** Adds `keelson replica`. */
 export function registerReplica(program: Command): void {
@@ -23,17 +29,10 @@ export function registerReplica(program: Command): void {
       'all cluster members; use name/id=host:port for members added later',
       memberList,
     )
-    .option('--join', 'join a running cluster after `keelson member add`')
-    .option('--cluster-id <id>', 'cluster ID: 16 hex digits, the same on all members', hexId)
-    .option('--member-dir <dir>', "this member's data directory")
-    .option('--ca <file>', "the store's CA certificate (PEM)")
-    .option('--cert <file>', 'certificate with the DNS names NAME and peer.<cluster id> (PEM)')
-    .option('--key <file>', 'private key for --cert (PEM)')
-    .option('--insecure-plaintext', 'disable TLS: anyone who can reach the port has full access')
     .action(async (flags: StartReplicaOptions & LogOptions) => {
       const { runReplica } = require('./replica') as typeof import('./replica');
       await runReplica(flags);
     });
-  const shared = [...replicaNetworkOptions(), ...retentionOptions(), ...logOptions()];
-  for (const option of shared) command.addOption(option);
+  const tables = [MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS, LOG_SETTINGS];
+  for (const option of tables.flatMap(flagsOf)) command.addOption(option);
 }

@@ -1,10 +1,11 @@
 /** Flags and help of `keelson run`. */
 import { Option, type Command } from 'commander';
+import { LOG_SETTINGS, SERVING_SETTINGS } from '../../../runtime/cluster-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
 import { findingOptions } from '../../flags/finding-flags';
-import { logOptions } from '../../flags/flags';
+import { manifestsOption } from '../../flags/flags';
 import { port } from '../../flags/parsers';
-import { manifestsOption, servingOptions } from '../../flags/serving-flags';
+import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
 import { requireOptionsFirst } from './options-first';
 import type { RunFlags } from './run';
@@ -31,10 +32,10 @@ export function registerRun(program: Command): void {
       requireOptionsFirst(command, words);
       await (require('./run') as typeof import('./run')).runRun(words, flags);
     });
-  for (const option of servingOptions()) command.addOption(option);
+  for (const option of flagsOf(SERVING_SETTINGS)) command.addOption(option);
   addOptionGroups(command, {
     Findings: findingOptions(),
     ...apiOptionGroups(),
-    Logging: logOptions('warn'),
+    Logging: flagsOf({ ...LOG_SETTINGS, logLevel: { ...LOG_SETTINGS.logLevel, default: 'warn' } }),
   });
 }

@@ -1,11 +1,11 @@
 /** Flags and help of `keelson serve`. */
 import type { Command } from 'commander';
 import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
+import { BACKUP_SETTINGS, LOG_SETTINGS } from '../../../runtime/cluster-settings';
+import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS } from '../../../runtime/store-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
-import { backupOptions } from '../../flags/backup-flags';
-import { logOptions, retentionOptions } from '../../flags/flags';
-import { replicaNetworkOptions } from '../../flags/machine-flags';
 import { address } from '../../flags/parsers';
+import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
 
 /** Adds `keelson serve`. */
@@ -31,10 +31,10 @@ export function registerServe(program: Command): void {
       await runServe(flags);
     });
   addOptionGroups(command, {
-    Replica: replicaNetworkOptions(),
-    Backups: backupOptions(),
-    'Quota, history and format': retentionOptions(),
+    Replica: flagsOf(REPLICA_NETWORK_SETTINGS),
+    Backups: flagsOf(BACKUP_SETTINGS),
+    'Quota, history and format': flagsOf(RETENTION_SETTINGS),
     ...apiOptionGroups(),
-    Logging: logOptions(),
+    Logging: flagsOf(LOG_SETTINGS),
   });
 }

@@ -1,15 +1,11 @@
 /** The options of scheduled backups, and the schedule that follows from them. */
 import { resolve } from 'node:path';
+import type { OptionsOf } from '../../../base/arguments/settings';
 import { CommandError } from '../../../base/failure';
+import type { BACKUP_SETTINGS } from '../../cluster-settings';
 
 /** The backup flags of `keelson up` and `keelson serve`. */
-export interface BackupOptions {
-  /** Turns scheduled backups on. */
-  readonly backupDir?: string;
-  /** In milliseconds. */
-  readonly backupInterval?: number;
-  readonly backupKeep?: number;
-}
+export type BackupOptions = OptionsOf<typeof BACKUP_SETTINGS>;
 
 /** Where backups go, how often, and how many are kept. */
 export interface BackupSchedule {

@@ -1,7 +1,6 @@
 /** The command lines of a machine's two processes. Both log to the supervisor's stderr. */
-import { retentionArguments } from '../arguments';
 import { LOOPBACK, type ClusterOptions } from '../options';
-import { apiServerSpec, processSpec, type ClusterContext } from '../processes';
+import { apiServerSpec, replicaSpec, type ClusterContext } from '../processes';
 import { dataPaths, type ClusterMember } from '../../data-dir/data-directory';
 import type { StartReplicaOptions } from '../../replica/start-replica';
 import type { ChildSpec } from '../supervisor/child-process';
@@ -40,15 +39,8 @@ export function machineReplica(
   { name, address }: ClusterMember,
   hasStarted: () => boolean,
 ): ChildSpec {
-  const { listen = defaultListenAddress(address), metricsListen, profile } = context.options;
-  const spec = processSpec(context, name, 'replica', () => [
-    `--name=${name}`,
-    `--listen=${listen}`,
-    `--profile=${profile}`,
-    ...(metricsListen === undefined ? [] : [`--metrics-listen=${metricsListen}`]),
-    ...(hasStarted() ? ['--existing'] : []),
-    ...retentionArguments(context.options),
-  ]);
+  const { listen = defaultListenAddress(address) } = context.options;
+  const spec = replicaSpec(context, name, hasStarted, { ...context.options, listen });
   return { ...spec, logFile: undefined };
 }
 

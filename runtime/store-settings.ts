@@ -1,0 +1,86 @@
+/** The options of a replica and of the store's clients. Names are etcd's where it has one. */
+import type { Settings } from '../base/arguments/settings';
+
+/** A replica's storage quota, history retention and storage format. */
+export const RETENTION_SETTINGS = {
+  quotaBytes: {
+    kind: 'bytes',
+    help: 'storage quota per replica; above it, writes that add data are rejected (default: 2GiB)',
+    min: 1024 ** 2,
+  },
+  compactionKeepRevisions: {
+    kind: 'integer',
+    help: 'revisions of history that compaction keeps (default: the last 5 minutes)',
+  },
+  /** Progress keeps idle watches within the retained history. */
+  watchProgressNotifyInterval: {
+    kind: 'interval',
+    help: 'how often idle watches of the store get a progress notification (default: 5s)',
+  },
+  holdFormat: {
+    kind: 'switch',
+    help: 'keep the cluster in its current storage format, so that an upgrade can be undone',
+  },
+} as const satisfies Settings;
+
+/** A replica's listeners and timing. */
+export const REPLICA_NETWORK_SETTINGS = {
+  listen: {
+    kind: 'text',
+    help: "replica's listen address, if not the member's advertised one",
+    format: 'address',
+  },
+  profile: {
+    kind: 'text',
+    placeholder: '<profile>',
+    help: 'Raft timing: up (one host), default (any network), fast (one rack)',
+    choices: ['up', 'default', 'fast'],
+    default: 'default',
+  },
+  metricsListen: {
+    kind: 'text',
+    help: "serve the replica's /livez, /readyz, /healthz, /metrics and /version over plain HTTP",
+    format: 'address',
+  },
+} as const satisfies Settings;
+
+/** How a client reaches the store without a data directory. */
+export const STORE_CLIENT_SETTINGS = {
+  endpoints: {
+    kind: 'list',
+    placeholder: '<host:port,...>',
+    help: 'replica endpoints, instead of --data-dir; requires --ca, --cert, --key and --peer-name',
+    format: 'addressList',
+  },
+  ca: { kind: 'file', help: "the store's CA certificate (PEM)" },
+  cert: { kind: 'file', help: 'client certificate for the store (PEM)' },
+  key: { kind: 'file', help: 'private key for --cert (PEM)' },
+  peerName: {
+    kind: 'text',
+    placeholder: '<name>',
+    help: 'DNS name to verify in replica certificates: peer.<cluster id>',
+  },
+  insecurePlaintext: {
+    kind: 'switch',
+    help: 'connect to the store without TLS: anyone who can reach its port has full access',
+  },
+} as const satisfies Settings;
+
+/** The cluster, directory and credentials of a replica that runs without a data directory. */
+export const MEMBER_SETTINGS = {
+  join: { kind: 'switch', help: 'join a running cluster after `keelson member add`' },
+  clusterId: {
+    kind: 'text',
+    placeholder: '<id>',
+    help: 'cluster ID: 16 hex digits, the same on all members',
+    format: 'hexId',
+  },
+  memberDir: { kind: 'file', placeholder: '<dir>', help: "this member's data directory" },
+  ca: STORE_CLIENT_SETTINGS.ca,
+  cert: { kind: 'file', help: 'certificate with the DNS names NAME and peer.<cluster id> (PEM)' },
+  key: STORE_CLIENT_SETTINGS.key,
+  insecurePlaintext: {
+    kind: 'switch',
+    help: 'disable TLS: anyone who can reach the port has full access',
+  },
+} as const satisfies Settings;
