@@ -1,13 +1,12 @@
-/** `npm test`: runs tap test files from the compiled tree, several at a time. */
+/** `npm test`: runs each compiled tap test file in its own process, several at a time. */
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { inParallel } from '../../base/async/in-parallel';
 import { wholeNumber } from '../../cli/flags/parsers';
 import { listSources } from '../build/sources';
-import { toBatches } from './batches';
 import { formatFile, formatSummary } from './report';
-import { runBatch, type FileResult } from './run-batch';
+import { runFile, type FileResult } from './run-file';
 import { NoTestsError, selectTests } from './select';
 
 interface Flags {
@@ -29,16 +28,12 @@ async function runTests(given: readonly string[], flags: Flags): Promise<void> {
   if (flags.grep !== undefined) env['TAP_GREP'] = `/${flags.grep}/`;
 
   const results: FileResult[] = [];
-  const onResult = (result: FileResult): void => {
+  await inParallel(files, flags.jobs, async (file) => {
+    const isSlow = isLong || file.endsWith('.long.test.ts');
+    const timeoutSeconds = isSlow ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS;
+    const result = await runFile(file, { env, timeoutSeconds });
     results.push(result);
     console.log(formatFile(result));
-  };
-  // A long run also shows that no file depends on an earlier one.
-  const batches = isLong ? files.map((file) => [file]) : toBatches(files);
-  await inParallel(batches, flags.jobs, (batch) => {
-    const isSlow = isLong || batch.some((file) => file.endsWith('.long.test.ts'));
-    const timeoutSeconds = isSlow ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS;
-    return runBatch(batch, { env, timeoutSeconds, onResult });
   });
   console.log(formatSummary(results));
   process.exitCode = results.some(({ failed }) => failed > 0) ? 1 : 0;

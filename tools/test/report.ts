@@ -1,5 +1,5 @@
 /** What a test run prints. */
-import type { FileResult } from './run-batch';
+import type { FileResult } from './run-file';
 import { toSourcePositions } from './source-positions';
 
 const SLOWEST_FILES = 10;
@@ -14,7 +14,7 @@ export function formatFile(result: FileResult): string {
   const failures = result.failures
     .slice(0, FAILURES_SHOWN_PER_FILE)
     .map(({ name, details }) => `${name}\n${indent(details)}`);
-  const output = toSourcePositions([...failures, result.printed].join('\n'));
+  const output = toSourcePositions([...failures, result.stderr].join('\n'));
   return `FAILED ${heading}\n${indent(output)}`;
 }
 

@@ -1,9 +1,11 @@
 /** The test runner selects the right files, counts tests, and never takes a failure for a pass. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import t from 'tap';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
 import { formatFile, formatSummary } from './report';
 import { countTests } from './results';
+import { runFile } from './run-file';
 import { selectTests } from './select';
 
 /** Counts what real tap prints for `code`. The exit code is withheld: the output must suffice. */
@@ -12,6 +14,76 @@ function count(code: string) {
   const options = { cwd: __dirname, encoding: 'utf8', env: { TAP: '1' } } as const;
   return countTests(spawnSync(process.execPath, ['-e', script], options).stdout);
 }
+
+/** Creates a built project with a test file for each body, in which `t` is tap. */
+function createProject(t: Test, bodies: Readonly<Record<string, string>>): string {
+  const entries = Object.entries(bodies);
+  const scripts = entries.map(([name, body]) => [
+    `${name}.test.js`,
+    `const t = require('tap'); ${body}`,
+  ]);
+  return t.testdir({
+    'tsconfig.json': '{ "include": ["a"] }',
+    a: Object.fromEntries(entries.map(([name]) => [`${name}.test.ts`, ''])),
+    dist: { a: Object.fromEntries(scripts) as Record<string, string> },
+  });
+}
+
+/** Runs the command, and returns its exit code and the lines that it printed. */
+function runCommand(cwd: string, ...args: readonly string[]) {
+  const command = [join(__dirname, 'main.js'), ...args];
+  const run = spawnSync(process.execPath, command, { cwd, encoding: 'utf8', env: {} });
+  return { status: run.status, lines: run.stdout.trimEnd().split('\n') };
+}
+
+const test = (body: string, name = 'a test') => `t.test('${name}', async (t) => { ${body} });`;
+const later = (code: string) => test(`t.pass(); setTimeout(() => ${code}, 50)`);
+
+t.test('each way of failing fails its file and the run', (t) => {
+  const bodies = {
+    asserts: test('t.equal(1, 2)'),
+    throwsWhileLoading: `${test('t.pass()')} throw new Error('while loading')`,
+    crashes: later(`process.kill(process.pid, 'SIGKILL')`),
+    rejects: later(`Promise.reject(new Error('late'))`),
+    exitsInTest: test('t.pass(); process.exit(0)'),
+    exitsBeforeNextTest: `${test('t.pass()').slice(0, -1)}.then(() => process.exit(0));
+      ${test('await new Promise((resolve) => setTimeout(resolve, 50))')}`,
+    assertsAfterTest: later('t.pass()'),
+    assertsAfterFile: `${test('t.pass(); globalThis.late = () => t.fail()')}
+      t.teardown(() => void setTimeout(globalThis.late, 50))`,
+    setsExitCode: test('t.pass(); process.exitCode = 3'),
+    neverResolves: test('await new Promise(() => {})'),
+    hasNoTest: '',
+  };
+  const { status, lines } = runCommand(createProject(t, bodies));
+  t.equal(status, 1);
+  t.strictSame(
+    lines.flatMap((line) => /^FAILED a\/(\w+)/.exec(line)?.[1] ?? []).sort(),
+    Object.keys(bodies).sort(),
+  );
+  t.end();
+});
+
+t.test('a file that never exits fails', async (t) => {
+  const bodies = {
+    leaks: test('t.pass(); setInterval(() => {}, 1000)'),
+    loops: later('{ for (;;); }'),
+  };
+  t.chdir(createProject(t, bodies));
+  const run = (name: string) => runFile(`a/${name}.test.ts`, { env: {}, timeoutSeconds: 2 });
+  for (const { file, failed } of await Promise.all(Object.keys(bodies).map(run))) {
+    t.equal(failed, 1, file);
+  }
+});
+
+t.test('each file has its own process, and gets the flags', (t) => {
+  const body = `${test(`t.notOk(globalThis.ran); t.ok(process.env.KEELSON_TEST_LONG)`, 'chosen')}
+    ${test('t.fail()')} t.teardown(() => (globalThis.ran = true))`;
+  const project = createProject(t, { first: body, 'second.long': body });
+  const { status, lines } = runCommand(project, 'a', '--long', '--jobs', '1', '--grep', 'chosen');
+  t.strictSame([status, lines.at(-1)], [0, '2 passed, 0 failed, 2 skipped']);
+  t.end();
+});
 
 t.test('innermost tests are counted, not assertions', (t) => {
   const counts = count(`
@@ -41,9 +113,9 @@ t.test('a file that does not finish properly fails', (t) => {
 });
 
 t.test('a failure is reported at its line in the TypeScript source', (t) => {
-  const printed = String(new Error('thrown here').stack);
+  const stderr = String(new Error('thrown here').stack);
   const counts = count(`t.test('a', (t) => t.rejects(Promise.resolve()))`);
-  const report = formatFile({ ...counts, file: 'a.test.ts', seconds: 1, printed });
+  const report = formatFile({ ...counts, file: 'a.test.ts', seconds: 1, stderr });
   const [, source = '', line] = /\((\S+runner\.test\.ts):(\d+):\d+\)/.exec(report) ?? [];
   t.match(readFileSync(source, 'utf8').split('\n')[Number(line) - 1], "Error('thrown here')");
   t.match(report, /^ +at: "?\[eval\]:1:\d+"?$/m, 'a position without a source map stays');
@@ -51,7 +123,7 @@ t.test('a failure is reported at its line in the TypeScript source', (t) => {
 });
 
 t.test('the summary names the slowest file first, and ends with the totals', (t) => {
-  const result = { passed: 2, failed: 0, skipped: [], failures: [], printed: '' };
+  const result = { passed: 2, failed: 0, skipped: [], failures: [], stderr: '' };
   const summary = formatSummary([
     { ...result, file: 'quick.test.ts', seconds: 1, skipped: ['a'] },
     { ...result, file: 'slow.test.ts', seconds: 9, failed: 3 },

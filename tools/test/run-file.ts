@@ -1,0 +1,54 @@
+/**
+ * Runs a compiled test file as the program that it is, and reads the TAP that it prints. tap's
+ * command and `t.spawn` would add a coverage loader to it and to every server that it starts.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { countTests, type TestCounts } from './results';
+
+/** What one file did. */
+export interface FileResult extends TestCounts {
+  readonly file: string;
+  readonly seconds: number;
+  readonly stderr: string;
+}
+
+/** Runs the compiled form of the source `file`, and keeps its output in `.tap/results/`. */
+export async function runFile(
+  file: string,
+  { env, timeoutSeconds }: { readonly env: NodeJS.ProcessEnv; readonly timeoutSeconds: number },
+): Promise<FileResult> {
+  const log = join('.tap', 'results', file);
+  mkdirSync(dirname(log), { recursive: true });
+  // Files, not pipes: a process that a test leaks would hold a pipe open for ever.
+  const outputs = [openSync(`${log}.tap`, 'w'), openSync(`${log}.stderr`, 'w')];
+  const startMs = performance.now();
+  const timeoutMs = timeoutSeconds * 1000;
+  const child = spawn(process.execPath, [join('dist', file.replace(/\.ts$/, '.js'))], {
+    env: { ...env, TAP: '1', TAP_TIMEOUT: String(timeoutSeconds) },
+    stdio: ['ignore', ...outputs],
+    timeout: timeoutMs,
+    // On this signal tap names the running test and the open handles, and exits.
+    killSignal: 'SIGALRM',
+  });
+  for (const output of outputs) closeSync(output);
+  // A process that is stuck in a loop cannot handle a signal.
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), timeoutMs * 1.1);
+  const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
+  clearTimeout(killTimer);
+
+  const stderr = readFileSync(`${log}.stderr`, 'utf8');
+  const exitError = child.killed
+    ? `the process did not exit within ${timeoutSeconds} s`
+    : findExitError(signal ?? code, stderr);
+  const counts = countTests(readFileSync(`${log}.tap`, 'utf8'), exitError);
+  return { ...counts, file, seconds: (performance.now() - startMs) / 1000, stderr };
+}
+
+function findExitError(status: string | number | null, stderr: string): string | undefined {
+  if (status !== 0) return `the process ended with ${String(status)}`;
+  // Once a file has ended, tap prints an error's diagnostics there, and leaves the exit code at 0.
+  return /^ {2}---$/m.test(stderr) ? 'an assertion or test came after the end' : undefined;
+}
