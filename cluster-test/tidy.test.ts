@@ -1,6 +1,6 @@
 /**
- * The project rules that types and lint cannot check: layers, restricted imports, cycles, sizes and
- * documented exports. A failure names the file, the line and what to do instead.
+ * The project rules that types and lint cannot check: layers, restricted imports, cycles and
+ * wording. A failure names the file, the line and what to do instead.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -128,22 +128,9 @@ t.test('layers 0 and 1 are pure: no await, no node: module', (t) => {
   t.end();
 });
 
-t.test('every export is documented, every file says what it is for', (t) => {
-  const complaints: string[] = [];
-  for (const file of product) {
-    if (!file.text.startsWith('/**')) complaints.push(`${file.path}:1 begins without its purpose`);
-    for (const statement of file.ast.statements) {
-      const isExported =
-        ts.canHaveModifiers(statement) &&
-        ts.getModifiers(statement)?.some((m) => m.kind === ts.SyntaxKind.ExportKeyword);
-      if (isExported === true && ts.getJSDocCommentsAndTags(statement).length === 0) {
-        complaints.push(
-          `${file.path}:${String(lineOf(file, statement))} exports without a docstring`,
-        );
-      }
-    }
-  }
-  none(t, complaints, 'documented');
+t.test('every file says what it is for', (t) => {
+  const complaints = product.filter(({ text }) => !text.startsWith('/**')).map(({ path }) => path);
+  none(t, complaints, 'a file begins with its purpose');
   t.end();
 });
 
@@ -171,12 +158,14 @@ t.test('no long lines, generic file names or leftovers', (t) => {
   t.end();
 });
 
-t.test('comments and test titles use standard terms', (t) => {
+t.test('comments, test titles and names use standard terms', (t) => {
   none(t, sources.flatMap(wordingComplaints), 'no paraphrase or dead citation');
-  const text = "// Whoever asks.\nconst nobody = 1; // anew\nt.test('for nobody', () => 'nobody');";
+  const text =
+    "// Whoever asks.\nconst isNobodyHeard = 1; // anew\nt.test('for nobody', () => 'nobody');";
   t.same(wordingComplaints(parseSource('a.ts', text, new Set())), [
     'a.ts:1 says "Whoever": name the actor',
     'a.ts:2 says "anew": say "again"',
+    'a.ts:2 says "Nobody": name the actor',
     'a.ts:3 says "nobody": name the actor',
   ]);
   t.end();

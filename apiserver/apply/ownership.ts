@@ -124,7 +124,7 @@ export interface ApplyInput {
 }
 
 /** The result of an apply: the new object and entries, or the conflicts. */
-export type ApplyOutcome =
+export type ApplyResult =
   | {
       readonly kind: 'applied';
       /** In the hub version, with the configuration's values as they were sent. */
@@ -138,7 +138,7 @@ export async function applyConfiguration(
   write: OwnedWrite,
   form: VersionForm,
   { live, configuration, isForced }: ApplyInput,
-): Promise<ApplyOutcome> {
+): Promise<ApplyResult> {
   const { kind, owner, entries } = write;
   const previous = entries.find((entry) => ownerId(entry) === ownerId(owner));
   const others = entries.filter((entry) => entry !== previous);

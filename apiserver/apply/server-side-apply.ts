@@ -14,7 +14,7 @@ import { visibleEntries, type OwnedKind, type VersionForm } from './owned-kind';
 import {
   applyConfiguration,
   trackUpdate,
-  type ApplyOutcome,
+  type ApplyResult,
   type OwnedWrite,
   type OwnerConflicts,
 } from './ownership';
@@ -86,7 +86,7 @@ async function appliedByKubectl(
     live,
     conflicts,
   }: { readonly live: KubernetesObject; readonly conflicts: readonly OwnerConflicts[] },
-): Promise<ApplyOutcome> {
+): Promise<ApplyResult> {
   const own = lastAppliedFields(form.type, owner.apiVersion, await form.fromHub(live));
   const others = conflicts
     .map((each) => ({ ...each, fields: difference(each.fields, own) }))

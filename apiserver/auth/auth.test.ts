@@ -64,9 +64,9 @@ t.test('K67: the first method that recognises the credential decides', async (t)
   t.equal(byToken?.name, 'alice');
   t.strictSame(byToken?.groups, ['dev', 'ops', 'system:authenticated']);
 
-  const nobody = await authenticate(request({}), options);
-  t.equal(nobody?.name, 'system:anonymous');
-  t.strictSame(nobody?.groups, ['system:unauthenticated']);
+  const anonymous = await authenticate(request({}), options);
+  t.equal(anonymous?.name, 'system:anonymous');
+  t.strictSame(anonymous?.groups, ['system:unauthenticated']);
 });
 
 t.test('K67: a wrong credential is rejected, never treated as anonymous', async (t) => {

@@ -54,8 +54,8 @@ function describe({ binding, subject }: Grant): string {
   const { name, namespace, roleRef } = binding;
   const kind = namespace === '' ? 'ClusterRoleBinding' : 'RoleBinding';
   const path = namespace === '' ? name : `${name}/${namespace}`;
-  const whom = subject === undefined ? '' : ` to ${describeSubject(subject, binding)}`;
-  return `${kind} "${path}" of ${roleRef.kind} "${roleRef.name}"${whom}`;
+  const grantee = subject === undefined ? '' : ` to ${describeSubject(subject, binding)}`;
+  return `${kind} "${path}" of ${roleRef.kind} "${roleRef.name}"${grantee}`;
 }
 
 function describeSubject({ kind, name, namespace }: Subject, binding: Binding): string {

@@ -158,7 +158,7 @@ t.test('K22: an exact read that would undo too much goes to the store', async (t
   await close();
 });
 
-t.test('K14: a watch of one name replays only that name from history', async (t) => {
+t.test('K14: a watch of one name reads only that name from history', async (t) => {
   const { storage, close } = await makeCached();
   const since = await createPods(storage, 'ns/a', 'ns/b', 'other/a');
   for (const path of ['ns/b', 'ns/a', 'other/a']) await replacePod(storage, path, { phase: 'New' });

@@ -99,13 +99,13 @@ t.test('K20: a full queue terminates its watcher at once', async (t) => {
 
 t.test('K20: watchers that see a change alike get the same event and the same bytes', async (t) => {
   const { storage, close } = await makeCached();
-  const everybody = await WatchReader.from(storage, '1');
+  const unfiltered = await WatchReader.from(storage, '1');
   const labelled = await WatchReader.from(storage, '1', { predicate: selecting('app=web') });
   await storage.create('ns/a', pod('ns/a', { labels: { app: 'web' } }));
-  t.equal(await everybody.next(), await labelled.next());
+  t.equal(await unfiltered.next(), await labelled.next());
   await deletePod(storage, 'ns/a');
-  t.equal(await everybody.next(), await labelled.next());
-  await everybody.close();
+  t.equal(await unfiltered.next(), await labelled.next());
+  await unfiltered.close();
   await labelled.close();
   await close();
 });
@@ -226,11 +226,11 @@ t.test('K23: dispatch by index delivers exactly what each selection sees', async
   await settled();
   for (const [i, selection] of selections.entries()) {
     // From history each watcher tests every change itself: no index is involved.
-    const replay = await WatchReader.from(storage, '1', selection);
-    const expected = await replay.arrived();
+    const lagging = await WatchReader.from(storage, '1', selection);
+    const expected = await lagging.arrived();
     t.same(await live[i]?.arrived(), expected);
     t.ok(expected.length > 0, `selection ${String(i)} saw ${String(expected.length)} events`);
-    await replay.close();
+    await lagging.close();
     await live[i]?.close();
   }
   t.ok(kv.revision > 100);

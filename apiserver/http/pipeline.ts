@@ -36,7 +36,7 @@ import { isLongRunning, requestInfoOf } from './request-info';
 import type { Handler, Interceptor, OpenContext, RequestContext } from './request-context';
 import { newRequestRecord } from './filters/request-record';
 import { errorResponse, textResponse, withHeaders } from './encoding/respond';
-import { StorePatience } from './filters/store-patience';
+import { StoreSilence } from './filters/store-silence';
 import { Warnings } from './encoding/warnings';
 
 /** Dependencies of the pipeline's stages. */
@@ -62,13 +62,13 @@ export interface PipelineParts extends InFlightParts {
 
 interface TimedParts extends PipelineParts {
   readonly common: CommonDeadline;
-  readonly patience: StorePatience;
+  readonly storeSilence: StoreSilence;
 }
 
 /** A stage either responds or awaits `next`. It may fill in fields of the context. */
 type Stage = (context: OpenContext, next: Handler) => Promise<ApiResponse>;
 
-const NOBODY: RequestContext['user'] = { name: '', uid: '', groups: [], extra: {} };
+const UNAUTHENTICATED: RequestContext['user'] = { name: '', uid: '', groups: [], extra: {} };
 
 const NOT_AUTHORIZED: RequestContext['authorize'] = () =>
   Promise.reject(forbidden({ group: '', resource: '' }, '', 'not authorized'));
@@ -81,7 +81,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   const timed = {
     ...parts,
     common: new CommonDeadline(clock, limits.requestTimeoutMs),
-    patience: new StorePatience(clock, limits.storeSilenceMsMax, storeSilentMs),
+    storeSilence: new StoreSilence(clock, limits.storeSilenceMsMax, storeSilentMs),
   };
   const stages: readonly Stage[] = [
     (context, next) => meter.serve(context, next),
@@ -125,7 +125,7 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
     auditId: /^[\w.-]{1,64}$/.test(given) ? given : newUid(random),
     warnings: new Warnings(limits.warningBytesMax),
     record: newRequestRecord(),
-    user: NOBODY,
+    user: UNAUTHENTICATED,
     authorize: NOT_AUTHORIZED,
     signal: request.signal,
     freshness: undefined,
@@ -184,7 +184,7 @@ function shutdownGate(
 
 /** Responds with 504 if the request exceeds its timeout, and stops waiting for its work (K41). */
 async function deadline(
-  { clock, limits, metrics, isKnown, common, patience }: TimedParts,
+  { clock, limits, metrics, isKnown, common, storeSilence }: TimedParts,
   context: OpenContext,
   next: Handler,
 ): Promise<ApiResponse> {
@@ -204,12 +204,12 @@ async function deadline(
     next(context).then(resolve, reject);
   });
   const due = own.begin(expire);
-  const endPatience = patience.begin(expire);
+  const endSilenceCheck = storeSilence.begin(expire);
   try {
     return await answer;
   } finally {
     own.end(due);
-    endPatience();
+    endSilenceCheck();
     release();
   }
 }

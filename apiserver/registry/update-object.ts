@@ -85,7 +85,7 @@ export async function updateObject(
 }
 
 /** An update's result, with what is needed to settle its claims. */
-interface UpdateOutcome extends UpdateResult {
+interface UpdateAttempt extends UpdateResult {
   readonly old: KubernetesObject | undefined;
   readonly isRemoved: boolean;
 }
@@ -95,7 +95,7 @@ async function update(
   name: string,
   change: ObjectChange,
   context: ClaimingContext,
-): Promise<UpdateOutcome> {
+): Promise<UpdateAttempt> {
   const path = objectPath(parts.definition, context.namespace, name);
   const options = writeOptions(context);
   let old: KubernetesObject | undefined;

@@ -56,7 +56,7 @@ export interface WebHandler {
 
 /** The start of the HTTP/2 client preface (RFC 9113 3.4); no HTTP/1.1 method begins like it. */
 const HTTP2_PREFACE = Buffer.from('PRI * HTTP/2.0');
-const NOBODY: Pick<WebHandler, 'onRequest'> = {
+const UPGRADE_REQUIRED: Pick<WebHandler, 'onRequest'> = {
   onRequest: (_request, response) => {
     response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
     response.end('This port serves only the WebSocket protocol of keelson replicas.\n');
@@ -68,7 +68,7 @@ const clientTrusts = new WeakMap<Server, ClientTrust>();
 /** Creates the HTTP server for WebSocket upgrades: mutual TLS, or plaintext without `tls`. */
 export function createUpgradeServer(tls: TlsIdentity | undefined, web?: WebHandler): Server {
   const answer = (request: IncomingMessage, response: ServerResponse): void =>
-    (web ?? NOBODY).onRequest(request, response);
+    (web ?? UPGRADE_REQUIRED).onRequest(request, response);
   if (tls === undefined) {
     const server = createServer(SIGNS_OF_LIFE, answer);
     if (web !== undefined) separateHttp2(server, 'connection', web);

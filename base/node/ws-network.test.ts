@@ -41,7 +41,7 @@ function mutualTls(own: TlsIdentity): WsNetworkOptions['security'] {
   return { kind: 'mutualTls', identity: own, peerName: PEER_NAME };
 }
 
-const NOBODY_ELSE: WebHandler = {
+const NO_ROUTES: WebHandler = {
   onHttp2: (socket) => socket.destroy(),
   onRequest: (_request, response) => response.writeHead(404).end(),
 };
@@ -50,7 +50,7 @@ function underTest(security: WsNetworkOptions['security']): Promise<NetworkUnder
   const limits: Partial<WsNetworkLimits> = { frameBytesMax: FRAME_BYTES_MAX };
   return Promise.resolve({
     // With a web handler, so that the port also has to separate protocols.
-    server: new WsNetwork({ security, limits, web: NOBODY_ELSE }),
+    server: new WsNetwork({ security, limits, web: NO_ROUTES }),
     client: new WsNetwork({ security, limits }),
     address: '127.0.0.1:0',
     deadAddress: '127.0.0.1:1',
@@ -308,7 +308,7 @@ t.test('onDrain keeps firing until a large buffer is nearly empty', async (t) =>
 t.test('an idle client does not keep a listener from closing', async (t) => {
   const own = await identity(await newAuthority(), ['replica-1', PEER_NAME]);
   for (const security of [{ kind: 'plaintext' } as const, mutualTls(own)]) {
-    const network = new WsNetwork({ security, web: NOBODY_ELSE });
+    const network = new WsNetwork({ security, web: NO_ROUTES });
     const listener = await network.listen('127.0.0.1:0', () => undefined);
     const socket = connect(Number(listener.address.split(':')[1]), '127.0.0.1');
     const closed = new Promise<string>((resolve) => socket.once('close', () => resolve('closed')));

@@ -53,16 +53,16 @@ export async function benchWatchSelectors({ seconds }: ApiBenchOptions): Promise
       });
       return (writes / (processUsage(cluster.apiServer).cpuSeconds - before)).toFixed(0);
     };
-    const nobody = (): number => SELECTING_WATCHERS;
-    for (let warm = 0; warm < WARM_UP_SECONDS; warm += seconds) await writesPerCpuSecond(nobody);
-    const alone = await writesPerCpuSecond(nobody);
+    const unmatched = (): number => SELECTING_WATCHERS;
+    for (let warm = 0; warm < WARM_UP_SECONDS; warm += seconds) await writesPerCpuSecond(unmatched);
+    const alone = await writesPerCpuSecond(unmatched);
     const watchers = await openCallers(target, SELECTING_WATCHERS);
     const begun = watchers.map((watcher, i) =>
       watcher.follow(`${PATH}?watch=1&labelSelector=owner%3Dw${String(i)}`, () => undefined),
     );
     await Promise.all(begun);
-    await writesPerCpuSecond(nobody);
-    const beside = await writesPerCpuSecond(nobody);
+    await writesPerCpuSecond(unmatched);
+    const beside = await writesPerCpuSecond(unmatched);
     const matched = await writesPerCpuSecond((i) => i % SELECTING_WATCHERS);
     console.log(
       `  creates per CPU second of the API server: ${alone} without watchers, ${beside} with ` +

@@ -81,11 +81,11 @@ export function hasQuorum(
 
 /** Whether every quorum of `one` intersects every quorum of `other`. Tries all subsets. */
 export function doMeet(one: SeenConfiguration, other: SeenConfiguration): boolean {
-  const everybody = [
+  const allMembers = [
     ...new Set([one, other].flatMap((each) => [...each.voters, ...each.votersOutgoing])),
   ];
-  for (let bits = 0; bits < 2 ** everybody.length; bits++) {
-    const inside = new Set(everybody.filter((_, i) => (bits >> i) & 1));
+  for (let bits = 0; bits < 2 ** allMembers.length; bits++) {
+    const inside = new Set(allMembers.filter((_, i) => (bits >> i) & 1));
     const isInside = hasQuorum(one, (id) => inside.has(id));
     if (isInside && hasQuorum(other, (id) => !inside.has(id))) return false;
   }

@@ -15,7 +15,7 @@ import { startServedStore } from './keelson-store';
 
 const DEADLINE_MS = 120_000;
 /** The defaults are two and five seconds. */
-const PATIENCE = ['--dial-timeout=60s', '--command-timeout=60s'] as const;
+const TIMEOUTS = ['--dial-timeout=60s', '--command-timeout=60s'] as const;
 
 t.setTimeout(300_000);
 
@@ -62,7 +62,7 @@ async function runCases(address: string, file: string): Promise<readonly string[
       word.replace(/\$(\w+)/, (_, name: string) => kept.get(name) ?? ''),
     );
     // Use a URL, which etcdctl 3.4 copies into a header where it is not valid.
-    const output = await etcdctl(['--endpoints', `http://${address}`, ...PATIENCE, ...args], each);
+    const output = await etcdctl(['--endpoints', `http://${address}`, ...TIMEOUTS, ...args], each);
     if (each.keep !== undefined) kept.set(each.keep[0], each.keep[1].exec(output)?.[1] ?? '');
     outputs.push(output);
   }

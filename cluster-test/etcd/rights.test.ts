@@ -33,8 +33,8 @@ const key = utf8('x');
 const FUTURE = 999_999 as never;
 
 /** Requests, grouped by who etcd 3.7 allows to make them: any client, any user, or only root. */
-const QUESTIONS: Readonly<Record<'everybody' | 'users' | 'root', Readonly<Record<string, Ask>>>> = {
-  everybody: { 'auth status': unary(Auth.authStatus, {}) },
+const QUESTIONS: Readonly<Record<'anyCaller' | 'users' | 'root', Readonly<Record<string, Ask>>>> = {
+  anyCaller: { 'auth status': unary(Auth.authStatus, {}) },
   users: {
     status: unary(Maintenance.status, {}),
     alarms: unary(Maintenance.alarm, { action: ALARM_ACTIONS.GET }),
@@ -76,10 +76,10 @@ const DENIED = '7 etcdserver: permission denied';
 const REFUSALS: Readonly<
   Record<string, Readonly<Record<keyof typeof QUESTIONS, string | undefined>>>
 > = {
-  anonymous: { everybody: undefined, users: NO_NAME, root: NO_NAME },
-  'a wrong token': { everybody: WRONG_TOKEN, users: WRONG_TOKEN, root: WRONG_TOKEN },
-  eve: { everybody: undefined, users: undefined, root: DENIED },
-  root: { everybody: undefined, users: undefined, root: undefined },
+  anonymous: { anyCaller: undefined, users: NO_NAME, root: NO_NAME },
+  'a wrong token': { anyCaller: WRONG_TOKEN, users: WRONG_TOKEN, root: WRONG_TOKEN },
+  eve: { anyCaller: undefined, users: undefined, root: DENIED },
+  root: { anyCaller: undefined, users: undefined, root: undefined },
 };
 
 /** keelson follows etcd 3.7, which allows these. Some 3.5 releases reserve them for root. */

@@ -7,7 +7,7 @@ const TIMEOUT_MS = 30_000;
 export const READING_TIMEOUT_MS = 300_000;
 const RETRY_MS = 500;
 /** Longer than the longest fault that may block a command. */
-const PATIENCE_MS = 90_000;
+const RETRY_TIMEOUT_MS = 90_000;
 
 /** Runs a command. Resolves with its output, or rejects with its error message. */
 export function runKeelson(args: readonly string[], timeout = TIMEOUT_MS): Promise<string> {
@@ -23,9 +23,9 @@ export function runKeelson(args: readonly string[], timeout = TIMEOUT_MS): Promi
   });
 }
 
-/** Retries a command for up to `PATIENCE_MS`, since other faults may block it. */
+/** Retries a command for up to `RETRY_TIMEOUT_MS`, since other faults may block it. */
 export async function insistOnKeelson(args: readonly string[], timeout?: number): Promise<string> {
-  const deadlineMs = performance.now() + PATIENCE_MS;
+  const deadlineMs = performance.now() + RETRY_TIMEOUT_MS;
   for (;;) {
     try {
       return await runKeelson(args, timeout);

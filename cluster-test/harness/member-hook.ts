@@ -44,7 +44,7 @@ interface HeldWrite {
  */
 function hookLog(): void {
   const { fdatasyncSync, writeSync } = fs;
-  const nobody = new Int32Array(new SharedArrayBuffer(4));
+  const neverNotified = new Int32Array(new SharedArrayBuffer(4));
   let held: HeldWrite[] = [];
   const write = (
     fd: number,
@@ -62,7 +62,7 @@ function hookLog(): void {
   };
   const sync = (fd: number): void => {
     const { syncDelayMs, isSyncFailing } = conditions();
-    if (syncDelayMs > 0) Atomics.wait(nobody, 0, 0, syncDelayMs);
+    if (syncDelayMs > 0) Atomics.wait(neverNotified, 0, 0, syncDelayMs);
     const writes = held;
     held = [];
     if (isSyncFailing) {

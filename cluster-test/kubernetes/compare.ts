@@ -2,7 +2,7 @@
 import { objectAt, objectsAt, textAt, withoutFields } from '../../apiserver/machinery/fields';
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import type { Json } from '../../apiserver/machinery/object';
-import type { Outcome } from './normalise';
+import type { NormalResponse } from './normalise';
 import { SETUP_FAILED } from './play';
 
 /** What differs. `wording`, the text of an error or a column's description, never fails a run. */
@@ -21,7 +21,7 @@ export interface Difference {
 export const ABSENT = '(absent)';
 
 /** All differences; of unequal status codes, only that one. */
-export function compare(keelson: Outcome, reference: Outcome): readonly Difference[] {
+export function compare(keelson: NormalResponse, reference: NormalResponse): readonly Difference[] {
   if (keelson.code !== reference.code || reference.code === SETUP_FAILED) {
     const [cause = ''] = [...causesOf(reference).keys(), ...causesOf(keelson).keys()];
     const at = `${keelson.code} for ${reference.code} ${cause}`.trim();
@@ -38,19 +38,19 @@ export function compare(keelson: Outcome, reference: Outcome): readonly Differen
 
 /** The differences in what webhooks received. */
 export function compareCalls(
-  keelson: Outcome,
-  reference: Outcome,
+  keelson: NormalResponse,
+  reference: NormalResponse,
   normalise = (calls: Json): Json => calls,
 ): readonly Difference[] {
   const differences = compareJson(normalise(keelson.calls), normalise(reference.calls), '');
   return differences.map((difference) => ({ ...difference, aspect: 'calls' }));
 }
 
-function summary({ code, body }: Outcome): string {
+function summary({ code, body }: NormalResponse): string {
   return code < 400 ? 'accepted' : textAt(body, 'message') || JSON.stringify(body);
 }
 
-function statusFacts(outcome: Outcome): Json {
+function statusFacts(outcome: NormalResponse): Json {
   return {
     reason: textAt(outcome.body, 'reason'),
     details: withoutFields(objectAt(outcome.body, 'details'), 'causes'),
@@ -58,12 +58,12 @@ function statusFacts(outcome: Outcome): Json {
   };
 }
 
-function warningsOf({ warnings }: Outcome): ReadonlyMap<string, string> {
+function warningsOf({ warnings }: NormalResponse): ReadonlyMap<string, string> {
   return new Map(warnings.map((warning) => [warning.replace(/^299 - /, ''), 'sent']));
 }
 
 /** The messages by `field reason`. */
-export function causesOf({ body }: Pick<Outcome, 'body'>): ReadonlyMap<string, string> {
+export function causesOf({ body }: Pick<NormalResponse, 'body'>): ReadonlyMap<string, string> {
   const causes = new Map<string, Set<string>>();
   for (const cause of objectsAt(body, 'details', 'causes')) {
     const key = `${textAt(cause, 'field')} ${textAt(cause, 'reason').replace('FieldValue', '')}`;

@@ -5,7 +5,7 @@ import { JsonNumber, type Json } from '../../apiserver/machinery/object';
 import type { Response } from './servers/server';
 
 /** A response that can be compared. */
-export interface Outcome {
+export interface NormalResponse {
   readonly code: number;
   readonly warnings: readonly string[];
   readonly body: Json;
@@ -32,7 +32,7 @@ export function parseBody(text: string): Json {
 }
 
 /** The outcomes of one case; `sent` is the text of its requests. */
-export function normalise(responses: readonly Response[], sent: string): readonly Outcome[] {
+export function normalise(responses: readonly Response[], sent: string): readonly NormalResponse[] {
   const prefixes = [...sent.matchAll(/"generateName":"([^"]+)"/g)].map(([, prefix = '']) =>
     prefix.slice(0, 58).replace(/\W/g, '\\$&'),
   );

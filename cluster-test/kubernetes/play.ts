@@ -27,33 +27,33 @@ export async function play(server: Server, suite: Suite): Promise<readonly Respo
   const namespace = namespaceOf(suite);
   const webhooks = await SuiteWebhooks.start(suite, namespace);
   try {
-    const results = await playCases(new Session(server, namespace, webhooks), suite);
+    const results = await playCases(new CaseRunner(server, namespace, webhooks), suite);
     return results.map((responses) => responses.map((each) => webhooks?.mask(each) ?? each));
   } finally {
     await webhooks?.close();
   }
 }
 
-async function playCases(session: Session, suite: Suite): Promise<readonly Response[][]> {
-  await session.createNamespace();
-  const setup = await session.run(suite.setup, []);
+async function playCases(runner: CaseRunner, suite: Suite): Promise<readonly Response[][]> {
+  await runner.createNamespace();
+  const setup = await runner.run(suite.setup, []);
   const failure = setup.find(({ code }, i) => code >= 400 && suite.setup[i]?.until === undefined);
   const results: Response[][] = [];
   for (const { steps } of suite.cases) {
     results.push(
       failure
         ? steps.map(() => ({ ...failure, code: SETUP_FAILED }))
-        : await session.run(steps, setup),
+        : await runner.run(steps, setup),
     );
   }
-  await session.deleteCreated();
+  await runner.deleteCreated();
   return results;
 }
 
 /** The status code of a step that was not sent. It counts as a difference even on both sides. */
 export const SETUP_FAILED = 599;
 
-class Session {
+class CaseRunner {
   readonly #server: Server;
   readonly #namespace: string;
   readonly #webhooks: SuiteWebhooks | undefined;

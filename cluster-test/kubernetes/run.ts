@@ -3,7 +3,7 @@ import { listAt } from '../../apiserver/machinery/fields';
 import { allowanceFor } from './allowed-differences';
 import type { Suite } from './cases/case';
 import { compare, compareCalls, type Difference } from './compare';
-import { normalise, type Outcome } from './normalise';
+import { normalise, type NormalResponse } from './normalise';
 import { namespaceOf, play } from './play';
 import type { RecordedReference } from './recorded-reference';
 import type { Server } from './servers/server';
@@ -55,7 +55,10 @@ export async function runSuites(
   return results;
 }
 
-function pooled({ poolCalls = false }: Suite, outcomes: readonly Outcome[]): readonly Outcome[] {
+function pooled(
+  { poolCalls = false }: Suite,
+  outcomes: readonly NormalResponse[],
+): readonly NormalResponse[] {
   if (!poolCalls) return outcomes;
   const all = outcomes.flatMap(({ calls }) => listAt(calls));
   return outcomes.map((each) => ({ ...each, calls: each === outcomes.at(-1) ? all : [] }));

@@ -125,17 +125,17 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     patches: patch(
       'store/wire/client/failover-rule.ts',
       `if (here !== undefined && there`,
-      `if (patience === 0 && here !== undefined && there`,
+      `if (silenceFactor === 0 && here !== undefined && there`,
     ),
     killers: [test('store/wire/client/failover-rule')],
   },
   {
-    name: 'failover: the client never becomes more patient',
+    name: 'failover: the client never tolerates a longer silence',
     rule: 'S58',
     patches: patch(
       'store/wire/client/failover-search.ts',
-      `this.#patience *= 2;`,
-      `this.#patience *= 1;`,
+      `this.#silenceFactor *= 2;`,
+      `this.#silenceFactor *= 1;`,
     ),
     killers: [FAILOVER],
   },

@@ -22,8 +22,8 @@ t.test(
     const etcdctl = async (args: string, endpoints = etcd.endpoints): Promise<string> => {
       const files = ['--cacert', etcd.ca, '--cert', etcd.cert, '--key', etcd.key];
       // The default timeouts are two and five seconds.
-      const patience = ['--dial-timeout=60s', '--command-timeout=60s'];
-      const all = [...files, ...patience, '--endpoints', endpoints, ...args.split(' ')];
+      const timeouts = ['--dial-timeout=60s', '--command-timeout=60s'];
+      const all = [...files, ...timeouts, '--endpoints', endpoints, ...args.split(' ')];
       const { stdout, stderr } = await run('etcdctl', all, { env: { ETCDCTL_API: '3' } });
       return `${stdout}${stderr}`;
     };

@@ -33,7 +33,7 @@ const [FROM = 0, TO = isLongRun ? 6 : 1] =
 
 /** The real Job controller batches for a second, and creation times must differ between steps. */
 const QUIET_MS = 1_200;
-const PATIENCE_MS = 15_000;
+const QUIET_TIMEOUT_MS = 15_000;
 /** The longest timer that a step waits for is a CronJob's next minute. */
 const UNTIL_MS_MAX = 90_000;
 
@@ -77,10 +77,10 @@ async function startSides(t: Test): Promise<Sides> {
 /** The real side does not tell when it has settled, so both must be quiet and agree. */
 async function difference({ ours, real }: Sides, namespace: string): Promise<string[]> {
   const quietMs = (): number => Math.min(ours.quietMs(namespace), real.quietMs(namespace));
-  const deadlineMs = performance.now() + 4 * PATIENCE_MS;
+  const deadlineMs = performance.now() + 4 * QUIET_TIMEOUT_MS;
   for (;;) {
     await sleep(200);
-    const isLate = quietMs() > PATIENCE_MS || performance.now() > deadlineMs;
+    const isLate = quietMs() > QUIET_TIMEOUT_MS || performance.now() > deadlineMs;
     if (quietMs() < QUIET_MS && !isLate) continue;
     const [a = '', b = ''] = [real, ours].map((side) => comparableState(side.changes(namespace)));
     if (a === b && quietMs() >= QUIET_MS) return [];

@@ -1,4 +1,4 @@
-/** Finds paraphrases and dead citations in comments and test titles, but not in identifiers. */
+/** Finds paraphrases and dead citations in comments, test titles and identifiers. */
 import * as ts from 'typescript';
 import type { SourceFile } from './source-tree';
 
@@ -13,10 +13,14 @@ const REJECTED: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/\b(?:spec: (?:raft|store|testing|\d)|style: (?:types|async|errors))/, 'state the fact'],
 ];
 
+/** The name of a released flag. */
+const ALLOWED_NAME = 'beginAnew';
+
 /** One complaint for each rejected wording in a file. */
 export function wordingComplaints({ path, ast }: SourceFile): readonly string[] {
   // Most files have no match at all, and need no walk.
-  if (!REJECTED.some(([pattern]) => pattern.test(ast.text))) return [];
+  const words = splitNames(ast.text);
+  if (!REJECTED.some(([pattern]) => pattern.test(words))) return [];
   return [...proseOf(ast)].flatMap(([position, text]) =>
     REJECTED.flatMap(([pattern, advice]) => {
       const found = pattern.exec(text)?.[0];
@@ -26,7 +30,11 @@ export function wordingComplaints({ path, ast }: SourceFile): readonly string[] 
   );
 }
 
-/** Comments and test titles, by position. */
+function splitNames(text: string): string {
+  return text.replace(/(?<=[a-z])(?=[A-Z])|_/g, ' ');
+}
+
+/** Comments, test titles and the words of identifiers, by position. */
 function proseOf(ast: ts.SourceFile): ReadonlyMap<number, string> {
   const prose = new Map<number, string>();
   const add = (start: number, end: number): void => {
@@ -35,6 +43,9 @@ function proseOf(ast: ts.SourceFile): ReadonlyMap<number, string> {
   const visit = (node: ts.Node): void => {
     ts.forEachLeadingCommentRange(ast.text, node.pos, add);
     ts.forEachTrailingCommentRange(ast.text, node.end, add);
+    if (ts.isMemberName(node) && node.text !== ALLOWED_NAME) {
+      prose.set(node.getStart(), splitNames(node.text));
+    }
     if (ts.isCallExpression(node) && node.expression.getText() === 't.test') {
       const [title] = node.arguments;
       if (title !== undefined) add(title.getStart(), title.end);

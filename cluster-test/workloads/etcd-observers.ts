@@ -31,8 +31,9 @@ function sharedStream({ random, reached, etcdWatches }: Workplace): Worker {
 }
 
 /**
- * A watch replays history without being read, so it lags with a progress request pending. That
- * history is then compacted, but only as far as no native watch needs it, since those never relist.
+ * A watch catches up on history without being read, so it lags with a progress request pending.
+ * That history is then compacted, but only as far as no native watch needs it, since those never
+ * relist.
  */
 function compactedWatch({ startRevision, store, reached, etcdWatches }: Workplace): Worker {
   const { kv } = store('compactor');

@@ -14,7 +14,7 @@ import type { Workplace } from './workload';
 
 const RETRY_MS = 100;
 /** Timeout for each setup or final step, which must succeed in a cluster without faults. */
-const PATIENCE_MS = 60_000;
+const RETRY_TIMEOUT_MS = 60_000;
 
 /** The `Workplace` of a real cluster. */
 export class Place implements Workplace {
@@ -103,7 +103,7 @@ export class Place implements Workplace {
       for (const informer of this.#informers) await this.#finishInformer(informer);
       await timeline?.stop();
     } catch (error) {
-      if (!(error instanceof Impatience)) throw error;
+      if (!(error instanceof RetryTimeout)) throw error;
       await timeline?.stop(error.message);
     }
   }
@@ -120,7 +120,7 @@ export class Place implements Workplace {
     const { found } = await insist('objects can be listed', () => lister.list({ label }));
     const wanted = found.map(String).sort().join();
     const isSame = (): boolean => informer.copy.map(String).sort().join() === wanted;
-    for (let waitedMs = 0; !isSame() && waitedMs < PATIENCE_MS; waitedMs += RETRY_MS) {
+    for (let waitedMs = 0; !isSame() && waitedMs < RETRY_TIMEOUT_MS; waitedMs += RETRY_MS) {
       await pause(RETRY_MS);
     }
     await informer.finish();
@@ -132,15 +132,15 @@ export class Place implements Workplace {
   }
 }
 
-class Impatience extends Error {}
+class RetryTimeout extends Error {}
 
-/** Retries until there is a result, for up to `PATIENCE_MS`. */
+/** Retries until there is a result, for up to `RETRY_TIMEOUT_MS`. */
 async function insist<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
-  const deadlineMs = performance.now() + PATIENCE_MS;
+  const deadlineMs = performance.now() + RETRY_TIMEOUT_MS;
   while (performance.now() < deadlineMs) {
     const answer = await ask();
     if (answer !== undefined) return answer;
     await pause(RETRY_MS);
   }
-  throw new Impatience(`Not within ${PATIENCE_MS / 1_000} s: ${what}`);
+  throw new RetryTimeout(`Not within ${RETRY_TIMEOUT_MS / 1_000} s: ${what}`);
 }

@@ -18,8 +18,8 @@ export function hasWork(state: RaftState): boolean {
     state.messagesAfterAppend.length > 0 ||
     state.readStates.length > 0 ||
     state.snapshotsDue.length > 0 ||
-    state.log.hasUnhandedSnapshot ||
-    state.log.hasUnhanded ||
+    state.log.hasSnapshotToInstall ||
+    state.log.hasEntriesToWrite ||
     state.log.hasAppliable(state.config.maxCommittedBytesPerReady) ||
     (state.role === 'leader' && (state.isAppendDue || isRoundDue(state))) ||
     isHardStateChanged(state) ||

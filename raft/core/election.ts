@@ -12,7 +12,7 @@ import type {
   RequestVoteResponse,
 } from './message';
 import { endQuiet } from './pacing';
-import { electionTimeoutOf } from './patience';
+import { electionTimeoutOf } from './election-backoff';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles';
 import { send, type RaftState } from './state';
 import type { Index, MemberId, Term } from './types';
@@ -43,7 +43,7 @@ export function handleDisconnect(state: RaftState, id: MemberId): void {
   const { isPreVoteOn, isCheckQuorumOn } = state.config;
   if (!isPreVoteOn || !isCheckQuorumOn || state.noVoteTicks > 0) return;
   mark('campaign after a disconnect');
-  state.isAnybodyHeard = false;
+  state.hasHeardPeer = false;
   campaign(state);
   state.isAfterDisconnect = isPreCandidate(state);
 }

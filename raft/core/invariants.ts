@@ -47,7 +47,7 @@ export function checkState(state: RaftState): void {
       holds(leaderId === undefined && state.vote === id, 'a candidate votes for itself', state);
       break;
     case 'preCandidate':
-      holds(leaderId === undefined, 'a pre-candidate follows nobody (R5)', state);
+      holds(leaderId === undefined, 'a pre-candidate has no leader (R5)', state);
       break;
     case 'follower':
       holds(leaderId !== id, 'a follower does not lead', state);
@@ -61,7 +61,7 @@ export function checkState(state: RaftState): void {
   );
   holds(
     state.transfer === undefined || (role === 'leader' && state.transfer.targetId !== id),
-    'only a leader hands over, to somebody else (R12)',
+    'only a leader hands over, to another member (R12)',
     state,
   );
   holds(

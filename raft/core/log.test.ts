@@ -163,7 +163,7 @@ t.test('a late acknowledgement says nothing about what was replaced (R27, ABA)',
   log.append([entry(6, 2)]);
   const second = log.hand()!.ack;
   log.append([entry(6, 1)]);
-  t.ok(log.hasUnhanded, 'the entry that is back was not written');
+  t.ok(log.hasEntriesToWrite, 'the entry that is back was not written');
   t.ok(log.acknowledge(first));
   t.equal(log.offset, 6, 'entry 5 is durable, entry 6 of term 1 is not');
   log.acknowledge(second);

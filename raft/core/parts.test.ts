@@ -119,7 +119,7 @@ t.test('a joint vote needs both halves (R53)', (t) => {
     isQuorum(voters, (id) => id !== d),
     false,
   );
-  t.throws(() => majorityOf(0), /a majority is of somebody/);
+  t.throws(() => majorityOf(0), /a majority needs a voter/);
   t.end();
 });
 

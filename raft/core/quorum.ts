@@ -17,7 +17,7 @@ export type VoteResult = 'won' | 'lost' | 'pending';
 
 /** How many of `count` members are a majority. */
 export function majorityOf(count: number): number {
-  assert(count > 0, 'a majority is of somebody', { count });
+  assert(count > 0, 'a majority needs a voter', { count });
   return Math.floor(count / 2) + 1;
 }
 

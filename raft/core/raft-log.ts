@@ -213,13 +213,13 @@ export class RaftLog {
   }
 
   /** Whether the pending snapshot has yet to be handed to the driver. */
-  get hasUnhandedSnapshot(): boolean {
+  get hasSnapshotToInstall(): boolean {
     return this.#snapshot !== undefined && !this.#isSnapshotHanded;
   }
 
   /** Returns the pending snapshot, only once. */
   handSnapshot(): SnapshotMeta | undefined {
-    if (!this.hasUnhandedSnapshot) return undefined;
+    if (!this.hasSnapshotToInstall) return undefined;
     this.#isSnapshotHanded = true;
     return this.#snapshot;
   }
@@ -251,8 +251,8 @@ export class RaftLog {
   }
 
   /** Whether some entries have yet to be handed to the writer. */
-  get hasUnhanded(): boolean {
-    return this.#unstable.hasUnhanded;
+  get hasEntriesToWrite(): boolean {
+    return this.#unstable.hasEntriesToWrite;
   }
 
   /** Takes the entries to write; see `UnstableLog.hand`. */

@@ -159,10 +159,14 @@ export function handleAppendEntriesResponse(
   switch (result.kind) {
     case 'accepted':
       if (!acceptAppend(state, progress, result.matchIndex)) return;
-      assert(progress.match <= state.log.lastIndex, 'nobody has more of a term than its leader', {
-        match: progress.match,
-        lastIndex: state.log.lastIndex,
-      });
+      assert(
+        progress.match <= state.log.lastIndex,
+        'no follower has more of a term than its leader',
+        {
+          match: progress.match,
+          lastIndex: state.log.lastIndex,
+        },
+      );
       maybeCommit(state);
       state.isAppendDue = true;
       return;

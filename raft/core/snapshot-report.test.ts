@@ -14,7 +14,7 @@ import {
   ofKind,
   progressOf,
   withLaggard,
-  withSnapshotUnderWay,
+  withSnapshotInFlight,
 } from '../test-support';
 import type { InstallSnapshotResponse } from './message';
 import { simpleConfState, type Index, type MemberId, type Term } from './types';
@@ -64,7 +64,7 @@ t.test('after a failed snapshot the member is probed only once it responds (R45)
 });
 
 t.test('a receiver that could not install a snapshot gets another (R45)', (t) => {
-  const { network } = withSnapshotUnderWay();
+  const { network } = withSnapshotInFlight();
   network.stepInto({
     kind: 'installSnapshotResponse',
     from: THREE,
@@ -95,7 +95,7 @@ t.test('after a lost response the next heartbeat detects the installed snapshot 
 });
 
 t.test('a lost response is detected even if the log was released further (R45)', (t) => {
-  const { network, arrive } = withSnapshotUnderWay();
+  const { network, arrive } = withSnapshotInFlight();
   network.drop(ofKind(['installSnapshotResponse', 'appendEntriesResponse'], { from: THREE }));
   arrive();
   network.tickAll(4);
@@ -135,7 +135,7 @@ t.test('an unresponsive member gets no second snapshot (R45)', (t) => {
 });
 
 t.test('a response counts only up to the commit index, and only in its term (R26)', (t) => {
-  const { network } = withSnapshotUnderWay();
+  const { network } = withSnapshotInFlight();
   const answer: InstallSnapshotResponse = {
     kind: 'installSnapshotResponse',
     from: THREE,
@@ -154,7 +154,7 @@ t.test('a response counts only up to the commit index, and only in its term (R26
 });
 
 t.test('an accepted append makes the snapshot unnecessary (R41, R45)', (t) => {
-  const { network } = withSnapshotUnderWay();
+  const { network } = withSnapshotInFlight();
   t.match(progressOf(network, THREE), { state: 'snapshotting' });
   // The member has the entries after all, as if its response had been delayed.
   network.member(ONE).node.step({
@@ -185,7 +185,7 @@ t.test('a late response below pendingIndex can make the snapshot unnecessary (R4
 });
 
 t.test('an unreachable member stays snapshotting, and gets the commitIndex (R29, R34)', (t) => {
-  const { network } = withSnapshotUnderWay();
+  const { network } = withSnapshotInFlight();
   network.member(ONE).node.reportUnreachable(THREE);
   network.tickAll(4);
   t.match(progressOf(network, THREE), { state: 'snapshotting' });

@@ -17,7 +17,7 @@ import {
   progressOf,
   testRandom,
   withLaggard,
-  withSnapshotUnderWay,
+  withSnapshotInFlight,
 } from '../test-support';
 import { RAFT_DEFAULTS } from './config';
 import { MemoryLog } from './memory-log';
@@ -128,7 +128,7 @@ t.test('writes of the log that was dropped make nothing durable (R27, R41)', (t)
 });
 
 t.test('no response is sent before the snapshot is installed (R43)', (t) => {
-  const { network, arrive } = withSnapshotUnderWay();
+  const { network, arrive } = withSnapshotInFlight();
   network.stickDisk(THREE);
   arrive();
   network.tickAll(8);
@@ -146,7 +146,7 @@ t.test('no response is sent before the snapshot is installed (R43)', (t) => {
 });
 
 t.test('a crash between state and log is finished at the next start (R43, R44)', (t) => {
-  const { network, arrive } = withSnapshotUnderWay();
+  const { network, arrive } = withSnapshotInFlight();
   network.stickDisk(THREE);
   arrive();
   network.run();

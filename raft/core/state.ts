@@ -8,7 +8,7 @@ import type { RaftConfig } from './config';
 import { Inflights } from './inflights';
 import type { LogReader } from './log-reader';
 import type { Message, Proposal, ReadKey } from './message';
-import { electionTimeoutOf, type Patience } from './patience';
+import { electionTimeoutOf, type ElectionBackoff } from './election-backoff';
 import { RaftLog } from './raft-log';
 import type { ReadState } from './ready';
 import { Tracker } from './tracker';
@@ -81,7 +81,7 @@ export interface Transfer {
 }
 
 /** The state of one member's core. `invariants.ts` lists its invariants. */
-export interface RaftState extends Patience {
+export interface RaftState extends ElectionBackoff {
   readonly config: RaftConfig;
   readonly random: Random;
   readonly log: RaftLog;
@@ -193,7 +193,7 @@ export function createState(options: StateOptions): RaftState {
     isAfterDisconnect: false,
     toldMatch: undefined,
     failedElections: 0,
-    isAnybodyHeard: false,
+    hasHeardPeer: false,
     calmTicks: 0,
     searchedIndex: 0 as Index,
     uncommitted: new Inflights({ countMax: Infinity, bytesMax: Infinity }),

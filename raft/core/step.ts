@@ -28,7 +28,7 @@ import {
 } from './message';
 import { admitForwarded, maybeLeaveJoint } from './membership';
 import { beginInterval, endQuiet, heartbeatIntervalOf } from './pacing';
-import { electionTimeoutOf, noteElection, noteTick } from './patience';
+import { electionTimeoutOf, noteElection, noteTick } from './election-backoff';
 import { isPlausible } from './plausible';
 import { handleReadIndex, handleReadIndexResponse } from './read-index';
 import {
@@ -59,7 +59,7 @@ export function step(state: RaftState, message: Message): void {
     mark('implausible message dropped');
     return;
   }
-  if (message.from !== state.config.id) state.isAnybodyHeard = true;
+  if (message.from !== state.config.id) state.hasHeardPeer = true;
   if (carriesTerm(message.kind) && !passesTermGate(state, message)) return;
   dispatch(state, message);
 }

@@ -47,7 +47,7 @@ export class UnstableLog {
   }
 
   /** Whether there is something for the writer. */
-  get hasUnhanded(): boolean {
+  get hasEntriesToWrite(): boolean {
     return this.#handed < this.#entries.length;
   }
 
@@ -87,7 +87,7 @@ export class UnstableLog {
   /** Takes the entries not handed out yet, with an id for their write; undefined if none. */
   hand(): { readonly entries: readonly Entry[]; readonly ack: StorageAppendAck } | undefined {
     const last = this.#entries.at(-1);
-    if (last === undefined || !this.hasUnhanded) return undefined;
+    if (last === undefined || !this.hasEntriesToWrite) return undefined;
     const entries = this.#entries.slice(this.#handed);
     this.#handed = this.#entries.length;
     this.#lastNumber += 1;

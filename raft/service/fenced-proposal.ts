@@ -19,7 +19,7 @@ export interface FencedProposal {
 }
 
 /** The same command with the fence of another term. */
-export function fenceAnew(data: Uint8Array, term: number): Uint8Array {
+export function withFence(data: Uint8Array, term: number): Uint8Array {
   return encodeFencedProposal(term, data.subarray(decodeFencedProposal(data).start));
 }
 

@@ -3,7 +3,7 @@
  * peers that follow a member table. Shared by the store and `startRaftNode`; not public.
  */
 export type { CreateError, FailureKind } from './failures';
-export { decodeFencedProposal, encodeFencedProposal, fenceAnew } from './fenced-proposal';
+export { decodeFencedProposal, encodeFencedProposal, withFence } from './fenced-proposal';
 export { LinearizableRead } from './linearizable-read';
 export {
   MemberPeers,

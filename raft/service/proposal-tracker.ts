@@ -17,7 +17,7 @@ import { KeelsonError } from '../../base/error';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import type { CreateError } from './failures';
-import { fenceAnew } from './fenced-proposal';
+import { withFence } from './fenced-proposal';
 import type { Proposer } from './proposer';
 
 const SWEEP_INTERVAL_MS = 50;
@@ -225,7 +225,7 @@ export class ProposalTracker<Result> {
     }
     const term = this.#fence();
     if (pending.fence !== term) {
-      pending.data = fenceAnew(pending.data, term);
+      pending.data = withFence(pending.data, term);
       pending.fence = term;
     }
     pending.term = term;

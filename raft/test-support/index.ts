@@ -17,5 +17,5 @@ export {
   marksOf,
   progressOf,
   withLaggard,
-  withSnapshotUnderWay,
+  withSnapshotInFlight,
 } from './laggard';

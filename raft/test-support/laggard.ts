@@ -32,7 +32,7 @@ export function withLaggard(settings: object = {}): CoreNetwork {
 }
 
 /** Like {@link withLaggard}, with a snapshot for THREE held in flight until `arrive`. */
-export function withSnapshotUnderWay(): {
+export function withSnapshotInFlight(): {
   readonly network: CoreNetwork;
   readonly arrive: () => void;
 } {

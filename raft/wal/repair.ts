@@ -45,7 +45,7 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   const wal = await openWal({ ...options, directory: fresh });
   const lastIndex = await copyLog(wal, report, applied);
   await wal.close();
-  const keptAt = await freeName(options);
+  const keptAt = await unusedDirectoryName(options);
   await disk.rename(directory, keptAt);
   await disk.rename(fresh, directory);
   await disk.syncDirectory('');
@@ -77,7 +77,7 @@ async function copyLog(wal: Wal, report: LogReport, applied: SnapshotMeta): Prom
   return wal.log.lastIndex();
 }
 
-async function freeName({ disk, directory }: RepairOptions): Promise<string> {
+async function unusedDirectoryName({ disk, directory }: RepairOptions): Promise<string> {
   const names = await disk.list('');
   for (let number = 1; ; number++) {
     const name = `${directory}.damaged-${String(number)}`;

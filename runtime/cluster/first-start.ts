@@ -1,8 +1,8 @@
 /** Decides from each process's first start whether a cluster can come up. */
 import { CommandError } from '../../base/failure';
-import type { StartOutcome } from './supervisor/supervised-child';
+import type { StartResult } from './supervisor/supervised-child';
 
-type Start = Promise<StartOutcome>;
+type Start = Promise<StartResult>;
 
 /**
  * Rejects as soon as an API server or most replicas have failed: the cause is then in the

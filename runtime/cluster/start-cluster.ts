@@ -26,7 +26,7 @@ import { withWholePaths, type EtcdServers } from '../etcd/servers';
 import { checkKubeconfigPath, writeKubeconfig } from '../data-dir/kubeconfig';
 import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
-import type { StartOutcome, SupervisedChild } from './supervisor/supervised-child';
+import type { StartResult, SupervisedChild } from './supervisor/supervised-child';
 import { Supervisor } from './supervisor/supervisor';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitFirstStart } from './first-start';
@@ -226,7 +226,7 @@ class SupervisedCluster implements Cluster {
     return this.#members?.cluster ?? { clusterId: '', members: [] };
   }
 
-  #startReplica({ name, address }: ClusterMember): Promise<StartOutcome> {
+  #startReplica({ name, address }: ClusterMember): Promise<StartResult> {
     const hasStarted = (): boolean => this.#members?.hasStarted(name) ?? false;
     return this.#supervisor.start(replicaSpec(this.#context, name, hasStarted), [address]);
   }

@@ -62,4 +62,4 @@ export interface Caller {
 }
 
 /** The caller of an unauthenticated request. */
-export const NOBODY: Caller = { user: '', authRevision: 0 };
+export const ANONYMOUS: Caller = { user: '', authRevision: 0 };

@@ -3,7 +3,7 @@ export { changeAuth, sortedNames, type AuthChange } from './auth-change';
 export { authRefused, type AuthRefusal } from './auth-refusal';
 export {
   EMPTY_AUTH_TABLE,
-  NOBODY,
+  ANONYMOUS,
   ROOT,
   type AuthTable,
   type Caller,

@@ -6,7 +6,7 @@ import t from 'tap';
 import { loadProto } from '../../base/test-support/load-proto';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import { NOBODY, type AuthChange } from '../auth';
+import { ANONYMOUS, type AuthChange } from '../auth';
 import type { Compare, Operation, Revision, Txn } from '../kv';
 import {
   decodeCommand,
@@ -128,7 +128,7 @@ function authChanges(): readonly AuthChange[] {
 
 t.test('every command round-trips, and protobufjs encodes the same bytes', (t) => {
   for (const body of bodies) {
-    const caller = body.kind === 'txn' ? { user: 'é', authRevision: 2 ** 53 - 1 } : NOBODY;
+    const caller = body.kind === 'txn' ? { user: 'é', authRevision: 2 ** 53 - 1 } : ANONYMOUS;
     const command: Command = { ...body, requestId, ...(body.kind !== 'put' && { caller }) };
     const bytes = encodeCommand(command);
     t.same(decodeCommand(bytes), command, body.kind);

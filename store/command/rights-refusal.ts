@@ -30,7 +30,7 @@ export function refusedByRights(
 ): StoreError | undefined {
   const { caller } = command;
   if (!auth.isEnabled || caller === undefined) return undefined;
-  const reason = reasonAgainst(auth, caller, command, keysOfLease);
+  const reason = refusalOf(auth, caller, command, keysOfLease);
   return reason && authRefused(reason, `user "${caller.user}"`);
 }
 
@@ -59,7 +59,7 @@ function leasesOfTxn({ success, failure }: Txn, add: (leaseId: string) => void):
   }
 }
 
-function reasonAgainst(
+function refusalOf(
   auth: AuthTable,
   caller: Caller,
   command: CommandBody,

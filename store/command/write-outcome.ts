@@ -9,7 +9,7 @@ export function outcomeOf(result: CommandResult, revisionBefore: Revision): Writ
   switch (result.kind) {
     case 'txn': {
       const { revision, succeeded, results } = result.result;
-      if (!results.every(isPlainPut)) return { kind: 'replay', revision: revisionBefore };
+      if (!results.every(isPlainPut)) return { kind: 'reevaluate', revision: revisionBefore };
       return { kind: succeeded ? 'successPuts' : 'failurePuts', revision };
     }
     case 'leaseGrant':

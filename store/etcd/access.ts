@@ -2,7 +2,7 @@
  * Authenticates calls as etcd does: by token, else by client certificate, else as anonymous. The
  * certificate of the store's own client has full access, as it does on the native protocol.
  */
-import { NOBODY, type AuthTable, type Caller } from '../auth';
+import { ANONYMOUS, type AuthTable, type Caller } from '../auth';
 import type { ServedStore } from '../wire';
 import type { ServedMember } from './served-member';
 import { Tokens } from './tokens';
@@ -21,7 +21,7 @@ export class Access implements Identification {
     this.#store = store;
     this.#ownClient = ownClient;
     this.tokens = new Tokens(clock, credentials);
-    this.unnamed = store.as(NOBODY);
+    this.unnamed = store.as(ANONYMOUS);
   }
 
   /** The store, restricted to the permissions of this call's user. */
@@ -39,7 +39,7 @@ export class Access implements Identification {
       return user === undefined ? 'invalid' : { user, authRevision };
     }
     const name = call.certifiedName();
-    if (name === undefined) return NOBODY;
+    if (name === undefined) return ANONYMOUS;
     return name === this.#ownClient ? 'trusted' : { user: name, authRevision };
   }
 }

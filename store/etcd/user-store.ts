@@ -7,7 +7,7 @@
  */
 import type { Alarm } from '../alarm';
 import {
-  NOBODY,
+  ANONYMOUS,
   refusedAsAdmin,
   rightsOf,
   type AuthChange,
@@ -56,7 +56,7 @@ export interface Identification {
 type Need = (rights: Rights) => boolean;
 
 /** Admits anonymous callers too. An invalid token is still rejected. */
-const everybody: Need = () => true;
+const anyCaller: Need = () => true;
 const anyUser: Need = () => true;
 /** Admits only users with the root role, which bypasses the check. */
 const rootAlone: Need = () => false;
@@ -148,7 +148,7 @@ export class UserStore {
 
   /** The same for any caller, because clients that sign tokens need the auth revision. */
   authForAll(): Promise<AuthTable> {
-    return this.auth(everybody);
+    return this.auth(anyCaller);
   }
 
   /** Rejects every caller but root. For operations that do not go through the store. */
@@ -183,7 +183,7 @@ export class UserStore {
       if (auth === known || !auth.isEnabled) return true;
       caller ??= this.#access.identify(auth, this.#call);
       if (caller !== 'trusted') {
-        const { user } = caller === 'invalid' ? NOBODY : caller;
+        const { user } = caller === 'invalid' ? ANONYMOUS : caller;
         const rights = rightsOf(auth, { user, authRevision: auth.revision });
         if (typeof rights === 'string' || !rights.mayRead(range)) return false;
       }
@@ -254,7 +254,7 @@ export class UserStore {
     const caller = this.#access.identify(auth, this.#call);
     if (caller === 'trusted') return undefined;
     if (caller === 'invalid') return 'invalidAuthToken';
-    if (need === everybody) return undefined;
+    if (need === anyCaller) return undefined;
     if (need === rootAlone) return refusedAsAdmin(auth, caller);
     const rights = rightsOf(auth, caller);
     if (typeof rights === 'string') return rights;

@@ -49,7 +49,7 @@ export class WatchFeed implements WatchSource {
   readonly #postponed = new Map<Revision, ReadonlySet<Watcher>>();
   #compactRevision: Revision;
   /** The store's revision when a watch last started in the past. */
-  #replayEnd = 0;
+  #catchUpEnd = 0;
   #isReading = false;
   #isStopped = false;
   #cancelProgress: Cancel | undefined;
@@ -143,7 +143,7 @@ export class WatchFeed implements WatchSource {
     if (watcher.state !== 'ended') this.#sinks.set(watcher, sink);
     this.#readLater();
     this.#tellIdleLater();
-    if (start <= this.#state.revision()) this.#replayEnd = this.#state.revision();
+    if (start <= this.#state.revision()) this.#catchUpEnd = this.#state.revision();
     return this.#handle(watcher, start);
   }
 
@@ -213,7 +213,7 @@ export class WatchFeed implements WatchSource {
       const next = this.#hub.nextCatchUp();
       if (next === undefined || this.#isStopped) return;
       try {
-        // An in-memory engine does no I/O, so a long replay would block the event loop.
+        // An in-memory engine does no I/O, so a long catch-up would block the event loop.
         if ((await this.#readSlice(next)) === 'muchLeft') await delay(this.#options.clock, 0);
       } catch (error) {
         // A compaction overtook the read. The hub ends the watchers that are too far behind.
@@ -236,7 +236,7 @@ export class WatchFeed implements WatchSource {
     if (slice.obstacle === undefined) {
       this.#hub.provide(fromRevision, slice.throughRevision, slice.changes);
     } else this.#awaitSweep(fromRevision, slice.obstacle);
-    return this.#replayEnd - slice.throughRevision > SLICE.eventsMax ? 'muchLeft' : undefined;
+    return this.#catchUpEnd - slice.throughRevision > SLICE.eventsMax ? 'muchLeft' : undefined;
   }
 
   /** The watchers that a sweep affects wait for it, without delaying the others (S9). */

@@ -37,9 +37,9 @@ async function fill(source: TxnKv): Promise<string> {
 function run(
   source: TxnKv,
   target: TxnKv,
-  options: { isAnew?: boolean; onStep?: (step: MigrationStep) => void } = {},
+  options: { discardsPartial?: boolean; onStep?: (step: MigrationStep) => void } = {},
 ): Promise<Migrated> {
-  return migrate({ source, target, isAnew: false, onStep: () => undefined, ...options });
+  return migrate({ source, target, discardsPartial: false, onStep: () => undefined, ...options });
 }
 
 t.test('a copy has all objects, at revisions above all that clients have seen', async (t) => {
@@ -72,10 +72,13 @@ t.test(
     await t.rejects(run(source, target, { onStep: interrupt }), /interrupted/);
     await t.rejects(run(source, target), /interrupted migration left 1000 keys.*--begin-anew/);
     target.compact = () => Promise.reject(new Error('no answer at the very end'));
-    await t.rejects(run(source, target, { isAnew: true }), /no answer/);
+    await t.rejects(run(source, target, { discardsPartial: true }), /no answer/);
     delete (target as Partial<TxnKv>).compact;
-    t.equal((await run(source, target, { isAnew: true })).keys, 1_951);
-    await t.rejects(run(source, target, { isAnew: true }), /has 1951 keys under \/registry/);
+    t.equal((await run(source, target, { discardsPartial: true })).keys, 1_951);
+    await t.rejects(
+      run(source, target, { discardsPartial: true }),
+      /has 1951 keys under \/registry/,
+    );
   },
 );
 

@@ -37,7 +37,7 @@ export interface MigrationOptions {
   readonly source: TxnKv;
   readonly target: TxnKv;
   /** Delete what an interrupted migration has left in the target. */
-  readonly isAnew: boolean;
+  readonly discardsPartial: boolean;
   readonly onStep: (step: MigrationStep) => void;
 }
 
@@ -86,14 +86,14 @@ export async function migrate(options: MigrationOptions): Promise<Migrated> {
   return { keys: count, sourceRevision, targetRevision };
 }
 
-async function claim({ target, isAnew }: MigrationOptions): Promise<void> {
+async function claim({ target, discardsPartial }: MigrationOptions): Promise<void> {
   const [{ count }, { keyValue }] = [await target.count(REGISTRY), await target.get(MARK)];
   if (count > 0 && keyValue === undefined) {
     throw new CommandError(
       `The migration target has ${count} keys under /registry: it must be empty.`,
     );
   }
-  if (count > 0 && !isAnew) {
+  if (count > 0 && !discardsPartial) {
     throw new CommandError(
       `An interrupted migration left ${count} keys in the target. Pass --begin-anew to delete ` +
         'them and start over.',

@@ -21,10 +21,10 @@ export type WriteOutcome = { readonly revision: Revision } & (
       /**
        * - `done`: the result is the revision alone.
        * - `successPuts`, `failurePuts`: a transaction ran that branch, and returned no data.
-       * - `replay`: any other transaction. `revision` is the one before it, at which it can be
+       * - `reevaluate`: any other transaction. `revision` is the one before it, at which it can be
        *   evaluated again.
        */
-      readonly kind: 'done' | 'successPuts' | 'failurePuts' | 'replay';
+      readonly kind: 'done' | 'successPuts' | 'failurePuts' | 'reevaluate';
     }
   | { readonly kind: 'leaseGrant'; readonly leaseId: string; readonly ttlSeconds: number }
   /** Without the message: the record is hashed, and wording differs between versions. */
@@ -46,7 +46,7 @@ export interface SessionRecord extends Session {
 /** The position in this list is the kind's number on disk. */
 const KINDS: readonly WriteOutcome['kind'][] = [
   'successPuts',
-  'replay',
+  'reevaluate',
   'failurePuts',
   'done',
   'leaseGrant',

@@ -116,7 +116,7 @@ export class Applier implements StateMachine {
   visible(outcome: ApplyOutcome): void {
     const decoded = this.#decoded.splice(0, outcome.results.length);
     const listener = this.#listener;
-    assert(listener !== undefined, 'whoever applies has a listener');
+    assert(listener !== undefined, 'a member that applies has a listener');
     listener.onOutcome(outcome);
     for (const { events } of outcome.changes) this.#changesSinceSlice += events.length;
     for (let i = 0; i < decoded.length; i++) {

@@ -9,7 +9,7 @@ import type { LeaderHealth } from '../wire';
 /** Derives leader health from a proposer's leadership changes. */
 export class ProposerHealth implements LeaderHealth {
   readonly #clock: Clock;
-  readonly #patienceMs: number;
+  readonly #timeoutMs: number;
   readonly #tells = new Set<(hasLeader: boolean) => void>();
   readonly #stopListening: () => void;
   #hasLeader: boolean;
@@ -17,7 +17,7 @@ export class ProposerHealth implements LeaderHealth {
 
   constructor(proposer: Proposer, clock: Clock, electionTimeoutMs: number) {
     this.#clock = clock;
-    this.#patienceMs = 3 * electionTimeoutMs;
+    this.#timeoutMs = 3 * electionTimeoutMs;
     this.#hasLeader = proposer.leadership().leaderId !== undefined;
     this.#stopListening = proposer.onLeadershipChange((leadership) => this.#hear(leadership));
   }
@@ -42,7 +42,7 @@ export class ProposerHealth implements LeaderHealth {
       this.#cancel = undefined;
       this.#set(true);
     } else {
-      this.#cancel ??= this.#clock.after(this.#patienceMs, () => {
+      this.#cancel ??= this.#clock.after(this.#timeoutMs, () => {
         this.#cancel = undefined;
         this.#set(false);
       });

@@ -13,7 +13,7 @@ export { StateImport } from './snapshot/state-import';
 export { StateRestore } from './snapshot/state-restore';
 export type { StateStoreOptions } from './state-options';
 export { StateStore } from './state-store';
-export { replayTxn, type ReplayState } from './read/read-txn';
+export { evaluateTxnAt, type HistoricalState } from './read/read-txn';
 export { streamTxn, type TxnSource } from './read/stream-txn';
 export type { Sweeper } from './sweep/sweeper';
 export type { ExportContent } from './snapshot/state-export';

@@ -131,10 +131,10 @@ t.test('a revoked permission takes effect for the next command of the batch (S51
 
 t.test('an anonymous command applied after authentication is enabled is rejected', async (t) => {
   const bench = await withUsers();
-  const nobody = { user: '', authRevision: 0 };
-  t.same(await outcomes(bench, nobody, put('b', '1')), ['userNameEmpty']);
+  const anonymous = { user: '', authRevision: 0 };
+  t.same(await outcomes(bench, anonymous, put('b', '1')), ['userNameEmpty']);
   await bench.one(auth({ kind: 'disable' }));
-  t.same(await outcomes(bench, nobody, put('b', '1')), ['done']);
+  t.same(await outcomes(bench, anonymous, put('b', '1')), ['done']);
 });
 
 t.test('users are in the state hash and survive a restart', async (t) => {

@@ -268,16 +268,16 @@ t.test('S38, S39 a slow watcher and a long catch-up do not delay other watchers'
   t.end();
 });
 
-t.test('S39 a watcher near the present does not wait for a long replay', (t) => {
+t.test('S39 a watcher near the present does not wait for a long catch-up', (t) => {
   const bench = new Bench();
   for (let i = 0; i < 100; i++) bench.write(['a']);
-  const replay = bench.watch(all, 2);
+  const lagging = bench.watch(all, 2);
   const near = bench.watch(all, 100);
   for (let slice = 0; slice < 4; slice++) bench.catchUp(5);
   t.same(near.sink.seen, ['100:a', '101:a']);
-  t.equal(replay.sink.seen.length, 15);
+  t.equal(lagging.sink.seen.length, 15);
   while (bench.catchUp(5));
-  t.equal(replay.sink.seen.length, 100);
+  t.equal(lagging.sink.seen.length, 100);
   t.end();
 });
 

@@ -50,7 +50,7 @@ const WATCHERS_PER_SLICE = 512;
 
 /**
  * Serving the furthest behind first lets watchers share reads. One slice in so many goes to the
- * least behind instead, or a long replay would stall a cache that has just reconnected (S39).
+ * least behind instead, or a long catch-up would stall a cache that has just reconnected (S39).
  */
 const SLICES_PER_ROUND = 4;
 

@@ -65,15 +65,15 @@ t.test('reads move on to another replica, within their deadline', async (t) => {
   await world.simulator.runFor(100);
   stuck.process.kill();
   t.equal((await world.run(read)).keyValue?.modRevision, 2);
-  const nobody = world.client(['c', 'd']);
+  const unreachable = world.client(['c', 'd']);
   const startMs = world.simulator.nowMs;
-  t.equal(await world.run(codeOf(nobody.get(utf8('k')))), 'STORE_UNREACHABLE none');
+  t.equal(await world.run(codeOf(unreachable.get(utf8('k')))), 'STORE_UNREACHABLE none');
   t.equal(
-    await world.run(codeOf(nobody.optimisticPut(utf8('k'), utf8(''), NONE))),
+    await world.run(codeOf(unreachable.optimisticPut(utf8('k'), utf8(''), NONE))),
     'STORE_UNREACHABLE none',
   );
   t.ok(world.simulator.nowMs - startMs < 21_000, 'both gave up at their deadline');
-  const [c] = await world.run(nobody.endpointStatus());
+  const [c] = await world.run(unreachable.endpointStatus());
   t.same(c, { address: 'c:1', reachable: false, reason: 'cannot connect' });
 });
 

@@ -27,7 +27,7 @@ export interface TrialsOptions {
 type Attempt = (scenario: Scenario) => Promise<Recording>;
 
 /** How a plan ended, and the run that shows it. */
-interface Outcome extends Pick<PlanResult, 'status' | 'pauseMs'> {
+interface TrialResult extends Pick<PlanResult, 'status' | 'pauseMs'> {
   readonly run: Recording;
 }
 
@@ -74,7 +74,7 @@ export class Trials {
   async replay(plan: Plan, run: RunScenario): Promise<PlanResult> {
     const attempt = await this.#prepare(plan, run);
     const timed = await this.#timed(() => this.#replay(plan, attempt));
-    return this.#record(plan, this.#outcomeOf(timed.run), timed.durationMs);
+    return this.#record(plan, this.#resultOf(timed.run), timed.durationMs);
   }
 
   resultOf(plan: Plan): PlanResult {
@@ -120,7 +120,7 @@ export class Trials {
     return { id, disturbance, trigger, status: 'skipped', durationMs: 0, symptoms: [] };
   }
 
-  #record(plan: Plan, { run, ...outcome }: Outcome, durationMs: number): PlanResult {
+  #record(plan: Plan, { run, ...outcome }: TrialResult, durationMs: number): PlanResult {
     const result = { ...this.#skipped(plan), ...outcome, durationMs, symptoms: run.symptoms };
     this.#results.set(plan, { result, timeline: shortTimeline(run.timeline) });
     return result;
@@ -154,11 +154,11 @@ export class Trials {
    * The first run may have ended before a late retry, so the replay's result is the one to report.
    * That retry may go wrong in another way, which then has to recur itself.
    */
-  async #confirm(plan: Plan, first: Recording, attempt: Attempt): Promise<Outcome> {
+  async #confirm(plan: Plan, first: Recording, attempt: Attempt): Promise<TrialResult> {
     if (this.#confirmedCauses.has(causeOf(first.symptoms))) return { status: 'failed', run: first };
     const seen = new Set(first.symptoms.map(({ signature }) => signature));
     for (let count = 0; count < REPLAYS_MAX; count++) {
-      const outcome = this.#outcomeOf(await this.#replay(plan, attempt));
+      const outcome = this.#resultOf(await this.#replay(plan, attempt));
       if (outcome.status === 'slow') return outcome;
       if (outcome.status !== 'failed') continue;
       const { symptoms } = outcome.run;
@@ -178,7 +178,7 @@ export class Trials {
     return attempt({ ...this.#scenario, timing: { ...timing, patienceMs } });
   }
 
-  #outcomeOf(replay: Recording): Outcome {
+  #resultOf(replay: Recording): TrialResult {
     const status = statusOf(replay);
     const pauseMs = Math.round(replay.longestIdleMs);
     const isSlow = status === 'passed' && pauseMs >= this.#scenario.timing.patienceMs;

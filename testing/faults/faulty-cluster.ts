@@ -12,7 +12,7 @@ import { apiServerNames, type ClusterOptions } from '../../runtime/cluster/optio
 import { prepareCluster } from '../../runtime/cluster/start-cluster';
 import { openStoreAccess, type StoreAccess } from '../../runtime/client/store-access';
 import type {
-  StartOutcome,
+  StartResult,
   SupervisedChild,
 } from '../../runtime/cluster/supervisor/supervised-child';
 import type { Guard } from './guard';
@@ -163,7 +163,7 @@ export class FaultyCluster {
   async #ensureStarted(name: string, timeoutMs: number): Promise<void> {
     const child = this.#child(name);
     child.start();
-    const { failure } = await new Promise<StartOutcome>((resolve, reject) => {
+    const { failure } = await new Promise<StartResult>((resolve, reject) => {
       const cancel = this.#clock.after(timeoutMs, () => {
         const hint = this.apiServers.includes(name) ? ': it needs a quorum of replicas' : '';
         reject(new CommandError(`${name} is not ready after ${timeoutMs} ms${hint}.`));

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import type { Call, Methods, Reply } from './messages';
 
-type Outcome = { readonly value: unknown } | { readonly error: Error };
+type CallResult = { readonly value: unknown } | { readonly error: Error };
 
 /** Under Yarn Plug'n'Play, only Yarn's own runtime can find keelson's dependencies. */
 function resolverOptions(): string {
@@ -15,7 +15,7 @@ function resolverOptions(): string {
 export class CallThread<Calls extends Methods<Calls>> {
   readonly #worker: Worker;
   readonly #exited: Promise<void>;
-  readonly #pending = new Map<number, (outcome: Outcome) => void>();
+  readonly #pending = new Map<number, (outcome: CallResult) => void>();
   #lastCallId = 0;
   #keepsProcessAlive = true;
   #failure: Error | undefined;
@@ -53,7 +53,7 @@ export class CallThread<Calls extends Methods<Calls>> {
     const callId = ++this.#lastCallId;
     this.#worker.postMessage({ callId, method, args } satisfies Call);
     this.#worker.ref();
-    const outcome = await new Promise<Outcome>((resolve) => this.#pending.set(callId, resolve));
+    const outcome = await new Promise<CallResult>((resolve) => this.#pending.set(callId, resolve));
     this.#pending.delete(callId);
     this.#updateRef();
     // A new error, whose stack leads to the test.

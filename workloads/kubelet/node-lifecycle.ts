@@ -38,7 +38,7 @@ import { currentTaints, evictionMs } from './node-taints';
 const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
 
 /** Lets a deletion in progress finish. Its timestamp is cut to whole seconds. */
-const REMOVAL_PATIENCE_MS = 2_000;
+const REMOVAL_DELAY_MS = 2_000;
 
 const UNKNOWN_CONDITIONS = HEALTHY_CONDITIONS.map(({ type }) => ({
   type,
@@ -157,7 +157,7 @@ class NodeLifecycle {
   async #finishRemoval(pod: Pod): Promise<Requeue | undefined> {
     const { client, clock } = this.#context;
     const markedMs = parseTime(pod.metadata.deletionTimestamp ?? '') ?? 0;
-    const leftMs = markedMs + REMOVAL_PATIENCE_MS - clock.wallMs();
+    const leftMs = markedMs + REMOVAL_DELAY_MS - clock.wallMs();
     if (leftMs > 0) return { requeueAfterMs: leftMs };
     await client.delete(PODS, pod, { gracePeriodSeconds: 0 });
     return undefined;

@@ -40,7 +40,7 @@ export interface PodStep {
   readonly dueMs: number;
 }
 
-interface Outcome {
+interface ContainerProgress {
   readonly steps: readonly Step[];
   /** The fields that do not follow from the containers. */
   readonly status: PodStatus;
@@ -71,10 +71,10 @@ function live(
   pod: Pod,
   containers: readonly SimulatedContainer[],
   around: PodSurroundings,
-): Outcome {
+): ContainerProgress {
   const sandbox = conditionOf(pod, SANDBOX);
   // Unlike a kubelet, this puts the cause into the condition, and so records its Event only once.
-  const blocked = (reason: string, message: string): Outcome => ({
+  const blocked = (reason: string, message: string): ContainerProgress => ({
     steps: containers,
     status: { phase: 'Pending' },
     sandbox: { status: 'False', message },
@@ -132,7 +132,10 @@ function phaseOf(steps: readonly Step[]): PodStatus['phase'] {
   return exitCodes.every((code) => code === 0) ? 'Succeeded' : 'Failed';
 }
 
-function expire(containers: readonly SimulatedContainer[], { nowMs }: Surroundings): Outcome {
+function expire(
+  containers: readonly SimulatedContainer[],
+  { nowMs }: Surroundings,
+): ContainerProgress {
   const reason = 'DeadlineExceeded';
   const message = 'Pod was active on the node longer than the specified deadline';
   return {
@@ -148,7 +151,7 @@ function shutDown(
   pod: Pod,
   containers: readonly SimulatedContainer[],
   { nowMs, rules }: PodSurroundings,
-): Outcome {
+): ContainerProgress {
   const graceMs = (pod.metadata.deletionGracePeriodSeconds ?? 0) * 1000;
   const requestedMs = (parseTime(pod.metadata.deletionTimestamp ?? '') ?? nowMs) - graceMs;
   const stopMsOf = ({ spec, status }: SimulatedContainer): number =>
@@ -176,7 +179,11 @@ function shutDown(
   };
 }
 
-function describe(pod: Pod, outcome: Outcome, { nowMs, hostIp }: PodSurroundings): PodStep {
+function describe(
+  pod: Pod,
+  outcome: ContainerProgress,
+  { nowMs, hostIp }: PodSurroundings,
+): PodStep {
   const { steps, sandbox, events = [], dueMs = Infinity } = outcome;
   const now = formatTime(nowMs);
   const statusesOf = (...roles: readonly Step['role'][]): PodStatus['containerStatuses'] =>

@@ -4,14 +4,14 @@ import { applyJsonPatch, parseJsonPatch } from '../../machinery/json-patch';
 import type { Json, JsonObject } from '../../machinery/object';
 
 /** The patched document, or why there is none. */
-export type PatchOutcome =
+export type PatchResult =
   | { readonly kind: 'patched'; readonly value: Json }
   | { readonly kind: 'failed' | 'testFailed'; readonly message: string };
 
 const OPERATIONS = ['add', 'remove', 'replace', 'move', 'copy', 'test'];
 
 /** Leaves `object` unchanged. */
-export function patchObject(object: JsonObject, patch: readonly Json[]): PatchOutcome {
+export function patchObject(object: JsonObject, patch: readonly Json[]): PatchResult {
   const parsed = parseJsonPatch(patch);
   if (parsed.kind === 'invalid') {
     return { kind: 'failed', message: describeMalformed(patch) ?? parsed.message };

@@ -98,8 +98,8 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
   }
 
   /**
-   * Jumps to the present when the watch falls behind. The store replays for its oldest watcher
-   * first, so on an overloaded server a lagging stream would starve the watch caches.
+   * Jumps to the present when the watch falls behind. The store reads history for its oldest
+   * watcher first, so on an overloaded server a lagging stream would starve the watch caches.
    */
   async #watch(): Promise<void> {
     const { kv, keyPrefix } = this.#options;

@@ -10,7 +10,7 @@
 /** Each route's query parameters and response. An unknown parameter is a 400. */
 export interface InspectionRoutes {
   /** Served by `keelson ui` itself, also while the API server is down. */
-  session: { query: object; response: UiSession };
+  session: { query: object; response: UiTarget };
   /** JSON lines, until the client or the server leaves. */
   changes: { query: ChangesQuery; response: ChangeLine };
   history: { query: HistoryQuery; response: ObjectHistory };
@@ -33,7 +33,7 @@ export interface FailureStatus {
 }
 
 /** What the page is connected to. */
-export interface UiSession {
+export interface UiTarget {
   /** The API server's URL. */
   readonly url: string;
   /** The values for {@link ServerQuery.server}; empty if there is only one API server. */

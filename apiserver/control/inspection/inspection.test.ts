@@ -93,7 +93,7 @@ t.test('the cluster report has writes per second and the elections it saw', asyn
   t.equal(later.writes.filter(({ succeeded }) => succeeded === 0).length, 300);
 });
 
-t.test('a replay outlasts the timeout of its progress request', async (t) => {
+t.test('a history read succeeds although its first progress requests time out', async (t) => {
   const batches = new BoundedQueue<WatchBatch>({ capacity: 1 });
   const revision = 7 as Revision;
   let requests = 0;
@@ -101,7 +101,7 @@ t.test('a replay outlasts the timeout of its progress request', async (t) => {
     [Symbol.asyncIterator]: () => batches[Symbol.asyncIterator](),
     close: () => batches.end(),
     requestProgress: () => {
-      if (++requests < 3) return Promise.reject(storeError('STORE_TIMEOUT', 'still replaying'));
+      if (++requests < 3) return Promise.reject(storeError('STORE_TIMEOUT', 'still catching up'));
       batches.push({ kind: 'progress', revision });
       return Promise.resolve(revision);
     },

@@ -54,7 +54,7 @@ export async function consume(
     for await (const batch of watch) if (!onBatch(batch)) return;
   };
   let isOpen = true;
-  // The request times out while a long replay is ahead of it.
+  // The request times out while a long catch-up is ahead of it.
   const awaitProgress = (): Promise<unknown> =>
     watch.requestProgress().catch((error: unknown) => {
       if (isOpen && hasCode(error, 'STORE_TIMEOUT')) return awaitProgress();

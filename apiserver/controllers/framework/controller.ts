@@ -12,7 +12,7 @@ import type { Observer } from './informer';
 import type { Kind, StoredObject } from './kinds';
 import type { Lister } from './lister';
 import type { Watch } from './watches';
-import type { Outcome, WorkQueue } from './work-queue';
+import type { ReconcileResult, WorkQueue } from './work-queue';
 
 /** The dependencies of one controller. */
 export interface ControllerContext {
@@ -53,7 +53,7 @@ export interface Controller {
    * Brings one key to its desired state, starting once the controller's kinds have been listed. A
    * rejection causes a retry. It must not wait for a timer, or the controllers are never idle.
    */
-  reconcile(key: string): Promise<Outcome>;
+  reconcile(key: string): Promise<ReconcileResult>;
 }
 
 /** Creates a controller for one term. */

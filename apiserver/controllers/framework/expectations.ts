@@ -6,7 +6,7 @@
 import type { Cancel, Clock } from '../../../base/ports/clock';
 
 /** How long writes may wait without any of them arriving, before the watch counts as stuck. */
-const PATIENCE_MS = 5_000;
+const PROGRESS_CHECK_MS = 5_000;
 
 interface Expectation {
   readonly isMet: () => boolean;
@@ -30,7 +30,7 @@ export class Expectations {
   /** Resolves once `isMet` holds, which is checked whenever the key's object changes. */
   wait(key: string, isMet: () => boolean): Promise<void> {
     if (isMet()) return Promise.resolve();
-    this.#cancelTimer ??= this.#realClock.after(PATIENCE_MS, () => this.#checkProgress());
+    this.#cancelTimer ??= this.#realClock.after(PROGRESS_CHECK_MS, () => this.#checkProgress());
     return new Promise((resolve) => {
       this.#byKey.set(key, [...(this.#byKey.get(key) ?? []), { isMet, resolve }]);
     });
@@ -76,6 +76,6 @@ export class Expectations {
     // Cannot reject, and the list ends the waits.
     if (!this.#hasProgressed) void this.#relist();
     this.#hasProgressed = false;
-    this.#cancelTimer = this.#realClock.after(PATIENCE_MS, () => this.#checkProgress());
+    this.#cancelTimer = this.#realClock.after(PROGRESS_CHECK_MS, () => this.#checkProgress());
   }
 }

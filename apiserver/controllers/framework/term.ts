@@ -12,7 +12,7 @@ import { Informers } from './informers';
 import { keyOf } from './keys';
 import type { Pacer } from './pacer';
 import { watch, watchOwned, type Watch } from './watches';
-import { WorkQueue, type Outcome } from './work-queue';
+import { WorkQueue, type ReconcileResult } from './work-queue';
 
 /** What the controllers of a server share. */
 export interface TermParts extends InformerParts {
@@ -63,7 +63,7 @@ function prepare(
     },
     (kind) => informers.feeding(kind),
   );
-  const work = async (key: string): Promise<Outcome> => {
+  const work = async (key: string): Promise<ReconcileResult> => {
     if (pacer !== undefined) await pacer.step();
     return controller.reconcile(key);
   };

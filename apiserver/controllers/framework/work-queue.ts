@@ -16,7 +16,7 @@ export interface Requeue {
 
 /** The result of successful work. */
 // eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- most work never requeues
-export type Outcome = Requeue | undefined | void;
+export type ReconcileResult = Requeue | undefined | void;
 
 /** Dependencies, concurrency and work function of a queue. */
 export interface WorkQueueOptions {
@@ -29,7 +29,7 @@ export interface WorkQueueOptions {
   /** How many keys are worked on at once, and as many again in each lane. */
   readonly workers: number;
   /** Reconciles a key against the current state. A rejection causes a retry. */
-  readonly work: (key: string, signal: AbortSignal) => Promise<Outcome>;
+  readonly work: (key: string, signal: AbortSignal) => Promise<ReconcileResult>;
 }
 
 /** Settings that are known only when the queue starts. */

@@ -59,8 +59,8 @@ export class GarbageCollector implements Controller, Observer {
     if (this.#graph.node(node.uid) === undefined && previous === undefined) return;
     this.#wakeOwners(previous);
     const { namespace = '', deletionTimestamp } = metadata;
-    const isNamedAnew = node.owners.filter((each) => this.#graph.mustCheck(each, namespace));
-    if (isNamedAnew.length > 0 || deletionTimestamp !== undefined) this.#queue.add(node.uid);
+    const ownersToCheck = node.owners.filter((each) => this.#graph.mustCheck(each, namespace));
+    if (ownersToCheck.length > 0 || deletionTimestamp !== undefined) this.#queue.add(node.uid);
   }
 
   deleted(_resource: ResourceDefinition, { metadata }: KubernetesObject): void {

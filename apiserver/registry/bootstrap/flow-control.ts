@@ -61,7 +61,7 @@ const users = (...names: readonly string[]): readonly JsonObject[] =>
 const systemAccounts: readonly JsonObject[] = [
   { kind: 'ServiceAccount', serviceAccount: { name: '*', namespace: 'kube-system' } },
 ];
-const everybody = groups('system:unauthenticated', 'system:authenticated');
+const allUsers = groups('system:unauthenticated', 'system:authenticated');
 
 function rule(apiGroup: string, resources: readonly string[], more: JsonObject = {}): JsonObject {
   return { verbs: ['*'], apiGroups: [apiGroup], resources, namespaces: ['*'], ...more };
@@ -104,7 +104,7 @@ const leases = (more: JsonObject = {}): JsonObject => rule('coordination.k8s.io'
 export const BOOTSTRAP_FLOW_SCHEMAS: readonly KubernetesObject[] = [
   schema('exempt', { level: 'exempt', precedence: 1, subjects: groups('system:masters') }),
   schema('probes', {
-    ...{ level: 'exempt', precedence: 2, subjects: everybody },
+    ...{ level: 'exempt', precedence: 2, subjects: allUsers },
     rules: {
       nonResourceRules: [{ verbs: ['get'], nonResourceURLs: ['/healthz', '/readyz', '/livez'] }],
     },
@@ -138,9 +138,9 @@ export const BOOTSTRAP_FLOW_SCHEMAS: readonly KubernetesObject[] = [
     subjects: groups('system:serviceaccounts'),
   }),
   schema('global-default', {
-    ...{ level: 'global-default', precedence: 9900, by: 'ByUser', subjects: everybody },
+    ...{ level: 'global-default', precedence: 9900, by: 'ByUser', subjects: allUsers },
   }),
   schema('catch-all', {
-    ...{ level: 'catch-all', precedence: 10_000, by: 'ByUser', subjects: everybody },
+    ...{ level: 'catch-all', precedence: 10_000, by: 'ByUser', subjects: allUsers },
   }),
 ];

@@ -32,7 +32,7 @@ export async function runMigrate({ from, to, ...flags }: MigrateFlags): Promise<
     const { keys, sourceRevision, targetRevision } = await migrate({
       source,
       target,
-      isAnew: flags.beginAnew === true,
+      discardsPartial: flags.beginAnew === true,
       onStep: (step) => progress.show(step),
     });
     progress.clear();

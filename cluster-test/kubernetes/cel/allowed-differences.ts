@@ -1,12 +1,12 @@
 /** Generated CEL expressions whose outcomes may differ, each with its reason. */
-import type { Outcome } from './batch';
+import type { Evaluation } from './batch';
 import type { Site } from './generator';
 
 interface Compared {
   readonly site: Site;
   readonly expression: string;
-  readonly keelson: Outcome | undefined;
-  readonly reference: Outcome | undefined;
+  readonly keelson: Evaluation | undefined;
+  readonly reference: Evaluation | undefined;
 }
 
 interface Allowance {
@@ -27,7 +27,7 @@ const ALLOWED: readonly Allowance[] = [
 
 /** Why a difference is allowed; undefined if it is not. */
 export function allowanceFor({ expression, keelson, reference }: Compared): string | undefined {
-  const textOf = (outcome: Outcome | undefined): string => `${outcome?.kind}: ${outcome?.text}`;
+  const textOf = (outcome: Evaluation | undefined): string => `${outcome?.kind}: ${outcome?.text}`;
   return ALLOWED.find(
     (entry) =>
       (entry.expression?.test(expression) ?? true) &&

@@ -7,13 +7,13 @@ import type { Server } from '../servers/server';
 import { VALUE_MARK } from './generator';
 
 /** The outcome of an expression. Two errors or rejections are equal whatever their text. */
-export interface Outcome {
+export interface Evaluation {
   readonly kind: 'rejected' | 'tooCostly' | 'error' | 'value' | 'failure';
   readonly text: string;
 }
 
 /** An expression's outcome when it is written, or else one for each operation. */
-export type Outcomes = Readonly<Record<string, Outcome>>;
+export type Evaluations = Readonly<Record<string, Evaluation>>;
 
 /** A way to send many expressions at once. Its methods may throw a {@link BatchFailure}. */
 export interface Sender {
@@ -21,16 +21,19 @@ export interface Sender {
   /** Writes them in a dry run, and returns the causes whose field has an expression's index. */
   compile(expressions: readonly string[]): Promise<readonly JsonObject[]>;
   /** Installs them, and runs each with each operation. */
-  run(expressions: readonly string[]): Promise<readonly Outcomes[]>;
+  run(expressions: readonly string[]): Promise<readonly Evaluations[]>;
 }
 
 /** A response that cannot be attributed to one expression, such as a panic. */
 export class BatchFailure extends Error {}
 
 /** The outcomes of a batch. After a failure its halves are sent apart, to find the cause. */
-export async function send(sender: Sender, batch: readonly string[]): Promise<readonly Outcomes[]> {
+export async function send(
+  sender: Sender,
+  batch: readonly string[],
+): Promise<readonly Evaluations[]> {
   try {
-    const rejections = new Map<number, Outcome>();
+    const rejections = new Map<number, Evaluation>();
     for (const cause of await sender.compile(batch)) {
       const index = Number(/\[(\d+)\][.\w]*$/.exec(textAt(cause, 'field'))?.[1]);
       const text = textAt(cause, 'message').replace(
@@ -57,7 +60,7 @@ export async function send(sender: Sender, batch: readonly string[]): Promise<re
 }
 
 /** The outcome of an evaluation that failed with this message. */
-export function failedWith(message: string): Outcome {
+export function failedWith(message: string): Evaluation {
   return message.startsWith(VALUE_MARK)
     ? { kind: 'value', text: message.slice(VALUE_MARK.length) }
     : { kind: 'error', text: message };

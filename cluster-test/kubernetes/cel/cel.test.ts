@@ -6,7 +6,7 @@ import { whyUnusable } from '../../etcd/etcd-oracle';
 import { featureGatesFor } from '../allowed-differences';
 import { startKeelson } from '../servers/keelson';
 import { referenceVersion, startReference } from '../servers/reference';
-import type { Outcome } from './batch';
+import type { Evaluation } from './batch';
 import { compareExpressions, differenceOf, generate, isUnexplained } from './compare';
 import { describeDifferences } from './report';
 
@@ -25,7 +25,7 @@ t.test('a seed fixes the expressions, which call every function', (t) => {
 });
 
 t.test('outcomes differ by kind and value, and not by the text of an error', (t) => {
-  const cases: readonly (readonly [Outcome, Outcome, boolean])[] = [
+  const cases: readonly (readonly [Evaluation, Evaluation, boolean])[] = [
     [{ kind: 'value', text: '1' }, { kind: 'value', text: '2' }, true],
     [{ kind: 'value', text: 'false' }, { kind: 'error', text: 'false' }, true],
     [{ kind: 'rejected', text: 'a' }, { kind: 'tooCostly', text: 'a' }, true],

@@ -2,7 +2,7 @@
 import { SeededRandom } from '../../../base/ports/random';
 import type { Server } from '../servers/server';
 import { allowanceFor } from './allowed-differences';
-import { Client, send, type Outcome, type Outcomes, type Sender } from './batch';
+import { Client, send, type Evaluation, type Evaluations, type Sender } from './batch';
 import { ExpressionGenerator, SITES, type Site } from './generator';
 import { policySender } from './policies';
 import { Definition, ruleSender } from './rules';
@@ -24,7 +24,7 @@ export interface ExpressionResult {
   readonly site: Site;
   readonly expression: string;
   /** The outcomes on kube-apiserver. */
-  readonly outcomes: Outcomes;
+  readonly outcomes: Evaluations;
   /** The first operation with another outcome, or else with another error text. */
   readonly difference: Difference | undefined;
 }
@@ -32,8 +32,8 @@ export interface ExpressionResult {
 /** Two outcomes of one expression. */
 export interface Difference {
   readonly operation: string;
-  readonly keelson: Outcome | undefined;
-  readonly reference: Outcome | undefined;
+  readonly keelson: Evaluation | undefined;
+  readonly reference: Evaluation | undefined;
   readonly isWording: boolean;
   /** The reason for which it is allowed, if it is. */
   readonly allowance: string | undefined;
@@ -78,7 +78,7 @@ export async function compareExpressions(
 async function runAll(
   server: Server,
   expressions: ReadonlyMap<Site, readonly string[]>,
-): Promise<readonly Outcomes[]> {
+): Promise<readonly Evaluations[]> {
   const client = new Client(server);
   const kind = new Definition(client, SUBJECT.schema);
   await kind.install();
@@ -86,7 +86,7 @@ async function runAll(
     const sender = site === 'rule' ? ruleSender(client, SUBJECT) : policySender(client, site, kind);
     return batchesOf(sender, texts);
   });
-  const results: (readonly Outcomes[])[] = [];
+  const results: (readonly Evaluations[])[] = [];
   const queue = batches.entries();
   const work = async (): Promise<void> => {
     for (const [i, [sender, batch]] of queue) results[i] = await send(sender, batch);
@@ -109,8 +109,8 @@ function batchesOf(
 /** How the outcomes of an expression differ; undefined if they are the same. */
 export function differenceOf(
   { site, expression }: { readonly site: Site; readonly expression: string },
-  ours: Outcomes,
-  theirs: Outcomes,
+  ours: Evaluations,
+  theirs: Evaluations,
 ): Difference | undefined {
   const differences = Object.keys(theirs).flatMap((operation): Difference[] => {
     const [keelson, reference] = [ours[operation] ?? Object.values(ours)[0], theirs[operation]];
@@ -130,7 +130,7 @@ export function differenceOf(
 }
 
 /** Kubernetes names the type of `self` after the time of day. */
-function comparable(outcome: Outcome | undefined): string | undefined {
+function comparable(outcome: Evaluation | undefined): string | undefined {
   return outcome?.text.replace(/selfType\d+/g, 'selfType');
 }
 

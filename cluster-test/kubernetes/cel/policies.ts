@@ -6,7 +6,7 @@ import { textAt, valueAt } from '../../../apiserver/machinery/fields';
 import { stringifyJson } from '../../../apiserver/machinery/json';
 import type { JsonObject } from '../../../apiserver/machinery/object';
 import { causesOf, failedWith, until } from './batch';
-import type { Client, Outcome, Outcomes, Reply, Sender } from './batch';
+import type { Client, Evaluation, Evaluations, Reply, Sender } from './batch';
 import type { Site } from './generator';
 import { POLICY_VARIABLES } from './grammar';
 import type { Definition } from './rules';
@@ -23,18 +23,18 @@ interface PolicyForm {
   /** The fields of a policy with these expressions. If guarded, only user `e0` runs the first. */
   spec(expressions: readonly string[], isGuarded: boolean): JsonObject;
   readonly binding: JsonObject;
-  outcome(reply: Reply): Outcome;
+  outcome(reply: Reply): Evaluation;
 }
 
 const guarded = (expression: string, i: number): string => `${USER} != 'e${i}' || (${expression})`;
 
-function verdict({ code, body }: Reply, isDenialTrue: boolean): Outcome {
+function verdict({ code, body }: Reply, isDenialTrue: boolean): Evaluation {
   const message = textAt(body, 'message');
   if (code >= 300 && !message.endsWith('denied request: denied')) return errorOutcome(message);
   return { kind: 'value', text: String(code >= 300 === isDenialTrue) };
 }
 
-function errorOutcome(message: string): Outcome {
+function errorOutcome(message: string): Evaluation {
   return failedWith(message.replace(/^.*(resulted in error|denied request): /s, ''));
 }
 
@@ -161,9 +161,9 @@ export function policySender(
             textAt(reply.body, 'message') || form.outcome(reply).text,
           ),
       );
-      const results: Outcomes[] = [];
+      const results: Evaluations[] = [];
       for (const i of expressions.keys()) {
-        const outcomes: Record<string, Outcome> = {};
+        const outcomes: Record<string, Evaluation> = {};
         for (const operation of form.operations) {
           outcomes[operation] = form.outcome(await write(operation, `e${i}`));
         }

@@ -1,5 +1,5 @@
 /** The output of a comparison of CEL expressions. */
-import type { Outcome } from './batch';
+import type { Evaluation } from './batch';
 import { isUnexplained, type ExpressionResult } from './compare';
 
 /** Each unexplained difference, the shortest expression first; optionally those of wording too. */
@@ -7,7 +7,7 @@ export function describeDifferences(
   results: readonly ExpressionResult[],
   { hasWording = false } = {},
 ): readonly string[] {
-  const shown = (outcome: Outcome | undefined): string =>
+  const shown = (outcome: Evaluation | undefined): string =>
     `${outcome?.kind ?? 'nothing'} ${JSON.stringify(outcome?.text ?? '')}`;
   return results
     .toSorted((a, b) => a.expression.length - b.expression.length)

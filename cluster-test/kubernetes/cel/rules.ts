@@ -2,11 +2,11 @@
 import { textAt } from '../../../apiserver/machinery/fields';
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
 import { causesOf, failedWith, failureOf, until } from './batch';
-import type { Client, Outcome, Reply, Sender } from './batch';
+import type { Client, Evaluation, Reply, Sender } from './batch';
 import type { Subject } from './subject';
 
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-const TRUE: Outcome = { kind: 'value', text: 'true' };
+const TRUE: Evaluation = { kind: 'value', text: 'true' };
 
 /** A CRD of its own group. Only `v2` has the rules, so `v1` can store what breaks them. */
 export class Definition {
@@ -94,8 +94,8 @@ function ruleOf(rule: string, index: number): JsonObject {
 }
 
 /** The rules that did not hold, by the index in their message. */
-function outcomesOf(reply: Reply): ReadonlyMap<number, Outcome> {
-  const entries = causesOf(reply).map((cause): [number, Outcome] => {
+function outcomesOf(reply: Reply): ReadonlyMap<number, Evaluation> {
+  const entries = causesOf(reply).map((cause): [number, Evaluation] => {
     const [, text, index] = /^(.*)#(\d+)$/s.exec(textAt(cause, 'message')) ?? [];
     if (text === undefined || text.includes('no further validation rules')) throw failureOf(reply);
     const problem = /^Invalid value: "\w*": (.*) (?:evaluating|for) rule: $/s.exec(text)?.[1];

@@ -9,7 +9,7 @@ import t from 'tap';
 import { MemberProcesses } from './member-processes';
 
 const RECORDS = 1_000_000;
-const PATIENT = { requestTimeoutMs: 120_000 };
+const LONG_TIMEOUT = { requestTimeoutMs: 120_000 };
 
 t.setTimeout(600_000);
 
@@ -20,12 +20,12 @@ t.test('a member joins a state of 100 MB without a new snapshot (R47)', async (t
   const everywhere = <Name extends 'size' | 'snapshotCalls'>(name: Name) =>
     Promise.all(voters.map((id) => cluster.call(id, name)));
   await cluster.declare(...voters);
-  for (const id of voters) await cluster.start(id, PATIENT);
+  for (const id of voters) await cluster.start(id, LONG_TIMEOUT);
   for (let i = 0; i < 100; i++) await cluster.call('a', 'propose', { count: RECORDS / 100 });
 
   const add = async (id: string) => {
     await cluster.declare(id);
-    await cluster.start(id, { ...PATIENT, join: true });
+    await cluster.start(id, { ...LONG_TIMEOUT, join: true });
     await everywhere('size');
     const calls = await everywhere('snapshotCalls');
     const { term } = await cluster.call('a', 'status');

@@ -120,8 +120,8 @@ export class FaultPlan {
     this.#isOver = true;
     const { members, network, swarm } = this.#cluster;
     // With membership churn, heal all members: a majority drawn earlier may no longer be one.
-    const everybody = members.filter(({ injuries }) => !injuries.isFailed).map(({ name }) => name);
-    const { core, mute } = swarm.churnEveryMs > 0 ? { core: everybody, mute: [] } : healing;
+    const allMembers = members.filter(({ injuries }) => !injuries.isFailed).map(({ name }) => name);
+    const { core, mute } = swarm.churnEveryMs > 0 ? { core: allMembers, mute: [] } : healing;
     const healed = members.filter(({ name }) => core.includes(name));
     const outside = members.filter((member) => !healed.includes(member)).map(({ name }) => name);
     this.#links.clear();

@@ -141,9 +141,9 @@ class Shrinker {
       const healing = { core: names, mute: [] };
       if (await this.#try({ swarm: { ...swarm, size }, healing }, `${size} members`)) break;
     }
-    const everybody = Array.from({ length: this.best.swarm.size }, (_, i) => `r${i + 1}`);
-    if (this.best.healing.core.length < everybody.length) {
-      await this.#try({ healing: { core: everybody, mute: [] } }, 'all healed');
+    const allMembers = Array.from({ length: this.best.swarm.size }, (_, i) => `r${i + 1}`);
+    if (this.best.healing.core.length < allMembers.length) {
+      await this.#try({ healing: { core: allMembers, mute: [] } }, 'all healed');
     }
     for (const clients of [0, 1, 2].filter((each) => each < swarm.clients)) {
       if (await this.#limit({ clients }, `${clients} clients`)) break;

@@ -1,7 +1,7 @@
 /** The inspection page's connections to the API servers. */
 import type { IncomingMessage } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
-import type { InspectionRoutes, UiSession } from '../../../apiserver/control';
+import type { InspectionRoutes, UiTarget } from '../../../apiserver/control';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { ControlClient, ControlError, type ControlTarget } from '../control/client';
 
@@ -46,7 +46,7 @@ export class Upstream {
     this.#targets = locate();
   }
 
-  session(): UiSession {
+  session(): UiTarget {
     const { shared, servers } = this.#targets;
     return { url: shared.url, servers: [...(servers?.keys() ?? [])] };
   }

@@ -41,7 +41,7 @@ interface Backoff {
 }
 
 /** The result of one attempt to start. */
-export interface StartOutcome {
+export interface StartResult {
   readonly failure?: string;
 }
 
@@ -124,7 +124,7 @@ export class SupervisedChild {
   }
 
   /** Resolves when the current start has succeeded or failed. */
-  started(): Promise<StartOutcome> {
+  started(): Promise<StartResult> {
     return this.#when(() => {
       if (this.isReady) return {};
       if (this.#running !== undefined) return undefined;

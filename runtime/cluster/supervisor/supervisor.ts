@@ -2,7 +2,7 @@
 import type { BackupStatus } from '../backups/status';
 import type { ChildPlaces } from './child-channel';
 import type { ChildSpec } from './child-process';
-import { SupervisedChild, type StartOutcome, type SupervisorOptions } from './supervised-child';
+import { SupervisedChild, type StartResult, type SupervisorOptions } from './supervised-child';
 
 /** One process as `up.json` shows it. */
 export interface SupervisedProcess extends ChildPlaces {
@@ -49,7 +49,7 @@ export class Supervisor {
    * Starts a child for the first time; resolves when it is ready, or when it failed for the first
    * time, with what it said. It is restarted in both cases.
    */
-  async start(spec: ChildSpec, addresses: readonly string[]): Promise<StartOutcome> {
+  async start(spec: ChildSpec, addresses: readonly string[]): Promise<StartResult> {
     const child = new SupervisedChild(spec, addresses, this.#options, (hint) => this.#hint(hint));
     this.#children.set(spec.name, child);
     if (this.#backups !== undefined) child.reportBackups(this.#backups);

@@ -171,13 +171,13 @@ t.test('behavior specific to etcd and etcd clusters', { skip }, async (t) => {
     );
     t.equal(await kv.currentRevision(), 1);
     kv.close();
-    const nobody = clientOf(
+    const unreachable = clientOf(
       [etcd.url],
       http2Client(() => tls),
     );
     // It redials until its deadline, so the error depends on how the last attempt ended.
-    await t.rejects(nobody.currentRevision(), { code: /UNREACHABLE|CONNECTION_LOST|TIMEOUT/ });
-    nobody.close();
+    await t.rejects(unreachable.currentRevision(), { code: /UNREACHABLE|CONNECTION_LOST|TIMEOUT/ });
+    unreachable.close();
   });
 });
 

@@ -34,7 +34,7 @@ export interface GrpcServerOptions {
 
 const nothing = (): void => undefined;
 /** Discards a stream's data. */
-const NOBODY: StreamReader = {
+const DISCARDING_READER: StreamReader = {
   onData: nothing,
   onEnd: nothing,
   onDrain: nothing,
@@ -105,7 +105,7 @@ export class GrpcServer {
     const call = new ServerCall(stream, headers, implementation?.method, callOptions);
     if (implementation === undefined) {
       call.end(new GrpcError('unimplemented', `unknown method ${path}`));
-      return NOBODY;
+      return DISCARDING_READER;
     }
     const { kind, request } = implementation.method;
     if (kind !== 'unary') this.#calls.add(call);

@@ -54,7 +54,7 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
   readonly #member: ServedMember;
   readonly #call: Call<KeepAliveResponse>;
   readonly #store: UserStore;
-  #underWay = 0;
+  #inFlight = 0;
   /** Resolves when all requests so far have their responses. */
   #answered: Promise<void> = Promise.resolve();
 
@@ -65,10 +65,10 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
   }
 
   receive({ leaseId }: KeepAliveRequest): Promise<void> | undefined {
-    this.#underWay += 1;
+    this.#inFlight += 1;
     this.#answered = this.#answer(leaseId, this.#answered);
     this.#answered.catch((error: unknown) => this.#call.end(error));
-    return this.#underWay < RENEWALS_MAX ? undefined : this.#answered;
+    return this.#inFlight < RENEWALS_MAX ? undefined : this.#answered;
   }
 
   finished(): void {
@@ -93,7 +93,7 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
     renewal.catch(() => undefined);
     await before;
     const { revision, ttlSeconds } = await renewal;
-    this.#underWay -= 1;
+    this.#inFlight -= 1;
     this.#call.send({ header: headerOf(this.#member, revision), leaseId, ttl: ttlSeconds });
   }
 }

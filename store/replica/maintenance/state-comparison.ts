@@ -42,7 +42,7 @@ export interface StateComparisonOptions {
 
 const INTERVAL_MS = 1_000;
 /** How long to wait for a majority before raising the alarm. Members that are down never reply. */
-const PATIENCE_MS = 3_000;
+const MAJORITY_TIMEOUT_MS = 3_000;
 
 /** A hash mismatch, with the hash that each member has reported. */
 interface Dispute {
@@ -176,7 +176,7 @@ export class StateComparison {
       onOutvoted(`${found}, but a majority of the members has ${other}`);
       return;
     }
-    const isOver = clock.monotonicMs() - sinceMs >= PATIENCE_MS;
+    const isOver = clock.monotonicMs() - sinceMs >= MAJORITY_TIMEOUT_MS;
     if (isOver) alarms.set({ kind: 'corrupt', memberId }, true);
   }
 }

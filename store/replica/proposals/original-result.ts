@@ -4,7 +4,7 @@ import { sessionExpired, type CommandBody, type CommandResult } from '../../comm
 import { storeError } from '../../errors';
 import type { OperationResult, Revision, Txn, TxnResult } from '../../kv';
 import type { WriteOutcome } from '../../mvcc';
-import { replayTxn, type ReplayState } from '../../state';
+import { evaluateTxnAt, type HistoricalState } from '../../state';
 
 const PLAIN_PUT: OperationResult = { kind: 'put', previous: undefined };
 
@@ -12,7 +12,7 @@ const PLAIN_PUT: OperationResult = { kind: 'put', previous: undefined };
 export async function originalResult(
   body: CommandBody,
   outcome: WriteOutcome,
-  state: ReplayState,
+  state: HistoricalState,
 ): Promise<CommandResult> {
   const { kind, revision } = outcome;
   if (outcome.kind === 'failed') {
@@ -20,8 +20,8 @@ export async function originalResult(
     const details = { currentRevision: revision, compactRevision: state.compactRevision() };
     throw storeError(outcome.code, message, { details });
   }
-  if (body.kind === 'txn' && kind === 'replay') {
-    return { kind: 'txn', result: await replay(body.txn, revision, state) };
+  if (body.kind === 'txn' && kind === 'reevaluate') {
+    return { kind: 'txn', result: await reevaluate(body.txn, revision, state) };
   }
   if (body.kind === 'txn' && (kind === 'successPuts' || kind === 'failurePuts')) {
     const succeeded = kind === 'successPuts';
@@ -39,9 +39,13 @@ export async function originalResult(
   );
 }
 
-async function replay(txn: Txn, revision: Revision, state: ReplayState): Promise<TxnResult> {
+async function reevaluate(
+  txn: Txn,
+  revision: Revision,
+  state: HistoricalState,
+): Promise<TxnResult> {
   try {
-    return await replayTxn(txn, revision, state);
+    return await evaluateTxnAt(txn, revision, state);
   } catch (error) {
     if (!hasCode(error, 'STORE_COMPACTED')) throw error;
     throw sessionExpired(`it was evaluated at revision ${revision}, which has been compacted`);

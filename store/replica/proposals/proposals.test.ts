@@ -11,7 +11,7 @@ import { simpleConfState, type Entry, type Index, type MemberId, type Term } fro
 import {
   decodeFencedProposal,
   encodeFencedProposal,
-  fenceAnew,
+  withFence,
   LinearizableRead,
 } from '../../../raft/service';
 import { encodeCommand, type CommandBody, type CommandResult } from '../../command';
@@ -63,7 +63,7 @@ t.test('the fence of a proposal survives the log', (t) => {
     const { start } = decodeFencedProposal(data);
     t.equal(decodeFencedProposal(data).term, term);
     t.same(data.subarray(start), utf8('command'));
-    t.same(fenceAnew(data, 9), Uint8Array.of(9, ...utf8('command')));
+    t.same(withFence(data, 9), Uint8Array.of(9, ...utf8('command')));
     const requestId = { memberId: '0000000000000001', incarnation: 1, counter: term };
     const bytes = encodeCommand({ ...PUT, requestId });
     t.equal(

@@ -9,7 +9,7 @@ import { isRebuildable, logOf, rebuildState } from './state-rebuild';
 import { countStart, forgetStarts } from './unproven-starts';
 
 /** How long to wait for a peer's state when the local one is only suspected of corruption. */
-const DOUBT_PATIENCE_MS = 30_000;
+const DOUBT_TIMEOUT_MS = 30_000;
 
 /** A state that may be used. */
 export interface OpenedReplicaState {
@@ -60,8 +60,8 @@ export async function openReplicaState(
   } catch (error) {
     try {
       if (!isRebuildable(error, config)) throw error;
-      const patienceMs = trust === 'replace' ? DOUBT_PATIENCE_MS : Infinity;
-      const { engine, log } = await rebuildState(options, error, patienceMs);
+      const timeoutMs = trust === 'replace' ? DOUBT_TIMEOUT_MS : Infinity;
+      const { engine, log } = await rebuildState(options, error, timeoutMs);
       await forgetStarts(disk);
       const state = await open(engine);
       const mayServe = (): boolean => {

@@ -49,12 +49,12 @@ export interface RebuiltState {
 
 /**
  * Fetches a state from another member. Fails with `damage` if the log is missing too, in which case
- * the member must be replaced, or if no peer provides a state within `patienceMs`.
+ * the member must be replaced, or if no peer provides a state within `timeoutMs`.
  */
 export async function rebuildState(
   options: ReplicaOptions,
   damage: StoreError,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<RebuiltState> {
   const { config, clock, network, disk, engines, logger = nullLogger } = options;
   const log = await logOf(options);
@@ -69,7 +69,7 @@ export async function rebuildState(
     protocol === 'kv' ? serveStatusOnly(link, clock, status) : undefined,
   );
   try {
-    const engine = await receiveFromAny(options, log, logger, patienceMs);
+    const engine = await receiveFromAny(options, log, logger, timeoutMs);
     if (engine === undefined) throw damage;
     await engines.switchTo(engine);
     await options.faults?.('rebuildAfterSwitch');
@@ -82,16 +82,16 @@ export async function rebuildState(
   }
 }
 
-/** Tries the peers in turn, repeatedly. Returns undefined after `patienceMs`. */
+/** Tries the peers in turn, repeatedly. Returns undefined after `timeoutMs`. */
 async function receiveFromAny(
   options: ReplicaOptions,
   log: LogExtent,
   logger: Logger,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<KvEngine | undefined> {
   const { config, clock } = options;
   const peers = config.peers.filter(({ memberId }) => memberId !== config.memberId);
-  const endMs = clock.monotonicMs() + patienceMs;
+  const endMs = clock.monotonicMs() + timeoutMs;
   let said = '';
   while (clock.monotonicMs() < endMs) {
     const reasons: string[] = [];

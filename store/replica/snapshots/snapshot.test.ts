@@ -69,8 +69,8 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A long replay yields through the member's clock between slices. */
-async function replay(member: SnapshotMember): Promise<void> {
+/** A long catch-up yields through the member's clock between slices. */
+async function catchUp(member: SnapshotMember): Promise<void> {
   await settle();
   await member.simulator.runFor(50);
   await settle();
@@ -80,7 +80,7 @@ async function replay(member: SnapshotMember): Promise<void> {
 async function truth(member: SnapshotMember, from: number): Promise<string[]> {
   const sink = new Watched();
   member.store.openWatch(ALL, at(from), sink);
-  await replay(member);
+  await catchUp(member);
   return sink.events;
 }
 
@@ -100,12 +100,12 @@ t.test('a member that was away continues as if it had applied everything (S35)',
 
   await away.install(await source.send(away));
   t.equal(await hashOf(away), await hashOf(source));
-  await replay(away);
+  await catchUp(away);
   const missed = await truth(source, revision + 1);
   t.same(synced.events, missed, 'a synced watch: each event once, with what was before');
   blocked.room = Number.POSITIVE_INFINITY;
   handle.resume();
-  await replay(away);
+  await catchUp(away);
   t.same(blocked.events, await truth(source, 20), 'a watch without room: the same');
   t.same(future.events, [], 'a watch of the future: nothing yet (S36)');
 

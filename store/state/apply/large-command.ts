@@ -63,7 +63,7 @@ async function prepareBody(
     if (command.kind !== 'txn') return singleResult(streamed, state.revision);
     // The proposer alone then builds the result, from history.
     if (streamed.result === undefined)
-      return { kind: 'repeat', outcome: { kind: 'replay', revision } };
+      return { kind: 'repeat', outcome: { kind: 'reevaluate', revision } };
     return { kind: 'txn', result: streamed.result };
   };
 }

@@ -28,7 +28,7 @@ const SEED = 'bit flips';
 const KEYS = 150;
 
 /** The acceptable outcomes of a flip. A wrong read result fails the test. */
-type Outcome =
+type FlipResult =
   | 'harmless'
   | 'refused'
   /** Entries are missing that Raft may have released. Its own check at open detects that (R44). */
@@ -136,7 +136,7 @@ async function readAll({ ranges, events }: StateStore, sound: Sound): Promise<vo
 }
 
 /** Opens and reads a state as its member would. */
-async function judge(open: () => Promise<StateStore>, sound: Sound): Promise<Outcome> {
+async function judge(open: () => Promise<StateStore>, sound: Sound): Promise<FlipResult> {
   let store: StateStore;
   try {
     store = await open();
@@ -156,7 +156,7 @@ function flipBit(bytes: Uint8Array, random: SeededRandom): Uint8Array {
   return flipped;
 }
 
-async function judgeSnapshot(sound: Sound, random: SeededRandom): Promise<Outcome> {
+async function judgeSnapshot(sound: Sound, random: SeededRandom): Promise<FlipResult> {
   const isHeader = random.below(4) === 0;
   const header = isHeader ? flipBit(sound.header, random) : sound.header;
   const snapshot = isHeader ? sound.snapshot : flipBit(sound.snapshot, random);
@@ -179,7 +179,7 @@ function copyWith(file: string, bytes: Uint8Array): EngineHome {
   return homeAt(directory);
 }
 
-async function judgeFile(sound: Sound, file: string, random: SeededRandom): Promise<Outcome> {
+async function judgeFile(sound: Sound, file: string, random: SeededRandom): Promise<FlipResult> {
   const home = copyWith(file, flipBit(readFileSync(join(root, 'sound', file)), random));
   try {
     const open = async (): Promise<StateStore> =>

@@ -10,7 +10,7 @@ import { streamTxn } from './stream-txn';
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The history to read. */
-export interface ReplayState {
+export interface HistoricalState {
   readonly ranges: RangeReader;
   compactRevision(): Revision;
 }
@@ -18,12 +18,12 @@ export interface ReplayState {
 /** Evaluates a read-only transaction on the current state, with the same errors as apply. */
 export async function readTxn(
   txn: Txn,
-  state: ReplayState & { revision(): Revision },
+  state: HistoricalState & { revision(): Revision },
 ): Promise<TxnResult> {
   for (;;) {
     const revision = state.revision();
     try {
-      return await replayTxn(txn, revision, state);
+      return await evaluateTxnAt(txn, revision, state);
     } catch (error) {
       const isOvertaken = revision < Math.min(state.compactRevision(), state.revision());
       if (!isOvertaken || !hasCode(error, 'STORE_COMPACTED')) throw error;
@@ -35,10 +35,10 @@ export async function readTxn(
  * The result that `txn` had when it was applied to the state at `revision`: evaluation is
  * deterministic. Rejects with `STORE_COMPACTED` if history that it read is gone.
  */
-export async function replayTxn(
+export async function evaluateTxnAt(
   txn: Txn,
   revision: Revision,
-  state: ReplayState,
+  state: HistoricalState,
 ): Promise<TxnResult> {
   const evaluate = async (answerBytesMax: number): Promise<TxnResult | undefined> => {
     const streamed = await streamTxn(txn, {

@@ -14,7 +14,7 @@ import { MemoryEngine, readAll } from '../../engine';
 import type { Compare, KeyRange, Operation, Revision, Txn, WatchEvent } from '../../kv';
 import { decodeMetaCounter, META_KEYS, NAMESPACE } from '../../mvcc';
 import type { StateEntry } from '../apply/apply-outcome';
-import { replayTxn } from '../read/read-txn';
+import { evaluateTxnAt } from '../read/read-txn';
 import type { StateStore } from '../state-store';
 import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';
 
@@ -214,7 +214,7 @@ async function runSeed(seed: number): Promise<void> {
     );
     const [[body], [result]] = [bodies, wanted.results];
     if (body?.kind === 'txn' && result?.kind === 'txn' && bodies.length === 1) {
-      expectSame('replay', await replayTxn(body.txn, before, sliced.store), result.result);
+      expectSame('reevaluate', await evaluateTxnAt(body.txn, before, sliced.store), result.result);
     }
     for (let slices = random.pick([0, 0, 1, 2, 30]); slices > 0; slices--) {
       await sliced.store.compactSlice(3);

@@ -13,7 +13,7 @@ import type { ServerBody, ServerMessage } from '../messages';
 import { fromWireFailure } from '../wire-failure';
 import type { ClientConnection } from './client-connection';
 import { ClientRequests } from './client-requests';
-import { ClientSession } from './client-session';
+import { ReplicaSelector } from './replica-selector';
 import { WatchTable } from './client-watch-table';
 import { StallTimer } from './stall-timer';
 import { WriteSessions } from './write-sessions';
@@ -45,7 +45,7 @@ export interface ChannelOwner {
 
 /** Carries requests and watches to whichever replica is current. */
 export class ClientChannel {
-  readonly session: ClientSession;
+  readonly selector: ReplicaSelector;
   readonly requests: ClientRequests;
   readonly watches: WatchTable;
   readonly #owner: ChannelOwner;
@@ -56,18 +56,18 @@ export class ClientChannel {
   constructor(options: ChannelOptions, owner: ChannelOwner) {
     this.#owner = owner;
     const { clock, random, requestTimeoutMs: timeoutMs = REQUEST_TIMEOUT_MS } = options;
-    this.session = this.#createSession(options);
+    this.selector = this.#createSelector(options);
     this.#stalls = new StallTimer({
       clock,
-      intervalMs: () => (this.session.current?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS) / 2,
+      intervalMs: () => (this.selector.current?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS) / 2,
       lastId: () => this.#lastId,
       oldestId: () => this.#oldestId(),
-      onCheck: (stalledChecks) => this.session.onStallCheck(stalledChecks),
+      onCheck: (stalledChecks) => this.selector.onStallCheck(stalledChecks),
     });
     const common = {
-      current: (): ClientConnection | undefined => this.session.current,
+      current: (): ClientConnection | undefined => this.selector.current,
       nextId: (): number => this.#nextId(),
-      want: (): void => this.session.want(),
+      want: (): void => this.selector.want(),
     };
     this.watches = new WatchTable({
       ...common,
@@ -88,9 +88,9 @@ export class ClientChannel {
         onOpened: () => this.requests.sendWaiting(),
       }),
       watches: this.watches,
-      leave: (connection, reason) => this.session.leave(connection, reason),
-      settle: (connection) => this.session.settle(connection),
-      reason: () => this.session.reason,
+      leave: (connection, reason) => this.selector.leave(connection, reason),
+      settle: (connection) => this.selector.settle(connection),
+      reason: () => this.selector.reason,
       expire: (nowMs) => this.watches.expire(nowMs),
     });
   }
@@ -104,13 +104,13 @@ export class ClientChannel {
     this.#stalls.close();
     this.requests.close();
     // Before the watches: their cancellations could flush writes that were just reported as unsent.
-    this.session.close();
+    this.selector.close();
     this.watches.close();
   }
 
-  #createSession(options: ChannelOptions): ClientSession {
+  #createSelector(options: ChannelOptions): ReplicaSelector {
     const { network, clock, random, endpoints, logger = nullLogger } = options;
-    return new ClientSession(
+    return new ReplicaSelector(
       { network, clock, random: random.fork('session'), endpoints, logger },
       {
         onCurrent: (connection) => this.#onCurrent(connection),
@@ -136,7 +136,7 @@ export class ClientChannel {
   }
 
   #oldestId(): number | undefined {
-    if ((this.session.current?.silentChecks ?? 0) > 0) return 0;
+    if ((this.selector.current?.silentChecks ?? 0) > 0) return 0;
     const ids = [this.requests.oldestId, this.watches.oldestId].filter((id) => id !== undefined);
     return ids.length === 0 ? undefined : Math.min(...ids);
   }

@@ -9,7 +9,7 @@ import { Simulator } from '../../../cluster-test/sim';
 import { storeError } from '../../errors';
 import type { GetResult, Revision } from '../../kv';
 import { double, World } from '../../test-support/wire-world';
-import { ClientSession, SESSION_TIMES } from './client-session';
+import { ReplicaSelector, SELECTOR_TIMES } from './replica-selector';
 import { writeServerMessage } from '../codec/server-codec';
 
 const NONE = 0 as Revision;
@@ -76,7 +76,7 @@ t.test('an established connection outlives its dial timeout', async (t) => {
     dials[number]?.handler.onFrame(writer.take());
   };
   const nothing = (): void => undefined;
-  const session = new ClientSession(
+  const selector = new ReplicaSelector(
     {
       ...{ network: network as Network, clock, logger: nullLogger },
       ...{ random: new SeededRandom('dial'), endpoints: ['a:1', 'b:1'] },
@@ -86,18 +86,18 @@ t.test('an established connection outlives its dial timeout', async (t) => {
       ...{ onAbandoned: nothing, onPing: nothing, isWaiting: () => true, isUsing: () => true },
     },
   );
-  session.want();
+  selector.want();
   hello(0, false);
   // Without a leader there, the other replica is dialled twice. The second handshake is slow.
   await simulator.runUntil('the other is dialled', () => dials.length === 2);
   dials[1]?.handler.onClose({ code: 1006, message: 'refused' });
   await simulator.runUntil('it is dialled again', () => dials.length === 3);
-  session.leave(session.current!, 'it refused a request');
+  selector.leave(selector.current!, 'it refused a request');
   await simulator.runFor(5);
   hello(2, true);
-  t.equal(session.current?.address, dials[2]?.address);
-  await simulator.runFor(SESSION_TIMES.connectTimeoutMs + 500);
+  t.equal(selector.current?.address, dials[2]?.address);
+  await simulator.runFor(SELECTOR_TIMES.connectTimeoutMs + 500);
   t.notOk(dials[2]?.isClosed);
   t.equal(dials.length, 3, 'nor is another one dialled');
-  session.close();
+  selector.close();
 });

@@ -29,8 +29,8 @@ t.test('a client moves for a newer leader at once, and for silence later (S58)',
       'stale',
     ],
   ];
-  for (const [name, current, other, patience, reason] of rows) {
-    t.equal(reasonToMove(current, other, patience), reason, name);
+  for (const [name, current, other, silenceFactor, reason] of rows) {
+    t.equal(reasonToMove(current, other, silenceFactor), reason, name);
   }
   t.end();
 });

@@ -21,13 +21,13 @@ const SILENT_FOLLOWER_CHECKS = 4;
 const SILENT_LEADER_CHECKS = 10;
 
 /**
- * Why `other`, which has just responded, is the better replica; undefined if it is not. `patience`
+ * Why `other`, which has just responded, is the better replica; undefined if it is not. `silenceFactor`
  * multiplies the silence that is tolerated.
  */
 export function reasonToMove(
   current: ReplicaView,
   other: ReplicaView,
-  patience: number,
+  silenceFactor: number,
 ): 'stale' | 'silent' | undefined {
   if (!knowsLeader(other)) return undefined;
   if (!current.hasLeader) return 'stale';
@@ -38,7 +38,7 @@ export function reasonToMove(
     if (there.term === here.term && here.leaderId === undefined) return 'stale';
   }
   const tolerated = isCurrentLeading ? SILENT_LEADER_CHECKS : SILENT_FOLLOWER_CHECKS;
-  return current.silentChecks >= tolerated * patience ? 'silent' : undefined;
+  return current.silentChecks >= tolerated * silenceFactor ? 'silent' : undefined;
 }
 
 /** Whether a replica follows a leader or is one, as far as it has said. */

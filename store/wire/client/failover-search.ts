@@ -15,7 +15,7 @@ import { knowsLeader, reasonToMove } from './failover-rule';
 /** Between two attempts to find a replica that has a leader; twice as long after each round. */
 const SEEK_INTERVAL_MS = 500;
 const SEEK_MAX_MS = 8_000;
-/** After this long without suspicion the standby is closed, and the patience reset. */
+/** After this long without suspicion the standby is closed, and the silence factor reset. */
 const CALM_MS = 10_000;
 /** Two checks are one election timeout. */
 const SUSPECT_CHECKS = 2;
@@ -41,7 +41,7 @@ export class FailoverSearch {
   #seeks = 0;
   #cancelSeek: Cancel | undefined;
   /** Doubles with each move for silence alone, so that a client on a busy machine settles. */
-  #patience = 1;
+  #silenceFactor = 1;
   #suspectedAtMs = 0;
 
   constructor(host: FailoverHost) {
@@ -64,10 +64,10 @@ export class FailoverSearch {
     const current = this.#host.current();
     const standby = this.#standby;
     if (current === undefined || standby === undefined || !this.#isSuspect(current)) return;
-    const reason = reasonToMove(current, standby, this.#patience);
+    const reason = reasonToMove(current, standby, this.#silenceFactor);
     if (reason === undefined) return;
     mark('silent member left');
-    if (reason === 'silent') this.#patience *= 2;
+    if (reason === 'silent') this.#silenceFactor *= 2;
     this.#standby = undefined;
     this.#host.failOver(standby);
   }
@@ -96,7 +96,7 @@ export class FailoverSearch {
     }
     this.#seeks = 0;
     if (nowMs - this.#suspectedAtMs < CALM_MS) return;
-    this.#patience = 1;
+    this.#silenceFactor = 1;
     this.closeStandby();
   }
 

@@ -85,7 +85,7 @@ class WireClient implements KvClient {
       onCurrent: () => this.#learnMembers(),
       onMembers: (list) => this.#follow(list),
     });
-    this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.session);
+    this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.selector);
   }
 
   async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
@@ -241,7 +241,7 @@ class WireClient implements KvClient {
   #follow({ members }: MemberList): void {
     if (this.#options.followsMembers !== true) return;
     const voters = members.filter(({ role, address }) => role === 'voter' && address !== '');
-    this.#channel.session.setMembers(voters.map(({ address }) => address));
+    this.#channel.selector.setMembers(voters.map(({ address }) => address));
   }
 
   #read({ revision = 0 as Revision, serializable = false }: ReadOptions): WireRead {

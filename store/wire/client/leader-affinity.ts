@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { isStoreError } from '../../errors';
 import type { MemberStatus } from '../../kv';
 import type { Membership } from '../../membership';
-import type { ClientSession } from './client-session';
+import type { ReplicaSelector } from './replica-selector';
 
 /** This many writes within one window trigger a check. There is at most one per window. */
 const WRITES_MIN = 20;
@@ -20,14 +20,14 @@ interface Client extends Pick<Membership, 'memberList'> {
 export class LeaderAffinity {
   readonly #clock: Clock;
   readonly #client: Client;
-  readonly #session: ClientSession;
+  readonly #selector: ReplicaSelector;
   #windowEndMs = 0;
   #writes = 0;
 
-  constructor(clock: Clock, client: Client, session: ClientSession) {
+  constructor(clock: Clock, client: Client, selector: ReplicaSelector) {
     this.#clock = clock;
     this.#client = client;
-    this.#session = session;
+    this.#selector = selector;
   }
 
   /** Called after each successful write. */
@@ -47,7 +47,7 @@ export class LeaderAffinity {
       if (leaderId === memberId) return;
       const { members } = await this.#client.memberList();
       const leader = members.find((member) => member.memberId === leaderId);
-      if (leader !== undefined && leader.address !== '') this.#session.moveTo(leader.address);
+      if (leader !== undefined && leader.address !== '') this.#selector.moveTo(leader.address);
     } catch (error) {
       // The next window tries again.
       if (!isStoreError(error)) throw error;

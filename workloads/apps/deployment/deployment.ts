@@ -23,7 +23,7 @@ import { requeueAfter } from '../availability';
 import { isAdvancing, planRollout } from './plan';
 import { REVISION, rolloutOf } from './revisions';
 import { sizeOf } from './sizes';
-import { deadlineMs, deploymentStatus, failedStatus, type Outcome } from './status';
+import { deadlineMs, deploymentStatus, failedStatus, type SyncResult } from './status';
 
 /** The `deployment` controller. */
 export function deploymentController(context: ControllerContext): Controller {
@@ -96,7 +96,7 @@ class DeploymentReconciler {
     this.#events.normal(deployment, 'ScalingReplicaSet', message);
   }
 
-  async #report(deployment: Deployment, outcome: Outcome): Promise<Requeue | undefined> {
+  async #report(deployment: Deployment, outcome: SyncResult): Promise<Requeue | undefined> {
     const rollout = rolloutOf(deployment, this.#sets.ownedBy(deployment.metadata.uid));
     const nowMs = this.#clock.wallMs();
     const status = deploymentStatus(rollout, outcome, nowMs);

@@ -31,7 +31,7 @@ type Conditions = readonly DeploymentCondition[];
 type Verdict = Pick<DeploymentCondition, 'status' | 'reason' | 'message'>;
 
 /** What the reconcile did before it computes the status. */
-export type Outcome =
+export type SyncResult =
   | { readonly kind: 'held' }
   | { readonly kind: 'advanced' }
   | { readonly kind: 'created'; readonly name: string };
@@ -88,7 +88,7 @@ export function deadlineMs(deployment: Deployment, status: DeploymentStatus): nu
 /** Returns the status that the Deployment should have. */
 export function deploymentStatus(
   rollout: Rollout,
-  outcome: Outcome,
+  outcome: SyncResult,
   nowMs: number,
 ): DeploymentStatus {
   const { deployment } = rollout;
@@ -142,7 +142,7 @@ function availabilityOf(deployment: Deployment, counts: DeploymentStatus): Verdi
 }
 
 /** The changes of the Progressing condition that do not follow from replica counts. */
-function milestoneOf({ deployment, current }: Rollout, outcome: Outcome): Verdict | undefined {
+function milestoneOf({ deployment, current }: Rollout, outcome: SyncResult): Verdict | undefined {
   if (outcome.kind === 'created') {
     const message = `Created new replica set ${quoted(outcome.name)}`;
     return { status: 'True', reason: 'NewReplicaSetCreated', message };

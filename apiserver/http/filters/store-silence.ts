@@ -12,7 +12,7 @@ const SILENT_MS = 2_000;
 const LOOK_AGAIN_MS = 500;
 
 /** Polls the store's responsiveness for each request that has run longer than `requestMs`. */
-export class StorePatience {
+export class StoreSilence {
   readonly #storeSilentMs: () => number;
   readonly #first: CommonDeadline;
   readonly #again: CommonDeadline;

@@ -15,8 +15,8 @@ import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
 import type { ServerMessage } from '../messages';
 
-/** A session's timeouts and intervals, in milliseconds. */
-export const SESSION_TIMES = {
+/** A selector's timeouts and intervals, in milliseconds. */
+export const SELECTOR_TIMES = {
   /**
    * The timeout from dial to hello, doubled after each round in which all endpoints failed. A
    * handshake between busy processes takes seconds, and abandoning it early adds to their load.
@@ -35,8 +35,8 @@ export const SESSION_TIMES = {
 /** Stall checks without a frame, after which a draining connection's requests go elsewhere. */
 const DRAINING_SILENT_CHECKS = 4;
 
-/** The endpoints and dependencies of a {@link ClientSession}. */
-export interface SessionOptions {
+/** The endpoints and dependencies of a {@link ReplicaSelector}. */
+export interface SelectorOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
@@ -44,8 +44,8 @@ export interface SessionOptions {
   readonly logger: Logger;
 }
 
-/** The owner of a session. */
-export interface SessionOwner {
+/** The owner of a selector. */
+export interface SelectorOwner {
   /** Requests and watches go to this connection from now on. */
   onCurrent(connection: ClientConnection): void;
   onMessage(connection: ClientConnection, message: ServerMessage): void;
@@ -63,9 +63,9 @@ export interface SessionOwner {
 }
 
 /** Maintains one working connection to the cluster. */
-export class ClientSession implements ClientConnectionOwner {
-  readonly #options: SessionOptions;
-  readonly #owner: SessionOwner;
+export class ReplicaSelector implements ClientConnectionOwner {
+  readonly #options: SelectorOptions;
+  readonly #owner: SelectorOwner;
   readonly #draining = new Set<ClientConnection>();
   readonly #search: FailoverSearch;
   #endpoints: readonly string[];
@@ -82,7 +82,7 @@ export class ClientSession implements ClientConnectionOwner {
   #cancelPing: Cancel | undefined;
   #isClosed = false;
 
-  constructor(options: SessionOptions, owner: SessionOwner) {
+  constructor(options: SelectorOptions, owner: SelectorOwner) {
     this.#options = options;
     this.#owner = owner;
     this.#endpoints = options.endpoints;
@@ -238,7 +238,7 @@ export class ClientSession implements ClientConnectionOwner {
     if (address === undefined || this.#isClosed) return;
     const connection = new ClientConnection(network, address, this);
     this.#dialling = connection;
-    const { connectTimeoutMs, connectMaxMs } = SESSION_TIMES;
+    const { connectTimeoutMs, connectMaxMs } = SELECTOR_TIMES;
     const rounds = Math.floor(this.#failures / endpoints.length);
     const timeoutMs = Math.min(connectMaxMs, connectTimeoutMs * 2 ** rounds);
     this.#cancelDial = clock.after(timeoutMs, () => connection.close('no response'));
@@ -265,7 +265,7 @@ export class ClientSession implements ClientConnectionOwner {
     }
     // No discovered member is reachable, so fall back on the configured endpoints too.
     this.#endpoints = [...new Set([...endpoints, ...this.#options.endpoints])];
-    const { backoffBaseMs, backoffMaxMs } = SESSION_TIMES;
+    const { backoffBaseMs, backoffMaxMs } = SELECTOR_TIMES;
     const limit = Math.min(backoffMaxMs, backoffBaseMs * 2 ** Math.min(rounds, 10));
     this.#cancelDial = clock.after(random.unit() * limit, () => {
       this.#cancelDial = undefined;
@@ -311,7 +311,7 @@ export class ClientSession implements ClientConnectionOwner {
       this.#failures = 0;
       silentLooks = connection.frames === frames ? silentLooks + 1 : 0;
       frames = connection.frames;
-      if (silentLooks > SESSION_TIMES.silentLooksMax) {
+      if (silentLooks > SELECTOR_TIMES.silentLooksMax) {
         connection.close('heartbeat timed out');
         return;
       }
@@ -320,8 +320,8 @@ export class ClientSession implements ClientConnectionOwner {
         this.#owner.onPing();
       }
       this.#search.review();
-      this.#cancelPing = this.#options.clock.after(SESSION_TIMES.pingIntervalMs, look);
+      this.#cancelPing = this.#options.clock.after(SELECTOR_TIMES.pingIntervalMs, look);
     };
-    this.#cancelPing = this.#options.clock.after(SESSION_TIMES.pingIntervalMs, look);
+    this.#cancelPing = this.#options.clock.after(SELECTOR_TIMES.pingIntervalMs, look);
   }
 }

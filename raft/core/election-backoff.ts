@@ -12,13 +12,13 @@ import type { RaftConfig } from './config';
 import type { MemberId } from './types';
 
 /** The fields of a member's state that the backoff uses. */
-export interface Patience {
+export interface ElectionBackoff {
   readonly config: Pick<RaftConfig, 'electionTimeoutTicks'>;
   readonly leaderId: MemberId | undefined;
   /** Consecutive elections that failed although peers were reachable. */
   failedElections: number;
   /** Whether a peer's message has arrived since the last election began. */
-  isAnybodyHeard: boolean;
+  hasHeardPeer: boolean;
   /** Consecutive ticks with a leader since `failedElections` last decreased. */
   calmTicks: number;
 }
@@ -29,22 +29,22 @@ const FAILURES_MAX = 4;
 const CALM_TIMEOUTS = 10;
 
 /** The minimum election timeout in ticks, including backoff. The maximum is twice that. */
-export function electionTimeoutOf(state: Patience): number {
+export function electionTimeoutOf(state: ElectionBackoff): number {
   return state.config.electionTimeoutTicks * 2 ** Math.max(0, state.failedElections - 1);
 }
 
 /** Records an election timeout. The previous election counts as failed if peers were reachable. */
-export function noteElection(state: Patience): void {
-  const hasFailed = state.leaderId === undefined && state.isAnybodyHeard;
+export function noteElection(state: ElectionBackoff): void {
+  const hasFailed = state.leaderId === undefined && state.hasHeardPeer;
   if (hasFailed && state.failedElections < FAILURES_MAX) {
     state.failedElections += 1;
     if (state.failedElections > 1) mark('election timeout grown');
   }
-  state.isAnybodyHeard = false;
+  state.hasHeardPeer = false;
 }
 
 /** Decays the backoff while there is a leader; returns whether it dropped a step. */
-export function noteTick(state: Patience): boolean {
+export function noteTick(state: ElectionBackoff): boolean {
   if (state.failedElections === 0) return false;
   state.calmTicks = state.leaderId === undefined ? 0 : state.calmTicks + 1;
   if (state.calmTicks < CALM_TIMEOUTS * state.config.electionTimeoutTicks) return false;
