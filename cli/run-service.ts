@@ -3,6 +3,7 @@
  * channel to the supervisor, and an end. A failure to start or a bug reaches the supervisor as one
  * sentence and the log with its stack; the exit code says the rest.
  */
+import { whenAborted } from '../base/async/abortable';
 import { hasCode } from '../base/error';
 import { describeFailure } from '../base/failure';
 import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../base/node';
@@ -70,10 +71,7 @@ async function serve(
   start: (context: ServiceContext) => Promise<RunningService>,
 ): Promise<void> {
   const { logger, clock } = context;
-  const stopped = new Promise<'stop'>((resolve) => {
-    if (channel.stop.aborted) resolve('stop');
-    channel.stop.addEventListener('abort', () => resolve('stop'), { once: true });
-  });
+  const stopped = whenAborted(channel.stop).then(() => 'stop' as const);
   // Also a start that hangs ends when it is told to.
   const service = await Promise.race([start(context), stopped]);
   if (service === 'stop') return;

@@ -4,6 +4,7 @@
  * An object that needs no change is returned itself and takes no space in the cache.
  */
 import { assert } from '../../base/assert';
+import { whenAborted } from '../../base/async/abortable';
 import { childSignal } from '../../base/async/child-signal';
 import { inParallel } from '../../base/async/in-parallel';
 import type { KubernetesObject } from '../machinery/object';
@@ -195,7 +196,6 @@ async function settledOrAborted(
 ): Promise<void> {
   if (signal.aborted) return;
   const child = childSignal(signal);
-  const aborted = new Promise((resolve) => child.signal.addEventListener('abort', resolve));
-  await Promise.race([Promise.allSettled(calls), aborted]);
+  await Promise.race([Promise.allSettled(calls), whenAborted(child.signal)]);
   child.end();
 }

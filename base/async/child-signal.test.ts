@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
+import { abortable, whenAborted } from './abortable';
 import { childSignal } from './child-signal';
 
 t.test('AbortSignal.any sees a child end, and its parent abort', (t) => {
@@ -31,4 +32,18 @@ t.test('many children and many listeners cause no leak warning', async (t) => {
   await setImmediate();
   t.same(warnings, []);
   t.equal(getEventListeners(parent.signal, 'abort').length, 1);
+});
+
+t.test('abortable ends with the promise or the signal, and leaves no listener', async (t) => {
+  const controller = new AbortController();
+  const { signal } = controller;
+  t.equal(await abortable(Promise.resolve(1), signal), 1);
+  await t.rejects(abortable(Promise.reject(new Error('failed')), signal), /failed/);
+  await setImmediate();
+  t.equal(getEventListeners(signal, 'abort').length, 0);
+  const pending = abortable(new Promise(() => undefined), signal);
+  controller.abort(new Error('stopped'));
+  await t.rejects(pending, /stopped/);
+  await t.rejects(abortable(Promise.resolve(1), signal), /stopped/, 'aborted before the call');
+  await t.resolves(whenAborted(signal));
 });

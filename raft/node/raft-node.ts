@@ -13,6 +13,7 @@
  * Anything that throws or rejects here ends the node, and its owner must end the process (R61,
  * R95): silent continuation is divergence.
  */
+import { whenAborted } from '../../base/async/abortable';
 import { noFaults } from '../../base/ports/fault-point';
 import type {
   ConfChange,
@@ -122,10 +123,7 @@ export class RaftNode {
    */
   async run(signal: AbortSignal): Promise<void> {
     const { transport, clock, settings, logger, onFirstContact } = this.#options;
-    const aborted = new Promise<void>((resolve) => {
-      if (signal.aborted) resolve();
-      signal.addEventListener('abort', () => resolve(), { once: true });
-    });
+    const aborted = whenAborted(signal);
     try {
       // The log may have failed since it was opened.
       if (this.#state === 'closed' && this.#closing === undefined) await this.#failed;

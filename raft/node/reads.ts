@@ -3,6 +3,7 @@
  * request. Only a few requests are in flight at a time; later reads wait for the next. A request
  * whose response is lost is retried under a new key (R82).
  */
+import { abortable } from '../../base/async/abortable';
 import { mark } from '../../base/mark';
 import type { Index, ReadIndexResult, ReadState } from '../core';
 import { raftError, type RaftError } from '../errors';
@@ -49,29 +50,9 @@ export class PendingReads {
 
   /** Joins the next round. An abort ends the wait with the signal's reason. */
   add(signal: AbortSignal | undefined): Promise<Index> {
-    return new Promise((resolve, reject) => {
-      if (signal === undefined) {
-        this.#waiting.push({ resolve, reject });
-        return;
-      }
-      if (signal.aborted) {
-        reject(signal.reason as Error);
-        return;
-      }
-      const onAbort = (): void => reject(signal.reason as Error);
-      signal.addEventListener('abort', onAbort, { once: true });
-      const settle = (): void => signal.removeEventListener('abort', onAbort);
-      this.#waiting.push({
-        resolve: (index) => {
-          settle();
-          resolve(index);
-        },
-        reject: (error) => {
-          settle();
-          reject(error);
-        },
-      });
-    });
+    if (signal?.aborted === true) return Promise.reject(signal.reason as Error);
+    const index = new Promise<Index>((resolve, reject) => this.#waiting.push({ resolve, reject }));
+    return abortable(index, signal);
   }
 
   /** Starts a round for the waiting reads if the limit allows, or serves them from the lease. */

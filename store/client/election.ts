@@ -1,6 +1,7 @@
 /** A leader election: a lock whose holder publishes a value, which any client can observe. */
 import { SIGNAL } from '../../base/arguments/check-fields';
 import { readExactFields } from '../../base/arguments/read-fields';
+import { onAbort } from '../../base/async/abortable';
 import { delay } from '../../base/ports/clock';
 import { childSignal } from '../../base/async/child-signal';
 import type { KeyValue } from '../kv';
@@ -17,7 +18,7 @@ import {
   type LockOptions,
   type Ownership,
 } from './lock';
-import { isTransient, onAbort, RETRY_DELAY_MS } from './retry';
+import { isTransient, RETRY_DELAY_MS } from './retry';
 
 /** The leadership of a candidate that was elected. */
 export interface Leadership extends Ownership {

@@ -5,12 +5,13 @@
  * The client counts from when it sent that renewal, and gives up sooner. So a running client
  * learns of the loss before the store deletes the lease's keys, even if it is partitioned.
  */
+import { abortable } from '../../base/async/abortable';
 import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { LeaseGrant, TxnKv } from '../kv';
-import { abortable, retryUnknown, retryUntilAborted } from './retry';
+import { retryUnknown, retryUntilAborted } from './retry';
 
 /** Renewing after a third of the TTL leaves time for a failover. */
 const RENEW_AFTER = 1 / 3;

@@ -4,6 +4,7 @@
  */
 import { SIGNAL } from '../../base/arguments/check-fields';
 import { readExactFields } from '../../base/arguments/read-fields';
+import { onAbort } from '../../base/async/abortable';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { delay, type Clock } from '../../base/ports/clock';
 import { storeError, type StoreError } from '../errors';
@@ -22,7 +23,7 @@ import { asBuffer } from './buffers';
 import { toBytes } from './keys';
 import type { Leases, RenewedLease } from './lease';
 import { INTEGER } from './options';
-import { onAbort, retryUntilAborted } from './retry';
+import { retryUntilAborted } from './retry';
 
 /** Renewed at a third of this, which leaves time for a failover in every profile. */
 const TTL_SECONDS = 15;

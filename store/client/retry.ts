@@ -1,4 +1,5 @@
 /** Retries and cancellation for the idempotent requests of leases, locks and elections. */
+import { abortable } from '../../base/async/abortable';
 import { delay, type Clock } from '../../base/ports/clock';
 import { isStoreError } from '../errors';
 
@@ -40,23 +41,4 @@ export async function retryUnknown<T>(write: () => Promise<T>): Promise<T> {
       if (!isUnknown || attempt === ATTEMPTS_MAX) throw error;
     }
   }
-}
-
-/** Settles as `promise` does, or rejects with the reason of `signal` if that aborts first. */
-export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stopListening = onAbort(signal, reject);
-    void promise.then(resolve, reject).finally(stopListening);
-  });
-}
-
-/** Calls `listener` with the reason, at once if `signal` has aborted. Returns its removal. */
-export function onAbort(
-  signal: AbortSignal | undefined,
-  listener: (reason: unknown) => void,
-): () => void {
-  const notify = (): void => listener(signal?.reason);
-  if (signal?.aborted === true) notify();
-  else signal?.addEventListener('abort', notify, { once: true });
-  return () => signal?.removeEventListener('abort', notify);
 }

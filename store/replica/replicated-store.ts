@@ -4,6 +4,7 @@
  * the `Proposer`.
  */
 import { assert } from '../../base/assert';
+import { abortable } from '../../base/async/abortable';
 import { NO_ID, randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import type { Random } from '../../base/ports/random';
@@ -338,13 +339,13 @@ export class ReplicatedStore implements ServedStore {
     const { state, restart } = this.#options;
     refuse(this.#overload());
     if (serializable === true && restart.pending !== undefined)
-      await abortable(signal, restart.pending);
+      await abortable(restart.pending, signal);
     if (serializable !== true && hasAlarm(state.alarms(), 'corrupt')) throw disagreement('read');
     for (;;) {
       if (signal?.aborted === true) throw signal.reason;
-      if (serializable === true) return abortable(signal, this.#checked(read(state)));
-      const confirmation = await abortable(signal, this.#options.reads.confirm());
-      const answer = await abortable(signal, this.#checked(read(state)));
+      if (serializable === true) return abortable(this.#checked(read(state)), signal);
+      const confirmation = await abortable(this.#options.reads.confirm(), signal);
+      const answer = await abortable(this.#checked(read(state)), signal);
       if (confirmation.stands()) return answer;
     }
   }
@@ -382,15 +383,4 @@ function pick<Kind extends CommandResult['kind']>(
 ): Extract<CommandResult, { readonly kind: Kind }> {
   assert(result.kind === kind, 'a command gives a result of its kind', { kind: result.kind });
   return result as Extract<CommandResult, { readonly kind: Kind }>;
-}
-
-/** `promise`, or the signal's reason as soon as it aborts. */
-function abortable<T>(signal: AbortSignal | undefined, promise: Promise<T>): Promise<T> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason as Error);
-    signal.addEventListener('abort', onAbort, { once: true });
-    if (signal.aborted) onAbort();
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }

@@ -3,6 +3,7 @@
  * key is never processed concurrently; one that is added while being processed runs again. Failed
  * work is retried with exponential backoff. An idle queue has no timer.
  */
+import { whenAborted } from '../../../base/async/abortable';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { isApiError } from '../../machinery/status';
@@ -108,7 +109,7 @@ export class WorkQueue {
     this.#lanes = new Lanes(this.#workers);
     this.#signal = signal;
     this.#takeUp();
-    await aborted(signal);
+    await whenAborted(signal);
     for (const { cancel } of this.#later.values()) cancel();
     await Promise.all(this.#working.values());
     for (const cancel of this.#next.values()) cancel();
@@ -169,12 +170,4 @@ export class WorkQueue {
         clock.after(afterMs, () => this.add(key)),
       );
   }
-}
-
-/** Resolves when the signal aborts. */
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

@@ -1,4 +1,5 @@
 /** The standard gRPC `Health` service, for load balancers and probes. */
+import { whenAborted } from '../../../base/async/abortable';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import { Health, SERVING_STATUSES, type Of } from '../proto';
 
@@ -19,8 +20,5 @@ export function healthCalls(): readonly Implementation[] {
 async function* watch(service: string, { signal }: Call<Answer>): AsyncGenerator<Answer> {
   const { SERVING, SERVICE_UNKNOWN } = SERVING_STATUSES;
   yield { status: service === '' ? SERVING : SERVICE_UNKNOWN };
-  await new Promise<void>((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener('abort', () => resolve(), { once: true });
-  });
+  await whenAborted(signal);
 }
