@@ -1,37 +1,29 @@
 /** `npm run bench -- NAME`: benchmarks that a stranger can run again. Nothing here asserts. */
-import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { systemCode } from '../base/node';
-import { PROFILES } from '../runtime/replica/start-replica';
-import { API_PARTS, benchApi } from './api/api';
 import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
 import { runtimeOf } from './harness/comparison';
+import { benchInspection } from './inspection/inspection';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
-import { benchRaft, RAFT_PARTS } from './raft/raft';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
-const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--seconds N]
-                              [--keys N] [--versions N]
+const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--seconds N] [--versions N]
        npm run bench -- etcd [--only PART,...] [--seconds N] [--node PATH]...
-       npm run bench -- raft [--only PART,...] [--tries N] [--minutes N] [--profile NAME]
-                             [--spinners N] [--kills N] [--interval N]
-       npm run bench -- api [--only PART,...] [--seconds N]
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing [--node PATH]...
        npm run bench -- workloads [--only PART,...]
+       npm run bench -- inspection [--seconds N]
 
   store   the store on three replicas, next to three etcd members where etcd is installed
           (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           parts: ${Object.keys(ETCD_PARTS).join(', ')}
-  raft    failover and recovery times; parts: ${Object.keys(RAFT_PARTS).join(', ')}
-  api     the API server over three replicas; parts: ${Object.keys(API_PARTS).join(', ')}
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   failover  what API clients of the same two see when the store's leader fails;
@@ -41,46 +33,34 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
   workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
           (both from PATH); parts: ${Object.keys(WORKLOAD_PARTS).join(', ')}
+  inspection  what an open inspection page costs a large, busy cluster
 
   --only PART   these parts (default: all)
   --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
   --seconds N   how long each load is measured (default 5)
-  --keys N      how many keys the large state has (default 500000)
   --versions N  how many old versions are compacted (default 1000000)
-  --tries N     how often a failover, a partition or a transfer is tried (default 20)
-  --profile NAME  measure failover and partitions for one profile: up, default or fast
-  --minutes N   how long elections are counted under full load (default 10)
-  --spinners N  spinning processes in the part busy (default 18 per CPU; may be 0)
-  --kills N     leader kills per cluster in that part (default 6)
-  --interval N  seconds between them (default 20)`;
+  --tries N     how often a failover is tried (default 20)`;
 
 const BENCHMARKS = [
   'store',
   'etcd',
-  'raft',
-  'api',
   'kubernetes',
   'failover',
   'operators',
   'testing',
   'workloads',
+  'inspection',
 ];
-const NUMBERS = ['seconds', 'keys', 'versions', 'tries', 'minutes', 'kills', 'interval'] as const;
+const NUMBERS = ['seconds', 'versions', 'tries'] as const;
 
 const FLAGS = {
   json: { type: 'boolean', default: false },
   only: { type: 'string' },
   node: { type: 'string', multiple: true },
   seconds: { type: 'string', default: '5' },
-  keys: { type: 'string', default: '500000' },
   versions: { type: 'string', default: '1000000' },
   tries: { type: 'string', default: '20' },
-  minutes: { type: 'string', default: '10' },
-  spinners: { type: 'string', default: String(18 * availableParallelism()) },
-  kills: { type: 'string', default: '6' },
-  interval: { type: 'string', default: '20' },
-  profile: { type: 'string' },
   help: { type: 'boolean', short: 'h', default: false },
 } as const;
 
@@ -104,8 +84,7 @@ async function main(): Promise<number> {
   if (name === 'store') {
     const parts = partsOf(STORE_PARTS, only);
     if (parts === undefined) return 2;
-    const amounts = { seconds, keys: number('keys'), versions: number('versions') };
-    await benchStore(parts, amounts, { json });
+    await benchStore(parts, { seconds, versions: number('versions') }, { json });
   } else if (name === 'etcd') {
     const parts = partsOf(ETCD_PARTS, only);
     return parts === undefined ? 2 : benchEtcd(parts, seconds, runtimes);
@@ -121,37 +100,10 @@ async function main(): Promise<number> {
   } else if (name === 'workloads') {
     const parts = partsOf(WORKLOAD_PARTS, only);
     return parts === undefined ? 2 : benchWorkloads(parts);
-  } else if (name === 'api') {
-    const parts = partsOf(API_PARTS, only);
-    if (parts === undefined) return 2;
-    await benchApi(parts, { seconds });
   } else {
-    const parts = partsOf(RAFT_PARTS, only);
-    if (parts === undefined) return 2;
-    const { profile } = values;
-    if (profile !== undefined && !isProfile(profile)) {
-      const known = Object.keys(PROFILES).join(', ');
-      console.error(`Invalid --profile ${profile}: the profiles are ${known}`);
-      return 2;
-    }
-    if (!/^\d+$/.test(values.spinners)) {
-      console.error(`Invalid --spinners ${values.spinners}: a whole number is needed`);
-      return 2;
-    }
-    await benchRaft(parts, {
-      tries: number('tries'),
-      minutes: number('minutes'),
-      spinners: Number(values.spinners),
-      kills: number('kills'),
-      killIntervalMs: number('interval') * 1_000,
-      profile,
-    });
+    await benchInspection(seconds);
   }
   return 0;
-}
-
-function isProfile(name: string): name is keyof typeof PROFILES {
-  return Object.hasOwn(PROFILES, name);
 }
 
 /** The parts that `--only` names, all without it; undefined if one is unknown, which is said. */

@@ -9,7 +9,7 @@ import type { SimulatedController, WorkloadOptions } from './context';
 import { checkNodeOptions } from './node-options';
 import { podLimitedClient } from './pod-limit';
 
-export type { SimulationContext, WorkloadOptions } from './context';
+export type { WorkloadOptions } from './context';
 export { checkNodeOptions } from './node-options';
 export type { PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
 

@@ -9,12 +9,12 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
-import { KV, Watch, type Given, type Method, type RangeRequest } from '../../store/etcd/proto';
+import { KV, Watch, type Given, type Method } from '../../store/etcd/proto';
 import { RangeCounts, WatchCounts } from './generated/etcd-counts';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
-import type { Listed, Pair, Watches } from '../store/peer';
+import type { Pair } from '../harness/peer';
 
-/** HTTP/2's own 64 KiB would make a list of 10 MB wait for its client 150 times. */
+/** HTTP/2's own 64 KiB would make a stream of watch events wait for its client. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
 
 /** A client with several connections, used in turn and made again when they end. */
@@ -40,14 +40,8 @@ export class EtcdClient {
 
   /** A linearizable point read; fails if the key is missing, so that no one measures misses. */
   async get(key: Uint8Array): Promise<void> {
-    const { pairs } = await this.#range({ key });
-    if (pairs === 0) throw new Error('Cannot read a benchmark key: not found');
-  }
-
-  /** A linearizable list of the keys with a prefix; a limit of 0 is none. */
-  list(prefix: Uint8Array, limit: number): Promise<Listed> {
-    const end = prefixRangeEnd(prefix) ?? Uint8Array.of(0);
-    return this.#range({ key: prefix, rangeEnd: end, limit });
+    const { kvs } = RangeCounts.decode(await this.#call(KV.range, { key }));
+    if (kvs.length === 0) throw new Error('Cannot read a benchmark key: not found');
   }
 
   /** Compacts at the present revision. */
@@ -59,23 +53,17 @@ export class EtcdClient {
   }
 
   /** Opens watches of a prefix on one stream; resolves when all are there. */
-  async watch(
-    prefix: Uint8Array,
-    count: number,
-    onEvents: (count: number) => void,
-  ): Promise<Watches> {
+  async watch(prefix: Uint8Array, count: number, onEvents: (count: number) => void): Promise<void> {
     const stream = this.#open(Watch.watch.path);
     stream.on('error', () => undefined);
     const frames = new GrpcFrames();
     let missing = count;
-    let onProgress: () => void = () => undefined;
     const created = new Promise<void>((resolve) => {
       stream.on('data', (chunk: Buffer) => {
         for (const message of frames.take(chunk)) {
           const { created: isCreated, events } = WatchCounts.decode(message);
           if (isCreated && --missing === 0) resolve();
           if (events.length > 0) onEvents(events.length);
-          else if (!isCreated) onProgress();
         }
       });
     });
@@ -83,24 +71,10 @@ export class EtcdClient {
     const request = Watch.watch.request.encode({ createRequest: { key: prefix, rangeEnd: end } });
     for (let i = 0; i < count; i++) stream.write(grpcFrame(request));
     await created;
-    const ask = grpcFrame(Watch.watch.request.encode({ progressRequest: {} }));
-    return {
-      progress: () => {
-        return new Promise((resolve) => {
-          onProgress = resolve;
-          stream.write(ask);
-        });
-      },
-    };
   }
 
   close(): void {
     for (const { session } of this.#places) session.destroy();
-  }
-
-  async #range(request: Given<RangeRequest>): Promise<Listed> {
-    const { kvs, count } = RangeCounts.decode(await this.#call(KV.range, request));
-    return { pairs: kvs.length, total: count };
   }
 
   #call<T extends object>(

@@ -3,7 +3,7 @@
  * does no more than find the end of an answer: Node's own client would be most of what is measured.
  */
 import { connect, type TLSSocket } from 'node:tls';
-import type { ApiTarget } from '../api/cluster';
+import type { ApiTarget } from '../harness/api-cluster';
 
 const END_OF_HEAD = '\r\n\r\n';
 /** What ends an answer of unknown length; JSON has no such bytes inside. */
@@ -14,17 +14,8 @@ export interface ConnectionTarget extends ApiTarget {
   readonly identity?: { readonly cert: string; readonly key: string };
 }
 
-/** Who asks one thing at a time. */
-export interface ApiConnection {
-  /** Resolves with how many bytes the answer had; fails if its status is not a good one. */
-  send(method: string, path: string, body?: string): Promise<number>;
-  /** Asks for an endless answer, whose bytes go to `onData`; resolves when it has begun. */
-  follow(path: string, onData: (data: Buffer) => void): Promise<void>;
-  close(): void;
-}
-
 /** A connection, kept open between requests. */
-export class HttpsConnection implements ApiConnection {
+export class HttpsConnection {
   readonly #socket: TLSSocket;
   readonly #head: string;
   #onData: (data: Buffer) => void = () => undefined;
@@ -63,17 +54,6 @@ export class HttpsConnection implements ApiConnection {
         else reject(new Error(`${method} ${path} returned ${String(answer.status)}`));
       };
       this.#write(method, path, body);
-    });
-  }
-
-  follow(path: string, onData: (data: Buffer) => void): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#onError = reject;
-      this.#onData = (data) => {
-        resolve();
-        onData(data);
-      };
-      this.#write('GET', path, '');
     });
   }
 
@@ -118,18 +98,4 @@ class Answer {
     this.#tail = Buffer.concat([this.#tail, data.subarray(-length)]).subarray(-length);
     return this.#tail.equals(END_OF_CHUNKS);
   }
-}
-
-/** Opens many, a few at a time: each costs both sides a handshake. */
-export async function openConnections(
-  target: ApiTarget,
-  count: number,
-): Promise<readonly ApiConnection[]> {
-  const connections: HttpsConnection[] = [];
-  while (connections.length < count) {
-    const next = Math.min(50, count - connections.length);
-    const opened = Array.from({ length: next }, () => HttpsConnection.open(target));
-    connections.push(...(await Promise.all(opened)));
-  }
-  return connections;
 }

@@ -11,9 +11,9 @@ import {
 } from '../harness/comparison';
 import { startEtcd } from '../harness/etcd-cluster';
 import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
-import type { EtcdPeer } from '../store/etcd-peer';
-import { fillGroup, groupKey, groupPrefix, VALUE } from '../store/keys';
-import { measureFanOut } from '../store/watches';
+import type { EtcdPeer } from '../harness/etcd-peer';
+import { fillGroup, groupKey, groupPrefix, VALUE } from '../harness/keys';
+import { measureFanOut } from './fan-out';
 import { runGrpcLoad, type Workload } from './load';
 
 interface Context {
@@ -107,7 +107,7 @@ async function benchList(context: Context): Promise<void> {
 async function benchWatch({ peers }: Context): Promise<void> {
   const results = [];
   for (const peer of peers) {
-    const { figures } = await measureFanOut(peer);
+    const figures = await measureFanOut(peer);
     results.push({ value: figures['events/s'] ?? 0, cpu: figures['server CPU s/10k'] });
   }
   const title = 'events to 1,000 watches of one prefix';

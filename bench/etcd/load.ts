@@ -2,7 +2,7 @@
 import type { Sample } from '../harness/comparison';
 import { sumUsage } from '../harness/process-usage';
 import type { Extent } from '../harness/workload';
-import type { EtcdPeer } from '../store/etcd-peer';
+import type { EtcdPeer } from '../harness/etcd-peer';
 import { LoadConnection } from './load-connection';
 
 /** One kind of call. */

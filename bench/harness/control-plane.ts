@@ -8,7 +8,7 @@ import {
   type EtcdProcess,
 } from '../../cluster-test/etcd/etcd-process';
 import { prepareKubeApiserver } from '../../cluster-test/launch/kube-apiserver';
-import { benchUsers, type ApiCluster, type ApiTarget } from '../api/cluster';
+import { benchUsers, type ApiCluster, type ApiTarget } from './api-cluster';
 import { sumUsage } from './process-usage';
 
 /** A running pair. `target('root')` is the administrator. */

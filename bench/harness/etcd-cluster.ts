@@ -1,6 +1,6 @@
 /** Three etcd members on loopback: defaults of the installed version, plaintext, synced to disk. */
 import { startEtcdCluster, type EtcdProcess } from '../../cluster-test/etcd/etcd-process';
-import { etcdPeer, type EtcdPeer } from '../store/etcd-peer';
+import { etcdPeer, type EtcdPeer } from './etcd-peer';
 
 /** Starts the three members and waits until they serve. */
 export function startEtcdMembers(): Promise<readonly EtcdProcess[]> {

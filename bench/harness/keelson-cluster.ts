@@ -1,7 +1,6 @@
 /**
  * The three replicas of `keelson up`, but plaintext like the peer, and a client in this process.
  */
-import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
 import { packageVersion } from '../../base/node/package-info';
@@ -16,12 +15,11 @@ import {
 import type { PROFILES } from '../../runtime/replica/start-replica';
 import { startChild } from '../../runtime/cluster/supervisor/child-process';
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
-import type { KeyValue, KvWatch } from '../../store';
 import { createKvClient, type KvClient } from '../../store/wire';
-import { etcdPeer, type EtcdPeer } from '../store/etcd-peer';
-import { pidsOf, restartAll } from '../raft/fault-cluster';
+import { etcdPeer, type EtcdPeer } from './etcd-peer';
+import { pidsOf } from './process-usage';
 import { waitFor } from '../../cluster-test/harness/processes';
-import type { Listed, Pair, StorePeer, Watches } from '../store/peer';
+import type { Pair, StorePeer } from './peer';
 
 /** Three running replicas. */
 export interface Replicas {
@@ -109,12 +107,9 @@ export async function startKeelson(): Promise<StorePeer> {
       const { keyValue } = await client.get(key);
       if (keyValue === undefined) throw new Error('Cannot read a benchmark key: not found');
     },
-    list: (prefix, limit) => list(client, prefix, limit),
-    watch: (prefix, count, onEvents) => watch(client, prefix, count, onEvents),
     compact: async () => {
       await client.compact(await client.currentRevision());
     },
-    restart: () => restartAll(replicas),
     close: async () => {
       client.close();
       await close();
@@ -126,37 +121,4 @@ async function putAll(client: KvClient, pairs: readonly Pair[]): Promise<void> {
   const common = { kind: 'put', leaseId: NO_ID, withPrevious: false } as const;
   const success = pairs.map(([key, value]) => ({ ...common, key, value }));
   await client.txn({ compare: [], success, failure: [] });
-}
-
-/** An answer is cut by its bytes: the rest is asked for at the same revision. */
-async function list(client: KvClient, prefix: Uint8Array, limit: number): Promise<Listed> {
-  const end = prefixRangeEnd(prefix);
-  const first = await client.list({ start: prefix, end }, { limit, withCount: true });
-  const { revision, count: total = 0 } = first;
-  let pairs = first.keyValues.length;
-  for (let page = first; page.more && (limit === 0 || pairs < limit);) {
-    const last = page.keyValues.at(-1) as KeyValue;
-    page = await client.list({ start: keyAfter(last.key), end }, { limit, revision });
-    pairs += page.keyValues.length;
-  }
-  return { pairs, total };
-}
-
-async function watch(
-  client: KvClient,
-  prefix: Uint8Array,
-  count: number,
-  onEvents: (count: number) => void,
-): Promise<Watches> {
-  const range = { start: prefix, end: prefixRangeEnd(prefix) };
-  const follow = async (watched: KvWatch): Promise<void> => {
-    for await (const batch of watched) if (batch.kind === 'events') onEvents(batch.events.length);
-  };
-  const watches = Array.from({ length: count }, () => client.watch(range, { noPrevious: true }));
-  for (const each of watches) void follow(each);
-  const progress = async (): Promise<void> => {
-    await Promise.all(watches.map((each) => each.requestProgress()));
-  };
-  await progress();
-  return { progress };
 }

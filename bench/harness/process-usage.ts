@@ -48,3 +48,10 @@ export function sumUsage(pids: readonly number[]): ProcessUsage {
     residentPeakBytes: sum((usage) => usage.residentPeakBytes),
   };
 }
+
+/** The ids of the processes that are running. */
+export function pidsOf(
+  members: readonly { readonly pid: number | undefined }[],
+): readonly number[] {
+  return members.flatMap(({ pid }) => pid ?? []);
+}

@@ -1,7 +1,7 @@
 /** Load in a closed loop, and what it costs the servers. */
 import { performance } from 'node:perf_hooks';
 import { sumUsage } from './process-usage';
-import type { StorePeer } from '../store/peer';
+import type { StorePeer } from './peer';
 import type { Figures } from '../store/row';
 
 /** What to do again and again; called with a number that rises by one. */

@@ -1,7 +1,7 @@
 /** Runs h2load, the load generator of nghttp2, and reads its summary. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { ApiTarget } from '../api/cluster';
+import type { ApiTarget } from '../harness/api-cluster';
 
 /** One kind of request, repeated. */
 export interface Load {

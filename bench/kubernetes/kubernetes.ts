@@ -4,8 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { ApiClient, startApiCluster, type ApiCluster } from '../api/cluster';
-import { configMap } from '../api/objects';
+import { ApiClient, startApiCluster, type ApiCluster } from '../harness/api-cluster';
 import {
   alternate,
   compareRates,
@@ -22,6 +21,8 @@ import { cpuPercent, sample, USER, warmUp } from './measure';
 const SMALL = { path: '/api/v1/namespaces/default/configmaps', objects: 500 };
 const LARGE = { path: '/api/v1/namespaces/kube-node-lease/configmaps', objects: 20_000 };
 const SCRATCH_PATH = '/api/v1/namespaces/kube-public/configmaps';
+/** About 1 KB. */
+const CONFIG_MAP = { kind: 'ConfigMap', apiVersion: 'v1', data: { text: 'x'.repeat(840) } };
 const ONE_IN_FLIGHT = { connections: 1, streams: 1 };
 const FIFTY_IN_FLIGHT = { connections: 5, streams: 10 };
 /** V8 needs tens of thousands of requests to optimize the code. */
@@ -72,7 +73,7 @@ export async function benchKubernetes(
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-body-'));
   try {
     const bodyFile = join(directory, 'body.json');
-    const body = { ...configMap(''), metadata: { generateName: 'created-' } };
+    const body = { ...CONFIG_MAP, metadata: { generateName: 'created-' } };
     writeFileSync(bodyFile, JSON.stringify(body));
     const first: Load = { path: SMALL.path, bodyFile, ...ONE_IN_FLIGHT };
     const cold: Sample[] = [];
@@ -144,7 +145,7 @@ async function benchGet({ clusters, seconds }: Context): Promise<void> {
   for (const cluster of clusters) {
     const client = new ApiClient(cluster.target(USER));
     const status = await client
-      .send('POST', SCRATCH_PATH, { ...configMap(''), metadata: { name: 'one' } })
+      .send('POST', SCRATCH_PATH, { ...CONFIG_MAP, metadata: { name: 'one' } })
       .finally(() => client.close());
     if (status !== 201) throw new Error(`Creating a ConfigMap returned status ${status}`);
   }

@@ -1,6 +1,6 @@
 /** Measures the rates and CPU time of Kubernetes API servers. */
 import { setTimeout } from 'node:timers/promises';
-import type { ApiCluster } from '../api/cluster';
+import type { ApiCluster } from '../harness/api-cluster';
 import type { Sample } from '../harness/comparison';
 import { sumUsage } from '../harness/process-usage';
 import { runH2load, type Amount, type Load } from './h2load';

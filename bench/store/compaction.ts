@@ -1,7 +1,7 @@
 /** Puts while nothing else happens, and while a million old versions are removed. */
-import { fillGroup, groupKey, VALUE } from './keys';
+import { fillGroup, groupKey, VALUE } from '../harness/keys';
 import type { StoreBenchOptions } from './options';
-import type { StorePeer } from './peer';
+import type { StorePeer } from '../harness/peer';
 import { measureRow, type Row } from './row';
 import { measureLoad, runLoad } from '../harness/workload';
 

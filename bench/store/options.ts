@@ -2,8 +2,6 @@
 export interface StoreBenchOptions {
   /** Of each row that is a load. */
   readonly seconds: number;
-  /** Of the large state. */
-  readonly keys: number;
   /** How many old versions a compaction removes while puts go on. */
   readonly versions: number;
 }

@@ -1,7 +1,7 @@
 /** Single puts and gets, with 1, 100 and 1,000 in flight. */
-import { fillGroup, groupKey, VALUE } from './keys';
+import { fillGroup, groupKey, VALUE } from '../harness/keys';
 import type { StoreBenchOptions } from './options';
-import type { StorePeer } from './peer';
+import type { StorePeer } from '../harness/peer';
 import { measureRow, type Row } from './row';
 import { measureLoad, runLoad, type Request } from '../harness/workload';
 

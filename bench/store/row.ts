@@ -1,5 +1,5 @@
 /** What `npm run bench -- store` prints: a row for each workload, the same figures of each peer. */
-import type { StorePeer } from './peer';
+import type { StorePeer } from '../harness/peer';
 
 /** Figures by name and unit, in the order in which they are shown. */
 export type Figures = Readonly<Record<string, number>>;

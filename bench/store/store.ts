@@ -9,22 +9,16 @@ import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
 import { startEtcd } from '../harness/etcd-cluster';
 import { startKeelson } from '../harness/keelson-cluster';
 import { measureCompaction } from './compaction';
-import { measureLargeState } from './large';
-import { measureLists } from './lists';
 import type { StoreBenchOptions } from './options';
-import type { StorePeer } from './peer';
+import type { StorePeer } from '../harness/peer';
 import { measureRequests } from './requests';
 import { printRow, type Row } from './row';
-import { measureWatches } from './watches';
 
 type Part = (peers: readonly StorePeer[], options: StoreBenchOptions) => AsyncIterable<Row>;
 
 /** The parts by name, in the order in which they run. */
 export const STORE_PARTS = {
   requests: measureRequests,
-  list: measureLists,
-  watch: measureWatches,
-  large: measureLargeState,
   compaction: measureCompaction,
 } as const satisfies Record<string, Part>;
 

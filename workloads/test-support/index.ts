@@ -6,8 +6,6 @@ import {
 } from '../../apiserver/test-support/controlled-api';
 import { simulatedWorkloads, type WorkloadOptions } from '..';
 
-export { clientOf, YieldingClock } from '../../apiserver/test-support/controlled-api';
-
 /** What to run. The built-in controllers and the standard admission plugins always do. */
 export interface SimulationOptions {
   /** The simulated controllers; all by default. */

@@ -9,8 +9,7 @@ import { findControlTarget } from '../../runtime/client/control/target';
 import type { Operation, TxnKv } from '../../store';
 import { processUsage } from '../harness/process-usage';
 import { percentile } from '../harness/workload';
-import { ApiClient, startApiCluster, type ApiCluster } from './cluster';
-import type { ApiBenchOptions } from './options';
+import { ApiClient, startApiCluster, type ApiCluster } from '../harness/api-cluster';
 
 const OBJECTS = 100_000;
 const CHANGES_PER_SECOND = 1000;
@@ -27,7 +26,7 @@ const VIEWS: readonly (readonly [route: string, query: Query])[] = [
 ];
 
 /** Writes go straight to the store, so that the API server's CPU time is mostly the page's. */
-export async function benchInspection({ seconds }: ApiBenchOptions): Promise<void> {
+export async function benchInspection(seconds: number): Promise<void> {
   const cluster = await startApiCluster([]);
   const store = connectStore({ dataDir: cluster.directory });
   const control = new ControlClient(findControlTarget({ dataDir: cluster.directory }));

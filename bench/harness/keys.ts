@@ -1,6 +1,6 @@
 /** The keys and values that the store is measured with. */
 import type { Pair, StorePeer } from './peer';
-import { runLoad } from '../harness/workload';
+import { runLoad } from './workload';
 
 /** 256 bytes. */
 export const VALUE: Uint8Array = new Uint8Array(256).fill(0x61);

@@ -1,12 +1,12 @@
 /** Three servers with etcd's API, keelson's or etcd's, and one load generator for both. */
 import { EtcdClient } from '../clients/etcd-client';
-import { pidsOf, restartAll, type MemberProcess } from '../raft/fault-cluster';
+import { pidsOf } from './process-usage';
 import { waitFor } from '../../cluster-test/harness/processes';
 import type { StorePeer } from './peer';
 
 /** Servers that were started. */
 export interface EtcdPeerOptions extends Pick<StorePeer, 'name' | 'version'> {
-  readonly members: readonly MemberProcess[];
+  readonly members: readonly { readonly pid: number | undefined }[];
   readonly urls: readonly string[];
   /** Stops them and removes their data. */
   readonly close: () => Promise<unknown>;
@@ -15,6 +15,7 @@ export interface EtcdPeerOptions extends Pick<StorePeer, 'name' | 'version'> {
 /** A cluster and its client URLs. */
 export interface EtcdPeer extends StorePeer {
   readonly urls: readonly string[];
+  readonly watch: EtcdClient['watch'];
 }
 
 /** Waits until they answer. */
@@ -32,10 +33,8 @@ export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
     put: (key, value) => client.put(key, value),
     putAll: (pairs) => client.putAll(pairs),
     get: (key) => client.get(key),
-    list: (prefix, limit) => client.list(prefix, limit),
     watch: (prefix, count, onEvents) => client.watch(prefix, count, onEvents),
     compact: () => client.compact(),
-    restart: () => restartAll(members),
     close: async () => {
       client.close();
       await options.close();
