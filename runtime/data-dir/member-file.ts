@@ -1,5 +1,5 @@
 /** `member.json` in the directory of a member: whose data lies there. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode, type RealDisk } from '../../base/node';
@@ -59,4 +59,32 @@ export async function lockMemberDirectory(
 /** Says whose directory it is. */
 export function writeMemberFile(directory: string, member: MemberFile): void {
   writePrivateFile(join(directory, 'member.json'), `${JSON.stringify(member, undefined, 2)}\n`);
+}
+
+/** `member.json` says whose directory it is; another member's data is never opened. */
+export function checkMemberFile(directory: string, member: MemberFile, mustExist: boolean): void {
+  const { clusterId, memberId, name } = member;
+  const found = readMemberFile(directory);
+  if (found === 'missing') {
+    // A crash in the first moment leaves member.json under the name that it is written by.
+    const isEmpty = readdirSync(directory).every((entry) => /^lock$|^member\.json\./.test(entry));
+    if (!isEmpty || mustExist) {
+      throw new CommandError(
+        isEmpty
+          ? `The data of ${name} in ${directory} is missing. A member that lost its WAL could ` +
+              'vote twice, so it cannot rejoin. Restore the directory, or replace the member: ' +
+              `keelson member remove ${name}, then keelson member add with a new name.`
+          : `${directory} is not a member directory: it is not empty and has no member.json.`,
+      );
+    }
+    writeMemberFile(directory, { clusterId, memberId, name });
+    return;
+  }
+  if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;
+  throw new CommandError(
+    found === 'damaged'
+      ? `${join(directory, 'member.json')} is corrupt: restore it from a backup.`
+      : `Data directory ${directory} belongs to ${found.name} of cluster ${found.clusterId}, ` +
+          `not ${name} of cluster ${clusterId}. Use a different directory.`,
+  );
 }

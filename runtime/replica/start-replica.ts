@@ -1,6 +1,6 @@
 /** Wires up one member of the store, Raft and all, on its own data directory. */
-import { mkdirSync, readdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { mkdirSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
@@ -23,7 +23,7 @@ import {
   requireClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { readMemberFile, writeMemberFile } from '../data-dir/member-file';
+import { checkMemberFile } from '../data-dir/member-file';
 import { followMembership } from '../cluster/machines/membership';
 import type { NamedMember, RetentionOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
@@ -297,32 +297,4 @@ async function takeMemberDirectory(
     }
     await delay(clock, LOCK_RETRY_MS);
   }
-}
-
-/** `member.json` says whose directory it is; another member's data is never opened. */
-function checkMemberFile(directory: string, config: ReplicaConfig, mustExist: boolean): void {
-  const { clusterId, memberId, name } = config;
-  const found = readMemberFile(directory);
-  if (found === 'missing') {
-    // A crash in the first moment leaves member.json under the name that it is written by.
-    const isEmpty = readdirSync(directory).every((entry) => /^lock$|^member\.json\./.test(entry));
-    if (!isEmpty || mustExist) {
-      throw new CommandError(
-        isEmpty
-          ? `The data of ${name} in ${directory} is missing. A member that lost its WAL could ` +
-              'vote twice, so it cannot rejoin. Restore the directory, or replace the member: ' +
-              `keelson member remove ${name}, then keelson member add with a new name.`
-          : `${directory} is not a member directory: it is not empty and has no member.json.`,
-      );
-    }
-    writeMemberFile(directory, { clusterId, memberId, name });
-    return;
-  }
-  if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;
-  throw new CommandError(
-    found === 'damaged'
-      ? `${join(directory, 'member.json')} is corrupt: restore it from a backup.`
-      : `Data directory ${directory} belongs to ${found.name} of cluster ${found.clusterId}, ` +
-          `not ${name} of cluster ${clusterId}. Use a different directory.`,
-  );
 }
