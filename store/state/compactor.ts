@@ -16,8 +16,13 @@ import {
   type Bounds,
 } from '../mvcc';
 
+/** One removed version in this many is read, to estimate the size of all. */
+const SAMPLE_INTERVAL = 32;
+
 /** Removes old records. Its owner must not run it concurrently with an apply. */
 export class Compactor {
+  /** An estimate of the bytes in the versions that it has removed. */
+  removedBytes = 0;
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
   readonly #writer = new RecordWriter();
@@ -50,16 +55,24 @@ export class Compactor {
     const range = dueRevisions(this.#compactDone, compactRevision);
     const due = await this.#take(startingAt(range, this.#from), recordsMax);
     if (due.length === 0) return false;
+    const superseded = due
+      .map(({ key, value }) => supersededKey(decodeRevisionLog(this.#engine.location, key, value)))
+      .filter((key) => key !== undefined);
+    this.removedBytes += await this.#estimateBytes(superseded);
     const batch = this.#engine.batch();
-    for (const { key, value } of due) {
-      const superseded = supersededKey(decodeRevisionLog(this.#engine.location, key, value));
-      if (superseded !== undefined) batch.delete(superseded);
-      batch.delete(key);
-    }
+    for (const key of superseded) batch.delete(key);
+    for (const { key } of due) batch.delete(key);
     await this.#faults('compactBeforeBatch');
     await batch.write();
     this.#from = due.at(-1)?.key;
     return true;
+  }
+
+  async #estimateBytes(keys: readonly Uint8Array[]): Promise<number> {
+    if (keys.length === 0) return 0;
+    const values = await this.#engine.getMany(keys.filter((_, i) => i % SAMPLE_INTERVAL === 0));
+    const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+    return (bytes / values.length) * keys.length;
   }
 
   async #finish(compactRevision: Revision): Promise<false> {

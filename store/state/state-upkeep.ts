@@ -76,6 +76,11 @@ export class StateUpkeep {
     return this.#options.compactor.compactDone;
   }
 
+  /** An estimate of the bytes that compaction has removed since the state was opened. */
+  removedBytes(): number {
+    return this.#options.compactor.removedBytes;
+  }
+
   /** Bytes written since the last flush, which the next start would have to check. */
   get unflushedBytes(): number {
     return this.#options.engine.unflushedBytes;

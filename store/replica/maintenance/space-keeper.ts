@@ -15,7 +15,7 @@ export interface SizedState {
   sizeBytes(): Promise<number>;
   readonly upkeep: Pick<
     StateUpkeep,
-    'compactDone' | 'grownBytes' | 'reclaim' | 'rewrite' | 'unpin'
+    'compactDone' | 'grownBytes' | 'removedBytes' | 'reclaim' | 'rewrite' | 'unpin'
   >;
   readonly sweeper: Pick<Sweeper, 'isDue' | 'unsweptBytes'>;
 }
@@ -36,6 +36,8 @@ const INTERVAL_MS = 1_000;
 const ROOM = 0.9;
 /** Rewriting everything is worth it when the state has grown by half, and is not small. */
 const GROWTH = 1.5;
+/** Or when half of it has been removed: LevelDB never merges files that no write touches. */
+const REMOVED_SHARE = 0.5;
 const RECLAIM_BYTES_MIN = 64 * 1024 * 1024;
 /**
  * A state that stays over the quota is rewritten in full, since a reader may have pinned what was
@@ -59,6 +61,8 @@ export class SpaceKeeper {
   #bytesAfterReclaim = Infinity;
   /** As of the last pass. What an earlier run has compacted may not be reclaimed yet. */
   #compactDone = 0;
+  /** `removedBytes` as of the last pass. */
+  #removedBytes = 0;
   #rewriteAtMs: number;
   #rewriteIntervalMs = REWRITE_SOON_MS;
 
@@ -121,6 +125,7 @@ export class SpaceKeeper {
     if (this.#counted?.of !== state.upkeep) {
       const size = new CountedSize(sample, isUp ? Infinity : quotaBytes * ROOM);
       this.#counted = { size, of: state.upkeep };
+      this.#removedBytes = 0;
     }
     return this.#counted.size;
   }
@@ -130,6 +135,9 @@ export class SpaceKeeper {
     const isCompacted = state.upkeep.compactDone() > this.#compactDone;
     const worthBytes = Math.max(RECLAIM_BYTES_MIN, GROWTH * this.#bytesAfterReclaim);
     if (isCompacted && bytes > Math.min(worthBytes, quotaBytes * ROOM)) return 'reclaim';
+    const removedBytes = state.upkeep.removedBytes() - this.#removedBytes;
+    const isMostlyRemoved = bytes > RECLAIM_BYTES_MIN && removedBytes > REMOVED_SHARE * bytes;
+    if (isCompacted && isMostlyRemoved) return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
     return isUp ? 'rewrite' : 'reclaim';
   }
@@ -140,6 +148,7 @@ export class SpaceKeeper {
     const compactDone = state.upkeep.compactDone();
     const isFirst = compactDone > this.#compactDone;
     this.#compactDone = compactDone;
+    this.#removedBytes = state.upkeep.removedBytes();
     this.#pass = 'running';
     await state.upkeep[pass]();
     this.#pass = 'ended';
