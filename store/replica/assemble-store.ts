@@ -89,7 +89,7 @@ export interface AssembledStore {
   load(): StoreLoad;
   /** Reports that `term` has begun, for a proposer without elections. */
   begin(term: number): void;
-  /** Fails all pending requests. Nothing may be applied afterwards. */
+  /** Fails all pending requests and ends all timers, even if a batch is still being applied. */
   stop(): void;
 }
 

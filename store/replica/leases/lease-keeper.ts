@@ -51,6 +51,7 @@ export class LeaseKeeper {
   #cancelTimer: Cancel | undefined;
   #lastExpiryMs = Number.NEGATIVE_INFINITY;
   #isExpiring = false;
+  #isStopped = false;
   /** Leases whose expiry was proposed with an unknown outcome. */
   #doubtful: readonly string[] = [];
 
@@ -146,7 +147,9 @@ export class LeaseKeeper {
     return this.#lessor.byExpiry();
   }
 
+  /** Final: a batch that is still being applied must not start the timers again. */
   stop(): void {
+    this.#isStopped = true;
     this.#stopListening();
     this.#demote();
   }
@@ -165,6 +168,7 @@ export class LeaseKeeper {
   }
 
   #follow(): void {
+    if (this.#isStopped) return;
     const { isLeader, term } = this.#options.proposer.leadership();
     if (this.#term !== undefined && (!isLeader || this.#term !== term)) this.#demote();
     if (!isLeader || this.#term !== undefined || this.#appliedTerm !== term) return;

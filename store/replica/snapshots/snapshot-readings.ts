@@ -42,6 +42,7 @@ export interface SnapshotReadingsOptions {
 export class SnapshotReadings {
   readonly #options: SnapshotReadingsOptions;
   readonly #open = new Set<TimedReading>();
+  #isStopped = false;
 
   constructor(options: SnapshotReadingsOptions) {
     this.#options = options;
@@ -58,6 +59,9 @@ export class SnapshotReadings {
 
   /** Begins to read the present state. */
   open(content: ExportContent = 'backup'): SnapshotReading {
+    if (this.#isStopped) {
+      throw storeError('STORE_STOPPED', 'Snapshot download failed: the member is shutting down');
+    }
     const { readingsMax } = READING_LIMITS;
     if (this.#open.size >= readingsMax) {
       throw storeError(
@@ -75,8 +79,9 @@ export class SnapshotReadings {
     return reading;
   }
 
-  /** Closes all downloads. */
+  /** Closes all downloads, and rejects later ones. */
   stop(): void {
+    this.#isStopped = true;
     for (const reading of [...this.#open]) reading.close();
   }
 
