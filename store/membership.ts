@@ -50,7 +50,10 @@ export interface Membership {
   memberList(): Promise<MemberList>;
   /** Adds a learner (§4.2.1). */
   memberAdd(member: MemberAddress): Promise<MemberList>;
-  /** Promotes a learner to voter, provided that it has caught up (R58). */
+  /**
+   * Promotes a learner to voter, provided that it has caught up (R58). Otherwise commits could wait
+   * for a voter without the data.
+   */
   memberPromote(memberId: string): Promise<MemberList>;
   memberRemove(memberId: string): Promise<MemberList>;
   /** Changes a member's address, but not its role (R58). */

@@ -19,7 +19,8 @@ export function applyConfChange(state: RaftState, confState: ConfState, index: I
     return;
   }
   assert(index > log.appliedIndex, 'a change is applied once (R32)', { index });
-  // A member never campaigns while it knows of a committed, unapplied change (R10).
+  // A member never campaigns while it knows of a committed, unapplied change (R10). It would count
+  // votes under an obsolete configuration.
   assert(state.role === 'follower' || state.role === 'leader', 'no campaign meets a change (R10)', {
     role: state.role,
   });

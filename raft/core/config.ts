@@ -40,7 +40,10 @@ export interface RaftConfig extends RaftTiming {
   /** Limit on unacknowledged appends per follower. */
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
-  /** A leader drops proposals while this much is uncommitted (R30). */
+  /**
+   * A leader drops proposals while this much is uncommitted (R30). Without a quorum it would
+   * otherwise run out of memory.
+   */
   readonly maxUncommittedBytes: number;
   /** Limits the committed entries of one Ready, and the backlog of the apply pipeline. */
   readonly maxCommittedBytesPerReady: number;

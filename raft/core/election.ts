@@ -81,7 +81,10 @@ export function waitsForOwnVote(state: RaftState): boolean {
   return state.role === 'candidate' && !state.tracker.hasVoteOf(state.config.id);
 }
 
-/** Whether this member is eligible to campaign (R10). */
+/**
+ * Whether this member is eligible to campaign (R10). A member that may be outside the current
+ * configuration could win under an obsolete one.
+ */
 export function mayCampaign(state: RaftState): boolean {
   if (!state.tracker.isVoter(state.config.id)) {
     mark('nonmember does not campaign');

@@ -32,9 +32,14 @@ import type { ConfState, MemberId } from './types';
 export type ConfChangeRefusal =
   /** The leader has yet to apply its inherited entries or to commit one of its own (R50). */
   | 'inheritedEntries'
-  /** The previous change is not applied yet (R51). */
+  /**
+   * The previous change is not applied yet (R51). Two changes at once could have disjoint quorums.
+   */
   | 'unappliedChange'
-  /** The id of a removed member cannot be reused (R56). */
+  /**
+   * The id of a removed member cannot be reused (R56). The new member would not know that id's
+   * votes.
+   */
   | 'memberIdUsed'
   /** The recently active voters are no quorum of the old or of the new configuration (R57). */
   | 'quorumUnreachable'

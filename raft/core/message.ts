@@ -17,7 +17,10 @@ interface MessageHeader {
   readonly term: Term;
 }
 
-/** Identifies one member's linearizable read. Keys are never reused (R82). */
+/**
+ * Identifies one member's linearizable read. Keys are never reused (R82). A response from before a
+ * restart would otherwise confirm a newer read.
+ */
 export interface ReadKey {
   readonly memberId: MemberId;
   /** How often the requesting member has started. */
@@ -49,7 +52,10 @@ export interface PreVote extends MessageHeader, KnownCommit {
   readonly lastTerm: Term;
 }
 
-/** A grant carries the requested term, a rejection the responder's own (R4). */
+/**
+ * A grant carries the requested term, a rejection the responder's own (R4). A member with the best
+ * log but an old term would otherwise never learn the current term.
+ */
 export interface PreVoteResponse extends MessageHeader, KnownCommit {
   readonly kind: 'preVoteResponse';
   readonly isGranted: boolean;
@@ -64,7 +70,10 @@ export interface RequestVote extends MessageHeader, KnownCommit {
   readonly isTransfer: boolean;
 }
 
-/** Sent only after term and vote are durable (R1). */
+/**
+ * Sent only after term and vote are durable (R1). A member that forgot its vote in a crash could
+ * elect a second leader in the same term.
+ */
 export interface RequestVoteResponse extends MessageHeader, KnownCommit {
   readonly kind: 'requestVoteResponse';
   readonly isGranted: boolean;
@@ -115,7 +124,10 @@ export interface Heartbeat extends MessageHeader {
   readonly isQuiet?: boolean;
 }
 
-/** Echoes the heartbeat's `readBatch`, which confirms all batches up to it (R81). */
+/**
+ * Echoes the heartbeat's `readBatch`, which confirms all batches up to it (R81). Without the
+ * number, a duplicate of an old response would confirm a newer read.
+ */
 export interface HeartbeatResponse extends MessageHeader {
   readonly kind: 'heartbeatResponse';
   readonly readBatch: number;

@@ -213,7 +213,10 @@ export function reject(progress: Progress, prevIndex: Index, hint: Index): boole
   }
 }
 
-/** After a delivery failure, returns from pipelining to probing (R34). */
+/**
+ * After a delivery failure, returns from pipelining to probing (R34). Lost appends would otherwise
+ * fill the window until a timeout.
+ */
 export function noteUnreachable(progress: Progress): void {
   if (progress.flow.kind === 'replicate') becomeProbe(progress);
 }

@@ -261,7 +261,10 @@ export class RaftLog {
     return this.#unstable.hand();
   }
 
-  /** A write is durable; returns whether stableIndex moved (R27). */
+  /**
+   * A write is durable; returns whether stableIndex moved (R27). A write to a part of the log that
+   * was replaced since must not make the new entries count as durable.
+   */
   acknowledgeWrite(ack: StorageAppendAck): boolean {
     const isMoved = this.#unstable.acknowledge(ack);
     if (isMoved) {
@@ -285,7 +288,10 @@ export class RaftLog {
     return this.#applyingIndex < this.#appliableIndex && this.#applyingBytes < bytesMax;
   }
 
-  /** Takes the next committed, durable entries for the apply pipeline (R28, R32). */
+  /**
+   * Takes the next committed, durable entries for the apply pipeline (R28, R32). Applying an entry
+   * that is not durable here would leave the state ahead of the log after a crash.
+   */
   handToApply(bytesMax: number): readonly Entry[] {
     if (!this.hasAppliable(bytesMax)) return [];
     const from = (this.#applyingIndex + 1) as Index;
@@ -319,7 +325,10 @@ export class RaftLog {
   }
 }
 
-/** Asserts that the entries have consecutive indexes starting after `prevIndex` (R31). */
+/**
+ * Asserts that the entries have consecutive indexes starting after `prevIndex` (R31). A gap would
+ * store entries under the wrong indexes.
+ */
 export function assertContiguous(prevIndex: Index, entries: readonly Entry[]): void {
   for (let i = 0; i < entries.length; i++) {
     assert(entries[i]?.index === prevIndex + 1 + i, 'entries of an append are contiguous (R31)', {

@@ -123,7 +123,9 @@ export interface RaftState extends ElectionBackoff {
 
   /** Proposals of this leader's term that are not committed (R30). */
   uncommitted: Inflights;
-  /** While it is set a leader accepts no proposals (R12). */
+  /**
+   * While it is set a leader accepts no proposals (R12). Otherwise the target might never catch up.
+   */
   transfer: Transfer | undefined;
   /** Where this leader's own term begins: everything before is inherited (R50). 0 otherwise. */
   termStartIndex: Index;

@@ -144,7 +144,10 @@ function passesLaterTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** A member with a live leader ignores vote requests, except in a leadership transfer (R6). */
+/**
+ * A member with a live leader ignores vote requests, except in a leadership transfer (R6). A member
+ * that returns from a partition would otherwise depose a working leader.
+ */
 function isRefusedByLease(
   state: RaftState,
   message: Extract<Message, { kind: 'preVote' | 'requestVote' }>,

@@ -31,7 +31,10 @@ export class Tracker {
     return this.#confState;
   }
 
-  /** False on a joining member until a snapshot brings the configuration (R42). */
+  /**
+   * False on a joining member until a snapshot brings the configuration (R42). Until then it cannot
+   * tell what a quorum is.
+   */
   get hasConfiguration(): boolean {
     return this.#voters.incoming.length > 0;
   }
@@ -114,7 +117,10 @@ export class Tracker {
     return this.#votes.has(id);
   }
 
-  /** Forgets all votes: a new round begins (R5). */
+  /**
+   * Forgets all votes: a new round begins (R5). A late grant from an earlier round must not decide
+   * this one.
+   */
   clearVotes(): void {
     this.#votes.clear();
   }

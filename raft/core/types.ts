@@ -6,7 +6,10 @@ import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 export type Term = Brand<number, 'Term'>;
 /** A position in the log; the first entry has index 1. */
 export type Index = Brand<number, 'Index'>;
-/** A member: 16 hex digits, never used again after removal (R56). */
+/**
+ * A member: 16 hex digits, never used again after removal (R56). A new member under an old id could
+ * vote twice in a term.
+ */
 export type MemberId = Brand<string, 'MemberId'>;
 
 /** A command (empty: a new leader's first entry), or a change of the membership. */

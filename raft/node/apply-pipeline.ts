@@ -39,7 +39,10 @@ export interface ApplyPipelineOptions {
   readonly onApplied: (index: Index) => void;
   /** Called instead of `onApplied` for a membership change, with the resulting configuration. */
   readonly onConfChange: (confState: ConfState, entry: Entry) => void;
-  /** The state machine failed: the process must end (R95). */
+  /**
+   * The state machine failed: the process must end (R95). Skipping the entry would let this member
+   * diverge.
+   */
   readonly onFailure: (error: unknown) => void;
 }
 

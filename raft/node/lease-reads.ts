@@ -53,7 +53,10 @@ export class LeaseReads {
     return undefined;
   }
 
-  /** Whether the lease is valid. Check it again after producing a result (R84). */
+  /**
+   * Whether the lease is valid. Check it again after producing a result (R84). The process may have
+   * been paused in between, and another leader elected.
+   */
   get holds(): boolean {
     return this.readIndex() !== undefined;
   }

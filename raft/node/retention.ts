@@ -43,7 +43,10 @@ export interface HeldLog {
   readonly firstIndex: Index;
   readonly lastIndex: Index;
   readonly dataBytes: number;
-  /** The log is never released beyond this, whatever its size (R40). */
+  /**
+   * The log is never released beyond this, whatever its size (R40). After a power failure the state
+   * needs the later entries again.
+   */
   readonly durableAppliedIndex: Index;
   /** An active member still needs the entries after this; Infinity if none is behind. */
   readonly neededIndex: number;

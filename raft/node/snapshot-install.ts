@@ -32,7 +32,9 @@ export interface SnapshotInstallerOptions {
   readonly carryOut: (ready: Ready) => void;
   /** The core received input, so a turn is due. */
   readonly onProgress: () => void;
-  /** The process must end (R95). */
+  /**
+   * The process must end (R95). It might otherwise go on with a state that does not match its log.
+   */
   readonly onFailure: (error: unknown) => void;
 }
 

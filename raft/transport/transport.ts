@@ -7,7 +7,10 @@ import type { SnapshotReceiver, SnapshotSendResult, StateSnapshot } from './snap
 
 /** The transport's callbacks. Calls come one at a time and never from within `send`. */
 export interface TransportReceiver {
-  /** Messages of one frame, in order. Their entries own their memory (R94). */
+  /**
+   * Messages of one frame, in order. Their entries own their memory (R94). The log keeps them, and
+   * the socket's buffer may be reused.
+   */
   receive(messages: readonly Message[]): void;
   /** Messages for this member were lost (R34). */
   reportUnreachable(id: MemberId): void;

@@ -37,7 +37,9 @@ export interface RecoverOptions {
   readonly logger: Logger;
   /** Entries up to here need not be in memory. */
   readonly releasedIndex: Index;
-  /** Entries up to here are durable in the state machine (R40). */
+  /**
+   * Entries up to here are durable in the state machine (R40). The log must hold all later ones.
+   */
   readonly durableAppliedIndex: Index;
   /**
    * Fully applied segments are read, newest first, up to this many bytes, so that briefly absent

@@ -22,7 +22,10 @@ export interface MemberRecord {
   readonly address: string;
   /** The ID of its log at first contact; `NO_ID` before that (R66). */
   readonly logId: string;
-  /** The highest incarnation seen (R66). */
+  /**
+   * The highest incarnation seen (R66). A member that comes back with a lower one runs on an old
+   * copy of its log, and may have forgotten a vote.
+   */
   readonly incarnation: number;
 }
 

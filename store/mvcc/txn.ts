@@ -122,7 +122,10 @@ export interface CheckedState extends KnownRevisions {
   current(key: Uint8Array): unknown;
 }
 
-/** The error of the first step that the state rejects (S20). */
+/**
+ * The error of the first step that the state rejects (S20). Checks come before the first change, so
+ * that a transaction never applies in part.
+ */
 export function checkSteps(state: CheckedState, decided: Decided): StoreError | undefined {
   for (const step of decided.steps) {
     let failure: StoreError | undefined;

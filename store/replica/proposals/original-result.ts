@@ -1,4 +1,7 @@
-/** Gives a repeated write the result of its first application (S54). */
+/**
+ * Gives a repeated write the result of its first application (S54). Applying it again would
+ * duplicate it.
+ */
 import { hasCode } from '../../../base/error';
 import { sessionExpired, type CommandBody, type CommandResult } from '../../command';
 import { storeError } from '../../errors';

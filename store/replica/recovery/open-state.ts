@@ -14,7 +14,10 @@ const DOUBT_TIMEOUT_MS = 30_000;
 /** A state that may be used. */
 export interface OpenedReplicaState {
   readonly state: ReplicaState;
-  /** Whether it includes everything that clients may have seen before a rebuild (R85). */
+  /**
+   * Whether it includes everything that clients may have seen before a rebuild (R85). Until then
+   * its reads could go back in time.
+   */
   readonly mayServe: () => boolean;
 }
 

@@ -15,7 +15,10 @@ export interface StateEntry {
   readonly isQuotaExempt?: boolean;
 }
 
-/** The last applied entry, stored atomically with the state (R60). */
+/**
+ * The last applied entry, stored atomically with the state (R60). Stored apart, a crash between the
+ * two would skip or repeat entries.
+ */
 export interface AppliedPosition {
   readonly index: number;
   readonly term: number;
