@@ -11,7 +11,7 @@ export function serveCommand(dataDir: string, name: string): string {
 }
 
 /** Prints each machine's addresses and command, and where the kubeconfig is. */
-export function printBundles(dataDir: string, { members }: ClusterFile): void {
+export function printBundles(dataDir: string, { members }: ClusterFile, usesKubectl = true): void {
   const { root, kubeconfig } = dataPaths(dataDir);
   print('Copy each bundle to its machine and run it there, or install its keelson.service:\n');
   printTable(
@@ -26,6 +26,8 @@ export function printBundles(dataDir: string, { members }: ClusterFile): void {
   print(
     `\nThe cluster serves while ${Math.floor(members.length / 2) + 1} of ${members.length} members run.`,
   );
-  print(`Back up all of ${root} and keep it private: it has the CA keys. For kubectl:`);
-  print(`export KUBECONFIG=${quoteForShell(kubeconfig)}`);
+  print(
+    `Back up all of ${root} and keep it private: it has the CA keys.${usesKubectl ? ' For kubectl:' : ''}`,
+  );
+  if (usesKubectl) print(`export KUBECONFIG=${quoteForShell(kubeconfig)}`);
 }

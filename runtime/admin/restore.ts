@@ -1,11 +1,22 @@
-/** Creates a cluster from a snapshot: a local data directory, or bundles for several machines. */
+/**
+ * Creates a cluster from a snapshot: a local data directory, bundles for several machines, or one
+ * member at a time.
+ */
+import { existsSync, readdirSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
 import { createLog } from '../../raft';
 import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
-import { planRestore, restoreState } from '../../store/backup/restore';
+import {
+  planRestore,
+  restoreState,
+  type RestoredState,
+  type RestorePlan,
+} from '../../store/backup/restore';
+import { readDigest } from '../../store/backup/snapshot-file';
 import { deferLog } from '../../store/replica';
 import { LOOPBACK } from '../cluster/options';
 import { buildDirectory } from '../data-dir/build-directory';
@@ -18,23 +29,35 @@ import {
   type DataPaths,
 } from '../data-dir/data-directory';
 import { writeMemberFile } from '../data-dir/member-file';
-import { withKeelsonSnapshot } from '../etcd/snapshot/convert';
+import {
+  DEFAULT_TOKEN,
+  etcdIdentityOf,
+  type BootstrapFlags,
+  type EtcdIdentity,
+} from '../etcd/member/identity';
+import { withKeelsonSnapshot, type SnapshotSource } from '../etcd/snapshot/convert';
 import { bundleDirectory, createAdminDirectory } from '../cluster/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../cluster/machines/plan';
 import { withMemberStorage } from './offline-member';
 
-/** Options of {@link restoreCluster}. */
-export interface RestoreOptions extends Partial<MachinesOptions> {
+/** Options of every restore. */
+export interface RestoreSettings {
   readonly dataDir: string;
-  /** Of a local cluster; unused with `members`. */
-  readonly replicas: number;
+  /** 0 continues at the snapshot's revision, with its history. */
   readonly bumpRevision: number;
+  /** Accepts etcd's database without a matching checksum. */
+  readonly skipHashCheck?: boolean;
 }
 
-/** The new cluster. */
-export interface RestoredCluster {
+/** Options of {@link restoreCluster}. */
+export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions> {
+  /** Of a local cluster; unused with `members`. */
+  readonly replicas: number;
+}
+
+/** What was restored. */
+export interface Restored extends RestoredState, Omit<SnapshotSource, 'path'> {
   readonly root: string;
-  readonly cluster: ClusterFile;
   readonly keys: number;
   readonly revision: number;
 }
@@ -44,34 +67,89 @@ export async function restoreCluster(
   path: string,
   options: RestoreOptions,
   onProgress?: OnProgress,
-): Promise<RestoredCluster> {
-  installNativeCrc32();
+): Promise<Restored & { readonly cluster: ClusterFile }> {
   const { root } = dataPaths(options.dataDir);
   const cluster = await restoredCluster(options);
   const isLocal = cluster.machines === undefined;
-  const restore = async (file: string, building: DataPaths): Promise<RestoredCluster> => {
-    const plan = await planRestore(file, options.bumpRevision, onProgress);
+  return restoreInto(root, { path, ...options, onProgress }, async (building, plan) => {
     if (isLocal) writeClusterFile(building, cluster);
     else await createAdminDirectory(building, cluster, new RealClock().wallMs());
+    let state: RestoredState | undefined;
     for (const { memberId, name } of cluster.members) {
       const parent = isLocal ? building : dataPaths(bundleDirectory(building.root, name));
-      const directory = parent.member(name);
-      const identity = { clusterId: cluster.clusterId, memberId, name };
-      makePrivateDirectory(directory);
-      await withMemberStorage(directory, identity, async (member) => {
-        const position = await restoreState(member, plan, cluster.members, (step, bytes) =>
-          onProgress?.(`${step} ${name}`, bytes),
-        );
-        await (isLocal ? createLog(walOptions(member), position) : deferLog(member.disk));
-      });
-      writeMemberFile(directory, identity);
+      const member = { ...cluster, memberId, name, directory: parent.member(name) };
+      state = await writeMember(member, plan, isLocal ? 'now' : 'deferred', onProgress);
       await new RealDisk(parent.root).syncDirectory('');
     }
-    return { root, cluster, keys: plan.keys, revision: plan.revision };
-  };
-  return buildDirectory(root, 'restore', (building) =>
-    withKeelsonSnapshot(path, (file) => restore(file, building), onProgress),
-  );
+    return { ...(state as RestoredState), cluster };
+  });
+}
+
+/**
+ * Restores one member for `keelson etcd`, beside any files of etcd. The cluster id depends on the
+ * restored state, so members that were restored from different data reject each other.
+ */
+export async function restoreMember(
+  path: string,
+  options: RestoreSettings & BootstrapFlags,
+  onProgress?: OnProgress,
+): Promise<Restored & { readonly identity: EtcdIdentity }> {
+  const { dataDir, directory } = etcdIdentityOf(options);
+  const isNew = !existsSync(dataDir);
+  try {
+    return await restoreInto(
+      directory,
+      { path, ...options, onProgress },
+      async ({ root }, plan) => {
+        const { initialClusterToken: token = DEFAULT_TOKEN } = options;
+        const initialClusterToken = [token, plan.revision, await readDigest(plan.file)].join(' ');
+        const identity = etcdIdentityOf({ ...options, initialClusterToken });
+        const state = await writeMember({ ...identity, directory: root }, plan, 'now', onProgress);
+        return { ...state, identity };
+      },
+    );
+  } catch (error) {
+    if (isNew && existsSync(dataDir) && readdirSync(dataDir).length === 0) rmdirSync(dataDir);
+    throw error;
+  }
+}
+
+/** Verifies the snapshot, and lets `fill` write the directory that becomes `root`. */
+function restoreInto<T>(
+  root: string,
+  options: RestoreSettings & { readonly path: string; readonly onProgress: OnProgress | undefined },
+  fill: (building: DataPaths, plan: RestorePlan) => Promise<T>,
+): Promise<T & Omit<Restored, keyof RestoredState>> {
+  const { path, bumpRevision, skipHashCheck = false, onProgress } = options;
+  installNativeCrc32();
+  return buildDirectory(root, 'restore', (building) => {
+    const scratch = join(building.root, '.converting');
+    const settings = { scratch, skipHashCheck, keepsHistory: bumpRevision === 0, onProgress };
+    return withKeelsonSnapshot(path, settings, async ({ path: file, ...source }) => {
+      const plan = await planRestore(file, bumpRevision, onProgress);
+      const { keys, revision } = plan;
+      return { ...(await fill(building, plan)), ...source, root, keys, revision };
+    });
+  });
+}
+
+async function writeMember(
+  { clusterId, memberId, name, members, directory }: Omit<EtcdIdentity, 'dataDir'>,
+  plan: RestorePlan,
+  log: 'now' | 'deferred',
+  onProgress?: OnProgress,
+): Promise<RestoredState> {
+  const identity = { clusterId, memberId, name };
+  makePrivateDirectory(directory);
+  const restored = await withMemberStorage(directory, identity, async (member) => {
+    const state = await restoreState(member, plan, members, (step, bytes) =>
+      onProgress?.(`${step} ${name}`, bytes),
+    );
+    await (log === 'now' ? createLog(walOptions(member), state.position) : deferLog(member.disk));
+    return state;
+  });
+  writeMemberFile(directory, identity);
+  return restored;
 }
 
 async function restoredCluster(options: RestoreOptions): Promise<ClusterFile> {

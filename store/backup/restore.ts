@@ -2,7 +2,9 @@
 import { CommandError } from '../../base/failure';
 import type { SnapshotMeta } from '../../raft';
 import type { Revision } from '..';
-import { StateRestore } from '../state';
+import type { AuthTable } from '../auth';
+import { REGISTRY } from '../migrate/migration';
+import { StateRestore, StateStore } from '../state';
 import type { OfflineMember } from './offline-member';
 import { checkSnapshotFile, openSnapshotFile, readState, type SnapshotFile } from './snapshot-file';
 import type { OnProgress } from './progress';
@@ -12,6 +14,16 @@ export interface RestorePlan {
   readonly file: SnapshotFile;
   readonly keys: number;
   readonly revision: Revision;
+}
+
+/** What a restored member holds besides its keys. */
+export interface RestoredState {
+  /** Where its log must begin. */
+  readonly position: SnapshotMeta;
+  readonly compactRevision: number;
+  readonly leases: number;
+  readonly auth: AuthTable;
+  readonly hasKubernetesObjects: boolean;
 }
 
 /** Verifies the whole file before anything is written. */
@@ -32,25 +44,30 @@ export async function planRestore(
   return { file, keys, revision: revision as Revision };
 }
 
-/** Fills the empty state of `member`, one of `members`. Returns where its log must begin. */
+/** Fills the empty state of `member`, one of `members`. */
 export async function restoreState(
   member: OfflineMember,
   { file, revision }: RestorePlan,
   members: ConstructorParameters<typeof StateRestore>[0]['members'],
   onProgress?: OnProgress,
-): Promise<SnapshotMeta> {
-  const restore = new StateRestore({
-    engine: await member.engines.open(),
-    header: file.header,
-    clusterId: member.clusterId,
-    members,
-    revision,
-  });
+): Promise<RestoredState> {
+  const { clusterId } = member;
+  const engine = await member.engines.open();
+  const restore = new StateRestore({ engine, header: file.header, clusterId, members, revision });
   let bytes = 0;
   for await (const piece of readState(file)) {
     await restore.write(piece);
     bytes += piece.length;
     onProgress?.('restoring', bytes);
   }
-  return (await restore.finish()) as SnapshotMeta;
+  const position = (await restore.finish()) as SnapshotMeta;
+  const store = await StateStore.open({ engine, clusterId });
+  const { keyValues } = await store.ranges.list(REGISTRY, { limit: 1 });
+  return {
+    position,
+    compactRevision: store.compactRevision(),
+    leases: [...store.leases()].length,
+    auth: store.auth(),
+    hasKubernetesObjects: keyValues.length > 0,
+  };
 }

@@ -218,6 +218,12 @@ export async function checkSnapshotFile(
   return check;
 }
 
+/** The SHA-256 at the end of a file, in hex. */
+export async function readDigest({ path, bytes }: SnapshotFile): Promise<string> {
+  const digest = await withFile(path, (file) => read(file, bytes - TRAILER_BYTES, TRAILER_BYTES));
+  return Buffer.from(digest).toString('hex');
+}
+
 function versionOf({ paddingBytes }: SnapshotFile): number {
   return paddingBytes === 0 ? VERSION : PADDED_VERSION;
 }

@@ -51,7 +51,8 @@ export class Tokens {
   #firstUse(auth: AuthTable, token: string, nowMs: number): string | undefined {
     const [name = '', madeAt = '', signature = '', ...more] = token.split('.');
     const user = Buffer.from(name, 'base64url').toString();
-    if (more.length > 0 || !auth.users.has(user)) return undefined;
+    // A user without a password gets no token, and has no hash to keep a signature secret.
+    if (more.length > 0 || (auth.users.get(user)?.passwordHash ?? '') === '') return undefined;
     const ageMs = this.#clock.wallMs() - Number.parseInt(madeAt, 36);
     // Members' clocks differ, so the creation time may be in the future.
     if (!(Math.abs(ageMs) < LIFETIME_MS)) return undefined;

@@ -49,7 +49,8 @@ export interface Migrated {
 }
 
 const PREFIX = utf8('/registry/');
-const REGISTRY = { start: PREFIX, end: prefixRangeEnd(PREFIX) };
+/** The keys of Kubernetes' objects. */
+export const REGISTRY = { start: PREFIX, end: prefixRangeEnd(PREFIX) };
 /** A key outside the registry that marks a running migration. Writing it raises the revision. */
 const MARK = utf8('keelson/migration');
 const IN_FLIGHT = 128;

@@ -32,8 +32,8 @@ export const SNAPSHOT_CONTENT = {
 } as const satisfies Record<keyof typeof NAMESPACE, 'all' | 'ifAny' | 'named' | 'none'>;
 
 /**
- * What a cluster restored from a snapshot keeps: current keys, leases, users and roles. Its history
- * is compacted away, and it has new members.
+ * What a cluster restored from a snapshot keeps: current keys, leases, users and roles. It has new
+ * members, and no history unless it continues at the snapshot's revision.
  */
 export const RESTORED_CONTENT = {
   meta: false,

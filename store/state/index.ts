@@ -4,6 +4,7 @@ export type { AppliedPosition, ApplyOutcome, BatchLimits, StateEntry } from './a
 export { EventReader, type EventSlice, type SweepObstacle } from './read/event-reader';
 export type { KeyCounter } from './read/key-counter';
 export { RangeReader } from './read/range-reader';
+export type { ForeignChange } from './snapshot/foreign-replay';
 export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';
 export { SnapshotCheck } from './snapshot/snapshot-check';
 export { StateExport } from './snapshot/state-export';

@@ -1,5 +1,6 @@
 /** Flags and help of `keelson snapshot`. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
+import { CommandError } from '../../../base/failure';
 import type { RestoreOptions } from '../../../runtime/admin/restore';
 import { outputOption, storeOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
@@ -8,6 +9,11 @@ import type { SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
 /** More than any cluster writes between its last backup and its end. */
 const BUMP_REVISION = 1_000_000_000;
+
+interface RestoreFlags extends Omit<RestoreOptions, 'bumpRevision'> {
+  readonly bumpRevision?: number;
+  readonly markCompacted?: boolean;
+}
 
 /** Adds `keelson snapshot`. */
 export function registerSnapshot(program: Command): void {
@@ -37,27 +43,53 @@ export function registerSnapshot(program: Command): void {
     .action(async (file: string, flags: SnapshotOutputFlags) =>
       online().runSnapshotInspect(file, flags),
     );
+  registerRestore(snapshot);
+}
+
+function registerRestore(snapshot: Command): void {
   const restore = snapshot
     .command('restore <file>')
     .description(
       'Create a new cluster from a snapshot.\n\n' +
-        'A file from `etcdctl snapshot save` works too, given etcd and etcdutl on PATH.\n\n' +
+        'A file from `etcdctl snapshot save` works too, with its leases, users and roles.\n\n' +
         'Start it with `keelson up`; with --members, it writes bundles as `keelson init` does. ' +
         'The cluster gets new IDs and certificates and a higher revision, so ' +
-        'clients of the old cluster relist instead of trusting stale caches.',
+        'clients of the old cluster relist instead of trusting stale caches.\n\n' +
+        'With --name or an --initial-* flag, it writes one member for `keelson etcd`, and keeps ' +
+        'the revision and the history as etcdutl does. Restore each member from the same file.',
     )
     .requiredOption('--data-dir <dir>', 'new data directory; must be empty or not exist')
     .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
     .addOption(membersOption().conflicts('replicas'))
     .option(
       '--bump-revision <n>',
-      'amount to add to the revision; must exceed the number of writes since the snapshot',
-      wholeNumber(1, Number.MAX_SAFE_INTEGER),
-      BUMP_REVISION,
+      'amount to add to the revision; must exceed the number of writes since the snapshot; ' +
+        `0 keeps the history (default: ${BUMP_REVISION}, or 0 for one member)`,
+      wholeNumber(0, Number.MAX_SAFE_INTEGER),
     )
-    .action(async (file: string, flags: RestoreOptions) => {
-      const { runSnapshotRestore } = require('./restore') as typeof import('./restore');
-      await runSnapshotRestore(file, flags);
+    .option('--mark-compacted', 'accepted as in etcdutl: a higher revision is always compacted')
+    .option('--skip-hash-check', "accept a stopped etcd's data directory or db file")
+    .action(async (file: string, flags: RestoreFlags) => {
+      const run = require('./restore') as typeof import('./restore');
+      const isMember = memberOptions.some((option) => option.attributeName() in flags);
+      const keepsHistory = isMember && flags.markCompacted !== true;
+      const { bumpRevision = keepsHistory ? 0 : BUMP_REVISION } = flags;
+      if (flags.markCompacted === true && bumpRevision === 0) {
+        throw new CommandError('--mark-compacted requires a --bump-revision above 0.');
+      }
+      const restore = isMember ? run.runMemberRestore : run.runSnapshotRestore;
+      await restore(file, { ...flags, bumpRevision });
     });
   for (const option of machineApiOptions()) restore.addOption(option);
+  const memberOptions = [
+    new Option('--name <name>', 'name of the one member to restore (default: default)'),
+    new Option('--initial-cluster <name=url,...>', 'peer URLs of all members of the new cluster'),
+    new Option('--initial-cluster-token <token>', 'any text; the same for all members'),
+    new Option('--initial-advertise-peer-urls <urls>', "this member's peer URLs"),
+  ];
+  for (const option of memberOptions) {
+    restore.addOption(
+      option.conflicts(['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan']),
+    );
+  }
 }

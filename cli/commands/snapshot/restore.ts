@@ -1,28 +1,56 @@
 /** `keelson snapshot restore`. Separate from `save` and `inspect`, which need no LevelDB. */
-import { restoreCluster, type RestoreOptions } from '../../../runtime/admin/restore';
-import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
+import { quoteForShell } from '../../../base/encoding/shell';
+import {
+  restoreCluster,
+  restoreMember,
+  type Restored,
+  type RestoreOptions,
+} from '../../../runtime/admin/restore';
 import { printBundles } from '../../output/bundles';
 import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
-import { quoteForShell } from '../../../base/encoding/shell';
 
-const ETCD_NOTE =
-  "Note: etcd's users and roles are not restored. To browse a Kubernetes backup without garbage " +
-  'collection or calls to its admission webhooks, start it with:\n' +
+const KUBERNETES_NOTE =
+  'Note: To browse a Kubernetes backup without garbage collection or calls to its admission ' +
+  'webhooks, start it with:\n' +
   '  --controllers= ' +
   '--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook\n' +
   'If the cluster encrypted its objects, add its --encryption-provider-config.\n';
 
 /** Restores a snapshot and prints how to start the new cluster. */
 export async function runSnapshotRestore(path: string, flags: RestoreOptions): Promise<void> {
-  const { root, cluster, keys, revision } = await withProgress((show) =>
-    restoreCluster(path, flags, show),
+  const restored = await withProgress((show) => restoreCluster(path, flags, show));
+  const { root, cluster, isFromEtcd, hasKubernetesObjects } = restored;
+  const what = `cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length})`;
+  printRestored(what, restored, flags);
+  if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster, hasKubernetesObjects);
+  else print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
+  if (isFromEtcd && hasKubernetesObjects) process.stderr.write(KUBERNETES_NOTE);
+}
+
+/** Restores one member and prints how to start it. */
+export async function runMemberRestore(path: string, flags: RestoreOptions): Promise<void> {
+  const restored = await withProgress((show) => restoreMember(path, flags, show));
+  const { name, clusterId, members } = restored.identity;
+  printRestored(`member ${name} of cluster ${clusterId} to ${restored.root}`, restored, flags);
+  if (members.length > 1) {
+    print(`Restore all ${members.length} members from this file: each must print this cluster ID.`);
+  }
+  print(`Start it with its etcd settings: keelson etcd --data-dir ${quoteForShell(flags.dataDir)}`);
+}
+
+function printRestored(what: string, restored: Restored, { bumpRevision }: RestoreOptions): void {
+  const { keys, revision, compactRevision, leases, auth, warnings } = restored;
+  print(`Restored ${what} with ${keys} keys at revision ${revision}.`);
+  print(
+    `Authentication is ${auth.isEnabled ? 'on' : 'off'}. ` +
+      `Users: ${auth.users.size}, roles: ${auth.roles.size}, leases: ${leases}.`,
   );
   print(
-    `Restored cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length}) ` +
-      `with ${keys} keys at revision ${revision}.`,
+    bumpRevision === 0
+      ? `History is kept from revision ${Math.max(1, compactRevision)}. If the old cluster ` +
+          'accepted later writes, restore with --bump-revision, so that its clients relist.'
+      : 'History is not kept, so clients relist. --bump-revision 0 keeps it.',
   );
-  if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster);
-  else print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
-  if (await isEtcdSnapshot(path)) process.stderr.write(ETCD_NOTE);
+  for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
 }

@@ -42,6 +42,8 @@ export interface EtcdIdentity {
   readonly directory: string;
 }
 
+/** etcd's default of `--initial-cluster-token`. */
+export const DEFAULT_TOKEN = 'etcd-cluster';
 const DEFAULT_NAME = 'default';
 const DEFAULT_PEER_URL = 'http://localhost:2380';
 
@@ -58,7 +60,7 @@ export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
     .map(([each, urls]) => ({ name: each, address: peerAddressOf(urls) }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const clusterId = createHash('sha256')
-    .update(JSON.stringify([flags.initialClusterToken ?? 'etcd-cluster', listed]))
+    .update(JSON.stringify([flags.initialClusterToken ?? DEFAULT_TOKEN, listed]))
     .digest('hex')
     .slice(0, 16);
   const members = listed.map((each) => ({ memberId: memberIdOf(clusterId, each.name), ...each }));

@@ -1,143 +1,285 @@
-/** `keelson snapshot restore` of files that the etcd on PATH saved. */
-import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** `keelson snapshot restore` of files that the etcd on PATH wrote, judged by that etcd. */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
-import { RealClock, systemRandom } from '../../../base/node';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { CommandError } from '../../../base/failure';
+import { RealClock, realCredentials, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
+import { SeededRandom } from '../../../base/ports/random';
 import { whyUnusable } from '../../../cluster-test/etcd/etcd-oracle';
 import { startEtcd } from '../../../cluster-test/etcd/etcd-process';
 import { run } from '../../../cluster-test/process/kubectl';
-import { eventually, isAlive, KEELSON } from '../../../cluster-test/process/process-cluster';
-import type { Revision } from '../../../store';
-import { readEtcdState } from '../../../store/backup/etcd-state';
+import { KEELSON } from '../../../cluster-test/process/process-cluster';
+import type { KeyValue, Revision } from '../../../store';
+import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
+import { MemoryEngine } from '../../../store/engine';
+import { Tokens } from '../../../store/etcd/tokens';
 import { buildSnapshot, SnapshotCheck, StateStore } from '../../../store/state';
 import { withStoppedMember } from '../../admin/offline-member';
-import { dataPaths } from '../../data-dir/data-directory';
+import { restoreMember } from '../../admin/restore';
 import { openEtcd } from '../client';
+import { Bbolt } from './bbolt';
+import { readEtcdState } from './etcd-state';
 
 const ALL = { start: EMPTY_BYTES, end: undefined };
-const NEW = 0 as Revision;
+const CLUSTER = 'a=http://127.0.0.1:1,b=http://127.0.0.1:2';
+const root = mkdtempSync(join(tmpdir(), 'keelson-convert-'));
+let files = 0;
 
 t.setTimeout(300_000);
+t.teardown(() => rmSync(root, { recursive: true, force: true }));
 
-/** A private TMPDIR, and a folder for stand-ins of etcd's programs. */
-function workspace(t: Test, snapshot: Uint8Array) {
-  const root = t.testdir({ 'etcd backup.db': Buffer.from(snapshot), tmp: {} });
-  const [bin, dataDir] = [join(root, 'bin'), join(root, 'data')];
-  mkdirSync(bin);
-  const flags = ['--data-dir', dataDir, '--replicas=1', '--bump-revision=100'];
-  const args = [KEELSON, 'snapshot', 'restore', join(root, 'etcd backup.db'), ...flags];
-  const env = { TMPDIR: join(root, 'tmp'), PATH: `${bin}:${process.env['PATH'] ?? ''}` };
-  return {
-    root,
-    dataDir,
-    restore: (more = {}) => run(process.execPath, args, { env: { ...env, ...more } }),
-    start: () => spawn(process.execPath, args, { env, stdio: 'ignore' }),
-    leftovers: () => readdirSync(env.TMPDIR).filter((name) => name.startsWith('keelson-restore')),
-    replaceEtcd: (script: string) => {
-      const text = `#!/bin/sh\n[ "$1" = --version ] && exit\n${script}`;
-      writeFileSync(join(bin, 'etcd'), text, { mode: 0o755 });
-    },
-  };
+function newPath(content?: Uint8Array): string {
+  const path = join(root, `file ${(files += 1)}`);
+  if (content !== undefined) writeFileSync(path, content);
+  return path;
 }
 
-t.test('an etcd snapshot', { skip: whyUnusable('etcd') ?? false }, async (t) => {
-  const etcd = await startEtcd('etcd');
+/** Runs the command without etcd on PATH. */
+async function restore(source: string, ...flags: string[]) {
+  const dataDir = newPath();
+  const args = [KEELSON, 'snapshot', 'restore', source, '--data-dir', dataDir, ...flags];
+  return { dataDir, ...(await run(process.execPath, args, { env: { PATH: '/nonexistent' } })) };
+}
+
+/** Opens a restored state and checks all its records. */
+function withState<T>(directory: string, use: (state: StateStore) => T | Promise<T>): Promise<T> {
+  return withStoppedMember(directory, 'read', async ({ engines, clusterId }) => {
+    const state = await StateStore.open({ engine: await engines.open(), clusterId });
+    await state.upkeep.scrub(() => Promise.resolve());
+    return use(state);
+  });
+}
+
+function digest(pairs: readonly (KeyValue | undefined)[]): string {
+  const hash = createHash('sha256');
+  for (const pair of pairs.filter((each) => each !== undefined)) {
+    const { key, value, createRevision, modRevision, version, leaseId } = pair;
+    hash.update([key.length, createRevision, modRevision, version, leaseId].join());
+    hash.update(key).update(value);
+  }
+  return `${pairs.length} pairs, ${hash.digest('hex')}`;
+}
+
+/** Converts in memory, and returns the verified snapshot. */
+async function convert(bytes: Buffer): Promise<SnapshotCheck> {
+  const read = (at: number, length: number) => bytes.subarray(at, at + length);
+  const state = readEtcdState(new Bbolt({ size: bytes.length, read }), true);
+  const { header, pieces } = await buildSnapshot(state, new MemoryEngine(), true);
+  const check = new SnapshotCheck(header);
+  for await (const piece of pieces) check.look(piece);
+  check.finish();
+  return check;
+}
+
+t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) => {
+  const etcdDirectory = newPath();
+  const etcd = await startEtcd('etcd', [`--data-dir=${etcdDirectory}`, '--bcrypt-cost=4']);
   const parts = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
   const kv = openEtcd({ etcdServers: [etcd.url] }, parts);
   t.teardown(() => {
     kv.close();
     return etcd.close();
   });
-  const etcdctl = (...args: string[]) =>
-    execFileSync('etcdctl', ['--endpoints', etcd.url, ...args], { stdio: 'pipe' });
+  const etcdctl = (line: string) =>
+    execFileSync('etcdctl', ['--endpoints', etcd.url, ...line.split('|')], { stdio: 'pipe' });
+  const save = (login = '') => {
+    const file = newPath();
+    etcdctl(`${login}snapshot|save|${file}`);
+    return file;
+  };
+  const put = (leaseId: string, ...pairs: [Uint8Array, Uint8Array][]) => {
+    const success = pairs.map(([key, value]) => {
+      return { kind: 'put', key, value, withPrevious: false, leaseId } as const;
+    });
+    return kv.txn({ compare: [], success, failure: [] });
+  };
 
-  await t.test('keeps keys whose lease expires during the copy', async (t) => {
-    const { leaseId } = await kv.grantLease(600);
-    const { revision } = await kv.optimisticPut(utf8('lock'), utf8('x'), NEW, { leaseId });
-    await kv.revokeLease(leaseId);
-    const state = await readEtcdState({ kv, lastRecordRevision: revision, uptimeMs: () => 2500 });
-    const { header, pieces } = await buildSnapshot(state);
-    const check = new SnapshotCheck(header);
-    for await (const piece of pieces) check.look(piece);
-    check.finish();
-    t.same([check.keys, state.revision, state.missingLeaseTtl], [1, revision, 3]);
-  });
-
+  const empty = save();
   const { leaseId } = await kv.grantLease(3600);
   const unused = await kv.grantLease(900);
-  for (let batch = 0; batch < 11; batch++) {
-    const success = Array.from({ length: 100 }, (_, i) => {
-      const key = Uint8Array.of(i * 5, 0, batch);
-      return { kind: 'put', key, value: key, leaseId, withPrevious: false } as const;
-    });
-    await kv.txn({ compare: [], success, failure: [] });
+  for (let batch = 0; batch < 3; batch++) {
+    const keys = Array.from({ length: 100 }, (_, i) => Uint8Array.of(i * 5, 0, batch));
+    await put(leaseId, ...keys.map((key): [Uint8Array, Uint8Array] => [key, key]));
   }
-  etcdctl('put', 'changed', 'old');
-  etcdctl('put', 'changed', '');
-  etcdctl('put', 'deleted', 'x');
-  etcdctl('del', 'deleted');
+  for (const line of ['put|changed|old', 'put|deleted|x', 'del|deleted']) etcdctl(line);
+  etcdctl('compact|--physical|7');
+  const endsCompacted = save();
+  for (const line of ['put|changed|new', 'compact|--physical|8', 'put|changed|']) etcdctl(line);
+  await put(NO_ID, [utf8('large'), Buffer.alloc(20_000, 'abc')]);
+  for (const line of ['del|A|Z', 'put|deleted|again', 'del|deleted']) etcdctl(line);
   const expected = await kv.list(ALL);
-  etcdctl('compact', '--physical', String(expected.revision));
-  etcdctl('user', 'add', 'root:secret');
-  etcdctl('auth', 'enable');
-  const file = join(t.testdir(), 'saved.db');
-  etcdctl('--user=root:secret', 'snapshot', 'save', file);
+  const history = new Map<Revision, string>();
+  for (let at = 8 as Revision; at <= expected.revision; at++) {
+    history.set(at, digest((await kv.list(ALL, { revision: at })).keyValues));
+  }
+  for (const line of [
+    'user|add|root:secret',
+    'role|add|root',
+    'user|grant-role|root|root',
+    'user|add|cert|--no-password',
+    'role|add|app',
+    'role|grant-permission|app|read|--prefix|/a',
+    'role|grant-permission|app|write|/k',
+    'role|grant-permission|app|readwrite|--from-key|/z',
+    'user|grant-role|cert|app',
+    'auth|enable',
+  ]) {
+    etcdctl(line);
+  }
+  const file = save('--user=root:secret|');
   const snapshot = readFileSync(file);
+  const database = snapshot.subarray(0, -32);
 
-  await t.test('is restored with keys and leases, despite authentication', async (t) => {
-    const { restore, dataDir, leftovers } = workspace(t, snapshot);
-    const { stdout, stderr } = await restore({ ETCD_NAME: 'production' });
-    t.match(stdout, `1101 keys at revision ${expected.revision + 100}`, stderr);
-    t.match(stderr, 'users and roles are not restored');
-    t.same(leftovers(), []);
-    await withStoppedMember(dataPaths(dataDir).member('replica-1'), 'read', async (member) => {
-      const engine = await member.engines.open();
-      const state = await StateStore.open({ engine, clusterId: member.clusterId });
-      const { keyValues } = await state.ranges.list(ALL);
-      const rows = (pairs: typeof keyValues) =>
-        pairs.map((pair) => Object.entries(pair).map(hexField).sort().join()).join('\n');
-      t.equal(rows(keyValues), rows(expected.keyValues));
-      t.same(
-        [leaseId, unused.leaseId].map((id) => state.lease(id)?.ttlSeconds),
-        [3600, 900],
-      );
-      await t.resolves(state.upkeep.scrub(() => Promise.resolve()));
-      await state.close();
+  await t.test('become a cluster with keys, leases and users', async (t) => {
+    const { dataDir, stdout, stderr } = await restore(file, '--replicas=1', '--bump-revision=100');
+    t.match(stdout, `${expected.keyValues.length} keys at revision ${expected.revision + 100}`);
+    t.match(stdout, 'Authentication is on. Users: 2, roles: 2, leases: 2.\nHistory is not kept');
+    t.same([stderr, readdirSync(dataDir).sort()], ['', ['cluster.json', 'replica-1']]);
+    await withState(join(dataDir, 'replica-1'), async (state) => {
+      t.equal(digest((await state.ranges.list(ALL)).keyValues), digest(expected.keyValues));
+      const ttls = [leaseId, unused.leaseId].map((id) => state.lease(id)?.ttlSeconds);
+      t.same(ttls, [3600, 900]);
+      const auth = state.auth();
+      t.equal(auth.revision, 10);
+      t.same(auth.users.get('cert'), { name: 'cert', passwordHash: '', roles: ['app'] });
+      t.same(auth.roles.get('app')?.permissions, [
+        { kind: 'read', range: { start: utf8('/a'), end: utf8('/b') } },
+        { kind: 'write', range: { key: utf8('/k') } },
+        { kind: 'readWrite', range: { start: utf8('/z'), end: undefined } },
+      ]);
+      t.ok(await realCredentials().isPassword('secret', auth.users.get('root')!.passwordHash));
+      const tokens = new Tokens(parts.clock, realCredentials());
+      const users = ['root', 'cert'].map((user) => tokens.userOf(auth, tokens.make(auth, user)));
+      t.same(users, ['root', undefined], 'only a password hash keeps a token secret');
     });
   });
 
-  const failures = [
-    { name: 'is truncated', bytes: snapshot.subarray(0, 16_384), error: 'it is truncated' },
-    { name: 'is corrupt', bytes: Buffer.from(snapshot).fill(7, 9000, 9004), error: 'SHA-256' },
-    { name: 'finds no etcd', env: { PATH: '/nonexistent' }, error: 'needs etcd on PATH' },
-    { name: 'crashes etcd', script: 'echo panic: too new >&2; exit 2', error: 'panic: too new' },
-  ];
-  for (const { name, bytes = snapshot, env, script, error } of failures) {
-    await t.test(`that ${name} leaves nothing behind`, async (t) => {
-      const { restore, dataDir, leftovers, replaceEtcd } = workspace(t, bytes);
-      if (script !== undefined) replaceEtcd(script);
-      t.match(await restore(env), { exitCode: 1, stderr: error });
-      t.same([existsSync(dataDir), leftovers()], [false, []]);
-    });
-  }
+  await t.test('become members with the history and equal states', async (t) => {
+    const member = async (name: string, port: number, source: string) => {
+      const urls = `--initial-advertise-peer-urls=http://127.0.0.1:${port}`;
+      const result = await restore(source, `--name=${name}`, `--initial-cluster=${CLUSTER}`, urls);
+      const clusterId = /of cluster (\w+)/.exec(result.stdout)?.[1];
+      return { ...result, clusterId, directory: join(result.dataDir, 'keelson') };
+    };
+    const checkHistory = (directory: string) =>
+      withState(directory, async (state) => {
+        t.same([state.revision(), state.compactRevision()], [expected.revision, 8]);
+        for (const [revision, pairs] of history) {
+          t.equal(digest((await state.ranges.list(ALL, { revision })).keyValues), pairs);
+        }
+        const { changes } = await state.events.read(8 as Revision);
+        t.same(
+          changes.map(({ events }) => `${events.length} ${events[0]?.previous?.modRevision}`),
+          ['1 undefined', '1 8', '1 undefined', '30 2', '1 undefined', '1 12'],
+        );
+        const source = state.export();
+        const backup = newPath();
+        async function* pieces() {
+          for (let piece; (piece = await source.next(65_536)) !== undefined;) yield piece;
+        }
+        await writeSnapshotFile(backup, { madeMs: 1, header: source.header }, pieces());
+        source.close();
+        return { backup, state: [state.stateHash(), [...state.members().members.keys()]] };
+      });
+    const [a, b] = [await member('a', 1, file), await member('b', 2, file)];
+    t.match(a.stdout, /History is kept from revision 8.*keelson etcd --data-dir/s, a.stderr);
+    t.equal(a.clusterId, b.clusterId);
+    const first = await checkHistory(a.directory);
+    t.same((await checkHistory(b.directory)).state, first.state);
+    const again = await member('a', 1, first.backup);
+    t.equal((await checkHistory(again.directory)).state[0], first.state[0], "keelson's snapshot");
+    t.not(again.clusterId, a.clusterId, 'members from different files reject each other');
+  });
 
-  await t.test('leaves no etcd and no copy when the restore is killed', async (t) => {
-    const { start, root, leftovers, replaceEtcd } = workspace(t, snapshot);
-    const pidFile = join(root, 'pid');
-    replaceEtcd(`echo $$ >pid; mv pid '${pidFile}'; exec sleep 600`);
-    const restore = start();
-    await eventually('etcd starts', () => existsSync(pidFile));
-    const pid = Number(readFileSync(pidFile, 'utf8'));
-    t.same([isAlive(pid), leftovers().length], [true, 2]);
-    restore.kill('SIGKILL');
-    await t.resolves(eventually('cleanup', () => !isAlive(pid) && leftovers().length === 0));
+  await t.test('keep a revision that has no record', async (t) => {
+    for (const [path, revision] of [[empty, 1] as const, [endsCompacted, 7] as const]) {
+      const restored = await restoreMember(path, { dataDir: newPath(), bumpRevision: 0 });
+      t.equal(await withState(restored.root, (state) => state.revision()), revision);
+      t.equal(restored.auth.isEnabled, false);
+    }
+  });
+
+  await t.test('are rejected if damaged, and leave nothing behind', async (t) => {
+    const size = database.readUInt32LE(24);
+    const branch = Array.from({ length: database.length / size }, (_, id) => id * size).filter(
+      (at) => database.readUInt16LE(at + 8) === 1 && database.readUInt32LE(at) === at / size,
+    );
+    const withChild = (child: (at: number) => number) => {
+      const bytes = Buffer.from(database);
+      for (const at of branch) bytes.writeUInt32LE(child(at), at + 24);
+      return bytes;
+    };
+    const flipped = (bytes: Buffer, at: number) =>
+      Buffer.from(bytes).fill(bytes[at]! ^ 1, at, at + 1);
+    const badValue = Buffer.from(
+      database.toString('latin1').replaceAll('\n\x05large', '\n\x7flarge'),
+      'latin1',
+    );
+    for (const [bytes, skipHashCheck, error] of [
+      [snapshot.subarray(0, 16_384), false, /has no checksum.*--skip-hash-check/],
+      [flipped(snapshot, 9000), false, /SHA-256 checksum mismatch/],
+      [snapshot.subarray(0, 16_384), true, /truncated to 16384 of/],
+      [snapshot.subarray(0, 50), true, /it is truncated/],
+      [flipped(database, 40), true, /meta page 0 is invalid/],
+      [flipped(database, size + 64), true, /meta page 1 is invalid/],
+      [withChild((at) => at / size), true, /page \d+ is referenced twice/],
+      [withChild(() => 1_000_000), true, /page 1000000 is out of range/],
+      [badValue, true, /is corrupt: Invalid .*KeyValue/],
+    ] as const) {
+      const dataDir = newPath();
+      const options = { dataDir, bumpRevision: 0, skipHashCheck };
+      const failure = await restoreMember(newPath(bytes), options).catch((e: unknown) => e);
+      t.match(failure instanceof CommandError && failure.message, error);
+      t.notOk(existsSync(dataDir));
+    }
+  });
+
+  await t.test('lose no key unnoticed through a flipped bit in the tree', async (t) => {
+    const { keys, header } = await convert(database);
+    const size = database.readUInt32LE(24);
+    const random = new SeededRandom('bbolt');
+    let rejected = 0;
+    for (let round = 0; round < 300; round++) {
+      const page = random.below(database.length / size) * size;
+      const isInTree = database.readUInt32LE(page) === page / size && round % 3 !== 0;
+      const length = isInTree ? 16 + 16 * database.readUInt16LE(page + 10) : size;
+      const at = page + random.below(length);
+      const bytes = Buffer.from(database);
+      bytes[at]! ^= 1 << random.below(8);
+      try {
+        const found = await convert(bytes);
+        const isSame =
+          found.keys === keys && Buffer.from(found.header.appliedValue).equals(header.appliedValue);
+        if (isInTree && !isSame) t.fail(`byte ${at} changed the state`);
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error;
+        rejected += 1;
+      }
+    }
+    t.ok(rejected > 50, `${rejected} rejected`);
+  });
+
+  await t.test('include a data directory, once etcd has shut down', async (t) => {
+    const options = { dataDir: etcdDirectory, bumpRevision: 0, skipHashCheck: true };
+    await t.rejects(restoreMember(etcdDirectory, options), /running/);
+    const crashed = newPath();
+    cpSync(etcdDirectory, crashed, { recursive: true });
+    await t.rejects(restoreMember(crashed, options), /did not shut down cleanly/);
+    kv.close();
+    await etcd.close('SIGTERM');
+    const unasked = { ...options, skipHashCheck: false };
+    await t.rejects(restoreMember(etcdDirectory, unasked), /add --skip-hash-check/);
+    const { root, warnings } = await restoreMember(etcdDirectory, options);
+    t.match(warnings.join(), /has no checksum.*after this one stopped\.$/);
+    t.same(readdirSync(etcdDirectory).sort(), ['keelson', 'member']);
+    const { keyValues } = await withState(root, (state) => state.ranges.list(ALL));
+    t.equal(digest(keyValues), digest(expected.keyValues));
   });
 });
-
-function hexField([name, value]: [string, unknown]): string {
-  const text = value instanceof Uint8Array ? Buffer.from(value).toString('hex') : String(value);
-  return `${name}=${text}`;
-}

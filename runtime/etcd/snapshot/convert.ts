@@ -1,57 +1,143 @@
-/** Converts a file from `etcdctl snapshot save`: a bbolt database, followed by its SHA-256. */
+/**
+ * Converts etcd's database to a keelson snapshot. A file from `etcdctl snapshot save` is the
+ * database followed by its SHA-256; a member's `db` has no checksum.
+ */
 import { createHash } from 'node:crypto';
-import { createReadStream, statSync } from 'node:fs';
+import { closeSync, createReadStream, openSync, readSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { CommandError } from '../../../base/failure';
-import { installNativeCrc32 } from '../../../base/node';
-import { readEtcdState } from '../../../store/backup/etcd-state';
 import type { OnProgress } from '../../../store/backup/progress';
 import { isEtcdSnapshot, writeSnapshotFile } from '../../../store/backup/snapshot-file';
+import { openLevelEngine } from '../../../store/engine/level-engine';
 import { buildSnapshot } from '../../../store/state';
-import { withGuardedDirectory } from './guarded';
-import { withTemporaryEtcd } from './temporary-etcd';
+import { makePrivateDirectory } from '../../data-dir/data-directory';
+import { Bbolt, type BboltFile } from './bbolt';
+import { readEtcdState } from './etcd-state';
+import { checkStopped, findDatabase } from './stopped-etcd';
+
+/** How a file of etcd is converted. */
+export interface ConvertOptions {
+  /** A directory to create for temporary files. It is removed afterwards. */
+  readonly scratch: string;
+  readonly skipHashCheck: boolean;
+  readonly keepsHistory: boolean;
+  readonly onProgress: OnProgress | undefined;
+}
+
+/** A keelson snapshot, and what the user must know about its source. */
+export interface SnapshotSource {
+  readonly path: string;
+  readonly isFromEtcd: boolean;
+  readonly warnings: readonly string[];
+}
 
 const HASH_BYTES = 32;
 const SECTOR_BYTES = 512;
 
-/** Runs `use` on `path`, or on a temporary keelson snapshot with its content if it is etcd's. */
+/** Runs `use` on `source`, or on a temporary keelson snapshot with its content if it is etcd's. */
 export async function withKeelsonSnapshot<T>(
-  path: string,
-  use: (path: string) => Promise<T>,
-  onProgress?: OnProgress,
+  source: string,
+  options: ConvertOptions,
+  use: (source: SnapshotSource) => Promise<T>,
 ): Promise<T> {
-  if (!(await isEtcdSnapshot(path))) return use(path);
-  installNativeCrc32();
-  await verifyChecksum(path, onProgress);
-  return withGuardedDirectory(async (directory) => {
-    const converted = join(directory, 'snapshot');
-    await withTemporaryEtcd(path, async (etcd) => {
-      const { header, pieces } = await buildSnapshot(await readEtcdState(etcd, onProgress));
-      await writeSnapshotFile(converted, { madeMs: statSync(path).mtimeMs, header }, pieces);
-    });
-    return use(converted);
-  });
+  const isDirectory = statSync(source, { throwIfNoEntry: false })?.isDirectory() === true;
+  const path = isDirectory ? findDatabase(source) : source;
+  if (!(await isEtcdSnapshot(path))) return use({ path, isFromEtcd: false, warnings: [] });
+  const { mtimeMs } = statSync(path);
+  const doubt = await checkSource(path, options);
+  makePrivateDirectory(options.scratch);
+  try {
+    const converted = join(options.scratch, 'snapshot');
+    const warnings = await convert(path, converted, doubt !== undefined, options);
+    if (doubt !== undefined && statSync(path).mtimeMs !== mtimeMs) {
+      throw new CommandError(`${path} changed while it was read. Stop etcd first.`);
+    }
+    if (doubt !== undefined) warnings.push(doubt);
+    return await use({ path: converted, isFromEtcd: true, warnings });
+  } finally {
+    rmSync(options.scratch, { recursive: true, force: true });
+  }
 }
 
-/** etcd's tools check this too, but advise flags that keelson does not have. */
-async function verifyChecksum(path: string, onProgress?: OnProgress): Promise<void> {
+/** Returns a warning, unless the checksum is right. */
+async function checkSource(path: string, options: ConvertOptions): Promise<string | undefined> {
   const length = statSync(path).size - HASH_BYTES;
-  if (length <= 0 || length % SECTOR_BYTES !== 0) {
+  if (length > 0 && length % SECTOR_BYTES === 0) {
+    if (await hasRightChecksum(path, length, options.onProgress)) return undefined;
+    const mismatch = 'SHA-256 checksum mismatch';
+    if (!options.skipHashCheck) throw corrupt(path, mismatch);
+    return `${path} is corrupt (${mismatch}), so restored keys and values may be wrong.`;
+  }
+  if (!options.skipHashCheck) {
     throw new CommandError(
       `etcd snapshot ${path} has no checksum: it is truncated, or was copied from a data ` +
-        'directory. Use a file written by etcdctl snapshot save.',
+        'directory. Use a file written by etcdctl snapshot save, or add --skip-hash-check to ' +
+        "restore a stopped member's database.",
     );
   }
+  const crash = checkStopped(path) ? '' : ', and the last writes before a crash or a live copy';
+  return (
+    `${path} has no checksum, so damaged keys and values go unnoticed. It lacks any writes that ` +
+    `other members accepted after this one stopped${crash}.`
+  );
+}
+
+async function hasRightChecksum(
+  path: string,
+  length: number,
+  onProgress?: OnProgress,
+): Promise<boolean> {
   const hash = createHash('sha256');
   const database = createReadStream(path, { end: length - 1 });
   for await (const chunk of database) {
     hash.update(chunk as Buffer);
     onProgress?.('checking', database.bytesRead);
   }
-  if (hash.digest().equals(await buffer(createReadStream(path, { start: length })))) return;
-  throw new CommandError(
-    `etcd snapshot ${path} is corrupt: SHA-256 checksum mismatch. Use another copy, or an older ` +
-      'snapshot.',
+  return hash.digest().equals(await buffer(createReadStream(path, { start: length })));
+}
+
+/** Writes the snapshot `target`, and returns warnings. */
+async function convert(
+  path: string,
+  target: string,
+  isUnverified: boolean,
+  { scratch, keepsHistory, onProgress }: ConvertOptions,
+): Promise<string[]> {
+  const engine = await openLevelEngine({ directory: join(scratch, 'state') });
+  const descriptor = openSync(path, 'r');
+  try {
+    const database = new Bbolt(fileOf(descriptor, statSync(path).size, onProgress));
+    const state = readEtcdState(database, isUnverified || keepsHistory);
+    const { header, pieces, missingLeases } = await buildSnapshot(state, engine, keepsHistory);
+    // Without a time, equal states give equal files, from which members derive their cluster id.
+    await writeSnapshotFile(target, { madeMs: 0, header }, pieces);
+    return [
+      ...state.alarms.map((alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`),
+      ...missingLeases.map((id) => `Lease ${id} is missing, so its keys never expire.`),
+    ];
+  } catch (error) {
+    throw error instanceof RangeError ? corrupt(path, error.message) : error;
+  } finally {
+    closeSync(descriptor);
+    await engine.close();
+  }
+}
+
+function fileOf(descriptor: number, size: number, onProgress?: OnProgress): BboltFile {
+  let total = 0;
+  const read = (offset: number, length: number): Buffer => {
+    const bytes = Buffer.allocUnsafe(length);
+    const found = readSync(descriptor, bytes, 0, length, offset);
+    if (found < length) throw new RangeError('it is truncated');
+    onProgress?.('converting', (total += length));
+    return bytes;
+  };
+  return { size, read };
+}
+
+function corrupt(path: string, what: string): CommandError {
+  return new CommandError(
+    `etcd snapshot ${path} is corrupt: ${what}. Use another copy, or an older snapshot.`,
   );
 }

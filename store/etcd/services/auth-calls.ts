@@ -163,7 +163,8 @@ function changer(member: ServedMember, access: Access): Changer {
   };
 }
 
-function fromMessage({ permType, key, rangeEnd }: Of<typeof Permission>): StoredPermission {
+/** Converts etcd's form of a permission. */
+export function fromMessage({ permType, key, rangeEnd }: Of<typeof Permission>): StoredPermission {
   const kind = KINDS.get(permType);
   if (kind === undefined) throw refusal('invalidManagement');
   return { kind, range: toKeyRange(key, rangeEnd) };

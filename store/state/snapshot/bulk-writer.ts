@@ -28,6 +28,16 @@ export class BulkWriter {
   put(key: Uint8Array, value: Uint8Array): boolean {
     this.#batch.put(key, value);
     this.#batchBytes += key.length + value.length;
+    return this.isDue;
+  }
+
+  delete(key: Uint8Array): void {
+    this.#batch.delete(key);
+    this.#batchBytes += key.length;
+  }
+
+  /** Whether the batch is full. */
+  get isDue(): boolean {
     return this.#batchBytes >= this.#batchBytesMax;
   }
 

@@ -2,9 +2,11 @@
  * Creates a new cluster's state from a snapshot of another. Keys and leases are kept; the cluster
  * ID, members and log position are new. The revision is above any that clients of the old cluster
  * can have seen, and everything below it is compacted. A surviving cache therefore has to relist,
- * and cannot mistake an old revision for a new one.
+ * and cannot mistake an old revision for a new one. If the old cluster ended with the snapshot, the
+ * new one may instead continue at the same revision, with the history.
  */
 import { assert } from '../../../base/assert';
+import { equalBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
@@ -14,6 +16,7 @@ import {
   initialMemberTable,
   isRestored,
   META_KEYS,
+  NAMESPACE,
   putApplied,
   putClusterId,
   putFlushed,
@@ -28,6 +31,9 @@ import type { AppliedPosition } from '../apply/apply-outcome';
 import { BulkWriter } from './bulk-writer';
 import { SnapshotCheck } from './snapshot-check';
 
+/** The meta records that say where the history begins. */
+const HISTORY_META = [META_KEYS.baseRevision, META_KEYS.compactDone];
+
 /** The snapshot to restore, and the identity of the new cluster. */
 export interface StateRestoreOptions {
   /** Must be empty. */
@@ -37,7 +43,7 @@ export interface StateRestoreOptions {
   /** The new cluster's ID. */
   readonly clusterId: string;
   readonly members: readonly NewMember[];
-  /** Above the revision of the snapshot. */
+  /** Above the revision of the snapshot, or equal to it to keep the history. */
   readonly revision: Revision;
 }
 
@@ -46,12 +52,14 @@ export class StateRestore {
   readonly #options: StateRestoreOptions;
   readonly #check: SnapshotCheck;
   readonly #writer: BulkWriter;
+  readonly #keepsHistory: boolean;
 
   constructor(options: StateRestoreOptions) {
     this.#options = options;
     this.#check = new SnapshotCheck(options.header);
     const { revision } = this.#check.header.applied;
-    assert(options.revision > revision, 'a restore moves the revision forward', { revision });
+    assert(options.revision >= revision, 'a restore never lowers the revision', { revision });
+    this.#keepsHistory = options.revision === revision;
     if (this.#check.header.schema !== SCHEMA_VERSION) {
       const found = `layout ${this.#check.header.schema}`;
       throw storeError(
@@ -65,7 +73,7 @@ export class StateRestore {
   /** Writes the next piece. Pieces may be split anywhere. One call at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
-      if (!isRestored(key[0] as number)) continue;
+      if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
       if (this.#writer.put(key, value)) await this.#writer.write();
     }
   }
@@ -74,14 +82,16 @@ export class StateRestore {
   async finish(): Promise<AppliedPosition> {
     this.#check.finish();
     const { clusterId, members, revision } = this.#options;
+    const { stateHash, compactRevision, fold } = this.#check.header.applied;
     const applied: AppliedRecord = {
       // Not 0, so that a member that joins later gets a snapshot and not only the log.
       index: 1,
       term: 1,
       revision,
       compactRevision: revision,
-      stateHash: this.#check.header.applied.stateHash,
+      stateHash,
       fold: 0,
+      ...(this.#keepsHistory && { compactRevision, fold }),
       link: 0,
       configuration: initialConfiguration(members),
     };
@@ -89,8 +99,9 @@ export class StateRestore {
       const writer = new RecordWriter();
       putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);
       putClusterId(writer, batch, clusterId);
-      putMetaCounter(writer, batch, META_KEYS.baseRevision, revision);
-      putMetaCounter(writer, batch, META_KEYS.compactDone, revision);
+      if (!this.#keepsHistory) {
+        for (const key of HISTORY_META) putMetaCounter(writer, batch, key, revision);
+      }
       const begun = { ...applied, link: beginJournal(writer, batch, applied) };
       putApplied(writer, batch, begun);
       putFlushed(writer, batch, begun);
@@ -101,4 +112,9 @@ export class StateRestore {
     const { index, term, configuration } = applied;
     return { index, term, confState: configuration };
   }
+}
+
+function isHistory(key: Uint8Array): boolean {
+  if (key[0] === NAMESPACE.revisionLog || key[0] === NAMESPACE.history) return true;
+  return HISTORY_META.some((each) => equalBytes(each, key));
 }

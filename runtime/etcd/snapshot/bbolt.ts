@@ -1,0 +1,162 @@
+/**
+ * Reads a bbolt database, the B+tree file in which etcd keeps its state. Only the meta pages have
+ * checksums, so every reference and length is checked. Numbers are little-endian.
+ *
+ *   page     u64 id · u16 type · u16 count · u32 further pages · elements · their keys and values
+ *   branch   u32 offset · u32 keyLength · u64 child page
+ *   leaf     u32 flags · u32 offset · u32 keyLength · u32 valueLength
+ *   bucket   u64 root page · u64 sequence · with root 0, its only page
+ *   meta     u32 magic · u32 version · u32 pageSize · u32 flags · bucket root · u64 freelist ·
+ *            u64 pages · u64 transaction · u64 FNV-1a of these fields
+ *
+ * Pages 0 and 1 are meta pages. An offset counts from its element. A bucket is a leaf's value.
+ */
+
+/** The bytes of a database. */
+export interface BboltFile {
+  readonly size: number;
+  /** Returns `length` bytes, in a new buffer. */
+  read(offset: number, length: number): Buffer;
+}
+
+/** A key of a bucket, and its value. */
+export interface BboltEntry {
+  readonly key: Buffer;
+  readonly value: Buffer;
+}
+
+const HEADER_BYTES = 16;
+const ELEMENT_BYTES = 16;
+const BUCKET_BYTES = 16;
+const META_BYTES = 64;
+const MAGIC = 0xed0cdaed;
+const VERSION = 2;
+const BRANCH = 1;
+const LEAF = 2;
+const IS_BUCKET = 1;
+/** A branch has at least two children, so no file is large enough for a deeper tree. */
+const DEPTH_MAX = 64;
+/** A leaf holds only a few large values. A larger length must not be allocated. */
+const PAGE_BYTES_MAX = 256 * 1024 * 1024;
+
+/** One pass over a database: each bucket can be read once. Corruption throws a `RangeError`. */
+export class Bbolt {
+  readonly #file: BboltFile;
+  readonly #pageSize: number;
+  /** A byte for each page. A page has one parent, so a second visit is a cycle or an overlap. */
+  readonly #visited: Uint8Array;
+  readonly #buckets = new Map<string, Buffer>();
+
+  constructor(file: BboltFile) {
+    // bbolt falls back to the other meta page, which would silently drop the last transaction.
+    const first = readMeta(file, 0, 0);
+    const second = readMeta(file, 1, first.pageSize);
+    const { pageSize, pages, root } = second.transaction > first.transaction ? second : first;
+    if (pages * pageSize > file.size) {
+      throw new RangeError(`it is truncated to ${file.size} of ${pages * pageSize} bytes`);
+    }
+    this.#file = file;
+    this.#pageSize = pageSize;
+    this.#visited = new Uint8Array(pages);
+    for (const { key, value } of this.#walk(root, IS_BUCKET)) {
+      this.#buckets.set(key.toString('latin1'), value);
+    }
+  }
+
+  has(bucket: string): boolean {
+    return this.#buckets.has(bucket);
+  }
+
+  /** The entries of a top-level bucket in key order; none if it does not exist. */
+  entries(bucket: string): Iterable<BboltEntry> {
+    const header = this.#buckets.get(bucket);
+    return header === undefined ? [] : this.#walk(header, 0);
+  }
+
+  *#walk(bucket: Buffer, flags: number): Generator<BboltEntry> {
+    if (bucket.length < BUCKET_BYTES) throw new RangeError('a bucket header is too short');
+    const root = readU64(bucket, 0);
+    const page = root === 0 ? bucket.subarray(BUCKET_BYTES) : this.#readPage(root);
+    let last: Buffer | undefined;
+    for (const entry of this.#descend(page, flags, 0)) {
+      if (last !== undefined && last.compare(entry.key) >= 0) {
+        throw new RangeError('the keys of a bucket are out of order');
+      }
+      last = entry.key;
+      yield entry;
+    }
+  }
+
+  *#descend(page: Buffer, flags: number, depth: number): Generator<BboltEntry> {
+    if (page.length < HEADER_BYTES) throw new RangeError('an inline bucket is too short');
+    const invalid = (what: string): RangeError =>
+      new RangeError(`page ${readU64(page, 0)} has ${what}`);
+    const [type, count] = [page.readUInt16LE(8), page.readUInt16LE(10)];
+    if (type !== LEAF && type !== BRANCH) throw invalid(`the unexpected type ${type}`);
+    if (depth > DEPTH_MAX) throw invalid('too many ancestors');
+    // The data follows the elements without gaps, which reveals a wrong count or length.
+    let end = HEADER_BYTES + count * ELEMENT_BYTES;
+    const isBlank = count > 0 || page.subarray(end, end + ELEMENT_BYTES).every((b) => b === 0);
+    if (end > page.length || !isBlank) throw invalid('a wrong element count');
+    for (let index = 0; index < count; index++) {
+      const at = HEADER_BYTES + index * ELEMENT_BYTES;
+      const fields = type === LEAF ? at + 4 : at;
+      const start = at + page.readUInt32LE(fields);
+      const keyEnd = start + page.readUInt32LE(fields + 4);
+      const valueEnd = keyEnd + (type === LEAF ? page.readUInt32LE(at + 12) : 0);
+      if (start !== end || valueEnd > page.length) throw invalid('an element out of bounds');
+      end = valueEnd;
+      if (type === BRANCH) {
+        yield* this.#descend(this.#readPage(readU64(page, at + 8)), flags, depth + 1);
+      } else if (page.readUInt32LE(at) !== flags) throw invalid('an element of the wrong kind');
+      else yield { key: page.subarray(start, keyEnd), value: page.subarray(keyEnd, valueEnd) };
+    }
+  }
+
+  #readPage(id: number): Buffer {
+    const [size, visited] = [this.#pageSize, this.#visited];
+    if (id < 2 || id >= visited.length) throw new RangeError(`page ${id} is out of range`);
+    const page = this.#file.read(id * size, size);
+    if (readU64(page, 0) !== id) throw new RangeError(`page ${id} has a wrong header`);
+    const count = 1 + page.readUInt32LE(12);
+    if (id + count > visited.length || count * size > PAGE_BYTES_MAX) {
+      throw new RangeError(`page ${id} is too long`);
+    }
+    if (visited.subarray(id, id + count).includes(1)) {
+      throw new RangeError(`page ${id} is referenced twice`);
+    }
+    visited.fill(1, id, id + count);
+    return count === 1 ? page : this.#file.read(id * size, count * size);
+  }
+}
+
+interface Meta {
+  readonly pageSize: number;
+  readonly root: Buffer;
+  readonly pages: number;
+  readonly transaction: bigint;
+}
+
+function readMeta(file: BboltFile, id: number, offset: number): Meta {
+  if (offset + HEADER_BYTES + META_BYTES > file.size) throw new RangeError('it is truncated');
+  const meta = file.read(offset + HEADER_BYTES, META_BYTES);
+  const [version, pageSize] = [meta.readUInt32LE(4), meta.readUInt32LE(8)];
+  const isIntact =
+    meta.readUInt32LE(0) === MAGIC && meta.readBigUInt64LE(56) === fnv1a(meta.subarray(0, 56));
+  if (!isIntact || pageSize < HEADER_BYTES + META_BYTES || pageSize > PAGE_BYTES_MAX) {
+    throw new RangeError(`meta page ${id} is invalid`);
+  }
+  if (version !== VERSION) throw new RangeError(`bbolt version ${version} is not supported`);
+  const root = meta.subarray(16, 16 + BUCKET_BYTES);
+  return { pageSize, root, pages: readU64(meta, 40), transaction: meta.readBigUInt64LE(48) };
+}
+
+function fnv1a(bytes: Uint8Array): bigint {
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  return hash;
+}
+
+function readU64(bytes: Buffer, offset: number): number {
+  return Number(bytes.readBigUInt64LE(offset));
+}

@@ -1,0 +1,103 @@
+/**
+ * Replays another store's changes into an empty engine: its current column, and from a given
+ * revision on its revision log and history. Memory does not grow with the keys or with a revision.
+ */
+import { bytesId } from '../../../base/encoding/bytes';
+import { chunksOf, type KvEngine } from '../../engine';
+import type { KeyValue, Revision } from '../../kv';
+import {
+  continueFold,
+  currentKey,
+  CurrentRecordMaker,
+  decodeCurrent,
+  decodeRevisionLog,
+  loggedChange,
+  NAMESPACE,
+  namespaceBounds,
+  putChange,
+  putFold,
+  putSuperseded,
+  RecordWriter,
+  startFold,
+  type CurrentRecord,
+  type RevisionLogRecord,
+} from '../../mvcc';
+import type { BulkWriter } from './bulk-writer';
+
+/** A put, or without `pair` a deletion. */
+export interface ForeignChange {
+  readonly main: Revision;
+  readonly key: Uint8Array;
+  readonly pair: KeyValue | undefined;
+}
+
+/** The extent of a replay. A revision is 0 if there is no such change. */
+export interface Replayed {
+  readonly firstLogged: number;
+  readonly lastRevision: number;
+  readonly fold: number;
+}
+
+/** Writes `changes` through `bulk` to `engine`. Those from `logFrom` on must have no gaps. */
+export async function replayChanges(
+  changes: Iterable<ForeignChange>,
+  logFrom: number,
+  engine: KvEngine,
+  bulk: BulkWriter,
+): Promise<Replayed> {
+  const [writer, maker] = [new RecordWriter(), new CurrentRecordMaker()];
+  const unwritten = new Map<string, CurrentRecord | undefined>();
+  const find = (key: Uint8Array): CurrentRecord | undefined => {
+    if (unwritten.has(bytesId(key))) return unwritten.get(bytesId(key));
+    const value = engine.getSync(currentKey(key));
+    return value && decodeCurrent(engine.location, currentKey(key), value);
+  };
+  let [firstLogged, lastRevision, count] = [0, 0, 0];
+  /** The first change of a revision is written last, since it holds their count. */
+  let head: ReturnType<typeof loggedChange> | undefined;
+  for (const { main, key, pair } of changes) {
+    if (main !== lastRevision) {
+      if (head !== undefined) putChange(writer, bulk, head, count);
+      [lastRevision, count] = [main, 0];
+    }
+    const sub = count++;
+    const record = pair && maker.make({ ...pair, modSub: sub });
+    if (main >= logFrom) {
+      firstLogged ||= main;
+      const previous = find(key);
+      if (previous !== undefined) putSuperseded(writer, bulk, previous, main, sub);
+      const change = loggedChange({ main, sub, key, previous, record });
+      if (sub === 0) head = change;
+      else putChange(writer, bulk, change, 0);
+    }
+    if (record === undefined) bulk.delete(currentKey(key));
+    else bulk.put(record.engineKey, record.engineValue);
+    unwritten.set(bytesId(key), record);
+    if (!bulk.isDue) continue;
+    await bulk.write();
+    unwritten.clear();
+  }
+  if (head !== undefined) putChange(writer, bulk, head, count);
+  await bulk.write();
+  return { firstLogged, lastRevision, fold: await writeFolds(engine, bulk) };
+}
+
+/** Completes the first record of each revision, and returns the last fold. */
+async function writeFolds(engine: KvEngine, bulk: BulkWriter): Promise<number> {
+  const writer = new RecordWriter();
+  let head: RevisionLogRecord | undefined;
+  let fold = 0;
+  for await (const chunk of chunksOf(engine.iterate(namespaceBounds(NAMESPACE.revisionLog)))) {
+    for (const { key, value } of chunk) {
+      const record = decodeRevisionLog(engine.location, key, value);
+      if (record.sub === 0) {
+        if (head !== undefined) putFold(writer, bulk, head, fold);
+        [head, fold] = [record, startFold(fold)];
+      }
+      fold = continueFold(fold, record.folded);
+    }
+    if (bulk.isDue) await bulk.write();
+  }
+  if (head !== undefined) putFold(writer, bulk, head, fold);
+  return fold;
+}
