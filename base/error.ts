@@ -17,6 +17,8 @@ export interface KeelsonErrorOptions {
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
+const BRAND = Symbol.for('keelson.KeelsonError');
+
 /** An operational failure with a code from its layer's table. */
 export class KeelsonError<Code extends string = string> extends Error {
   override readonly name = 'KeelsonError';
@@ -25,6 +27,16 @@ export class KeelsonError<Code extends string = string> extends Error {
   readonly retriable: boolean;
   readonly outcome: Outcome;
   readonly details: Readonly<Record<string, unknown>>;
+
+  /** A bundle has its own copy of this class, and so has a module that a test runner reloads. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (this !== KeelsonError) return Function.prototype[Symbol.hasInstance].call(this, value);
+    return typeof value === 'object' && value !== null && BRAND in value;
+  }
+
+  static {
+    Object.defineProperty(this.prototype, BRAND, { value: true });
+  }
 
   constructor(code: Code, message: string, options: KeelsonErrorOptions) {
     super(message, options.cause === undefined ? {} : { cause: options.cause });

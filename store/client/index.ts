@@ -4,7 +4,14 @@ export type { BytesInput, RangeInput, Target } from './keys';
 export type { Election, Leadership } from './election';
 export type { Lease } from './lease';
 export type { Lock, LockOptions } from './lock';
-export type { DeleteOptions, DeleteResult, IterateOptions, PutOptions, PutResult } from './options';
+export type {
+  DeleteOptions,
+  DeleteResult,
+  IterateOptions,
+  PutOptions,
+  PutResult,
+  RequestOptions,
+} from './options';
 export { StoreClient } from './store-client';
 export type { CompareInput, OperationInput, TxnInput } from './txn';
 export type { Watch } from './watch';

@@ -5,6 +5,7 @@
 import {
   checkArgument,
   isOptions,
+  isRecord,
   oneOf,
   SIGNAL,
   type Rule,
@@ -19,8 +20,14 @@ import {
 } from '../../base/arguments/read-fields';
 import type { KeyValue, ListOptions, ReadOptions, Revision, Selection, WatchOptions } from '../kv';
 
+/** Options of every request. */
+export interface RequestOptions {
+  /** Ends the request. A write that was already sent then fails with an unknown outcome. */
+  readonly signal?: AbortSignal;
+}
+
 /** Options of `put`. */
-export interface PutOptions {
+export interface PutOptions extends RequestOptions {
   /** The key is deleted when this lease ends. Without one, the key leaves its current lease. */
   readonly leaseId?: string;
   /** Also return the state that was replaced. */
@@ -35,7 +42,7 @@ export interface PutResult {
 }
 
 /** Options of `delete`. */
-export interface DeleteOptions {
+export interface DeleteOptions extends RequestOptions {
   /** Also return the keys and values that were deleted. */
   readonly withPrevious?: boolean;
 }
@@ -111,14 +118,14 @@ export const ITERATE_RULES: Record<keyof IterateOptions, LenientRule> = {
 /** Of a write. Without its lease, a key would never expire. */
 export const LEASE_RULES = { leaseId: essential(ID, 'lease', 'ttl', 'ttlSeconds') };
 
-/** Of `delete`, and of a write in a transaction. */
+/** Of a write that can return what it replaced. */
 export const PREVIOUS_RULES = { withPrevious: essential(FLAG, 'prevKv') };
 
+/** Of `delete`. */
+export const DELETE_RULES = { ...PREVIOUS_RULES, signal: SIGNAL };
+
 /** Of `put`. */
-export const PUT_RULES: Record<keyof PutOptions, LenientRule> = {
-  ...LEASE_RULES,
-  ...PREVIOUS_RULES,
-};
+export const PUT_RULES: Record<keyof PutOptions, LenientRule> = { ...LEASE_RULES, ...DELETE_RULES };
 
 /** Of `watch`. */
 export const WATCH_RULES: Record<keyof WatchOptions, LenientRule> = {
@@ -152,6 +159,12 @@ export function unsetOf(options: object, names: readonly string[]): string[] {
   const selection: unknown = Reflect.get(options, 'selection');
   const fields: Record<string, unknown> = { ...(isOptions(selection) && selection), ...options };
   return names.filter((name) => fields[name] === undefined);
+}
+
+/** The signal among options. Anything else is ignored, such as the index that `map` passes. */
+export function signalOf(options: unknown): AbortSignal | undefined {
+  const signal = isRecord(options) ? options['signal'] : undefined;
+  return SIGNAL.accepts(signal) ? (signal as AbortSignal) : undefined;
 }
 
 /** Checks a timeout that is an argument of its own. */

@@ -3,13 +3,7 @@
  * Buffers. An argument that would be misread is a `TypeError`, and nothing is sent.
  */
 import { allowAsCallbacks } from '../../base/arguments/callbacks';
-import {
-  checkArgument,
-  checkFields,
-  FUNCTION,
-  isOptions,
-  STRING,
-} from '../../base/arguments/check-fields';
+import { checkArgument, FUNCTION, isOptions } from '../../base/arguments/check-fields';
 import { essential, FLAG, readExactFields, readFields } from '../../base/arguments/read-fields';
 import { assert } from '../../base/assert';
 import type { Clock } from '../../base/ports/clock';
@@ -31,12 +25,10 @@ import type {
   OptimisticResult,
   ReadOptions,
   Revision,
-  TransferResult,
   TxnResult,
   WatchOptions,
 } from '../kv';
-import type { MemberAddress, MemberList } from '../membership';
-import type { EndpointStatus, KvClient } from '../wire';
+import type { AbortableKvClient, KvClient } from '../wire';
 import { asBuffer, keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
 import { electionOf, type Election } from './election';
 import {
@@ -58,43 +50,47 @@ import {
   type LockHost,
   type LockOptions,
 } from './lock';
+import { MemberCalls } from './member-calls';
 import {
+  DELETE_RULES,
   ID,
   INTEGER,
   LEASE_RULES,
-  PREVIOUS_RULES,
   PUT_RULES,
+  signalOf,
   toExpectedRevision,
-  toTimeout,
   type DeleteOptions,
   type DeleteResult,
   type IterateOptions,
   type PutOptions,
   type PutResult,
+  type RequestOptions,
 } from './options';
 import { iterateRange } from './pages';
 import { toCount, toGet, toIterate, toList, toWatch } from './reads';
 import { toPut, toTxn, type TxnInput } from './txn';
+import type { BranchedResult, Kinds, PlainResult, PlainTxn, TxnOfKinds } from './typed-txn';
 import { watchOf, type Watch } from './watch';
 
 /** A connection to a cluster's store. See docs/store-client.md. */
-export class StoreClient implements KvClient {
+export class StoreClient extends MemberCalls implements KvClient {
   /** The lease calls of the connected replica, which rejects them unless it leads. */
   readonly atLeader: LeaseClocks = {
     keepAliveLease: (leaseId) => keepAlive(this.#kv.atLeader, leaseId),
     leaseTimeToLive: (leaseId, options) => timeToLive(this.#kv.atLeader, leaseId, options),
     leaseList: () => this.#kv.atLeader.leaseList(),
   };
-  readonly #kv: KvClient;
+  readonly #kv: AbortableKvClient;
   readonly #host: LockHost;
   readonly #closing = new AbortController();
 
   static {
     allowAsCallbacks(this.prototype, ['get', 'list', 'iterate', 'count', 'delete', 'watch']);
-    allowAsCallbacks(this.prototype, ['grantLease', 'leaseTimeToLive', 'memberListAt']);
+    allowAsCallbacks(this.prototype, ['grantLease', 'leaseTimeToLive']);
   }
 
-  constructor(kv: KvClient, clock: Clock) {
+  constructor(kv: AbortableKvClient, clock: Clock, cluster = kv) {
+    super(kv, cluster);
     allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
     this.#host = { kv, clock, leases: new Leases(kv, clock) };
@@ -131,6 +127,7 @@ export class StoreClient implements KvClient {
     checkArgument('put', 'value', value, STRICT_BYTES);
     const { revision, result } = await this.#run(
       toPut('put', { ...readExactFields('put', options, PUT_RULES), kind: 'put', key, value }),
+      options,
     );
     assert(result?.kind === 'put', 'a put has its result');
     return { revision, previous: result.previous };
@@ -138,12 +135,10 @@ export class StoreClient implements KvClient {
 
   /** Deletes a key, or all keys of a range in one revision. */
   async delete(target: Target, options: DeleteOptions = {}): Promise<DeleteResult> {
-    const { withPrevious = false } = readExactFields('delete', options, PREVIOUS_RULES);
-    const { revision, result } = await this.#run({
-      kind: 'deleteRange',
-      range: toDeleteTarget('delete', target, isOptions(target) ? Object.keys(target) : []),
-      withPrevious,
-    });
+    const { withPrevious = false } = readExactFields('delete', options, DELETE_RULES);
+    const range = toDeleteTarget('delete', target, isOptions(target) ? Object.keys(target) : []);
+    const operation = { kind: 'deleteRange', range, withPrevious } as const;
+    const { revision, result } = await this.#run(operation, options);
     assert(result?.kind === 'deleteRange', 'a delete has its result');
     return { revision, deleted: result.deleted, previous: result.previous };
   }
@@ -153,13 +148,13 @@ export class StoreClient implements KvClient {
     key: BytesInput,
     value: BytesInput,
     expectedModRevision: number | undefined,
-    options: { readonly leaseId?: string } = {},
+    options: RequestOptions & { readonly leaseId?: string } = {},
   ): Promise<OptimisticResult<Buffer>> {
-    const result = await this.#kv.optimisticPut(
+    const result = await this.#kvFor(options).optimisticPut(
       toBytes('optimisticPut', 'key', key),
       toBytes('optimisticPut', 'value', value),
       toExpectedRevision('optimisticPut', expectedModRevision),
-      readFields('optimisticPut', options, LEASE_RULES),
+      readFields<{ leaseId?: string }>('optimisticPut', options, LEASE_RULES),
     );
     return optimisticResultOf(result);
   }
@@ -168,17 +163,27 @@ export class StoreClient implements KvClient {
   async optimisticDelete(
     key: BytesInput,
     expectedModRevision: number | undefined,
+    options?: RequestOptions,
   ): Promise<OptimisticResult<Buffer>> {
-    const result = await this.#kv.optimisticDelete(
+    const result = await this.#kvFor(options).optimisticDelete(
       toBytes('optimisticDelete', 'key', key),
       toExpectedRevision('optimisticDelete', expectedModRevision),
     );
     return optimisticResultOf(result);
   }
 
-  /** Runs a transaction atomically. */
-  async txn(txn: TxnInput): Promise<TxnResult<Buffer>> {
-    return txnResultOf(await this.#kv.txn(toTxn('txn', txn)));
+  /** Runs a transaction atomically. Each result has the type that belongs to its operation. */
+  txn<Success extends Kinds = []>(
+    txn: PlainTxn<Success>,
+    options?: RequestOptions,
+  ): Promise<PlainResult<Success>>;
+  txn<Success extends Kinds = [], Failure extends Kinds = []>(
+    txn: TxnOfKinds<Success, Failure>,
+    options?: RequestOptions,
+  ): Promise<BranchedResult<Success, Failure>>;
+  txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>>;
+  async txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>> {
+    return txnResultOf(await this.#kvFor(options).txn(toTxn('txn', txn)));
   }
 
   /** Watches a key or a range, without gaps or repetitions across failovers. */
@@ -187,9 +192,9 @@ export class StoreClient implements KvClient {
   }
 
   /** Grants a lease, and renews it until it is revoked or lost. */
-  async lease(ttlSeconds: number): Promise<Lease> {
+  async lease(ttlSeconds: number, options?: RequestOptions): Promise<Lease> {
     checkArgument('lease', 'ttlSeconds', ttlSeconds, INTEGER);
-    return this.#host.leases.grant(ttlSeconds);
+    return this.#host.leases.grant(ttlSeconds, signalOf(options));
   }
 
   /** Waits for a lock. Clients get it in the order of their arrival. It is not reentrant. */
@@ -222,98 +227,57 @@ export class StoreClient implements KvClient {
   /** Grants a lease that the caller renews with `keepAliveLease`. */
   async grantLease(
     ttlSeconds: number,
-    options: { readonly leaseId?: string } = {},
+    options: RequestOptions & { readonly leaseId?: string } = {},
   ): Promise<LeaseGrant> {
     checkArgument('grantLease', 'ttlSeconds', ttlSeconds, INTEGER);
-    const chosen = readFields('grantLease', options, { leaseId: essential(ID) });
-    return this.#kv.grantLease(ttlSeconds, chosen);
+    const rules = { leaseId: essential(ID) };
+    const chosen = readFields<{ leaseId?: string }>('grantLease', options, rules);
+    return this.#kvFor(options).grantLease(ttlSeconds, chosen);
   }
 
   /** Renews a lease once. `ttlSeconds` is 0 if the lease does not exist. */
-  keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
-    return keepAlive(this.#kv, leaseId);
+  keepAliveLease(leaseId: string, options?: RequestOptions): Promise<LeaseRenewal> {
+    return keepAlive(this.#kvFor(options), leaseId);
   }
 
   /** Ends a lease and deletes its keys in one revision. */
-  async revokeLease(leaseId: string): Promise<{ readonly revision: Revision }> {
+  async revokeLease(
+    leaseId: string,
+    options?: RequestOptions,
+  ): Promise<{ readonly revision: Revision }> {
     checkArgument('revokeLease', 'leaseId', leaseId, ID);
-    return this.#kv.revokeLease(leaseId);
+    return this.#kvFor(options).revokeLease(leaseId);
   }
 
   /** The time that a lease has left, and optionally its keys. */
   leaseTimeToLive(
     leaseId: string,
-    options?: { readonly withKeys?: boolean },
+    options?: RequestOptions & { readonly withKeys?: boolean },
   ): Promise<LeaseTimeToLive<Buffer>> {
-    return timeToLive(this.#kv, leaseId, options);
+    return timeToLive(this.#kvFor(options), leaseId, options);
   }
 
-  leaseList(): Promise<LeaseList> {
-    return this.#kv.leaseList();
+  leaseList(options?: RequestOptions): Promise<LeaseList> {
+    return this.#kvFor(options).leaseList();
   }
 
   /** Drops the history below `revision`. */
-  async compact(revision: number): Promise<{ readonly revision: Revision }> {
+  async compact(
+    revision: number,
+    options?: RequestOptions,
+  ): Promise<{ readonly revision: Revision }> {
     checkArgument('compact', 'revision', revision, INTEGER);
-    return this.#kv.compact(revision as Revision);
+    return this.#kvFor(options).compact(revision as Revision);
   }
 
   /** The revision that a linearizable read would see. */
-  currentRevision(): Promise<Revision> {
-    return this.#kv.currentRevision();
+  currentRevision(options?: RequestOptions): Promise<Revision> {
+    return this.#kvFor(options).currentRevision();
   }
 
   /** The status of the connected replica. */
-  status(): Promise<MemberStatus> {
-    return this.#kv.status();
-  }
-
-  /** The status of each endpoint, in their order. */
-  async endpointStatus(timeoutMs?: number): Promise<readonly EndpointStatus[]> {
-    return this.#kv.endpointStatus(toTimeout('endpointStatus', timeoutMs));
-  }
-
-  memberList(): Promise<MemberList> {
-    return this.#kv.memberList();
-  }
-
-  /** The members as the replica at `address` knows them; undefined if it is unreachable. */
-  async memberListAt(address: string, timeoutMs?: number): Promise<MemberList | undefined> {
-    checkArgument('memberListAt', 'address', address, STRING);
-    return this.#kv.memberListAt(address, toTimeout('memberListAt', timeoutMs));
-  }
-
-  /** Adds a learner. */
-  async memberAdd(member: MemberAddress): Promise<MemberList> {
-    checkArgument('memberAdd', 'member', member, { expected: 'an object', accepts: isOptions });
-    checkArgument('memberAdd', 'memberId', member.memberId, ID);
-    checkArgument('memberAdd', 'name', member.name, STRING);
-    checkArgument('memberAdd', 'address', member.address, STRING);
-    return this.#kv.memberAdd(member);
-  }
-
-  /** Makes a learner a voter, once it has caught up. */
-  async memberPromote(memberId: string): Promise<MemberList> {
-    checkArgument('memberPromote', 'memberId', memberId, ID);
-    return this.#kv.memberPromote(memberId);
-  }
-
-  async memberRemove(memberId: string): Promise<MemberList> {
-    checkArgument('memberRemove', 'memberId', memberId, ID);
-    return this.#kv.memberRemove(memberId);
-  }
-
-  /** Changes a member's address. */
-  async memberMove(memberId: string, address: string): Promise<MemberList> {
-    checkArgument('memberMove', 'memberId', memberId, ID);
-    checkArgument('memberMove', 'address', address, STRING);
-    return this.#kv.memberMove(memberId, address);
-  }
-
-  /** Asks the connected replica, which must lead, to hand over. */
-  async transferLeadership(targetId?: string): Promise<TransferResult> {
-    checkFields('transferLeadership', { targetId }, { targetId: ID });
-    return this.#kv.transferLeadership(targetId);
+  status(options?: RequestOptions): Promise<MemberStatus> {
+    return this.#kvFor(options).status();
   }
 
   /** Ends all requests, watches and renewals at once. Leases and locks expire by their TTL. */
@@ -337,11 +301,16 @@ export class StoreClient implements KvClient {
     this.#host.leases.close(storeError('STORE_STOPPED', 'The store client is closed'));
   }
 
+  #kvFor(options: RequestOptions | undefined): KvClient {
+    return this.#kv.withSignal(signalOf(options));
+  }
+
   async #run(
     operation: Operation,
+    options: RequestOptions,
   ): Promise<{ revision: Revision; result: OperationResult<Buffer> | undefined }> {
     const txn = { compare: [], success: [operation], failure: [] };
-    const { revision, results } = txnResultOf(await this.#kv.txn(txn));
+    const { revision, results } = txnResultOf(await this.#kvFor(options).txn(txn));
     return { revision, result: results[0] };
   }
 }

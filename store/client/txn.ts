@@ -30,10 +30,10 @@ import {
 import {
   ID,
   INTEGER,
+  LEASE_RULES,
   NARROWING,
   PAGE_RULES,
   PREVIOUS_RULES,
-  PUT_RULES,
   READ_RULES,
   unsetOf,
   withSelection,
@@ -57,7 +57,7 @@ export type CompareInput = Keys & {
     | { readonly target: 'version' | 'createRevision' | 'modRevision'; readonly number: number }
   );
 
-type PutInput = PutOptions & {
+type PutInput = Omit<PutOptions, 'signal'> & {
   readonly kind: 'put';
   readonly key: BytesInput;
   /** Keep the key's lease; the key must exist. */
@@ -122,7 +122,8 @@ const OPERATION_RULES: Record<Operation['kind'], Record<string, LenientRule>> = 
   put: {
     key: BYTES,
     value: BYTES,
-    ...PUT_RULES,
+    ...LEASE_RULES,
+    ...PREVIOUS_RULES,
     ignoreValue: essential(FLAG),
     ignoreLease: essential(FLAG),
   },

@@ -14,7 +14,7 @@ import { RAFT_UP } from '../../raft';
 import { MemoryHome } from '../engine';
 import type { MemberStatus } from '../kv';
 import { Replica, type ReplicaConfig } from '../replica';
-import { createKvClient, type KvClient } from '../wire';
+import { createKvClient, type AbortableKvClient } from '../wire';
 
 /** One member: its disk and engines outlive its process. */
 export interface SimMember {
@@ -147,7 +147,7 @@ export class SimReplicas {
   client(
     endpoints: readonly string[] = this.endpoints,
     options: { readonly prefersLeader?: boolean } = {},
-  ): { kv: KvClient; process: SimProcess } {
+  ): { kv: AbortableKvClient; process: SimProcess } {
     const name = `client${++this.#clients}`;
     const process = this.simulator.process(name);
     const kv = createKvClient({

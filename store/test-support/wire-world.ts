@@ -5,7 +5,7 @@ import type { Random } from '../../base/ports/random';
 import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
 import { MemoryEngine } from '../engine';
 import { openLocalStore, type LocalStore } from '../replica';
-import { createKvClient, KvServer, type KvClient, type ServedStore } from '../wire';
+import { createKvClient, KvServer, type AbortableKvClient, type ServedStore } from '../wire';
 
 /** Servers with one store behind all of them, as replicas would have; and a client. */
 export class World {
@@ -53,7 +53,7 @@ export class World {
   }
 
   /** A client of these replicas, the first one first. */
-  client(names: readonly string[], network?: (own: Network) => Network): KvClient {
+  client(names: readonly string[], network?: (own: Network) => Network): AbortableKvClient {
     const process = this.simulator.process(`client${++this.#clients}`);
     const own = this.network.of(process);
     return createKvClient({

@@ -1,5 +1,5 @@
 /** The wire between API servers and replicas: `TxnKv` over a `Network`. */
-export { createKvClient, type KvClient } from './client/kv-client';
+export { createKvClient, type AbortableKvClient, type KvClient } from './client/kv-client';
 export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';
 export { openRemoteSnapshot } from './client/remote-snapshot';

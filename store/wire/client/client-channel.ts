@@ -6,6 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
+import type { StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { Session } from '../../write-id';
@@ -32,7 +33,7 @@ export interface ChannelOptions {
   readonly endpoints: readonly string[];
   readonly logger?: Logger;
   /** How long a request may take, fail-over included. Default 10 s. */
-  readonly requestTimeoutMs?: number;
+  readonly requestTimeoutMs?: number | undefined;
 }
 
 /** The callbacks from a channel to its client. */
@@ -100,12 +101,12 @@ export class ClientChannel {
     return this.#seenRevision;
   }
 
-  close(): void {
+  close(failure?: StoreError): void {
     this.#stalls.close();
-    this.requests.close();
+    this.requests.close(failure);
     // Before the watches: their cancellations could flush writes that were just reported as unsent.
     this.selector.close();
-    this.watches.close();
+    this.watches.close(failure);
   }
 
   #createSelector(options: ChannelOptions): ReplicaSelector {

@@ -49,6 +49,7 @@ export class ClientRequests {
   #cancelSweep: Cancel | undefined;
   #cancelRetry: Cancel | undefined;
   #isClosed = false;
+  #failure: StoreError | undefined;
 
   constructor(host: RequestsHost) {
     this.#host = host;
@@ -70,11 +71,14 @@ export class ClientRequests {
     return false;
   }
 
-  /** Sends a request, and resolves with its response. Only a read can be aborted. */
+  /**
+   * Sends a request, and resolves with its response. If `signal` aborts, it rejects with the reason,
+   * except for a write that may have been sent, whose outcome is unknown.
+   */
   request(body: ClientBody, kind: RequestKind, signal?: AbortSignal): Promise<ServerBody> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) {
-        reject(closedError(body));
+        reject(this.#failure ?? closedError(body));
         return;
       }
       const { clock, timeoutMs, watches } = this.#host;
@@ -174,14 +178,15 @@ export class ClientRequests {
     this.#host.settle(connection);
   }
 
-  /** Fails all pending requests, and rejects new ones. */
-  close(): void {
+  /** Fails all pending requests, and rejects new ones, with `failure` if there is one. */
+  close(failure?: StoreError): void {
     this.#isClosed = true;
+    this.#failure ??= failure;
     this.#cancelSweep?.();
     this.#cancelRetry?.();
     for (const pending of [...this.#sent.values(), ...this.#waiting]) {
       pending.abandon(pending.isSent);
-      pending.giveUp(closedError(pending.start.body), 'STORE_CONNECTION_LOST');
+      pending.giveUp(failure ?? closedError(pending.start.body), 'STORE_CONNECTION_LOST');
     }
     this.#sent.clear();
     this.#waiting.clear();
@@ -284,7 +289,7 @@ export class ClientRequests {
   #abort(pending: PendingRequest, reason: unknown): void {
     this.#waiting.delete(pending);
     for (const [id, each] of this.#sent) if (each === pending) this.#sent.delete(id);
-    pending.start.reject(reason as Error);
+    pending.abort(reason);
   }
 }
 

@@ -43,6 +43,7 @@ export class WatchTable implements WatchClient {
   /** The connection that carries the watches. It may already be draining. */
   #home: ClientConnection | undefined;
   #isClosed = false;
+  #failure: StoreError | undefined;
 
   constructor(host: WatchTableHost) {
     this.#host = host;
@@ -86,7 +87,9 @@ export class WatchTable implements WatchClient {
       deadline: () => this.#host.deadlineMs(),
     });
     if (this.#isClosed) {
-      watch.fail(storeError('STORE_STOPPED', 'Watch failed: the client is closed'));
+      watch.fail(
+        this.#failure ?? storeError('STORE_STOPPED', 'Watch failed: the client is closed'),
+      );
       return watch;
     }
     const refusal = checkWatch(range, startRevision);
@@ -187,10 +190,14 @@ export class WatchTable implements WatchClient {
     return isWaiting;
   }
 
-  /** Ends all watches; their iterations just end. */
-  close(): void {
+  /** Ends all watches; their iterations throw `failure`, or else just end. */
+  close(failure?: StoreError): void {
     this.#isClosed = true;
-    for (const watch of [...this.#watches]) watch.close();
+    this.#failure ??= failure;
+    for (const watch of [...this.#watches]) {
+      if (failure === undefined) watch.close();
+      else watch.fail(failure);
+    }
   }
 
   sendCredit(watch: ClientWatch, bytes: number): void {

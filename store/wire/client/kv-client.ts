@@ -5,7 +5,7 @@
  */
 import { assert } from '../../../base/assert';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { isStoreError } from '../../errors';
+import { isStoreError, type StoreError } from '../../errors';
 import type {
   CountResult,
   GetResult,
@@ -63,29 +63,48 @@ export interface KvClient extends TxnKv, Membership {
   close(): void;
 }
 
+/** A {@link KvClient} whose requests its owner can end early. */
+export interface AbortableKvClient extends KvClient {
+  /** The same client, with requests that end when `signal` aborts. */
+  withSignal(signal: AbortSignal | undefined): KvClient;
+  /** With a `failure`, all requests and watches throw that, now and later. */
+  close(failure?: StoreError): void;
+}
+
 const STATUS_TIMEOUT_MS = 2_000;
 
 /** Makes a client; it connects at its first request and stays connected. */
-export function createKvClient(options: KvClientOptions): KvClient {
+export function createKvClient(options: KvClientOptions): AbortableKvClient {
   assert(options.endpoints.length > 0, 'a client has an endpoint');
   return new WireClient(options);
 }
 
-class WireClient implements KvClient {
+class WireClient implements AbortableKvClient {
   readonly #options: KvClientOptions;
   readonly #channel: ClientChannel;
   readonly #affinity: LeaderAffinity;
   readonly #leases = new WireLeases((...asked) => this.#ask(...asked), false);
   readonly atLeader = new WireLeases((...asked) => this.#ask(...asked), true);
+  readonly #signal: AbortSignal | undefined;
   #isLearning = false;
 
-  constructor(options: KvClientOptions) {
+  constructor(options: KvClientOptions, parent?: WireClient, signal?: AbortSignal) {
     this.#options = options;
+    this.#signal = signal;
+    if (parent !== undefined) {
+      this.#channel = parent.#channel;
+      this.#affinity = parent.#affinity;
+      return;
+    }
     this.#channel = new ClientChannel(options, {
       onCurrent: () => this.#learnMembers(),
       onMembers: (list) => this.#follow(list),
     });
     this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.selector);
+  }
+
+  withSignal(signal: AbortSignal | undefined): KvClient {
+    return signal === undefined ? this : new WireClient(this.#options, this, signal);
   }
 
   async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
@@ -208,7 +227,10 @@ class WireClient implements KvClient {
 
   async transferLeadership(targetId?: string): Promise<TransferResult> {
     const body = { kind: 'transferLeadership', targetId } as const;
-    return expectAnswer(await this.#channel.requests.request(body, 'once'), 'transfer').result;
+    return expectAnswer(
+      await this.#channel.requests.request(body, 'once', this.#signal),
+      'transfer',
+    ).result;
   }
 
   endpointStatus(timeoutMs = STATUS_TIMEOUT_MS): Promise<readonly EndpointStatus[]> {
@@ -217,8 +239,8 @@ class WireClient implements KvClient {
     return Promise.all(endpoints.map((each) => askEndpoint(this.#options, each, timeoutMs)));
   }
 
-  close(): void {
-    this.#channel.close();
+  close(failure?: StoreError): void {
+    this.#channel.close(failure);
   }
 
   /** Membership changes are idempotent, so they are retried like reads. */
@@ -260,7 +282,7 @@ class WireClient implements KvClient {
   async #ask<Kind extends ServerBody['kind']>(
     body: ClientBody,
     kind: Kind,
-    signal?: AbortSignal,
+    signal = this.#signal,
   ): Promise<Answer<Kind>> {
     return expectAnswer(await this.#channel.requests.request(body, 'read', signal), kind);
   }
@@ -269,7 +291,7 @@ class WireClient implements KvClient {
     body: ClientBody,
     kind: Kind,
   ): Promise<Answer<Kind>> {
-    const response = await this.#channel.requests.request(body, 'write');
+    const response = await this.#channel.requests.request(body, 'write', this.#signal);
     if (this.#options.prefersLeader === true) this.#affinity.noteWrite();
     return expectAnswer(response, kind);
   }

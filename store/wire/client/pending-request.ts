@@ -149,7 +149,16 @@ export class PendingRequest {
     this.#end(storeError(code, `${message}: ${error.message}`, { cause: error }));
   }
 
-  #end(error: StoreError): void {
+  /** Ends it at its caller's request. An attempt that has a connection leaves in this turn. */
+  abort(reason: unknown): void {
+    this.abandon(this.connection !== undefined);
+    const message = `Outcome of ${this.start.body.kind} unknown: it was aborted after it was sent`;
+    this.#end(
+      this.#isInDoubt ? storeError('STORE_TIMEOUT', message, { cause: reason }) : (reason as Error),
+    );
+  }
+
+  #end(error: Error): void {
     this.release();
     this.start.reject(error);
   }
