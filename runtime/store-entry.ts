@@ -1,7 +1,9 @@
-/** `keelson/store`: the store's contract, and a client that connects to replicas. */
+/** `keelson/store`: the store's contract, and its client, for a cluster or for a store in this process. */
+import type * as Connect from './library/store/connect-store';
+
 export { NO_ID } from '../base/encoding/hex-id';
 export * from '../store';
-export { checkedStoreError as storeError } from '../store/client';
+export { checkedStoreError as storeError } from '../store/client/checked-error';
 export type {
   BytesInput,
   CompareInput,
@@ -17,10 +19,18 @@ export type {
   PutOptions,
   PutResult,
   RangeInput,
+  RequestOptions,
   StoreClient,
   Target,
   TxnInput,
   Watch,
 } from '../store/client';
 export type { EndpointStatus, KvClient } from '../store/wire';
-export { connectStore, type ConnectStoreOptions } from './library/store/connect-store';
+export type { ConnectStoreOptions } from './library/store/connect-store';
+export type { OpenStoreOptions } from './library/store/open-options';
+export { openStore } from './library/store/open-store';
+export type { OpenedStore } from './library/store/opened-store';
+
+/** A client of a cluster's replicas. Its network code loads at the first call. */
+export const connectStore: typeof Connect.connectStore = (options) =>
+  (require('./library/store/connect-store') as typeof Connect).connectStore(options);

@@ -61,20 +61,28 @@ export function writeMemberFile(directory: string, member: MemberFile): void {
   writePrivateFile(join(directory, 'member.json'), `${JSON.stringify(member, undefined, 2)}\n`);
 }
 
+/** Throws unless the directory is empty or a member's. */
+export function checkMemberDirectory(directory: string): void {
+  const entries = readdirSync(directory);
+  // A crash in the first moment leaves member.json under the name that it is written by.
+  const isEmpty = entries.every((entry) => /^(lock|lost\+found)$|^member\.json\./.test(entry));
+  if (isEmpty || entries.includes('member.json')) return;
+  throw new CommandError(
+    `${directory} is not a member directory: it is not empty and has no member.json.`,
+  );
+}
+
 /** `member.json` says whose directory it is; another member's data is never opened. */
 export function checkMemberFile(directory: string, member: MemberFile, mustExist: boolean): void {
   const { clusterId, memberId, name } = member;
   const found = readMemberFile(directory);
   if (found === 'missing') {
-    // A crash in the first moment leaves member.json under the name that it is written by.
-    const isEmpty = readdirSync(directory).every((entry) => /^lock$|^member\.json\./.test(entry));
-    if (!isEmpty || mustExist) {
+    checkMemberDirectory(directory);
+    if (mustExist) {
       throw new CommandError(
-        isEmpty
-          ? `The data of ${name} in ${directory} is missing. A member that lost its WAL could ` +
-              'vote twice, so it cannot rejoin. Restore the directory, or replace the member: ' +
-              `keelson member remove ${name}, then keelson member add with a new name.`
-          : `${directory} is not a member directory: it is not empty and has no member.json.`,
+        `The data of ${name} in ${directory} is missing. A member that lost its WAL could ` +
+          'vote twice, so it cannot rejoin. Restore the directory, or replace the member: ' +
+          `keelson member remove ${name}, then keelson member add with a new name.`,
       );
     }
     writeMemberFile(directory, { clusterId, memberId, name });

@@ -1,6 +1,6 @@
 /** Calls methods in a worker thread, which keeps real timers and runs while the test blocks. */
 import { createRequire } from 'node:module';
-import { Worker } from 'node:worker_threads';
+import { MessagePort, Worker } from 'node:worker_threads';
 import type { Call, Methods, Reply } from './messages';
 
 type CallResult = { readonly value: unknown } | { readonly error: Error };
@@ -51,7 +51,8 @@ export class CallThread<Calls extends Methods<Calls>> {
   ): Promise<Awaited<ReturnType<Calls[Method]>>> {
     if (this.#failure !== undefined) throw this.#failure;
     const callId = ++this.#lastCallId;
-    this.#worker.postMessage({ callId, method, args } satisfies Call);
+    const ports = (args as unknown[]).filter((each) => each instanceof MessagePort);
+    this.#worker.postMessage({ callId, method, args } satisfies Call, ports);
     this.#worker.ref();
     const outcome = await new Promise<CallResult>((resolve) => this.#pending.set(callId, resolve));
     this.#pending.delete(callId);

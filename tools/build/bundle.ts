@@ -1,17 +1,22 @@
 /**
- * Bundles the `keelson` command and the test kit's worker thread, each into one file. They would
- * spend most of their start opening hundreds of modules. The modules stay in `dist/` for programs
- * that import the package.
+ * Bundles the `keelson` command, the test kit's worker thread and the in-memory store, each into one
+ * file. They would spend most of their start opening hundreds of modules. The modules stay in
+ * `dist/` for programs that import the package.
  */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 
 /**
- * By the name of their bundle in `dist/bin`. From the sources, unlike from CommonJS, esbuild can
+ * By the name of their bundle in `dist`. From the sources, unlike from CommonJS, esbuild can
  * put all modules in one scope, and drop unused ones (`sideEffects` in package.json).
  */
-const ENTRY_POINTS = { main: 'cli/main.ts', worker: 'testing/worker/main.ts' };
+const ENTRY_POINTS = {
+  'bin/main': 'cli/main.ts',
+  'bin/worker': 'testing/worker/main.ts',
+  // In place of the compiled module.
+  'runtime/library/store/open-in-memory': 'runtime/library/store/open-in-memory.ts',
+};
 
 /** Packages with native code, which cannot be bundled. */
 const EXTERNAL_PACKAGES = [
@@ -25,7 +30,7 @@ const EXTERNAL_PACKAGES = [
 export function bundleCommand(): void {
   const { metafile } = buildSync({
     entryPoints: ENTRY_POINTS,
-    outdir: 'dist/bin',
+    outdir: 'dist',
     bundle: true,
     platform: 'node',
     target: 'node20',

@@ -76,7 +76,8 @@ const POSITIVE_INTEGER: Rule = {
   accepts: (value) => Number.isSafeInteger(value) && Number(value) > 0,
 };
 
-const RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = {
+/** The rules of {@link StartRaftNodeOptions}. */
+export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = {
   id: required(NAME),
   members: required({ expected: 'an object of "host:port" by id', accepts: isOptions }),
   directory: required(STRING),
@@ -100,15 +101,24 @@ const RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = {
 
 /** Throws a `TypeError` that names the first wrong option. */
 export function checkOptions(options: StartRaftNodeOptions): void {
-  checkFields(CALLER, options, RULES);
+  checkFields(CALLER, options, MEMBER_RULES);
+  checkMembers(CALLER, options);
+}
+
+/** Checks `members` against the other options, which have passed their own rules. */
+export function checkMembers(
+  caller: string,
+  options: NetworkOptions & Pick<StartRaftNodeOptions, 'id' | 'members' | 'join'>,
+): void {
+  const invalidMembers = (rule: string): TypeError => new TypeError(`${caller}: "members" ${rule}`);
   const { id, members, join = false, listen } = options;
   const entries = Object.entries(members);
   for (const [name, address] of entries) {
-    checkArgument(CALLER, 'an id in members', name, NAME);
-    checkArgument(CALLER, `members.${name}`, address, ADDRESS);
-    checkPlaintext(CALLER, options, address);
+    checkArgument(caller, 'an id in members', name, NAME);
+    checkArgument(caller, `members.${name}`, address, ADDRESS);
+    checkPlaintext(caller, options, address);
   }
-  if (listen !== undefined) checkPlaintext(CALLER, options, listen);
+  if (listen !== undefined) checkPlaintext(caller, options, listen);
   if (!Object.hasOwn(members, id)) throw invalidMembers(`must include the id "${id}"`);
   if (new Set(Object.values(members)).size < entries.length) {
     throw invalidMembers('must have a different address for each member');
@@ -117,8 +127,4 @@ export function checkOptions(options: StartRaftNodeOptions): void {
   if (!join && entries.length > RAFT_LIMITS.votersMax) {
     throw invalidMembers(`may name at most ${RAFT_LIMITS.votersMax} voters`);
   }
-}
-
-function invalidMembers(rule: string): TypeError {
-  return new TypeError(`${CALLER}: "members" ${rule}`);
 }

@@ -10,17 +10,12 @@ import {
 } from '../../../base/arguments/check-fields';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { libraryLogger } from '../../../base/node/library-logger';
-import type { LogFields, Logger } from '../../../base/ports/logger';
 import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../../raft';
 import { EmbeddedMember, type EmbeddedOptions, type RaftMember } from '../../../raft/embedded';
 import { memberIdOf } from '../../data-dir/data-directory';
+import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
-import {
-  checkOptions,
-  type IndexedRaftNodeOptions,
-  type RaftLogger,
-  type StartRaftNodeOptions,
-} from './options';
+import { checkOptions, type IndexedRaftNodeOptions, type StartRaftNodeOptions } from './options';
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const SNAPSHOT_EVERY_ENTRIES = 10_000;
@@ -87,25 +82,6 @@ function settingsOf(
     clock,
     random: systemRandom().random,
     logger: adaptLogger(logger ?? libraryLogger('keelson/raft', clock), names, { member: id }),
-  };
-}
-
-/** Shows peers by the ids that the program chose, where `names` has them. */
-function adaptLogger(
-  logger: RaftLogger,
-  names: ReadonlyMap<unknown, string>,
-  common: LogFields,
-): Logger {
-  const complete = (fields: LogFields = {}): LogFields => {
-    const peer = names.get(fields['peer']);
-    return { ...common, ...fields, ...(peer !== undefined && { peer }) };
-  };
-  return {
-    debug: () => undefined,
-    info: (message, fields) => logger.info(message, complete(fields)),
-    warn: (message, fields) => logger.warn(message, complete(fields)),
-    error: (message, fields) => logger.error(message, complete(fields)),
-    with: (fields) => adaptLogger(logger, names, complete(fields)),
   };
 }
 

@@ -1,0 +1,140 @@
+/** Runs the member in its worker thread, where the program's event loop cannot delay Raft. */
+import type { MessagePort } from 'node:worker_threads';
+import { KeelsonError } from '../../../../base/error';
+import { CommandError } from '../../../../base/failure';
+import {
+  openFilesLimit,
+  RealClock,
+  RealDisk,
+  systemCode,
+  systemRandom,
+} from '../../../../base/node';
+import { delay } from '../../../../base/ports/clock';
+import type { Logger } from '../../../../base/ports/logger';
+import { raftError } from '../../../../raft';
+import { LevelHome } from '../../../../store/engine/level-home';
+import { Replica } from '../../../../store/replica';
+import {
+  checkMemberFile,
+  lockMemberDirectory,
+  checkMemberDirectory,
+} from '../../../data-dir/member-file';
+import { ClusterLog } from '../../../replica/cluster-log';
+import { observeCluster } from '../../../replica/observe-cluster';
+import { startService, type Defer, type RunningService } from '../../../service';
+import { MemberNetwork } from './member-network';
+import { peerNetworkOf, type MemberPlan } from './plan';
+
+/** An error as data, since a copy between threads loses the class and the code. */
+export interface Failure {
+  readonly code: string;
+  readonly message: string;
+  readonly retriable: boolean;
+  readonly cause: unknown;
+}
+
+/** How long a start waits for a peer that neither answers nor refuses the connection. */
+const CONTACT_MS = 2_000;
+
+/** The calls that the program makes, `open` first. */
+export class MemberHost {
+  readonly #logger: Logger;
+  readonly #clock = new RealClock();
+  #network: MemberNetwork | undefined;
+  #service: RunningService | undefined;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Resolves once the member listens. After a failure it holds nothing. */
+  open(plan: MemberPlan): Promise<Failure | undefined> {
+    return failureOf(async () => {
+      this.#service = await startService(this.#logger, (defer) => this.#start(plan, defer));
+    });
+  }
+
+  connect(port: MessagePort): void {
+    this.#network?.connect(port);
+  }
+
+  /** Resolves when the member has stopped. After a failure, nothing may be synced again (R61). */
+  ended(): Promise<Failure | undefined> {
+    return failureOf(async () => this.#service?.ended);
+  }
+
+  async close(): Promise<void> {
+    await this.#service?.close();
+  }
+
+  async #start(plan: MemberPlan, defer: Defer): Promise<Omit<RunningService, 'close'>> {
+    const { directory: root, config } = plan;
+    const [clock, logger] = [this.#clock, this.#logger];
+    const disk = await takeDirectory(plan, defer);
+    const network = (this.#network = new MemberNetwork(peerNetworkOf(plan)));
+    const engines = new LevelHome({ disk, root, openFilesLimit: openFilesLimit() });
+    const { random } = systemRandom();
+    const replica = await Replica.open({ config, clock, random, disk, network, engines, logger });
+    defer(() => replica.close());
+    await this.#checkMembers(plan, replica);
+    const log = new ClusterLog(logger, config.peers);
+    defer(observeCluster(replica, clock, (view) => log.observe(view)));
+    const rejected = network.rejected.then((reason) => {
+      throw new CommandError(
+        `The cluster rejects ${config.name}, because ${root} is empty or an old copy, and the ` +
+          'member could vote twice. Remove it with memberRemove, then open an empty directory ' +
+          `with a new "id" and "join: true". ${reason}`,
+      );
+    });
+    const ended = Promise.race([replica.run(), rejected]);
+    await Promise.race([ended, network.contacted(), delay(clock, CONTACT_MS)]);
+    return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+  }
+
+  async #checkMembers({ directory, config, network }: MemberPlan, replica: Replica): Promise<void> {
+    const { members } = await replica.kv.membership.memberList();
+    const [stored, given] = [members, config.peers].map((list) =>
+      list
+        .map(({ name, address }) => `${name}=${address}`)
+        .sort()
+        .join(','),
+    );
+    if (network !== undefined) {
+      if (members.length === 0 || stored === given) return;
+      this.#logger.warn('"members" differs from the stored membership, which counts', {
+        stored,
+        given,
+      });
+    } else if (members.filter(({ role }) => role !== 'learner').length !== 1) {
+      throw new CommandError(`${directory} belongs to a cluster (${stored}): pass "members".`);
+    }
+  }
+}
+
+async function takeDirectory({ directory, config }: MemberPlan, defer: Defer): Promise<RealDisk> {
+  const disk = new RealDisk(directory);
+  await disk.makeDirectory('');
+  // Before the lock, which would overwrite a foreign file of its name.
+  checkMemberDirectory(directory);
+  const lock = await lockMemberDirectory(disk, directory, 'open');
+  defer(() => lock.release());
+  defer(() => disk.close());
+  checkMemberFile(directory, config, false);
+  return disk;
+}
+
+async function failureOf(run: () => Promise<void>): Promise<Failure | undefined> {
+  try {
+    await run();
+    return undefined;
+  } catch (cause) {
+    const error =
+      cause instanceof CommandError ? raftError('RAFT_DIRECTORY_UNUSABLE', cause.message) : cause;
+    return {
+      code: systemCode(error) ?? 'STORE_STOPPED',
+      message: error instanceof Error ? error.message : String(error),
+      retriable: error instanceof KeelsonError && error.retriable,
+      cause,
+    };
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * The in-memory form of `openStore`. Client and store share the caller's thread, and speak the
+ * native protocol, so limits and errors are those of a cluster. The build replaces this module
+ * with a bundle, because loading its hundreds of files would take longer than a unit test.
+ */
+import { checkFields } from '../../../base/arguments/check-fields';
+import { acceptPort, dialPort } from '../../../base/node/port-link';
+import { RealClock } from '../../../base/node/real-clock';
+import { nullLogger } from '../../../base/ports/logger';
+import type { Network } from '../../../base/ports/network';
+import { SeededRandom } from '../../../base/ports/random';
+import { MemoryEngine } from '../../../store/engine';
+import { openLocalStore } from '../../../store/replica';
+import { createKvClient, KvServer } from '../../../store/wire';
+import { COMMON_RULES, historyKeptMsOf, type CommonOptions } from './open-options';
+import { OpenedStore } from './opened-store';
+
+/** Opens an empty store. */
+export async function openInMemory(options: CommonOptions): Promise<OpenedStore> {
+  checkFields('openStore', options, COMMON_RULES);
+  const { requestTimeoutMs } = options;
+  const clock = new RealClock();
+  // It only draws ids, which is not worth loading node:crypto.
+  const random = new SeededRandom(String(Math.random()));
+  let fail: (error: unknown) => void = () => undefined;
+  const failed = new Promise((resolve) => (fail = resolve));
+  const local = await openLocalStore({
+    engine: new MemoryEngine(),
+    clock,
+    random: random.fork('store'),
+    historyKeptMs: historyKeptMsOf(options),
+    fail,
+  });
+  const { clusterId, memberId } = await local.kv.status();
+  const health = { hasLeader: () => true, onChange: () => () => undefined };
+  const server = new KvServer({ store: local.kv, clusterId, memberId, health, logger: nullLogger });
+  const network: Network = {
+    dial: (_address, _protocol, handler) =>
+      dialPort((port) => acceptPort(port, (link) => server.accept(link)), handler),
+    listen: () => Promise.reject(new Error('A client does not listen')),
+  };
+  const kv = createKvClient({ network, clock, random, endpoints: ['memory'], requestTimeoutMs });
+  const stop = (): Promise<void> => {
+    server.close();
+    return local.close();
+  };
+  return new OpenedStore({ clock, kv, cluster: kv, failed, stop });
+}

@@ -1,0 +1,63 @@
+/** The options of `openStore`, and the rules of those that every form takes. */
+import type { Rule } from '../../../base/arguments/check-fields';
+import type { NetworkOptions } from '../raft/create-network';
+import type { RaftLogger } from '../raft/options';
+
+/** What a store takes whether or not it has a directory. */
+export interface CommonOptions {
+  /** How long a request may take, elections included. Default 10 s. */
+  readonly requestTimeoutMs?: number | undefined;
+  /** How long old revisions are kept. Default 5 minutes; `Infinity` leaves it to `compact`. */
+  readonly historyKeptMs?: number | undefined;
+}
+
+/** Options of a durable store. With `members`, it is one member of a cluster. */
+export interface DurableOptions extends CommonOptions, NetworkOptions {
+  /** Holds the WAL and the state. It is created if missing, and locked. */
+  readonly directory: string;
+  /** This member's key in `members`. */
+  readonly id?: string | undefined;
+  /**
+   * `host:port` by id. At the first start these are the voters, and must be the same on all of
+   * them. Afterwards the stored membership counts.
+   */
+  readonly members?: Readonly<Record<string, string>> | undefined;
+  /** The cluster's name, which with TLS must be a DNS name of every certificate. Default `store`. */
+  readonly cluster?: string | undefined;
+  /** Of a cluster that `keelson snapshot restore` made. By default it follows from `cluster`. */
+  readonly clusterId?: string | undefined;
+  /** Adds this member to the running cluster of the other `members`, and waits until it votes. */
+  readonly join?: boolean | undefined;
+  /** Cancels the opening. It has no effect afterwards. */
+  readonly signal?: AbortSignal | undefined;
+  /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */
+  readonly profile?: 'default' | 'up' | 'fast' | undefined;
+  /** Above this size, writes that add data are rejected. Default 2 GiB. */
+  readonly quotaBytes?: number | undefined;
+  /** Keeps the cluster in its current storage format, so that an upgrade can be undone. */
+  readonly holdFormat?: boolean | undefined;
+  /** By default, warnings and errors go to stderr. */
+  readonly logger?: RaftLogger | undefined;
+}
+
+/** Options of `openStore`. Without `directory`, the store is in memory. */
+export type OpenStoreOptions = CommonOptions | DurableOptions;
+
+/** A duration or a size. */
+export const POSITIVE: Rule = {
+  expected: 'a positive number',
+  accepts: (value) => typeof value === 'number' && value > 0,
+};
+
+/** The rules of {@link CommonOptions}. */
+export const COMMON_RULES: Readonly<Record<keyof CommonOptions, Rule>> = {
+  requestTimeoutMs: POSITIVE,
+  historyKeptMs: POSITIVE,
+};
+
+const HISTORY_KEPT_MS = 5 * 60_000;
+
+/** The retention as a store takes it, where 0 keeps all. */
+export function historyKeptMsOf({ historyKeptMs = HISTORY_KEPT_MS }: CommonOptions): number {
+  return historyKeptMs === Infinity ? 0 : historyKeptMs;
+}

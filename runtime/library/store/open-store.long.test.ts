@@ -1,0 +1,178 @@
+/** `openStore` in processes that are killed or blocked, over TLS, and with snapshots. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import t, { type Test } from 'tap';
+import { createAuthority, issueCertificate } from '../../../base/node';
+import { builtPath, packageRoot } from '../../../base/node/package-info';
+import { kvConformance } from '../../../store/kv-conformance';
+import { connectStore, openStore } from '../../store-entry';
+import { readMemberFile } from '../../data-dir/member-file';
+import type { DurableOptions } from './open-options';
+import { freeMembers, memberOptions } from './test-support';
+
+/** Evaluates each message with `store` in scope, and sends the result back. */
+const SERVICE = `
+  const opened = require('keelson/store').openStore(JSON.parse(process.argv[1]));
+  process.on('disconnect', () => process.exit());
+  process.on('message', async (code) => {
+    const store = await opened;
+    await store.ready();
+    process.send({ value: await eval('(async () => ' + code + ')()') });
+  });`;
+
+function startService(t: Test, options: DurableOptions) {
+  const args = ['-e', SERVICE, JSON.stringify({ ...options, logger: undefined })];
+  const child = spawn(process.execPath, args, {
+    cwd: packageRoot(),
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+  const exited = once(child, 'exit');
+  const kill = async () => {
+    child.kill('SIGKILL');
+    await exited;
+  };
+  t.teardown(kill);
+  const ask = async <T>(code: string): Promise<T> => {
+    child.send(code);
+    const died = exited.then(() => Promise.reject(new Error(`exited during ${code}`)));
+    const [{ value }] = (await Promise.race([once(child, 'message'), died])) as [{ value: T }];
+    return value;
+  };
+  return { ask, kill, pid: child.pid };
+}
+
+const keelson = (...args: string[]) =>
+  promisify(execFile)(process.execPath, [builtPath('bin/keelson.ts'), ...args]);
+
+t.test('in a directory, it passes the conformance suite', async (t) => {
+  const root = t.testdir();
+  let count = 0;
+  await kvConformance(t, async () => {
+    const kv = await openStore({ directory: join(root, String(++count)) });
+    return { kv, close: () => kv.close() };
+  });
+});
+
+t.test('as a member, it passes the conformance suite', async (t) => {
+  const root = t.testdir();
+  let count = 0;
+  await kvConformance(t, async () => {
+    const [members, parent] = [await freeMembers('a', 'b', 'c'), join(root, String(++count))];
+    const open = (id: string) => openStore(memberOptions(parent, id, members));
+    const stores = await Promise.all([open('a'), open('b'), open('c')]);
+    await stores[0].ready();
+    const close = async () => void (await Promise.all(stores.map((store) => store.close())));
+    return { kv: stores[0], close };
+  });
+});
+
+t.test('a directory opens no port, and its writes survive SIGKILL', async (t) => {
+  const directory = t.testdir();
+  const service = startService(t, { directory });
+  await service.ask('store.status()');
+  await t.rejects(openStore({ directory }), new RegExp(`locked by .*process ${service.pid}`));
+  if (process.platform === 'linux') {
+    const proc = `/proc/${service.pid}`;
+    const files = readdirSync(`${proc}/fd`).map((fd) => readlinkSync(`${proc}/fd/${fd}`));
+    const inodes = readFileSync(`${proc}/net/tcp`, 'utf8')
+      .concat(readFileSync(`${proc}/net/tcp6`, 'utf8'))
+      .split('\n')
+      .map((line) => line.trim().split(/ +/)[9]);
+    t.same(
+      inodes.filter((inode) => files.includes(`socket:[${inode}]`)),
+      [],
+    );
+  }
+  await service.ask("Promise.all(Array.from({ length: 500 }, (_, i) => store.put('/' + i, '')))");
+  await service.kill();
+  await using store = await openStore({ directory });
+  t.equal((await store.count({ prefix: '/' })).count, 500);
+});
+
+t.test(
+  'a blocked leader keeps its term but not its lock, and a killed one is replaced',
+  async (t) => {
+    const [root, members] = [t.testdir(), await freeMembers('a', 'b', 'c')];
+    const start = (id: string) => ({ id, ...startService(t, memberOptions(root, id, members)) });
+    const services = Object.keys(members).map(start);
+    const statuses = () =>
+      Promise.all(services.map(({ ask }) => ask<{ role: string; term: number }>('store.status()')));
+    const before = await statuses();
+    const leader = services.find((_, i) => before[i]?.role === 'leader')!;
+    const follower = services.find((each) => each !== leader)!;
+
+    await leader.ask("void (globalThis.lock = await store.lock('short', { ttlSeconds: 3 }))");
+    await leader.ask("void (await store.lock('long', { ttlSeconds: 60 }))");
+    // At least six election timeouts, and until the follower has had its answer.
+    const done = join(root, 'done');
+    const blocked = leader.ask(`{
+    const end = Date.now() + 6000;
+    while (Date.now() < end || !require('fs').existsSync(${JSON.stringify(done)})) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    }
+  }`);
+    await follower.ask("void (await store.lock('short'))");
+    t.equal(await follower.ask("store.tryLock('long')"), undefined);
+    await follower.ask(`require('fs').writeFileSync(${JSON.stringify(done)}, '')`);
+    await blocked;
+    t.same(
+      (await statuses()).map(({ term }) => term),
+      before.map(({ term }) => term),
+    );
+    t.equal(await leader.ask('lock.signal.aborted'), true);
+
+    await leader.ask("void (await store.election('e').campaign('old', { ttlSeconds: 5 }))");
+    await follower.ask(
+      "void (globalThis.events = store.watch('key', { startRevision: 1 }).events())",
+    );
+    await leader.ask("store.put('key', 'before')");
+    await leader.kill();
+    await follower.ask("void (await store.election('e').campaign('new'))");
+    const restarted = start(leader.id);
+    t.equal(await restarted.ask("String((await store.election('e').leader()).value)"), 'new');
+    await restarted.ask("store.put('key', 'after')");
+    const next = 'String((await events.next()).value.keyValue.value)';
+    t.same(await follower.ask(`[${next}, ${next}]`), ['before', 'after']);
+  },
+);
+
+t.test('over TLS, a member joins, and a snapshot is saved, restored and opened', async (t) => {
+  const validity = { validDays: 1, nowMs: Date.now() };
+  const ca = await createAuthority({ commonName: 'test', ...validity });
+  const issue = async (name: string) => {
+    const { certificate: cert, key } = await issueCertificate(ca, {
+      ...validity,
+      commonName: name,
+      organizations: [],
+      dnsNames: [name, 'store'],
+      ipAddresses: [],
+      usages: ['server', 'client'],
+    });
+    return { ca: ca.certificate, cert, key };
+  };
+  const root = t.testdir(await issue('client'));
+  const { a: address = '', b = '' } = await freeMembers('a', 'b');
+  await using first = await openStore({
+    ...memberOptions(root, 'a', { a: address }),
+    tls: await issue('a'),
+  });
+  await first.put('key', 'saved');
+  const joining = memberOptions(root, 'b', { a: address, b });
+  await using second = await openStore({ ...joining, join: true, tls: await issue('b') });
+  t.equal((await second.get('key')).keyValue?.value.toString(), 'saved');
+
+  const files = { ca: join(root, 'ca'), cert: join(root, 'cert'), key: join(root, 'key') };
+  await using client = connectStore({ ...files, endpoints: [b], peerName: 'store' });
+  t.equal((await client.count({ prefix: 'k' })).count, 1);
+  const flags = Object.entries(files).map(([name, path]) => `--${name}=${path}`);
+  const snapshot = join(root, 'snapshot');
+  await keelson('snapshot', 'save', snapshot, `--endpoints=${b}`, '--peer-name=store', ...flags);
+  await keelson('snapshot', 'restore', snapshot, `--data-dir=${root}/restored`, '--replicas=1');
+  const directory = join(root, 'restored', 'replica-1');
+  const { clusterId } = readMemberFile(directory) as { clusterId: string };
+  await using restored = await openStore({ directory, id: 'replica-1', clusterId });
+  t.equal((await restored.get('key')).keyValue?.value.toString(), 'saved');
+});

@@ -1,0 +1,208 @@
+/** `openStore` in this process. Killed and blocked processes are in the long test. */
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Worker } from 'node:worker_threads';
+import t from 'tap';
+import { builtPath, packageRoot } from '../../../base/node/package-info';
+import { nullLogger } from '../../../base/ports/logger';
+import { kvConformance } from '../../../store/kv-conformance';
+import {
+  connectStore,
+  isStoreError,
+  openStore,
+  type OpenedStore,
+  type Revision,
+} from '../../store-entry';
+import { freeMembers, memberOptions } from './test-support';
+
+const run = promisify(execFile);
+
+async function valueOf(store: Pick<OpenedStore, 'get'>, key: string) {
+  return (await store.get(key)).keyValue?.value.toString();
+}
+
+t.test('in memory, it passes the conformance suite', async (t) => {
+  await kvConformance(t, async () => {
+    const kv = await openStore();
+    return { kv, close: () => kv.close() };
+  });
+});
+
+t.test('stores in memory are independent, and have locks and elections', async (t) => {
+  await using one = await openStore();
+  await using other = await openStore({ historyKeptMs: Infinity });
+  await one.put('key', 'one');
+  t.equal(await valueOf(other, 'key'), undefined);
+  t.ok(
+    isStoreError(
+      await one.get('key', { revision: 99 as Revision }).catch((error: unknown) => error),
+    ),
+  );
+
+  const lock = await one.lock('lock');
+  t.equal(await one.tryLock('lock'), undefined);
+  const next = one.lock('lock');
+  await lock.release();
+  t.ok((await next).fencingRevision > lock.fencingRevision);
+  await one.election('election').campaign('me');
+  t.equal((await one.election('election').leader())?.value.toString(), 'me');
+  t.match(await one.endpointStatus(), [{ reachable: true }]);
+
+  // Polling must let the lease's timer run.
+  await one.put('leased', '', { leaseId: (await one.grantLease(1)).leaseId });
+  while ((await valueOf(one, 'leased')) !== undefined);
+
+  await one.close();
+  await one.ended;
+  t.ok((await next).signal.aborted);
+  await t.rejects(one.get('key'), { code: 'STORE_STOPPED' });
+  await t.rejects(one.ready(), { code: 'STORE_STOPPED' });
+});
+
+t.test('bad options are rejected by name', async (t) => {
+  const directory = join(t.testdir(), 'never');
+  const members = { a: '127.0.0.1:1' };
+  const cases = [
+    ['data', /expected an object of options/],
+    [{ dir: directory }, /unknown option "dir"/],
+    [{ directory: undefined }, /"directory" must be a non-empty string/],
+    [{ id: 'a', members }, /"directory" must be/],
+    [{ historyKeptMs: '5m' }, /"historyKeptMs" must be a positive number/],
+    [{ directory, id: 'a' }, /"id" requires "members"/],
+    [{ directory, members: undefined }, /"members" must be/],
+    [{ directory, members }, /"id" must be/],
+    [{ directory, id: 'b', members }, /must include the id "b"/],
+    [{ directory, id: 'a', members, join: true }, /must name a member to join/],
+    [{ directory, id: 'a', members: { a: '192.0.2.1:1' } }, /not a loopback address/],
+    [{ directory, id: 'a', members, tls: { ca: '', cert: '', key: '' } }, /"tls.ca" must be/],
+  ] as const;
+  for (const [options, message] of cases) {
+    await t.rejects(openStore(options as never), { name: 'TypeError', message });
+  }
+  const reason = new Error('too late');
+  await t.rejects(openStore({ directory, signal: AbortSignal.abort(reason) }), reason);
+  t.same(readdirSync(t.testdirName), []);
+});
+
+t.test('a directory has one opener, keeps its data, and passes keelson verify', async (t) => {
+  const directory = join(t.testdir(), 'new', 'store');
+  const first = await openStore({ directory });
+  await first.put('key', 'kept');
+  await first.lock('lock');
+  const locked = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /is locked by .*process \d+/ };
+  await t.rejects(openStore({ directory }), locked);
+  await first.close();
+  await run(process.execPath, [builtPath('bin/keelson.ts'), 'verify', directory]);
+
+  const members = await freeMembers('a');
+  await t.rejects(openStore({ directory, id: 'a', members }), /belongs to local of cluster/);
+  await using second = await openStore({ directory });
+  t.equal(await valueOf(second, 'key'), 'kept');
+  t.ok(await second.tryLock('lock'), 'closing released the lock');
+});
+
+t.test('the end of its thread reaches the program, which can open it again', async (t) => {
+  const directory = t.testdir();
+  const errors: string[] = [];
+  const logger = { ...nullLogger, error: (message: string) => errors.push(message) };
+  const started = once(process, 'worker');
+  await using store = await openStore({ directory, logger });
+  await store.put('key', 'kept');
+  const [worker] = (await started) as [Worker];
+  await worker.terminate();
+  const stopped = { code: 'STORE_STOPPED', retriable: false, message: /^The store has stopped/ };
+  await t.rejects(store.ended, stopped);
+  await t.rejects(store.get('key'), stopped);
+  t.same(errors, ['the store has stopped']);
+  await using again = await openStore({ directory });
+  t.equal(await valueOf(again, 'key'), 'kept');
+});
+
+t.test('a directory with foreign files is left as it is', async (t) => {
+  const directory = t.testdir({ lock: 'mine', 'notes.txt': '' });
+  await t.rejects(openStore({ directory }), /is not a member directory/);
+  t.same(readdirSync(directory), ['lock', 'notes.txt']);
+  t.equal(readFileSync(join(directory, 'lock'), 'utf8'), 'mine');
+});
+
+t.test('three members share a store, and one that lost its disk is replaced', async (t) => {
+  const root = t.testdir();
+  const { d: spare = '', ...members } = await freeMembers('a', 'b', 'c', 'd');
+  const open = (id: string) => openStore(memberOptions(root, id, members));
+  await using a = await open('a');
+  await t.rejects(a.ready({ signal: AbortSignal.timeout(50) }), { name: 'TimeoutError' });
+  await using b = await open('b');
+  await using c = await open('c');
+  await Promise.all([a.ready(), b.ready(), c.ready()]);
+  await a.put('key', 'shared');
+  t.equal(await valueOf(c, 'key'), 'shared');
+  t.equal((await b.status()).name, 'b');
+  t.equal((await b.endpointStatus()).filter(({ reachable }) => reachable).length, 3);
+  await using outside = connectStore({
+    endpoints: Object.values(members),
+    insecurePlaintext: true,
+  });
+  t.equal(await valueOf(outside, 'key'), 'shared');
+
+  await c.lock('lock');
+  t.equal(await a.tryLock('lock'), undefined);
+  const { memberId, clusterId } = await c.status();
+  await c.close();
+  t.ok(await a.tryLock('lock'));
+  const { directory } = memberOptions(root, 'c', members);
+  await t.rejects(openStore({ directory, id: 'c', clusterId }), /belongs to a cluster/);
+  const renamed = { ...memberOptions(root, 'c', members), cluster: 'other' };
+  await t.rejects(openStore(renamed), /belongs to c of cluster/);
+
+  rmSync(directory, { recursive: true });
+  await t.rejects(open('c'), /The cluster rejects c, because .* is empty or an old copy/);
+  await a.memberRemove(memberId);
+  const joining = { a: members['a'] ?? '', b: members['b'] ?? '', d: spare };
+  await using d = await openStore({ ...memberOptions(root, 'd', joining), join: true });
+  t.equal(await valueOf(d, 'key'), 'shared');
+  const roles = (await d.memberList()).members.map(({ name, role }) => `${name} ${role}`);
+  t.same(roles.sort(), ['a voter', 'b voter', 'd voter']);
+
+  const errors: string[] = [];
+  const logger = { ...nullLogger, warn: (message: string) => errors.push(message) };
+  await b.close();
+  await using stale = await openStore({ ...memberOptions(root, 'b', members), logger });
+  t.match(errors, [/"members" differs from the stored membership/]);
+
+  const lock = await stale.lock('another lock');
+  const watched = stale.watch('key').events()[Symbol.asyncIterator]().next();
+  const removed = { code: 'STORE_MEMBER_REMOVED', retriable: false };
+  const watchFails = t.rejects(watched, removed, 'a watch does not just end');
+  await d.memberRemove((await stale.status()).memberId);
+  await t.rejects(stale.ended, removed);
+  await watchFails;
+  await t.rejects(stale.put('key', ''), removed);
+  t.match(lock.signal.reason, removed);
+});
+
+t.test('a program exits after close, as CommonJS or as a module', async (t) => {
+  const program = `
+    const startedMs = performance.now(), cpu = process.cpuUsage();
+    const { openStore } = LOAD;
+    const memory = await openStore();
+    const { user, system } = process.cpuUsage(cpu);
+    console.log(Math.round(performance.now() - startedMs), 'ms,', (user + system) / 1000, 'ms CPU');
+    for (const store of [memory, await openStore({ directory: process.argv[1] })]) {
+      await store.lock('lock');
+      await store.close();
+    }`;
+  const programs = {
+    commonjs: `(async () => { ${program.replace('LOAD', "require('keelson/store')")} })()`,
+    module: program.replace('LOAD', "await import('keelson/store')"),
+  };
+  const directory = t.testdir();
+  for (const [type, code] of Object.entries(programs)) {
+    const args = [`--input-type=${type}`, '-e', code, directory];
+    const { stdout } = await run(process.execPath, args, { cwd: packageRoot() });
+    t.match(stdout, /ms CPU/);
+    t.comment(`${type}: the store in memory loaded and opened in ${stdout.trim()}`);
+  }
+});

@@ -1,0 +1,19 @@
+/** Opens a store inside the calling process. Each form loads only its own code. */
+import { isOptions } from '../../../base/arguments/check-fields';
+import type * as Member from './member/open-member';
+import type * as InMemory from './open-in-memory';
+import { COMMON_RULES, type DurableOptions, type OpenStoreOptions } from './open-options';
+import type { OpenedStore } from './opened-store';
+
+/**
+ * A store in this process, with the client of `connectStore`: in memory, durable in a `directory`,
+ * or replicated among `members`. It does not wait for a quorum; `ready` does. Close it when done,
+ * or declare it with `await using`.
+ */
+export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedStore> {
+  // Even an undefined `directory`, as from a variable that is not set, must not mean memory.
+  if (isOptions(options) && Object.keys(options).every((name) => name in COMMON_RULES)) {
+    return (require('./open-in-memory') as typeof InMemory).openInMemory(options);
+  }
+  return (require('./member/open-member') as typeof Member).openMember(options as DurableOptions);
+}

@@ -1,0 +1,89 @@
+/** The client of a store that runs in this process, which it owns. */
+import { delay, type Clock } from '../../../base/ports/clock';
+import { KeelsonError } from '../../../base/error';
+import { isStoreError, type StoreError } from '../../../store';
+import { StoreClient, type RequestOptions } from '../../../store/client';
+import type { AbortableKvClient } from '../../../store/wire';
+
+/** Without a quorum no lease can be revoked, and `close` must not wait for one. */
+const REVOKE_MS = 2_000;
+const RETRY_MS = 100;
+
+/** A running store, and the ways to reach it. */
+export interface RunningStore {
+  readonly clock: Clock;
+  /** Connected to this process's own store. */
+  readonly kv: AbortableKvClient;
+  /** Connects to any member. */
+  readonly cluster: AbortableKvClient;
+  /** Resolves with the cause if the store stops by itself. */
+  readonly failed: Promise<unknown>;
+  /** Releases all that the store holds, also after a failure. It is called once. */
+  stop(): Promise<void>;
+}
+
+/** What `openStore` resolves with. */
+export class OpenedStore extends StoreClient {
+  /**
+   * Resolves after `close`. If the store fails or is removed from its cluster, it rejects once the
+   * directory is released. Calls and watches then throw the same error, so it may be ignored.
+   */
+  readonly ended: Promise<void>;
+  readonly #running: RunningStore;
+  #end: (failure?: StoreError) => void = () => undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(running: RunningStore) {
+    const { kv, cluster, clock } = running;
+    super(kv, clock, cluster);
+    this.#running = running;
+    const ending = new Promise<StoreError | undefined>((resolve) => (this.#end = resolve));
+    this.ended = ending.then(async (failure) => {
+      kv.close(failure);
+      cluster.close(failure);
+      await running.stop();
+      if (failure !== undefined) throw failure;
+    });
+    this.ended.catch(() => undefined);
+    void running.failed.then((cause) => this.#end(toFailure(cause)));
+  }
+
+  /** Waits, without a time limit, until the cluster has a quorum and this member has caught up. */
+  async ready(options?: RequestOptions): Promise<void> {
+    for (;;) {
+      try {
+        await this.currentRevision(options);
+        return;
+      } catch (error) {
+        if (this.#closing !== undefined || !isStoreError(error) || !error.retriable) throw error;
+      }
+      await delay(this.#running.clock, RETRY_MS);
+    }
+  }
+
+  /** Releases this client's leases and locks, hands leadership over, and stops the store. */
+  // eslint-disable-next-line @typescript-eslint/no-misused-promises -- it works unawaited too
+  override close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  override [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    const revoked = new AbortController();
+    const limit = delay(this.#running.clock, REVOKE_MS, revoked.signal);
+    await Promise.race([super[Symbol.asyncDispose](), limit]);
+    revoked.abort();
+    this.#end();
+    await Promise.allSettled([this.ended]);
+  }
+}
+
+/** Never retriable: a retry loop would spin on a store that does not come back. */
+function toFailure(cause: unknown): StoreError {
+  const code = isStoreError(cause) ? cause.code : 'STORE_STOPPED';
+  const message = `The store has stopped: ${cause instanceof Error ? cause.message : String(cause)}`;
+  return new KeelsonError(code, message, { retriable: false, cause });
+}
