@@ -106,15 +106,14 @@ async function failures(t: Test, kv: TxnKv): Promise<void> {
     ['STORE_FUTURE_REVISION', at(5)],
   ] as const) {
     const txn = { compare: [], success: [{ ...read, revision }], failure: [] };
-    for (const failing of [
+    const requests = [
       kv.get(utf8('a'), { revision }),
       kv.list(ALL, { revision }),
       kv.count(ALL, { revision }),
       kv.compact(revision),
       kv.txn(txn),
-    ]) {
-      await t.rejects(failing, { code, details });
-    }
+    ];
+    await Promise.all(requests.map((failing) => t.rejects(failing, { code, details })));
   }
 }
 
