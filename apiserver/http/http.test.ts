@@ -1,18 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
-import { nullLogger } from '../../base/ports/logger';
 import { MetricsRegistry } from '../../base/metrics';
 import { readApiFile } from '../../base/node';
-import { loadBuiltinTypes } from '../schema';
+import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { loadBuiltinTypes } from '../schema';
+import { startTestApi } from '../test-support/test-api';
 import { readObject } from './encoding/body';
+import { isPretty, negotiate, PLAIN } from './encoding/negotiate';
+import { Warnings } from './encoding/warnings';
 import { compressed } from './filters/compress';
 import { RequestMeter } from './filters/measure';
 import { apiMetrics } from './filters/metrics';
-import { isPretty, negotiate, PLAIN } from './encoding/negotiate';
 import type { RequestContext } from './request-context';
 import { isLongRunning, requestInfoOf } from './request-info';
-import { Warnings } from './encoding/warnings';
 
 const infoOf = (method: string, url: string): ReturnType<typeof requestInfoOf> => {
   const [path = '', query = ''] = url.split('?');
@@ -170,3 +171,19 @@ t.test(
     t.pass('nobody reads, and the source has ended');
   },
 );
+
+t.test('/statusz and /flagz are text, or an object if its kind is requested', async (t) => {
+  const api = await startTestApi(t, { flags: { listen: '127.0.0.1:6443' } });
+  const as = (kind: string) => ({
+    accept: `application/json;g=config.k8s.io;v=v1beta1;as=${kind}`,
+  });
+  t.match((await api.get('/statusz', { accept: '*/*' })).text, /^Paths: \/flagz \/healthz /m);
+  t.match((await api.get('/flagz', { accept: 'application/json, */*' })).text, /^listen=127/m);
+  t.match((await api.get('/statusz', as('Statusz'))).json, {
+    apiVersion: 'config.k8s.io/v1beta1',
+    emulationVersion: '1.36',
+    uptimeSeconds: 0,
+  });
+  t.match((await api.get('/flagz', as('Flagz'))).json, { flags: { listen: '127.0.0.1:6443' } });
+  t.equal((await api.get('/flagz', as('Statusz'))).status, 406);
+});

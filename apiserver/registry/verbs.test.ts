@@ -1,7 +1,11 @@
-/** Responses of the generic verbs where a kind has a rule of its own. */
+/** Responses of the generic verbs in special cases. */
 import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import type { Status } from '../machinery/status';
 import { startTestApi } from '../test-support/test-api';
 import { testPki } from '../test-support/test-server';
+
+// Responses of the generic verbs where a kind has a rule of its own.
 
 const CORE = '/api/v1/namespaces/default';
 const metadata = { name: 'a' };
@@ -103,4 +107,103 @@ t.test('verbs', async (t) => {
     const node = { metadata, status: { declaredFeatures: ['B', 'A'] } };
     t.match((await api.post('/api/v1/nodes', node)).json.message, 'must be sorted alphabetically');
   });
+});
+
+// The kind and group in the details of errors. The expected values are kube-apiserver's.
+
+t.test('an error names the kind or resource that Kubernetes names (K39)', async (t) => {
+  const api = await startTestApi(t);
+  const metadata = { name: 'a' };
+  const events = '/apis/events.k8s.io/v1/namespaces/default/events';
+  const controllers = '/api/v1/namespaces/default/replicationcontrollers';
+  const event = {
+    ...{ metadata, eventTime: '2020-01-01T00:00:00.000000Z', type: 'Normal', reason: 'a' },
+    ...{ action: 'a', reportingController: 'a', reportingInstance: 'a' },
+  };
+  const spec = { containers: [{ name: 'c', image: 'i' }] };
+  await api.post(events, event);
+  await api.post('/api/v1/namespaces', { metadata });
+  await api.post(controllers, {
+    metadata,
+    spec: { template: { metadata: { labels: { a: 'b' } }, spec } },
+  });
+  const otherUid = { preconditions: { uid: 'x' } };
+  const responses = [
+    await api.post(events, event),
+    await api.delete(`${events}/b`),
+    await api.delete(`${events}/a`, otherUid),
+    await api.delete('/api/v1/namespaces/a', otherUid),
+    await api.patch(`${controllers}/a/scale`, 'merge', { metadata: { uid: 'x' } }),
+  ];
+  t.strictSame(
+    responses.map(({ status, text }) => [status, (JSON.parse(text) as Status).details]),
+    [
+      [409, { name: 'a', group: 'events.k8s.io', kind: 'events' }],
+      [404, { name: 'b', group: 'events.k8s.io', kind: 'events' }],
+      [409, { name: 'a', kind: 'Event' }],
+      [409, { name: 'a', kind: 'namespaces' }],
+      [409, { name: 'a', kind: 'replicationcontrollers/scale' }],
+    ],
+  );
+});
+
+// Objects that an earlier release stored, and that today's rules reject, stay manageable.
+
+const template = {
+  metadata: { labels: { app: 'a' } },
+  spec: { containers: [{ name: 'c', image: 'i' }] },
+};
+
+const stored = [
+  {
+    key: 'persistentvolumeclaims',
+    path: '/api/v1/namespaces/default/persistentvolumeclaims',
+    object: { apiVersion: 'v1', kind: 'PersistentVolumeClaim', spec: {} },
+    worse: { spec: { volumeMode: 'Other' } },
+  },
+  {
+    // Its name has a dot, and it lacks every default.
+    key: 'statefulsets',
+    path: '/apis/apps/v1/namespaces/default/statefulsets',
+    object: {
+      apiVersion: 'apps/v1',
+      kind: 'StatefulSet',
+      spec: { selector: { matchLabels: { app: 'a' } }, template },
+    },
+    worse: { spec: { serviceName: 'immutable' } },
+  },
+  {
+    key: 'ingress',
+    path: '/apis/networking.k8s.io/v1/namespaces/default/ingresses',
+    object: {
+      apiVersion: 'networking.k8s.io/v1',
+      kind: 'Ingress',
+      spec: { rules: [{ host: 'Bad' }] },
+    },
+    worse: { spec: { rules: [{ host: 'Worse' }] } },
+  },
+];
+
+t.test('an invalid stored object can be labelled, finalized and deleted', async (t) => {
+  const api = await startTestApi(t);
+  for (const { key, path, object, worse } of stored) {
+    const url = `${path}/old.one`;
+    const created = await api.post(path, { ...object, metadata: { name: 'old.one' } });
+    t.equal(created.status, 422, `${key}: rejected as a new object`);
+    const finalizers = ['example.com/hold', 'unqualified'];
+    const metadata = { name: 'old.one', namespace: 'default', uid: 'u', generation: 1, finalizers };
+    const value = utf8(JSON.stringify({ ...object, metadata }));
+    await api.kv.commit([{ key: utf8(`/registry/${key}/default/old.one`), value }]);
+
+    const labelled = await api.patch(url, 'merge', { metadata: { labels: { a: 'b' } } });
+    t.match(labelled.json, { metadata: { labels: { a: 'b' }, generation: 1 } });
+    t.equal((await api.put(url, labelled.json)).status, 200);
+    t.equal((await api.patch(url, 'merge', worse)).status, 422, 'a new error is rejected');
+    t.equal((await api.delete(url)).status, 200);
+    for (const finalizer of finalizers) {
+      const removal = [{ op: 'remove', path: '/metadata/finalizers/0' }];
+      t.equal((await api.patch(url, 'json', removal)).status, 200, `removes ${finalizer}`);
+    }
+    t.equal((await api.get(url)).status, 404);
+  }
 });

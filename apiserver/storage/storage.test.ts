@@ -1,13 +1,17 @@
 /** Tests `KvStorage` on a model of the store: the conformance suite, and uncached behavior. */
+import fc from 'fast-check';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
-import { conformReads, conformWatches, conformWrites } from './conformance/index';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import type { Json } from '../machinery/object';
+import { isApiError } from '../machinery/status';
 import { listing, pathsOf, pod, POD_FIELDS, selecting, type Subject } from './conformance/harness';
+import { conformReads, conformWatches, conformWrites } from './conformance/index';
+import { decodeContinueToken, encodeContinueToken } from './continue-token';
 import { KvStorage } from './kv-storage';
 import { decodeStored } from './object-codec';
 import { ObjectLeases } from './object-lease';
 import { joinBytes, SharedParts } from './shared-bytes';
-import { ManualClock } from '../../base/test-support/manual-clock';
 import { ModelKv } from './test-support/model-kv';
 
 function make(): Promise<Subject> {
@@ -90,5 +94,41 @@ t.test('identical managed fields are stored once (K54)', (t) => {
   t.match(parsed, { metadata: { name: 'one', managedFields: [Object, { fieldsV1: Object }] } });
   t.same([kept.isStoredAs(one), kept.isStoredAs(two)], [true, false]);
   t.equal(kept.jsonLength, kept.json.length);
+  t.end();
+});
+
+// Handcrafted continue tokens are either decoded faithfully or rejected with a 400 (K12).
+
+t.test('a token stays within the prefix of its list, or is rejected (K12)', (t) => {
+  const part = fc.constantFrom('a', 'b\0', '..', '.', '', '/', '%2e%2e', '\\', '\ud800');
+  const start = fc.array(part, { maxLength: 4 }).map((parts) => parts.join('/'));
+  const odd = fc.constantFrom<Json>(null, -2, 0, 1.5, 1e300, '1', [], {});
+  const value = fc.record({
+    v: fc.oneof({ weight: 9, arbitrary: fc.constant<Json>('meta.k8s.io/v1') }, odd),
+    rv: fc.oneof({ weight: 9, arbitrary: fc.constantFrom<Json>(-1, 1, 7) }, odd),
+    start: fc.oneof({ weight: 9, arbitrary: start }, odd),
+  });
+  const made = fc.oneof(value, odd).map((each) => Buffer.from(JSON.stringify(each)));
+  const bytes = fc.uint8Array().map((each) => Buffer.from(each));
+  const token = fc.oneof(
+    { weight: 9, arbitrary: made.map((each) => each.toString('base64url')) },
+    bytes.map((each) => each.toString('base64url')),
+    fc.string(),
+  );
+  let read = 0;
+  fc.assert(
+    fc.property(token, (text) => {
+      try {
+        const position = decodeContinueToken(text);
+        read++;
+        const again = decodeContinueToken(encodeContinueToken(position));
+        return again.start === position.start && !position.start.split('/').includes('..');
+      } catch (error) {
+        return isApiError(error, 'BadRequest');
+      }
+    }),
+    { numRuns: 3_000 },
+  );
+  t.ok(read > 100, `${String(read)} tokens were read`);
   t.end();
 });

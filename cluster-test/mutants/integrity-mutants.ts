@@ -13,7 +13,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
         new: `refusedByAlarms([], command)`,
       },
     ],
-    killers: [test('store/state/alarms')],
+    killers: [test('store/state/tables')],
   },
   {
     name: 'a member goes on with another state than the majority',

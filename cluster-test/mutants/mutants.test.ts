@@ -1,5 +1,5 @@
 /** Checks that every patch still applies, so that a stale mutant does not go unnoticed. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../base/node/package-info';
@@ -20,6 +20,15 @@ t.test('every patch applies, once', (t) => {
     t.ok(patches.length > 0 && killers.length > 0, `${name}: changes something, for somebody`);
   }
   t.equal(new Set(MUTANTS.map(({ name }) => name)).size, MUTANTS.length, 'names are unique');
+  t.end();
+});
+
+t.test('every killer exists, since a missing file would fail and so count as a kill', (t) => {
+  const killers = MUTANTS.flatMap((mutant) => mutant.killers);
+  t.strictSame(
+    killers.filter((killer) => killer.kind === 'test' && !existsSync(join(root, killer.file))),
+    [],
+  );
   t.end();
 });
 

@@ -3,7 +3,7 @@ import { cluster, sim, test, type Mutant } from './mutant';
 
 const READS = test('raft/core/read-index');
 const SCRIPTS = test('raft/core/scripts');
-const LEASE_READS = test('raft/node/lease-reads');
+const LEASE_READS = test('raft/node/stall');
 const LEASE_READ = test('store/replica/lease-read');
 
 /** Mutants of ReadIndex and lease reads. */

@@ -1,7 +1,10 @@
-/** Quiet heartbeats, and campaigns after a closed connection. */
+/** When members campaign and send heartbeats. */
 import t from 'tap';
-import { memberId, type CoreNetwork } from '../test-support';
+import { CoreNetwork, memberId, memberIds } from '../test-support';
 import { elected, ELECTION_TICKS } from '../test-support/clusters';
+import { RAFT_UP } from './config';
+
+// Quiet heartbeats, and campaigns after a closed connection.
 
 const [ONE, TWO, THREE] = [memberId(1), memberId(2), memberId(3)];
 const PACED = { quietHeartbeatTicks: 25 };
@@ -123,5 +126,60 @@ t.test('a follower that promised not to vote does not campaign after a disconnec
   const network = elected(3, { readMode: 'lease' });
   network.member(TWO).node.reportDisconnected(ONE);
   t.match(network.status(TWO), { role: 'follower', leaderId: ONE });
+  t.end();
+});
+
+// The first election after startup, which does not wait for an election timeout.
+
+t.test('a new or restarted cluster elects without waiting for a timeout', (t) => {
+  const network = new CoreNetwork({ ids: memberIds(3), settings: RAFT_UP });
+  const elect = (): number => network.tickUntil(() => network.leaderId !== undefined);
+  network.crash(THREE);
+  network.tickAll();
+  t.equal(network.leaderId, ONE, 'the first one that is there begins');
+  network.restart(THREE);
+  network.propose(ONE, 'a');
+  network.tickAll(RAFT_UP.heartbeatTicks);
+
+  for (const id of memberIds(3)) network.crash(id);
+  for (const id of [TWO, THREE]) network.restart(id);
+  t.ok(elect() <= 4 * RAFT_UP.heartbeatTicks, 'again after a restart');
+  t.equal(network.leaderId, TWO, 'or the next one, if that is not there');
+
+  const { term } = network.status(TWO);
+  network.restart(ONE);
+  network.tickAll(2 * RAFT_UP.electionTimeoutTicks);
+  t.same([network.leaderId, network.status(TWO).term], [TWO, term], 'who comes late follows');
+  network.crash(TWO);
+  const ticks = elect();
+  t.ok(ticks >= RAFT_UP.electionTimeoutTicks, `who had a leader waits: ${ticks} ticks`);
+  t.end();
+});
+
+t.test('a member that starts alone soon falls back to the normal campaign rate', (t) => {
+  const { electionTimeoutTicks, heartbeatTicks } = RAFT_UP;
+  const network = new CoreNetwork({ ids: memberIds(3), settings: RAFT_UP });
+  for (const id of [TWO, THREE]) network.crash(id);
+  const campaigns = (ticks: number): number => {
+    const before = network.sent.length;
+    network.tick(ONE, ticks);
+    return network.sent.slice(before).filter(({ kind, to }) => kind === 'preVote' && to === TWO)
+      .length;
+  };
+  t.ok(campaigns(4 * electionTimeoutTicks) > (2 * electionTimeoutTicks) / heartbeatTicks, 'often');
+  const later = campaigns(100 * electionTimeoutTicks);
+  t.ok(later >= 50 && later <= 100, `then once in a timeout: ${later}`);
+  t.end();
+});
+
+t.test('with leases a restarted member keeps its promise not to vote (R84)', (t) => {
+  const settings = { ...RAFT_UP, readMode: 'lease' as const };
+  const network = new CoreNetwork({ ids: memberIds(3), settings });
+  network.tickUntil(() => network.leaderId !== undefined);
+  for (const id of memberIds(3)) network.crash(id);
+  for (const id of memberIds(3)) network.restart(id);
+  const before = network.sent.length;
+  for (const id of memberIds(3)) network.tick(id, RAFT_UP.electionTimeoutTicks - 1);
+  t.equal(network.sent.length, before, 'nobody stands, as its own vote would break it');
   t.end();
 });

@@ -1,4 +1,5 @@
-/** The files of an API server: the audit log with its policy, the keys of encryption at rest. */
+/** The files, certificates and log of an API server. */
+import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,8 +11,15 @@ import { ManualClock } from '../../base/test-support/manual-clock';
 import { apiArguments } from '../cluster/arguments';
 import { openEtcd } from '../etcd/client';
 import { etcdServersOf, type StorageOptions } from '../etcd/servers';
+import { createFrontProxyPki } from '../memory/credentials';
+import { loadOnce } from '../pki/certificate-reloader';
+import { pkiPaths } from '../pki/pki';
 import { openAuditLog } from './audit-log';
 import { openEncryption } from './encryption-file';
+import { frontProxyDefaults, openFrontProxy } from './front-proxy';
+import { throttleWarnings } from './throttled-logger';
+
+// The files of an API server: the audit log with its policy, the keys of encryption at rest.
 
 function temporaryDirectory(t: Test): string {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-files-'));
@@ -127,5 +135,50 @@ t.test('flags of an etcd that do not go together are refused by name', (t) => {
   const parts = { clock: new RealClock(), random, logger: nullLogger };
   const wrong = { etcdServers: tls, etcdCafile: __filename };
   t.throws(() => openEtcd(wrong, parts), /test.js contains no PEM certificate/);
+  t.end();
+});
+
+// A backend that trusts only what the cluster publishes must accept the proxy's certificate.
+
+t.test('the published CA and name match the certificate, in memory and on disk', async (t) => {
+  const generated = await createFrontProxyPki(Date.now());
+  const { certificate, key } = (await generated.clientCertificate())!;
+  const dir = t.testdir({
+    'front-proxy-ca.crt': generated.ca,
+    'front-proxy-client.crt': certificate,
+    'front-proxy-client.key': key,
+  });
+  const fromDisk = openFrontProxy(frontProxyDefaults({}, pkiPaths(dir)), undefined, loadOnce);
+  for (const { clientCertificate, requestHeader } of [
+    openFrontProxy({}, generated, loadOnce),
+    fromDisk,
+  ]) {
+    const leaf = new X509Certificate((await clientCertificate())!.certificate);
+    t.ok(leaf.verify(new X509Certificate(requestHeader!.clientCa).publicKey));
+    t.same(requestHeader!.allowedNames, [leaf.subject.replace('CN=', '')]);
+  }
+  t.same(frontProxyDefaults({}, pkiPaths(join(dir, 'old'))), {}, 'a directory without the files');
+  const flags = { proxyClientCertFile: 'own.crt' };
+  t.same(frontProxyDefaults(flags, pkiPaths(dir)), {}, 'flags are not mixed with defaults');
+  t.throws(() => openFrontProxy(flags, generated, loadOnce), /must be set together/);
+});
+
+// Repeated warnings are bounded and counted.
+
+t.test('a flood across child loggers hides no other warning', (t) => {
+  const lines: string[] = [];
+  const root: Logger = {
+    ...nullLogger,
+    with: () => root,
+    warn: (message, fields = {}) => lines.push([message, ...Object.values(fields)].join(' ')),
+  };
+  const clock = new ManualClock();
+  const logger = throttleWarnings(root, clock);
+  for (let resource = 0; resource < 100; resource++) logger.with({ resource }).warn('lost');
+  logger.warn('other');
+  t.same(lines.splice(0), ['lost', 'lost', 'lost', 'lost', 'lost', 'other']);
+  clock.advance(60_000);
+  logger.warn('lost');
+  t.same(lines, ['suppressed repeated warnings lost 95', 'lost']);
   t.end();
 });

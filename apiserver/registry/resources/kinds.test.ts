@@ -1,9 +1,12 @@
+/** The table of built-in kinds, and what they add to new objects. */
 import t from 'tap';
+import type { JsonObject } from '../../machinery/object';
 import type { BuiltinKind } from './builtin-kind';
 import { without } from './defaults/fill';
 import { dropping, gated } from './feature-gates';
+import { listAt, objectAt, textAt } from './fields';
 import * as kinds from './kinds';
-import { storedResources } from './validation/test-support/judge';
+import { complete, find, storedResources } from './validation/test-support/judge';
 
 t.test('each stored kind has one description, and each description a served kind', (t) => {
   const idOf = ({ group, kind }: { group: string; kind: string }) => `${group}/${kind}`;
@@ -48,5 +51,81 @@ t.test('a gated field is dropped, unless its gate is on or the stored object has
   t.strictSame(drop(object), { metadata: {}, on: 1 });
   t.strictSame(drop(object, { metadata: {} }), { metadata: {}, on: 1 });
   t.strictSame(drop(object, { metadata: {}, off: 2 }), object);
+  t.end();
+});
+
+// What the server writes into new objects, beyond what `resources.test.ts` covers (K42, K88).
+
+const added = (name: string, body: JsonObject): JsonObject => complete(find(name), body);
+const container = { name: 'c', image: 'busybox' };
+
+t.test('a Job selects pods by its uid, unless it has its own selector', (t) => {
+  const template = { spec: { containers: [container], restartPolicy: 'Never' } };
+  const job = added('jobs', { metadata: { name: 'j', uid: 'u' }, spec: { template } });
+  const uid = { 'batch.kubernetes.io/controller-uid': 'u' };
+  t.strictSame(objectAt(job, 'spec', 'selector'), { matchLabels: uid });
+  t.strictSame(objectAt(job, 'spec', 'template', 'metadata', 'labels'), {
+    ...uid,
+    'batch.kubernetes.io/job-name': 'j',
+    'controller-uid': 'u',
+    'job-name': 'j',
+  });
+  const own = { manualSelector: true, selector: { matchLabels: { a: 'b' } } };
+  const manual = added('jobs', { spec: { ...own, template } });
+  t.strictSame(objectAt(manual, 'spec', 'selector'), own.selector);
+  t.end();
+});
+
+t.test('the server, not the client, sets the requester of a certificate', (t) => {
+  const spec = { request: 'YQ==', signerName: 'a/b', usages: ['any'], username: 'root' };
+  const request = added('certificatesigningrequests', { spec });
+  t.equal(textAt(request, 'spec', 'username'), 'jane');
+  t.end();
+});
+
+t.test('a pod with scheduling gates gets a condition that reports them', (t) => {
+  const spec = { containers: [container], schedulingGates: [{ name: 'a/b' }] };
+  t.match(listAt(added('pods', { spec }), 'status', 'conditions'), [
+    { type: 'PodScheduled', status: 'False', reason: 'SchedulingGated' },
+  ]);
+  t.end();
+});
+
+t.test('the default image pull policy depends on the tag', (t) => {
+  const images = {
+    a: 'Always',
+    'a:latest': 'Always',
+    'r:5000/a': 'Always',
+    'a:1': 'IfNotPresent',
+    'a@sha256:0': 'IfNotPresent',
+  };
+  for (const [image, policy] of Object.entries(images)) {
+    const pod = added('pods', { spec: { containers: [{ ...container, image }] } });
+    t.equal(textAt(listAt(pod, 'spec', 'containers')[0], 'imagePullPolicy'), policy, image);
+  }
+  t.end();
+});
+
+t.test("an autoscaler's missing scaling behavior is defaulted", (t) => {
+  const spec = {
+    scaleTargetRef: { kind: 'Deployment', name: 'a' },
+    maxReplicas: 3,
+    behavior: { scaleUp: { selectPolicy: 'Min' } },
+  };
+  const autoscaler = added('horizontalpodautoscalers', { spec });
+  t.match(objectAt(autoscaler, 'spec', 'behavior'), {
+    scaleUp: { selectPolicy: 'Min', stabilizationWindowSeconds: 0 },
+    scaleDown: { selectPolicy: 'Max', policies: [{ type: 'Percent', value: 100 }] },
+  });
+  t.end();
+});
+
+t.test('an externally reachable Service gets a default externalTrafficPolicy', (t) => {
+  const ports = [{ port: 80 }];
+  const policyOf = (spec: JsonObject): string =>
+    textAt(added('services', { spec: { ports, ...spec } }), 'spec', 'externalTrafficPolicy');
+  t.equal(policyOf({}), '');
+  t.equal(policyOf({ externalIPs: ['1.2.3.4'] }), 'Cluster');
+  t.equal(policyOf({ type: 'NodePort' }), 'Cluster');
   t.end();
 });

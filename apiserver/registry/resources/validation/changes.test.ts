@@ -1,8 +1,19 @@
-/** Which fields of a stored object may change, and the errors for the others (K39). */
+/** Validation of changes to stored objects. */
+import fc from 'fast-check';
 import t from 'tap';
-import type { JsonObject } from '../../../machinery/object';
+import type { Json, JsonObject } from '../../../machinery/object';
+import type { StructuralSchema } from '../../../schema';
 import { objectAt } from '../fields';
-import { changeRefusal, find, refusal } from './test-support/judge';
+import {
+  changeRefusal,
+  find,
+  refusal,
+  statusRefusal,
+  storedResources,
+  types,
+} from './test-support/judge';
+
+// Which fields of a stored object may change, and the errors for the others (K39).
 
 const container = { name: 'c', image: 'busybox' };
 const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [container] } };
@@ -147,5 +158,152 @@ t.test('long lists are validated in linear time, not pairwise', (t) => {
   const spec = { ...template.spec, volumes };
   const set = { selector, serviceName: 'a', template: { ...template, spec }, volumeClaimTemplates };
   t.equal(refusal(find('statefulsets'), { spec: set }), '');
+  t.end();
+});
+
+// Validation of writes through /status, and of pod-level resources (K39, K46).
+
+t.test('an inconsistent status is rejected', (t) => {
+  const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [] } };
+  const workload = { selector: { matchLabels: { a: 'b' } }, template };
+  const balanced = { type: 'LoadBalancer', ports: [{ port: 80 }] };
+  const at = (ingress: JsonObject): JsonObject => ({ loadBalancer: { ingress: [ingress] } });
+  const ip = { ip: '10.0.0.1', ipMode: 'VIP' };
+  const place = 'status.loadBalancer.ingress';
+  const cases: readonly (readonly [string, JsonObject, JsonObject, string])[] = [
+    ['deployments', workload, { replicas: 2, readyReplicas: 2, availableReplicas: 1 }, ''],
+    [
+      'deployments',
+      workload,
+      { observedGeneration: -1 },
+      'status.observedGeneration: Invalid value: -1: must be greater than or equal to 0',
+    ],
+    [
+      'replicasets',
+      workload,
+      { replicas: 2, readyReplicas: 3 },
+      'status.readyReplicas: Invalid value: 3: cannot be greater than status.replicas',
+    ],
+    [
+      'deployments',
+      workload,
+      { replicas: 2, readyReplicas: 1, availableReplicas: 2 },
+      'status.availableReplicas: Invalid value: 2: cannot be greater than readyReplicas',
+    ],
+    ['services', balanced, at(ip), ''],
+    [
+      'services',
+      balanced,
+      at({ ip: '10.0.0', ipMode: 'VIP' }),
+      `${place}[0].ip: Invalid value: "10.0.0": must be a valid IP address, (e.g. 10.9.8.7 or ` +
+        '2001:db8::ffff)',
+    ],
+    [
+      'services',
+      { ...balanced, type: 'ClusterIP' },
+      at(ip),
+      `${place}: Forbidden: may only be used when \`spec.type\` is 'LoadBalancer'`,
+    ],
+  ];
+  for (const [resource, spec, status, text] of cases) {
+    t.equal(statusRefusal(find(resource), { spec, status }), text, JSON.stringify(status));
+  }
+  t.end();
+});
+
+t.test("a pod must request at least the sum of its containers' requests", (t) => {
+  const asking = (requests: JsonObject, limits: JsonObject = {}): JsonObject => ({
+    resources: { requests, limits },
+  });
+  const pod = (whole: JsonObject, ...each: readonly JsonObject[]): JsonObject => ({
+    spec: {
+      ...whole,
+      containers: each.map((one, i) => ({ name: `c${String(i)}`, image: 'i', ...one })),
+    },
+  });
+  const half = asking({ cpu: '500m' });
+  const cases: readonly (readonly [JsonObject, string])[] = [
+    [pod(asking({ cpu: '1' }), half, half), ''],
+    [
+      pod(asking({ cpu: '800m' }), half, half),
+      'spec.resources.requests[cpu]: Invalid value: "800m": must be greater than or equal to ' +
+        'aggregate container requests of 1',
+    ],
+    [
+      pod(asking({}, { cpu: '300m' }), asking({ cpu: '100m' }, { cpu: '400m' })),
+      'spec.resources.containers[0][cpu].limits: Invalid value: "400m": must be less than or ' +
+        'equal to pod limits of 300m',
+    ],
+    [
+      pod(asking({}, { 'ephemeral-storage': '1Gi' }), {}),
+      'spec.resources.limits[ephemeral-storage]: Unsupported value: "ephemeral-storage": ' +
+        'supported values: "cpu", "hugepages-", "memory"',
+    ],
+  ];
+  for (const [body, text] of cases) t.equal(refusal(find('pods'), body), text);
+  t.end();
+});
+
+// Validators see whatever the schema lets through, and objects stored by older versions.
+
+/** Strings that get past a validator's first format check. */
+const words = ['', 'a', 'None', '1', '-1', '10.0.0.1', '::1', 'a/b', '1Gi', '50%', '* * * * *'];
+
+const anyText = fc.oneof(fc.constantFrom(...words), fc.string({ maxLength: 5 }));
+const anyQuantity = fc.constantFrom('0', '-1', '500m', '1Gi');
+const formats: Readonly<Record<string, string>> = {
+  byte: 'YQ==',
+  'date-time': '2026-01-01T00:00:00.000000Z',
+};
+const anyNumber = fc.constantFrom(-1, 0, 1, 80, 70_000);
+
+/** Arbitrary values of a schema. Deeper levels have fewer fields, so that recursion ends. */
+function valueOf(schema: StructuralSchema, depth: number): fc.Arbitrary<Json> {
+  if (schema.$ref?.endsWith('.Quantity') === true) return anyQuantity;
+  if (schema.$ref !== undefined) return valueOf(types.definition(schema.$ref) ?? {}, depth);
+  if (schema['x-kubernetes-int-or-string'] === true) return fc.oneof(anyNumber, anyText);
+  switch (schema.type) {
+    case 'array':
+      return fc.array(valueOf(schema.items ?? {}, depth), { maxLength: 2 });
+    case 'boolean':
+      return fc.boolean();
+    case 'integer':
+    case 'number':
+      return anyNumber;
+    case 'string': {
+      const text = formats[schema.format ?? ''];
+      return text === undefined ? anyText : fc.constant(text);
+    }
+    default:
+      return objectOf(schema, depth);
+  }
+}
+
+function objectOf(schema: StructuralSchema, depth: number): fc.Arbitrary<JsonObject> {
+  if (depth === 0) return fc.constant({});
+  if (typeof schema.additionalProperties === 'object') {
+    return fc.dictionary(anyText, valueOf(schema.additionalProperties, depth - 1), { maxKeys: 2 });
+  }
+  const names = Object.keys(schema.properties ?? {});
+  if (names.length === 0) return fc.constant({});
+  return fc.subarray(names).chain((chosen) => {
+    const fields = chosen.map((name) => [
+      name,
+      valueOf(schema.properties?.[name] ?? {}, depth - 1),
+    ]);
+    return fc.record(Object.fromEntries(fields) as Record<string, fc.Arbitrary<Json>>);
+  });
+}
+
+t.test('no object that its schema allows makes a validator throw', (t) => {
+  for (const definition of storedResources) {
+    const schema = types.definition(types.schemaName(definition) ?? '') ?? {};
+    const body = objectOf(schema, 9);
+    const property = fc.property(body, body, (before, after) => {
+      refusal(definition, before);
+      changeRefusal(definition, before, after);
+    });
+    t.doesNotThrow(() => fc.assert(property, { numRuns: 50 }), definition.resource);
+  }
   t.end();
 });
