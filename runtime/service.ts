@@ -17,6 +17,8 @@ export interface ServiceContext {
 /** A service that is up. */
 export interface RunningService {
   readonly addresses: readonly string[];
+  /** What a member with separate ports advertises to clients. */
+  readonly clientUrls?: readonly string[];
   /** Where its health and metrics are served, if apart from all else. */
   readonly metrics?: string;
   /** Resolves when it ended by itself, rejects if it failed; absent: it never does. */

@@ -49,7 +49,7 @@ export const STORE_CLIENT_SETTINGS = {
   endpoints: {
     kind: 'list',
     placeholder: '<host:port,...>',
-    help: 'replica endpoints, instead of --data-dir; requires --ca, --cert, --key and --peer-name',
+    help: 'replica endpoints, instead of --data-dir; requires --ca or --insecure-plaintext',
     format: 'addressList',
   },
   ca: { kind: 'file', help: "the store's CA certificate (PEM)" },
@@ -58,7 +58,7 @@ export const STORE_CLIENT_SETTINGS = {
   peerName: {
     kind: 'text',
     placeholder: '<name>',
-    help: 'DNS name to verify in replica certificates: peer.<cluster id>',
+    help: 'DNS name to verify in replica certificates, such as peer.<cluster id> (default: the host)',
   },
   insecurePlaintext: {
     kind: 'switch',
@@ -79,6 +79,10 @@ export const MEMBER_SETTINGS = {
   ca: STORE_CLIENT_SETTINGS.ca,
   cert: { kind: 'file', help: 'certificate with the DNS names NAME and peer.<cluster id> (PEM)' },
   key: STORE_CLIENT_SETTINGS.key,
+  clientCertOptional: {
+    kind: 'switch',
+    help: 'admit clients without a certificate; they have full access until authentication is enabled',
+  },
   insecurePlaintext: {
     kind: 'switch',
     help: 'disable TLS: anyone who can reach the port has full access',

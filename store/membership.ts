@@ -10,8 +10,10 @@ export type MemberRole = 'voter' | 'learner' | 'leaving';
 export interface MemberInfo {
   readonly memberId: string;
   readonly name: string;
-  /** `host:port`, for peers and clients alike. */
+  /** `host:port` for peers, and for clients too unless it has `clientUrls`. */
   readonly address: string;
+  /** Of a member with separate client ports. Empty until it has announced them. */
+  readonly clientUrls?: readonly string[];
   readonly role: MemberRole;
   /** The ID of its log at first contact (R66); undefined before that. */
   readonly logId: string | undefined;
@@ -21,6 +23,11 @@ export interface MemberInfo {
   readonly isSnapshotting: boolean;
   /** The leader received a message from it within the last election timeout. */
   readonly isActive: boolean;
+}
+
+/** The `host:port` at which a member serves clients; empty if that is not known. */
+export function clientAddressOf({ address, clientUrls }: MemberInfo): string {
+  return clientUrls === undefined ? address : (clientUrls[0] ?? '').replace(/^https?:\/\//, '');
 }
 
 /** The cluster as one member knows it. */

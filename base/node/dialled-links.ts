@@ -8,7 +8,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { Link, LinkHandler } from '../ports/network';
 import { certificatesIn, leadsTo, peerChainOf, type PeerChain } from '../tls';
-import type { TlsIdentity } from './http-listener';
+import type { TlsIdentity } from './tls-server';
 import { CLOSE } from './ws-link';
 
 /** For requests in flight; an API server waits 4.5 s for the store. */
@@ -18,13 +18,13 @@ interface Dialled {
   readonly link: Link;
   readonly handler: LinkHandler;
   /** As of the dial. */
-  readonly identity: TlsIdentity;
+  readonly identity: Partial<TlsIdentity>;
 }
 
 /** The open, dialled links of one network. */
 export class DialledLinks {
   readonly #links = new Map<Link, Dialled & { readonly chain: PeerChain }>();
-  #replaced: TlsIdentity | undefined;
+  #replaced: Partial<TlsIdentity> | undefined;
 
   /** Call this just before the link opens. */
   add(dialled: Dialled, socket: TLSSocket): void {
@@ -38,7 +38,7 @@ export class DialledLinks {
     this.#links.delete(link);
   }
 
-  replaceIdentity(identity: TlsIdentity): void {
+  replaceIdentity(identity: Partial<TlsIdentity>): void {
     this.#replaced = identity;
     for (const link of [...this.#links.keys()]) this.#check(link);
   }
@@ -48,7 +48,8 @@ export class DialledLinks {
     if (dialled === undefined || this.#replaced === undefined) return;
     const { certificate, authority } = this.#replaced;
     const isTrusted =
-      authority === dialled.identity.authority || leadsTo(dialled.chain, certificatesIn(authority));
+      authority === dialled.identity.authority ||
+      leadsTo(dialled.chain, certificatesIn(authority ?? ''));
     if (!isTrusted) {
       const close = (): void => link.close(CLOSE.refused, "the server's CA is no longer trusted");
       setTimeout(close, GRACE_MS).unref();

@@ -4,24 +4,17 @@
  * (`apiserver/http/server/server.ts`).
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import * as https from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
-import { ClientTrust, trustAnchors } from '../tls';
 import { formatAddress, listenError, parseAddress } from './address';
 import { nodeError } from './errors';
-
-/** A process's certificate, key and trusted CAs; all PEM. */
-export interface TlsIdentity {
-  readonly certificate: string;
-  readonly key: string;
-  /** Trusted CAs. The peer must present a certificate signed by one of them. */
-  readonly authority: string;
-}
+import { createTlsServer, replaceServerTls, type ServerTls } from './tls-server';
 
 /** A server that is listening. */
 export interface HttpListener {
   /** The bound address, `host:port`. */
   readonly address: string;
+  /** Uses new certificates, if it has TLS. */
+  replaceIdentity(identity: ServerTls['identity']): void;
   close(): Promise<void>;
 }
 
@@ -63,10 +56,8 @@ const UPGRADE_REQUIRED: Pick<WebHandler, 'onRequest'> = {
   },
 };
 
-const clientTrusts = new WeakMap<Server, ClientTrust>();
-
-/** Creates the HTTP server for WebSocket upgrades: mutual TLS, or plaintext without `tls`. */
-export function createUpgradeServer(tls: TlsIdentity | undefined, web?: WebHandler): Server {
+/** Creates the HTTP server for WebSocket upgrades; plaintext without `tls`. */
+export function createUpgradeServer(tls: ServerTls | undefined, web?: WebHandler): Server {
   const answer = (request: IncomingMessage, response: ServerResponse): void =>
     (web ?? UPGRADE_REQUIRED).onRequest(request, response);
   if (tls === undefined) {
@@ -75,16 +66,12 @@ export function createUpgradeServer(tls: TlsIdentity | undefined, web?: WebHandl
     return server;
   }
   const ALPNProtocols = web === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
-  const options = {
-    ...secureOptions(tls),
+  return createTlsServer(tls, answer, {
     ...SIGNS_OF_LIFE,
     handshakeTimeout: HANDSHAKE_MS,
     ALPNProtocols,
-  };
-  const server = https.createServer(options, answer);
-  if (web !== undefined) separateHttp2(server, 'secureConnection', web);
-  clientTrusts.set(server, new ClientTrust(server, tls.authority));
-  return server;
+    route: (server) => web && separateHttp2(server, 'secureConnection', web),
+  });
 }
 
 /**
@@ -131,23 +118,6 @@ function awaitFirstBytes(
   });
 }
 
-/** Gives a TLS server new certificates, and disconnects clients whose CA was removed. */
-export function replaceServerTls(server: Server, tls: TlsIdentity): void {
-  if (server instanceof https.Server) server.setSecureContext(secureOptions(tls));
-  clientTrusts.get(server)?.replaceAuthority(tls.authority);
-}
-
-function secureOptions(tls: TlsIdentity): https.ServerOptions {
-  return {
-    cert: tls.certificate,
-    key: tls.key,
-    ca: trustAnchors(tls.authority, Date.now()),
-    requestCert: true,
-    rejectUnauthorized: true,
-    minVersion: 'TLSv1.3',
-  };
-}
-
 /** The grace period for connections to close on shutdown. */
 const GOODBYE_MS = 1_000;
 
@@ -192,12 +162,13 @@ export function listenOn(server: Server, address: string): Promise<string> {
   });
 }
 
-/** Serves GET requests by path and query, without TLS: health and metrics, on loopback. */
+/** Serves GET requests by path and query: health and metrics. */
 export async function startHttpListener(
   address: string,
   answer: (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined>,
+  tls?: ServerTls,
 ): Promise<HttpListener> {
-  const server = createServer((request, response) => {
+  const serve = (request: IncomingMessage, response: ServerResponse): void => {
     const [path = '/', query] = (request.url ?? '/').split('?', 2);
     const isGet = request.method === 'GET';
     const found = isGet ? answer(path, new URLSearchParams(query)) : Promise.resolve(undefined);
@@ -208,7 +179,15 @@ export async function startHttpListener(
         response.writeHead(status, { 'content-type': contentType });
         response.end(body);
       });
-  });
+  };
+  const server =
+    tls === undefined
+      ? createServer(serve)
+      : createTlsServer(tls, serve, { handshakeTimeout: HANDSHAKE_MS });
   const close = closerOf(server);
-  return { address: await listenOn(server, address), close };
+  return {
+    address: await listenOn(server, address),
+    replaceIdentity: (identity) => replaceServerTls(server, identity),
+    close,
+  };
 }

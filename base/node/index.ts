@@ -20,7 +20,6 @@ export {
   startHttpListener,
   type HttpAnswer,
   type HttpListener,
-  type TlsIdentity,
   type WebHandler,
 } from './http-listener';
 export { http2Client, type Http2ClientTls } from './http2-client';
@@ -36,6 +35,7 @@ export { RealDisk } from './real-disk';
 export { systemRandom } from './real-random';
 export { createSigningKey, publicKeyOf } from './signing-key';
 export { droppedLine, LOG_LEVELS, StderrLogger, type LogLevel } from './stderr-logger';
+export type { ServerTls, TlsIdentity, TlsRules } from './tls-server';
 export { type Traffic } from './traffic';
 export { sendMessages } from './ws-messages';
 export { WsNetwork, type WsNetworkOptions } from './ws-network';

@@ -5,7 +5,7 @@ import { networkConformance, type NetworkUnderTest } from '../ports/network-conf
 import type { CloseReason, Link } from '../ports/network';
 import { createAuthority, issueCertificate, type CertifiedKey } from './certificates';
 import { parseAddress } from './address';
-import type { TlsIdentity, WebHandler } from './http-listener';
+import type { TlsIdentity, WebHandler } from './tls-server';
 import type { Traffic } from './traffic';
 import { WsLink, type WsNetworkLimits } from './ws-link';
 import { WsNetwork, type WsNetworkOptions } from './ws-network';
@@ -38,7 +38,7 @@ const newAuthority = (): Promise<CertifiedKey> =>
   createAuthority({ commonName: 'test authority', validDays: 1, nowMs: Date.now() });
 
 function mutualTls(own: TlsIdentity): WsNetworkOptions['security'] {
-  return { kind: 'mutualTls', identity: own, peerName: PEER_NAME };
+  return { kind: 'tls', identity: own, peerName: PEER_NAME };
 }
 
 const NO_ROUTES: WebHandler = {

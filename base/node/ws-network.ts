@@ -1,15 +1,17 @@
 /**
- * Links as WebSockets, over mutual TLS (N1) or, on request, plaintext. A link's protocol is the
+ * Links as WebSockets, over TLS (N1) or, on request, plaintext. A link's protocol is the
  * WebSocket subprotocol, so an incompatible wire change gets a new name, and old and new versions
  * reject each other before the first frame.
  *
- * Authentication: both sides accept only certificates from the cluster's CA, and a dialler also
- * requires the cluster's peer name in the server's certificate. A link exposes the verified names
- * (`peerNames`), which the layer above uses for authorization.
+ * Authentication: by default both sides accept only certificates from the cluster's CA, and a
+ * dialler also requires the cluster's peer name in the server's certificate. A link exposes the
+ * verified names (`peerNames`), which the layer above uses for authorization.
  */
+import { X509Certificate } from 'node:crypto';
 import type { ClientRequest, IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import {
+  checkServerIdentity,
   createSecureContext,
   TLSSocket,
   type ConnectionOptions,
@@ -28,14 +30,8 @@ import type {
 } from '../ports/network';
 import { trustAnchors } from '../tls';
 import { DialledLinks } from './dialled-links';
-import {
-  closerOf,
-  createUpgradeServer,
-  listenOn,
-  replaceServerTls,
-  type TlsIdentity,
-  type WebHandler,
-} from './http-listener';
+import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
+import { replaceServerTls, type ServerTls } from './tls-server';
 import { TrafficTable, type Traffic } from './traffic';
 import { unusableLink } from './unusable-link';
 import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-link';
@@ -44,12 +40,11 @@ import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-lin
 export interface WsNetworkOptions {
   readonly security:
     | { readonly kind: 'plaintext' }
-    | {
-        readonly kind: 'mutualTls';
-        readonly identity: TlsIdentity;
-        /** The DNS name that a dialled server's certificate must have. */
-        readonly peerName: string;
-      };
+    | (ServerTls & {
+        readonly kind: 'tls';
+        /** The DNS name that a dialled server's certificate must have. Default: the dialled host. */
+        readonly peerName?: string | undefined;
+      });
   readonly limits?: Partial<WsNetworkLimits>;
   /** Addresses to dial in place of others. */
   readonly redirects?: ReadonlyMap<string, string> | undefined;
@@ -100,7 +95,7 @@ export class WsNetwork implements Network {
   }
 
   async listen(address: string, accept: Acceptor): Promise<Listener> {
-    const server = createUpgradeServer(this.#identity(), this.#web);
+    const server = createUpgradeServer(this.#tls(), this.#web);
     const sockets = new WebSocketServer({
       noServer: true,
       perMessageDeflate: false,
@@ -144,7 +139,7 @@ export class WsNetwork implements Network {
     const link = this.#link(webSocket, address, protocol);
     let socket: Socket | undefined;
     webSocket.once('upgrade', (response) => (socket = response.socket));
-    const identity = this.#identity();
+    const identity = this.#tls()?.identity;
     webSocket.once('open', () => {
       if (socket === undefined) return;
       if (identity !== undefined && socket instanceof TLSSocket) {
@@ -157,8 +152,8 @@ export class WsNetwork implements Network {
   }
 
   /** Uses new certificates for new links, and closes those whose peer's CA was removed. */
-  replaceIdentity(identity: TlsIdentity): void {
-    assert(this.#security.kind === 'mutualTls', 'only a network with TLS has certificates');
+  replaceIdentity(identity: ServerTls['identity']): void {
+    assert(this.#security.kind === 'tls', 'only a network with TLS has certificates');
     this.#security = { ...this.#security, identity };
     this.#secureContext = undefined;
     for (const server of this.#servers) replaceServerTls(server, identity);
@@ -176,25 +171,35 @@ export class WsNetwork implements Network {
         request.end();
       },
       followRedirects: false,
-      ...this.#clientTls(),
+      // The types of ws misdescribe `checkServerIdentity`, which it passes on to Node.
+      ...(this.#clientTls() as Omit<ConnectionOptions, 'checkServerIdentity'>),
     });
   }
 
-  #identity(): TlsIdentity | undefined {
-    return this.#security.kind === 'mutualTls' ? this.#security.identity : undefined;
+  #tls(): ServerTls | undefined {
+    return this.#security.kind === 'tls' ? this.#security : undefined;
   }
 
   #clientTls(): ConnectionOptions {
     if (this.#security.kind === 'plaintext') return {};
-    const { identity, peerName } = this.#security;
+    const { identity, peerName, rules } = this.#security;
+    const { certificate, key, authority } = identity;
     this.#secureContext ??= createSecureContext({
-      cert: identity.certificate,
-      key: identity.key,
-      ca: trustAnchors(identity.authority, Date.now()),
+      cert: certificate,
+      key,
+      ...(authority !== undefined && { ca: trustAnchors(authority, Date.now()) }),
       minVersion: 'TLSv1.3',
     });
-    // Node checks the certificate's names against `servername`, whatever address was dialled.
-    return { secureContext: this.#secureContext, servername: peerName, rejectUnauthorized: true };
+    return {
+      secureContext: this.#secureContext,
+      // Node checks the certificate's names against `servername`, whatever address was dialled.
+      ...(peerName !== undefined && { servername: peerName }),
+      rejectUnauthorized: true,
+      checkServerIdentity: (host, shown) => {
+        const reason = rules?.checkCertificate?.(new X509Certificate(shown.raw));
+        return reason === undefined ? checkServerIdentity(host, shown) : new Error(reason);
+      },
+    };
   }
 
   #link(webSocket: WebSocket, address: string, protocol: Protocol): WsLink {

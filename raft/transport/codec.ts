@@ -27,6 +27,8 @@ export interface Hello {
   readonly storeSchemaMax?: number;
   /** The sender's listen address, for a peer that does not know it yet; may be empty. */
   readonly address: string;
+  /** Where the sender serves clients; absent if it does so at its address. */
+  readonly clientUrls?: readonly string[];
 }
 
 /** Messages of one sender to one receiver. */
@@ -54,13 +56,16 @@ const BATCH_DECODING: DecodeOptions = {
 
 /** Encodes a hello. */
 export function encodeHello(hello: Hello): Uint8Array {
-  return sealFrame(proto.Hello.encode({ crc: 0, ...hello, address: utf8(hello.address) }));
+  const address = utf8(hello.address);
+  const clientUrls = hello.clientUrls?.map((url) => utf8(url));
+  return sealFrame(proto.Hello.encode({ crc: 0, ...hello, address, clientUrls }));
 }
 
 /** Decodes a hello. Unknown fields are skipped: later versions may add some. */
 export function decodeHello(frame: Uint8Array): Hello {
-  const hello = proto.Hello.decode(openFrame(frame));
-  return { ...hello, address: plainText(hello.address) };
+  const { clientUrls, ...hello } = proto.Hello.decode(openFrame(frame));
+  const urls = clientUrls.length > 0 && { clientUrls: clientUrls.map((url) => plainText(url)) };
+  return { ...hello, address: plainText(hello.address), ...urls };
 }
 
 /** An upper bound on the bytes that a message takes in a batch. */

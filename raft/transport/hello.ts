@@ -62,8 +62,15 @@ export interface KnownPeer {
   readonly onFirstContact?: (logId: string, incarnation: number) => void;
 }
 
+/** How members tell each other where they serve clients. Raft itself does not use it. */
+export interface ClientUrlExchange {
+  readonly clientUrls?: (() => readonly string[]) | undefined;
+  /** Called for each accepted hello. No URLs: the peer serves clients at its address. */
+  readonly onClientUrls?: ((id: MemberId, urls: readonly string[]) => void) | undefined;
+}
+
 /** This member's side of a hello. */
-export interface OwnSide {
+export interface OwnSide extends ClientUrlExchange {
   readonly identity: WalIdentity;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
@@ -85,6 +92,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     storeSchema: own.storeSchema,
     ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
     address: own.address,
+    ...(own.clientUrls && { clientUrls: own.clientUrls() }),
   };
 }
 
@@ -145,6 +153,7 @@ export function checkHello(
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
   peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
+  own.onClientUrls?.(peer.id, hello.clientUrls ?? []);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;
 }

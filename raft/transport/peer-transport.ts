@@ -18,7 +18,7 @@ import type { Random } from '../../base/ports/random';
 import type { MemberId, Message, Term } from '../core';
 import type { WalIdentity } from '../wal';
 import { decodeHello, encodeHello, type Hello } from './codec';
-import { checkHello, CLOSE_CODES, helloTo, type OwnSide } from './hello';
+import { checkHello, CLOSE_CODES, helloTo, type ClientUrlExchange, type OwnSide } from './hello';
 import { Peer } from './peer';
 import { SnapshotStreams } from './snapshot-stream';
 import {
@@ -30,7 +30,7 @@ import {
 import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './transport';
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
-export interface PeerTransportOptions {
+export interface PeerTransportOptions extends ClientUrlExchange {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;
@@ -93,9 +93,7 @@ export class PeerTransport implements Transport {
   constructor(options: PeerTransportOptions) {
     this.#options = options;
     this.#members = options.peers;
-    const { identity, storeSchema, storeSchemaMax, isMutuallyAuthenticated } = options;
-    const address = options.address ?? options.listenAddress ?? '';
-    this.#own = { identity, storeSchema, storeSchemaMax, isMutuallyAuthenticated, address };
+    this.#own = { ...options, address: options.address ?? options.listenAddress ?? '' };
   }
 
   /** The address really bound, after `start`. */

@@ -8,6 +8,7 @@ import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import { isStoreError, type MemberInfo, type MemberList } from '../../store';
+import { clientAddressOf } from '../../store/membership';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { LOOPBACK } from '../cluster/options';
 import { redirectsOf } from '../data-dir/copies';
@@ -139,7 +140,7 @@ async function askLeader(client: KvClient): Promise<MemberList> {
   const list = await client.memberList();
   const leader = list.members.find(({ memberId }) => memberId === list.leaderId);
   if (leader === undefined || list.memberId === list.leaderId) return list;
-  return (await client.memberListAt(leader.address)) ?? list;
+  return (await client.memberListAt(clientAddressOf(leader))) ?? list;
 }
 
 async function newMember(

@@ -7,6 +7,9 @@ import type { StoreOptions } from '../options';
 import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
 import { clientNameOf, peerNameOf, pkiPaths } from '../pki/pki';
 
+/** The trusted CAs, and the client's certificate if it has one. */
+type ClientFiles = Partial<TlsIdentity> & Pick<TlsIdentity, 'authority'>;
+
 /** A way to the store. */
 export interface StoreAccess {
   readonly network: WsNetwork;
@@ -14,7 +17,7 @@ export interface StoreAccess {
   /** The members by name, as far as the data directory tells. */
   readonly members: readonly ClusterMember[];
   /** The credentials at the time of opening, for HTTPS requests to a replica. */
-  readonly tls?: { readonly identity: TlsIdentity; readonly peerName: string };
+  readonly tls?: { readonly identity: ClientFiles; readonly peerName: string | undefined };
 }
 
 /** Finds the store by `--endpoints` and certificates, or by `--data-dir`. */
@@ -61,21 +64,23 @@ function accessByEndpoints(
     return { network, endpoints, members: [] };
   }
   const { ca, cert, key, peerName } = options;
-  if (ca === undefined || cert === undefined || key === undefined || peerName === undefined) {
+  if (ca === undefined || (cert === undefined) !== (key === undefined)) {
     throw new CommandError(
-      '--endpoints requires --ca, --cert, --key and --peer-name (or --insecure-plaintext for ' +
-        'replicas without TLS). For a local cluster, use --data-dir instead.',
+      '--endpoints requires --ca, and --cert and --key together or not at all (or ' +
+        '--insecure-plaintext for replicas without TLS). For a local cluster, use --data-dir instead.',
     );
   }
-  const files = { certificate: cert, key, authority: ca };
+  const pair = cert !== undefined && key !== undefined && { certificate: cert, key };
+  const files = { ...pair, authority: ca };
   return { ...tlsNetwork(certificates, { files, names: [], peerName }), endpoints, members: [] };
 }
 
 interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects' | 'checkDial'> {
-  readonly files: TlsIdentity;
+  readonly files: ClientFiles;
   /** Expected in the client's own certificate. */
   readonly names: readonly string[];
-  readonly peerName: string;
+  /** Expected in the replicas' certificates. Default: the host that is dialled. */
+  readonly peerName: string | undefined;
 }
 
 function tlsNetwork(
@@ -83,13 +88,13 @@ function tlsNetwork(
   options: TlsNetworkOptions,
 ): Pick<StoreAccess, 'network' | 'tls'> {
   const { files, names, peerName, ...routing } = options;
-  const identity: TlsIdentity = certificates.load(
-    { files, names, usages: ['client'], hasSharedCa: true },
+  const identity: ClientFiles = certificates.load(
+    { files, names, usages: ['client'], hasSharedCa: peerName !== undefined },
     (renewed) => network.replaceIdentity(renewed),
   );
   const network = new WsNetwork({
     ...routing,
-    security: { kind: 'mutualTls', identity, peerName },
+    security: { kind: 'tls', identity, peerName },
   });
   return { network, tls: { identity, peerName } };
 }

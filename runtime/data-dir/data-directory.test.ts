@@ -371,7 +371,7 @@ t.test('the store is found by directory, or by endpoints with certificates', asy
   const endpoints = ['127.0.0.1:1'];
   t.throws(
     () => openStoreAccess({ ...flags, endpoints }),
-    /--endpoints requires --ca, --cert, --key/,
+    /--endpoints requires --ca, and --cert and --key together/,
   );
   t.same(openStoreAccess({ ...flags, endpoints, insecurePlaintext: true }).endpoints, endpoints);
   const pki = pkiPaths(paths.pki);

@@ -56,7 +56,7 @@ interface Seen {
 
 function network(own: TestCertificate, authority: string, web?: WebHandler) {
   const identity = { ...own, authority };
-  const security = { kind: 'mutualTls', identity, peerName: 'peer.test' } as const;
+  const security = { kind: 'tls', identity, peerName: 'peer.test' } as const;
   return new WsNetwork({ security, ...(web && { web }) });
 }
 

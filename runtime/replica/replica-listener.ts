@@ -1,10 +1,15 @@
 /**
  * The small HTTP server beside a replica: `/livez`, `/readyz`, `/healthz`, `/metrics`, `/version`.
- * It has no TLS and tells nothing secret; by default there is none, and `keelson up` has it listen
+ * It tells nothing secret; by default there is none, and `keelson up` has it listen
  * on loopback.
  */
 import { healthAnswer, healthQuestion, type HealthPath } from '../../base/health';
-import { startHttpListener, type HttpAnswer, type HttpListener } from '../../base/node';
+import {
+  startHttpListener,
+  type HttpAnswer,
+  type HttpListener,
+  type ServerTls,
+} from '../../base/node';
 import type { ReplicaFigures } from '../../store/replica';
 import { packageVersion } from '../../base/node/package-info';
 
@@ -44,8 +49,9 @@ export interface ShownReplica {
 export function startReplicaListener(
   address: string,
   replica: ShownReplica,
+  tls?: ServerTls,
 ): Promise<HttpListener> {
-  return startHttpListener(address, replicaPages(replica));
+  return startHttpListener(address, replicaPages(replica), tls);
 }
 
 /** The page at a path; undefined if there is none. */

@@ -4,13 +4,7 @@ import { resolve } from 'node:path';
 import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
-import {
-  openFilesLimit,
-  RealDisk,
-  WsNetwork,
-  type TlsIdentity,
-  type WsNetworkOptions,
-} from '../../base/node';
+import { openFilesLimit, RealDisk, type HttpListener, type ServerTls } from '../../base/node';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
@@ -28,16 +22,18 @@ import { followMembership } from '../cluster/machines/membership';
 import type { NamedMember, RetentionOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
-import { peerNameOf, pkiPaths, type CertificatePaths } from '../pki/pki';
+import { pkiPaths, type CertificatePaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
 import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace } from './etcd-api';
+import { sharedPort, type MemberNetwork } from './member-network';
 import { observeCluster } from './observe-cluster';
 import type { ReplicaPorts } from './ports';
-import { replicaPages, startReplicaListener } from './replica-listener';
+import { replicaPages, startReplicaListener, type ShownReplica } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
+import { SeparatePorts } from './separate-ports';
 
 /** Options of {@link startReplica}. */
 export interface StartReplicaOptions
@@ -96,7 +92,8 @@ async function assemble(
   const backups = new BackupReport();
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
-  const network = openNetwork(membership, certificates, { web, listenAddress: options.listen });
+  const ports = openPorts(options, membership, { ...context, certificates, web });
+  const { network, originOf, clientUrls, scheme, traffic } = ports;
   const replica = await openReplica({
     config: {
       ...config,
@@ -108,7 +105,7 @@ async function assemble(
     clock,
     random,
     disk,
-    network,
+    ...{ network, originOf, clientUrls },
     hasDirectClients: () => etcd.isUsed,
     engines: new LevelHome({
       disk,
@@ -124,20 +121,16 @@ async function assemble(
   const scrape = metrics.attach({
     replica,
     etcdAnswers: () => etcd.answers,
-    traffic: () => network.traffic,
+    traffic,
     residentBytes: () => process.memoryUsage.rss(),
   });
   const shown = { figures: () => replica.figures(), scrape: backups.extendScrape(scrape) };
-  const scheme = tls === undefined ? 'http' : 'https';
   etcd.begin({ replica, config, scheme, pages: replicaPages(shown), clock, random });
-  const listener =
-    options.metricsListen === undefined
-      ? undefined
-      : await startReplicaListener(options.metricsListen, shown);
-  defer(() => listener?.close());
+  const metricsAddress = await serveMetrics(options, ports, shown, defer);
   return {
     addresses: [replica.address],
-    ...(listener && { metrics: listener.address }),
+    ...(clientUrls && { clientUrls: clientUrls() }),
+    ...(metricsAddress !== undefined && { metrics: metricsAddress }),
     ended: replica.run(),
     renewCertificates: () => certificates.check(),
     reportBackups: backups.update,
@@ -159,25 +152,32 @@ async function followCluster(
   });
 }
 
-function openNetwork(
+function openPorts(
+  options: StartReplicaOptions,
   { config, tls, redirects }: Membership,
-  certificates: CertificateReloader,
-  listener: Pick<WsNetworkOptions, 'web' | 'listenAddress'>,
-): WsNetwork {
-  if (tls === undefined) return new WsNetwork({ ...listener, security: { kind: 'plaintext' } });
-  const peerName = peerNameOf(config.clusterId);
-  const identity: TlsIdentity = certificates.load(
-    {
-      files: { ...tls.pair, authority: tls.authority },
-      names: [config.name, peerName],
-      usages: ['server', 'client'],
-      hasSharedCa: true,
-    },
-    (renewed) => network.replaceIdentity(renewed),
-  );
-  const security = { kind: 'mutualTls', identity, peerName } as const;
-  const network = new WsNetwork({ ...listener, security, redirects });
-  return network;
+  parts: ConstructorParameters<typeof SeparatePorts>[1],
+): MemberNetwork {
+  if (options.ports !== undefined) return new SeparatePorts(options.ports, parts);
+  const { listen: listenAddress, clientCertOptional: isCertificateOptional } = options;
+  const port = { config, tls, redirects, listenAddress, isCertificateOptional, web: parts.web };
+  return sharedPort(port, parts.certificates);
+}
+
+/** Returns the first address. */
+async function serveMetrics(
+  { metricsListen }: StartReplicaOptions,
+  ports: MemberNetwork,
+  shown: ShownReplica,
+  defer: Defer,
+): Promise<string | undefined> {
+  const start = async (address: string, tls?: ServerTls): Promise<HttpListener> => {
+    const listener = await startReplicaListener(address, shown, tls);
+    defer(() => listener.close());
+    return listener;
+  };
+  const plain = metricsListen === undefined ? undefined : await start(metricsListen);
+  const [first] = (await ports.serveMetrics?.(start)) ?? [];
+  return plain?.address ?? first;
 }
 
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
@@ -216,7 +216,7 @@ async function openReplica(options: Parameters<typeof Replica.open>[0]): Promise
 }
 
 function membershipOf(options: StartReplicaOptions): Membership {
-  if (options.members !== undefined || options.clusterId !== undefined)
+  if ((options.members ?? options.clusterId ?? options.ports) !== undefined)
     return membershipByFlags(options);
   const paths = dataPaths(options.dataDir);
   const cluster = requireClusterFile(paths);
@@ -260,7 +260,8 @@ function membershipByFlags(options: StartReplicaOptions): Membership {
   if (own === undefined) {
     throw new CommandError(`Member ${options.name} is not listed in --members.`);
   }
-  const isPlain = options.insecurePlaintext === true;
+  // Separate ports have their own certificates.
+  const isPlain = options.insecurePlaintext === true || options.ports !== undefined;
   if (!isPlain && (ca === undefined || cert === undefined || key === undefined)) {
     throw new CommandError('--members requires --ca, --cert and --key, or --insecure-plaintext.');
   }

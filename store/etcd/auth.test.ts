@@ -233,7 +233,7 @@ async function withCertificates(t: Test): Promise<(name: string) => Promise<Etcd
   const identity = { ...(await issue('member')), authority: authority.certificate };
   const member = await startEtcdMember({
     changed: { ownClient: 'own client', scheme: 'https' },
-    security: { kind: 'mutualTls', identity, peerName: 'localhost' },
+    security: { kind: 'tls', identity, peerName: 'localhost' },
   });
   const callers: EtcdCaller[] = [];
   t.teardown(async () => {

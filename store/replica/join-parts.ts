@@ -25,6 +25,7 @@ import { announcedFormat, formatGate } from './format-gate';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
+import type { ClientUrls } from './membership/client-urls';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
@@ -49,6 +50,7 @@ export interface Parts {
   readonly health: ProposerHealth;
   readonly link: LeaderLink;
   readonly memberPeers: MemberPeers;
+  readonly clientUrls: ClientUrls;
   readonly figures: () => ReplicaFigures;
   readonly upkeep: Upkeep;
   readonly failed: Promise<never>;
@@ -63,12 +65,13 @@ export interface Opened {
   readonly wal: Wal;
   /** See `MemberStatus.rebuiltMs`. */
   readonly rebuiltMs: number;
+  readonly clientUrls: ClientUrls;
 }
 
 /** Creates and connects the Raft node, transport, store, server and upkeep. */
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
-  const { state, wal } = opened;
+  const { state, wal, clientUrls } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
   let fail: (error: unknown) => void = () => undefined;
@@ -125,14 +128,25 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     fail: condemning(state, fail),
     onDamage: (error) => upkeep.damaged(error),
   });
-  const onChange = (): void => void server.tellMembers().catch(fail);
+  const onChange = (clientUrls.onChange = (): void => void server.tellMembers().catch(fail));
   const memberPeers = makeMemberPeers({ opened, transport, proposer, assembled, onChange }, config);
   const upkeep = makeUpkeep({ options, state, proposer, transport, assembled, fail });
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
   const server = makeServer({ options, assembled, health, proposer, electionTimeoutMs });
   const { memberId, quotaBytes = QUOTA_BYTES } = config;
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
-  const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
+  const ends = {
+    figures,
+    server,
+    health,
+    link,
+    memberPeers,
+    clientUrls,
+    upkeep,
+    failed,
+    fail,
+    removed,
+  };
   return { clock, electionTimeoutMs, node, transport, state, applier, assembled, ...ends };
 }
 
@@ -269,6 +283,7 @@ function makeMembership(parts: {
     raft: node,
     proposer,
     table: () => state.members(),
+    clientUrlsOf: (memberId) => opened.clientUrls.of(memberId),
     configuration: () => state.applied().confState,
     submit,
     transfer: () => transferLeadership(node, undefined),
@@ -290,9 +305,11 @@ function makeTransport(parts: {
   const { settings, leave, onApplication, onUnreachable } = parts;
   return new PeerTransport({
     network,
-    // The address is shared with clients, so the listener is ours.
+    // The replica listens, since it takes clients' links too.
     listenAddress: undefined,
     address: config.address,
+    clientUrls: parts.options.clientUrls,
+    onClientUrls: (id, urls) => parts.opened.clientUrls.announce(id, urls),
     identity: wal.identity,
     peers: peersOf(state.members(), config.peers),
     isRemovedMember: (id) => state.members().removed.has(id),

@@ -8,6 +8,7 @@ import type { Random } from '../../base/ports/random';
 import type { LogRetention, RaftSettings, SnapshotStreamSettings } from '../../raft';
 import type { EngineHome } from '../engine';
 import type { BatchLimits } from '../state';
+import type { OriginOf } from '../wire';
 
 /** A member of the cluster, this one included. */
 export interface ReplicaPeer {
@@ -22,7 +23,7 @@ export interface ReplicaConfig {
   readonly clusterId: string;
   readonly memberId: string;
   readonly name: string;
-  /** Where it listens, for peers and clients alike. */
+  /** Where peers reach it, and clients too unless it has `clientUrls`. */
   readonly address: string;
   /**
    * The voters of a new cluster, this one included, in the same order everywhere. Once there is a
@@ -74,6 +75,10 @@ export interface ReplicaOptions {
   /** The data directory; `wal/` in it belongs to the log. */
   readonly disk: Disk;
   readonly network: Network;
+  /** Default: every link may be a peer's or a client's. */
+  readonly originOf?: OriginOf;
+  /** What it advertises, if it serves clients on ports of their own. */
+  readonly clientUrls?: (() => readonly string[]) | undefined;
   /** Where the state lies; opened and closed by the replica. */
   readonly engines: EngineHome;
   /**

@@ -14,8 +14,9 @@ import { openWal, type Index, type SnapshotMeta, type Wal } from '../../raft';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
-import type { LeaderHealth, ServedStore } from '../wire';
+import { ANY_ORIGIN, type LeaderHealth, type ServedStore } from '../wire';
 import { joinParts, type Parts } from './join-parts';
+import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
@@ -57,16 +58,20 @@ export class Replica {
     try {
       wal = await openLog(options, state);
       const rebuiltMs = await lastRebuiltMs(options.disk);
-      const parts = joinParts(options, { state, wal, rebuiltMs });
+      const clientUrls = await ClientUrls.open(options);
+      const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls });
       opened.parts = parts;
       // Opening the log added the snapshot's mark, if that was missing (R44).
       await state.installed();
       const listener = await options.network.listen(config.address, (link, protocol) => {
-        if (protocol !== 'kv') return parts.transport.accept(link, protocol);
-        return mayServe() ? parts.server.accept(link) : undefined;
+        const origin = options.originOf?.(link) ?? ANY_ORIGIN;
+        if (protocol === 'kv') return mayServe() ? parts.server.accept(link, origin) : undefined;
+        return origin.mayBePeer ? parts.transport.accept(link, protocol) : undefined;
       });
       return new Replica(parts, options, { listener, mayServe });
     } catch (error) {
+      opened.parts?.upkeep.stop();
+      if (opened.parts !== undefined) stopServing(opened.parts);
       await wal?.close();
       await state.close();
       throw error;
@@ -139,19 +144,15 @@ export class Replica {
   }
 
   async #close(): Promise<void> {
-    const { server, health, link, memberPeers, applier, assembled, node, state } = this.#parts;
+    const { node, state } = this.#parts;
     this.#parts.upkeep.stop();
     await this.#handOver();
     await this.#drain();
-    memberPeers.stop();
-    health.stop();
-    applier.stop();
-    assembled.stop();
-    link.stop();
-    server.close();
+    stopServing(this.#parts);
     this.#stop.abort();
     await node.close();
     await this.#listener.close();
+    await this.#parts.clientUrls.saved();
     // An older release can open the state only without sweeps.
     if (this.#holdsFormat) await state.sweeper.finish();
     await state.close();
@@ -187,6 +188,15 @@ export class Replica {
     await Promise.race([node.transferLeadership(), bound]);
     isOver.abort();
   }
+}
+
+function stopServing({ memberPeers, health, applier, assembled, link, server }: Parts): void {
+  memberPeers.stop();
+  health.stop();
+  applier.stop();
+  assembled.stop();
+  link.stop();
+  server.close();
 }
 
 async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wal> {

@@ -20,6 +20,7 @@ import { writeClientMessage } from './codec/client-codec';
 import { eventBytes, WIRE_LIMITS } from './flow-control';
 import { FrameCork } from './frame-cork';
 import type { ClientBody, ServerBody } from './messages';
+import { ANY_ORIGIN } from './server/link-origin';
 import { ServerConnection } from './server/server-connection';
 import { readServerFrame, writeServerMessage } from './codec/server-codec';
 import { ServerWatch } from './server/server-watch';
@@ -231,6 +232,7 @@ async function connected(store: Partial<ServedStore>) {
   const nothing = (): void => undefined;
   const connection = new ServerConnection(link, {
     store: { localRevision: () => NONE, ...store } as ServedStore,
+    origin: ANY_ORIGIN,
     hello: () => ({
       kind: 'hello',
       protocolVersion: 1,

@@ -15,9 +15,10 @@ export async function fetchBackupStatus(
   clock: Clock,
 ): Promise<BackupStatus | undefined> {
   const at = parseAddress(address);
-  // Supervised replicas always use TLS.
+  // Supervised replicas always use mutual TLS.
   if (tls === undefined || at === undefined) return undefined;
   const { authority, certificate, key } = tls.identity;
+  if (certificate === undefined || key === undefined) return undefined;
   const client = new NodeHttpsClient();
   const timeout = new AbortController();
   const cancel = clock.after(TIMEOUT_MS, () => timeout.abort());
@@ -27,7 +28,7 @@ export async function fetchBackupStatus(
       method: 'GET',
       path: BACKUP_STATUS_PATH,
       headers: {},
-      serverName: tls.peerName,
+      serverName: tls.peerName ?? at.host,
       trust: { caBundle: authority, clientCertificate: { certificate, key } },
       signal: timeout.signal,
     });

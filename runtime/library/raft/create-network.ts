@@ -75,7 +75,7 @@ export function openNetwork(
       throw new TypeError(`${caller}: pass either "tls" or "insecurePlaintext", not both`);
     }
     const identity = identityOf(caller, tls, [...names, peerName]);
-    return new WsNetwork({ security: { kind: 'mutualTls', identity, peerName }, listenAddress });
+    return new WsNetwork({ security: { kind: 'tls', identity, peerName }, listenAddress });
   }
   const network = new WsNetwork({
     security: { kind: 'plaintext' },

@@ -7,8 +7,8 @@ import { createKvClient } from '../../../store/wire';
 import { openStoreAccess } from '../../client/store-access';
 
 /**
- * Either the `dataDir` of a local cluster, or `endpoints` with the files `ca`, `cert` and `key`
- * and the `peerName` in the replicas' certificates.
+ * Either the `dataDir` of a local cluster, or `endpoints` with the file `ca`, and `cert` and
+ * `key` if the replicas demand a certificate.
  */
 export interface ConnectStoreOptions {
   // Not derived from `StoreOptions`, whose declarations need `@types/ws`.
@@ -18,6 +18,7 @@ export interface ConnectStoreOptions {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
+  /** The name to verify in the replicas' certificates. Default: the host that is dialled. */
   readonly peerName?: string;
   /** For replicas that run without TLS. */
   readonly insecurePlaintext?: boolean;
@@ -66,14 +67,14 @@ function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {
   // First, because the other messages show the value, which may be a private key.
   if (isRecord(given)) rejectPem(given);
   const options = readExactFields('connectStore', given, OPTION_RULES);
-  const { dataDir, endpoints, ca, cert, key, peerName } = options;
+  const { dataDir, endpoints, ca, cert, key } = options;
   if ((dataDir === undefined) === (endpoints === undefined)) {
     throw new TypeError('connectStore: pass either dataDir or endpoints');
   }
   if (endpoints === undefined || options.insecurePlaintext === true) return options;
-  if ([ca, cert, key, peerName].includes(undefined)) {
+  if (ca === undefined || (cert === undefined) !== (key === undefined)) {
     throw new TypeError(
-      'connectStore: endpoints requires ca, cert, key and peerName, or insecurePlaintext',
+      'connectStore: endpoints requires ca or insecurePlaintext, and cert and key go together',
     );
   }
   return options;

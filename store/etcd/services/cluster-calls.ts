@@ -1,4 +1,4 @@
-/** The `Cluster` service: membership. A member has one address for peers and clients. */
+/** The `Cluster` service: membership. */
 import { randomHexId } from '../../../base/encoding/hex-id';
 import { isStoreError } from '../../errors';
 import type { Revision } from '../../kv';
@@ -18,13 +18,14 @@ interface MembersAnswer {
 /** Implements listing, adding, removing, updating and promoting members. */
 export function clusterCalls(member: ServedMember, access: Access): readonly Implementation[] {
   const { store, membership, scheme, random } = member;
-  const toMember = ({ memberId, name, address, role, logId }: MemberInfo): Member => {
+  const toMember = (info: MemberInfo): Member => {
+    const { memberId, name, address, role, logId } = info;
     const peerUrls = [`${scheme}://${address}`];
     const isLearner = role === 'learner';
     // An added member has no log id until its first contact. etcdctl shows it as unstarted.
     return isLearner && logId === undefined
       ? { memberId, name: '', peerUrls, clientUrls: [], isLearner }
-      : { memberId, name, peerUrls, clientUrls: peerUrls, isLearner };
+      : { memberId, name, peerUrls, clientUrls: info.clientUrls ?? peerUrls, isLearner };
   };
   const answer = ({ members }: MemberList): MembersAnswer => ({
     // Membership has no revision.

@@ -33,6 +33,7 @@ export interface ReplicaMembershipOptions {
   readonly raft: MembershipRaft;
   readonly proposer: Pick<Proposer, 'leadership'>;
   readonly table: () => MemberTable;
+  readonly clientUrlsOf: (memberId: string) => readonly string[] | undefined;
   /** The members' roles, applied in the same batch as the table (R59). */
   readonly configuration: () => Configuration;
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
@@ -94,10 +95,12 @@ export class ReplicaMembership implements Membership {
       const id = member.memberId;
       const known = progress.find((each) => each.id === id);
       const isHere = member.memberId === memberId;
+      const clientUrls = this.#options.clientUrlsOf(id);
       return {
         memberId: member.memberId,
         name: member.name,
         address: member.address,
+        ...(clientUrls && { clientUrls }),
         role: voters.includes(id) ? 'voter' : votersOutgoing.includes(id) ? 'leaving' : 'learner',
         logId: isNone(member.logId) ? undefined : member.logId,
         matchIndex: role !== 'leader' ? undefined : isHere ? lastIndex : (known?.match ?? 0),

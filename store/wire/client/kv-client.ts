@@ -29,7 +29,12 @@ import type {
   TxnResult,
   WatchOptions,
 } from '../../kv';
-import type { MemberAddress, Membership, MemberList } from '../../membership';
+import {
+  clientAddressOf,
+  type MemberAddress,
+  type Membership,
+  type MemberList,
+} from '../../membership';
 import { isReadOnly } from '../../mvcc';
 import { ClientChannel, type ChannelOptions } from './client-channel';
 import { askEndpoint, askMembers, type EndpointStatus } from './endpoint-status';
@@ -262,8 +267,8 @@ class WireClient implements AbortableKvClient {
 
   #follow({ members }: MemberList): void {
     if (this.#options.followsMembers !== true) return;
-    const voters = members.filter(({ role, address }) => role === 'voter' && address !== '');
-    this.#channel.selector.setMembers(voters.map(({ address }) => address));
+    const voters = members.filter(({ role }) => role === 'voter').map(clientAddressOf);
+    this.#channel.selector.setMembers(voters.filter((address) => address !== ''));
   }
 
   #read({ revision = 0 as Revision, serializable = false }: ReadOptions): WireRead {

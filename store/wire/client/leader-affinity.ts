@@ -5,7 +5,7 @@
 import type { Clock } from '../../../base/ports/clock';
 import { isStoreError } from '../../errors';
 import type { MemberStatus } from '../../kv';
-import type { Membership } from '../../membership';
+import { clientAddressOf, type Membership } from '../../membership';
 import type { ReplicaSelector } from './replica-selector';
 
 /** This many writes within one window trigger a check. There is at most one per window. */
@@ -47,7 +47,8 @@ export class LeaderAffinity {
       if (leaderId === memberId) return;
       const { members } = await this.#client.memberList();
       const leader = members.find((member) => member.memberId === leaderId);
-      if (leader !== undefined && leader.address !== '') this.#selector.moveTo(leader.address);
+      const address = leader === undefined ? '' : clientAddressOf(leader);
+      if (address !== '') this.#selector.moveTo(address);
     } catch (error) {
       // The next window tries again.
       if (!isStoreError(error)) throw error;

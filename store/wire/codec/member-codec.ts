@@ -6,7 +6,7 @@
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Given } from '../../../base/protobuf';
 import type { MemberStatus, TransferResult } from '../../kv';
-import type { MemberList, MemberRole } from '../../membership';
+import { clientAddressOf, type MemberList, type MemberRole } from '../../membership';
 import type * as proto from './generated/kv-wire';
 import { isTransferReason } from './transfer-reason';
 
@@ -26,16 +26,21 @@ export function optionalId(id: string): string | undefined {
   return id === NO_ID ? undefined : id;
 }
 
-/** Roles are sent as numbers. */
+/** Roles are sent as numbers. Clients of every release dial what is sent as the address. */
 export function memberListToProto(list: MemberList): Given<proto.MembersResult> {
-  const members = list.members.map((each) => ({ ...each, role: MEMBER_ROLES.indexOf(each.role) }));
+  const members = list.members.map((each) => ({
+    ...each,
+    role: MEMBER_ROLES.indexOf(each.role),
+    ...(each.clientUrls && { address: clientAddressOf(each), peerAddress: each.address }),
+  }));
   return { ...list, members };
 }
 
 /** A member with an unknown role is not known to vote, so it counts as a learner. */
 export function memberListFromProto(list: proto.MembersResult): MemberList {
-  const members = list.members.map((each) => ({
+  const members = list.members.map(({ peerAddress, clientUrls, ...each }) => ({
     ...each,
+    ...(peerAddress !== undefined && { address: peerAddress, clientUrls }),
     role: MEMBER_ROLES[each.role] ?? 'learner',
     logId: optionalId(each.logId),
   }));

@@ -2,6 +2,7 @@
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
 import { PROTOCOL_VERSION, type LeaderView, type ServerBody } from '../messages';
+import { ANY_ORIGIN, type LinkOrigin } from './link-origin';
 import { RequestCounts, type RequestCount } from './request-counts';
 import { ServerConnection } from './server-connection';
 import type { ServedStore } from './watch-source';
@@ -63,11 +64,12 @@ export class KvServer {
   }
 
   /** Takes over an accepted link; undefined while the server stops. */
-  accept(link: Link): LinkHandler | undefined {
+  accept(link: Link, origin: LinkOrigin = ANY_ORIGIN): LinkHandler | undefined {
     if (this.#isStopping) return undefined;
     const { store, logger } = this.#options;
     const connection = new ServerConnection(link, {
       store,
+      origin,
       hello: () => this.#hello(),
       isStopping: () => this.#isStopping,
       onGone: (gone) => {

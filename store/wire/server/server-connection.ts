@@ -17,6 +17,7 @@ import { FrameCork } from '../frame-cork';
 import { callLease, type LeaseBody } from '../lease-calls';
 import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
 import { writeServerMessage } from '../codec/server-codec';
+import { forScheme, isPeerCall, type LinkOrigin } from './link-origin';
 import { ServedSnapshot } from './served-snapshot';
 import { ServerWatch, type WatchOutlet } from './server-watch';
 import { WatchOutbox, type WatchEvents } from './watch-outbox';
@@ -27,6 +28,7 @@ import { toWireFailure } from '../wire-failure';
 /** What a connection needs of its server. */
 export interface ServerContext {
   readonly store: ServedStore;
+  readonly origin: LinkOrigin;
   /** The first message of each connection. */
   hello(): ServerBody;
   isStopping(): boolean;
@@ -97,7 +99,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   /** Sends the current member list. */
   tellMembers(list: MemberList): void {
-    this.write(0, { kind: 'members', list });
+    this.write(0, this.#members(list));
   }
 
   /** Tells the client to send new requests elsewhere. */
@@ -148,6 +150,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   #receive(message: ClientMessage): void {
     const { id, body } = message;
+    if (!this.#context.origin.mayBeClient && !isPeerCall(body)) {
+      const error = storeError('STORE_INVALID', 'This is a peer port: connect to a client port');
+      const kind = body.kind === 'watch' ? 'watchEnded' : 'failure';
+      this.write(id, { kind, failure: toWireFailure(error) });
+      return;
+    }
     switch (body.kind) {
       case 'ping': {
         this.write(id, { kind: 'pong' });
@@ -244,7 +252,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'memberPromote':
       case 'memberRemove':
       case 'memberMove':
-        return this.#callMembership(body).then((list) => ({ kind: 'members', list }));
+        return this.#callMembership(body).then((list) => this.#members(list));
       case 'keepAliveLease':
       case 'leaseTimeToLive':
       case 'leaseList':
@@ -252,6 +260,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       default:
         return callWrite(store, body, attempt);
     }
+  }
+
+  #members(list: MemberList): ServerBody {
+    return { kind: 'members', list: forScheme(list, this.#context.origin) };
   }
 
   #callMembership(body: MemberBody): Promise<MemberList> {

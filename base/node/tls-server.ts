@@ -1,0 +1,108 @@
+/** The TLS of a replica's servers: which clients they admit, and how their certificates change. */
+import { constants, X509Certificate } from 'node:crypto';
+import type { RequestListener, Server } from 'node:http';
+import * as https from 'node:https';
+import type { TLSSocket } from 'node:tls';
+import { ClientTrust, peerChainOf, trustAnchors } from '../tls';
+
+/** A process's certificate, key and trusted CAs; all PEM. */
+export interface TlsIdentity {
+  readonly certificate: string;
+  readonly key: string;
+  /** Trusted CAs. The peer must present a certificate signed by one of them. */
+  readonly authority: string;
+}
+
+/** Departures from the default, which is TLS 1.3 and any certificate from a trusted CA. */
+export interface TlsRules {
+  readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
+  /** Admits clients without a certificate. One that is presented must still be valid. */
+  readonly isCertificateOptional?: boolean | undefined;
+  /** Why the other end's verified certificate is not allowed, if so. Applies to dials too. */
+  readonly checkCertificate?: (certificate: X509Certificate) => string | undefined;
+  /** Why a verified certificate may not connect from an IP address, if so. Never rejects. */
+  readonly checkSource?: (certificate: X509Certificate, ip: string) => Promise<string | undefined>;
+  /** Called when one of these rules rejects a client. */
+  readonly onRejected?: (ip: string, reason: string) => void;
+}
+
+/** A server without `authority` asks for no client certificate. */
+export interface ServerTls {
+  readonly identity: Partial<TlsIdentity>;
+  readonly rules?: TlsRules | undefined;
+}
+
+/** An HTTPS server before it listens. */
+interface TlsServerOptions extends https.ServerOptions {
+  /** Replaces the server's `secureConnection` listeners, which then see only admitted clients. */
+  readonly route?: (server: Server) => void;
+}
+
+const replacers = new WeakMap<Server, (identity: Partial<TlsIdentity>) => void>();
+
+/** Creates an HTTPS server whose certificates {@link replaceServerTls} can replace. */
+export function createTlsServer(
+  { identity, rules }: ServerTls,
+  answer: RequestListener,
+  { route, ...options }: TlsServerOptions,
+): Server {
+  const server = https.createServer({ ...secureOptions(identity, rules), ...options }, answer);
+  route?.(server);
+  const { authority } = identity;
+  if (authority !== undefined && rules !== undefined) admitBy(server, rules);
+  const trust = authority === undefined ? undefined : new ClientTrust(server, authority);
+  replacers.set(server, (renewed) => {
+    server.setSecureContext(secureOptions(renewed, rules));
+    trust?.replaceAuthority(renewed.authority ?? '');
+  });
+  return server;
+}
+
+/** Gives a TLS server new certificates, and disconnects clients whose CA was removed. */
+export function replaceServerTls(server: Server, identity: Partial<TlsIdentity>): void {
+  replacers.get(server)?.(identity);
+}
+
+function secureOptions(
+  { certificate, key, authority }: Partial<TlsIdentity>,
+  { minVersion = 'TLSv1.3', isCertificateOptional }: TlsRules = {},
+): https.ServerOptions {
+  return {
+    cert: certificate,
+    key,
+    ...(authority !== undefined && { ca: trustAnchors(authority, Date.now()) }),
+    requestCert: authority !== undefined,
+    rejectUnauthorized: isCertificateOptional !== true,
+    minVersion,
+    // Node verifies only the first handshake, and TLS 1.2 could bring another certificate later.
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+  };
+}
+
+function admitBy(server: Server, rules: TlsRules): void {
+  const serve = server.listeners('secureConnection') as ((socket: TLSSocket) => void)[];
+  server.removeAllListeners('secureConnection');
+  server.on('secureConnection', (socket: TLSSocket) => {
+    const ip = socket.remoteAddress ?? '';
+    socket.on('error', () => socket.destroy());
+    void rejectionOf(socket, ip, rules).then((reason) => {
+      if (reason !== undefined) {
+        rules.onRejected?.(ip, reason);
+        socket.destroy();
+      }
+      if (!socket.destroyed) for (const each of serve) each.call(server, socket);
+    });
+  });
+}
+
+async function rejectionOf(
+  socket: TLSSocket,
+  ip: string,
+  rules: TlsRules,
+): Promise<string | undefined> {
+  const [leaf] = peerChainOf(socket);
+  if (leaf === undefined) return rules.isCertificateOptional ? undefined : 'no certificate';
+  if (!socket.authorized) return String(socket.authorizationError);
+  const certificate = new X509Certificate(leaf);
+  return rules.checkCertificate?.(certificate) ?? (await rules.checkSource?.(certificate, ip));
+}

@@ -1,0 +1,73 @@
+/** A member's network, and its default form: one port for peers and clients. */
+import {
+  WsNetwork,
+  type HttpListener,
+  type ServerTls,
+  type TlsIdentity,
+  type Traffic,
+  type WebHandler,
+} from '../../base/node';
+import type { Network } from '../../base/ports/network';
+import type { ReplicaConfig } from '../../store/replica';
+import type { OriginOf } from '../../store/wire';
+import type { CertificateLoader } from '../pki/certificate-reloader';
+import { peerNameOf, type CertificatePaths } from '../pki/pki';
+
+/** Starts a listener for health and metrics. */
+export type StartListener = (address: string, tls?: ServerTls) => Promise<HttpListener>;
+
+/** Listens on all ports of a member, and dials its peers. */
+export interface MemberNetwork {
+  readonly network: Network;
+  /** The scheme of peer URLs. */
+  readonly scheme: 'http' | 'https';
+  readonly originOf: OriginOf;
+  /** What it advertises to clients, once it listens; absent with one port. */
+  readonly clientUrls?: () => readonly string[];
+  readonly traffic: () => readonly Traffic[];
+  /** Starts a listener for each metrics URL, and returns their addresses. */
+  serveMetrics?(start: StartListener): Promise<readonly string[]>;
+}
+
+/** The settings of a port that peers and clients share. */
+export interface SharedPort {
+  readonly config: Pick<ReplicaConfig, 'clusterId' | 'name'>;
+  readonly tls: { readonly pair: CertificatePaths; readonly authority: string } | undefined;
+  readonly redirects?: ReadonlyMap<string, string> | undefined;
+  readonly listenAddress: string | undefined;
+  readonly isCertificateOptional: boolean | undefined;
+  readonly web: WebHandler;
+}
+
+/** With TLS, only a certificate with the cluster's peer name may act as a peer. */
+export function sharedPort(port: SharedPort, certificates: CertificateLoader): MemberNetwork {
+  const { config, tls, redirects, isCertificateOptional, ...listener } = port;
+  if (tls === undefined) {
+    const network = new WsNetwork({ ...listener, security: { kind: 'plaintext' } });
+    const origin = { mayBePeer: true, mayBeClient: true, scheme: 'http' } as const;
+    return { network, scheme: 'http', originOf: () => origin, traffic: () => network.traffic };
+  }
+  const peerName = peerNameOf(config.clusterId);
+  const identity: TlsIdentity = certificates.load(
+    {
+      files: { ...tls.pair, authority: tls.authority },
+      names: [config.name, peerName],
+      usages: ['server', 'client'],
+      hasSharedCa: true,
+    },
+    (renewed) => network.replaceIdentity(renewed),
+  );
+  const rules = isCertificateOptional === true ? { isCertificateOptional } : undefined;
+  const security = { kind: 'tls', identity, peerName, rules } as const;
+  const network = new WsNetwork({ ...listener, security, redirects });
+  return {
+    network,
+    scheme: 'https',
+    originOf: ({ peerNames }) => ({
+      mayBePeer: peerNames.some((name) => name.toLowerCase() === peerName),
+      mayBeClient: true,
+      scheme: 'https',
+    }),
+    traffic: () => network.traffic,
+  };
+}

@@ -1,0 +1,166 @@
+/** Listens on separate ports for peers, clients and metrics, each side with its own TLS. */
+import { hasCode } from '../../base/error';
+import { CommandError, describeFailure } from '../../base/failure';
+import {
+  parseAddress,
+  WsNetwork,
+  type TlsRules,
+  type Traffic,
+  type WebHandler,
+} from '../../base/node';
+import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
+import type { LinkOrigin } from '../../store/wire';
+import type { CertificateLoader } from '../pki/certificate-reloader';
+import type { ServiceContext } from '../service';
+import type { MemberNetwork, StartListener } from './member-network';
+import { checkPeerSource, ReloadedTls } from './port-tls';
+import type { PortTls, ReplicaPorts } from './ports';
+
+const REJECTION_LOG_INTERVAL_MS = 10_000;
+
+interface PortUrl {
+  readonly scheme: 'http' | 'https';
+  readonly address: string;
+}
+
+interface Port extends PortUrl {
+  readonly side: 'peer' | 'client';
+  readonly network: WsNetwork;
+}
+
+interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
+  readonly certificates: CertificateLoader;
+  readonly web: WebHandler;
+}
+
+/** The network of a member with {@link ReplicaPorts}. It loads and checks the files at once. */
+export class SeparatePorts implements MemberNetwork {
+  readonly network: Network;
+  readonly scheme: 'http' | 'https';
+  /** Clients' first: a peer's handshake is answered with their URLs. */
+  readonly #ports: readonly Port[];
+  readonly #metrics: readonly PortUrl[];
+  readonly #clientTls: ReloadedTls | undefined;
+  readonly #advertised: readonly string[];
+  readonly #origins = new WeakMap<Link, LinkOrigin>();
+  #bound: readonly string[] = [];
+
+  constructor({ peer, client, metricsUrls = [] }: ReplicaPorts, parts: Parts) {
+    const [peers, clients] = [peer.listenUrls.map(parseUrl), client.listenUrls.map(parseUrl)];
+    this.#metrics = metricsUrls.map(parseUrl);
+    this.#advertised = (client.advertiseUrls ?? []).map(parseUrl).map(formatUrl);
+    const source = peer.skipClientSanVerification === true ? {} : { checkSource: checkPeerSource };
+    const peerTls = loadTls('peer', peers, peer.tls, { ...parts, rules: source });
+    this.#clientTls = loadTls('client', [...clients, ...this.#metrics], client.tls, parts);
+    const peerPorts = peers.map((url) => portOf('peer', url, peerTls));
+    const dialler = peerPorts.find(({ scheme }) => scheme === 'https') ?? peerPorts[0];
+    if (dialler === undefined || clients.length === 0) {
+      throw new CommandError('A member needs at least one peer URL and one client URL.');
+    }
+    const clientPorts = clients.map((url) => portOf('client', url, this.#clientTls, parts.web));
+    this.#ports = [...clientPorts, ...peerPorts];
+    this.scheme = dialler.scheme;
+    this.network = {
+      listen: (_address, accept) => this.#listen(accept),
+      dial: (address, protocol, handler) => dialler.network.dial(address, protocol, handler),
+    };
+  }
+
+  readonly originOf = (link: Link): LinkOrigin => this.#origins.get(link) as LinkOrigin;
+
+  readonly clientUrls = (): readonly string[] =>
+    this.#advertised.length > 0 ? this.#advertised : this.#bound;
+
+  readonly traffic = (): readonly Traffic[] =>
+    this.#ports.flatMap(({ network }) => network.traffic);
+
+  async serveMetrics(start: StartListener): Promise<readonly string[]> {
+    const addresses: string[] = [];
+    for (const { scheme, address } of this.#metrics) {
+      const tls = scheme === 'https' ? this.#clientTls : undefined;
+      const listener = await start(address, tls).catch(rejectUnusable);
+      tls?.onReload((identity) => listener.replaceIdentity(identity));
+      addresses.push(listener.address);
+    }
+    return addresses;
+  }
+
+  async #listen(accept: Acceptor): Promise<Listener> {
+    const listeners: Listener[] = [];
+    const close = async (): Promise<void> => {
+      await Promise.all(listeners.map((listener) => listener.close()));
+    };
+    const bound = { peer: [] as PortUrl[], client: [] as PortUrl[] };
+    try {
+      for (const { side, scheme, address, network } of this.#ports) {
+        const origin = { mayBePeer: side === 'peer', mayBeClient: side === 'client', scheme };
+        const listener = await network.listen(address, (link, protocol) => {
+          this.#origins.set(link, origin);
+          return accept(link, protocol);
+        });
+        listeners.push(listener);
+        bound[side].push({ scheme, address: listener.address });
+        this.#bound = bound.client.map(formatUrl);
+      }
+    } catch (error) {
+      await close();
+      rejectUnusable(error);
+    }
+    return { address: bound.peer[0]?.address ?? '', close };
+  }
+}
+
+function portOf(
+  side: Port['side'],
+  url: PortUrl,
+  tls: ReloadedTls | undefined,
+  web?: WebHandler,
+): Port {
+  const isSecure = url.scheme === 'https' && tls !== undefined;
+  const network = new WsNetwork({
+    ...(web && { web }),
+    security: isSecure
+      ? { kind: 'tls', identity: tls.identity, rules: tls.rules }
+      : { kind: 'plaintext' },
+  });
+  if (isSecure) tls.onReload((identity) => network.replaceIdentity(identity));
+  return { ...url, side, network };
+}
+
+function loadTls(
+  side: Port['side'],
+  urls: readonly PortUrl[],
+  tls: PortTls | undefined,
+  { certificates, clock, logger, rules }: Parts & { readonly rules?: TlsRules },
+): ReloadedTls | undefined {
+  const secure = urls.find(({ scheme }) => scheme === 'https');
+  if (secure === undefined) return undefined;
+  if (tls === undefined) {
+    throw new CommandError(`${formatUrl(secure)} requires a ${side} certificate and key.`);
+  }
+  let quietUntilMs = Number.NEGATIVE_INFINITY;
+  const onRejected = (address: string, reason: string): void => {
+    if (clock.monotonicMs() < quietUntilMs) return;
+    quietUntilMs = clock.monotonicMs() + REJECTION_LOG_INTERVAL_MS;
+    logger.warn(`rejected a connection to a ${side} port`, { address, reason });
+  };
+  return new ReloadedTls(side, tls, certificates, { ...rules, onRejected });
+}
+
+function parseUrl(url: string): PortUrl {
+  const [, scheme, address = ''] = /^(https?):\/\/([^/?#@]+)\/?$/.exec(url) ?? [];
+  if (parseAddress(address) === undefined) {
+    throw new CommandError(`Invalid URL "${url}": expected http://host:port or https://host:port.`);
+  }
+  return { scheme: scheme as PortUrl['scheme'], address };
+}
+
+function formatUrl({ scheme, address }: PortUrl): string {
+  return `${scheme}://${address}`;
+}
+
+function rejectUnusable(error: unknown): never {
+  const codes = ['NETWORK_ADDRESS_IN_USE', 'NETWORK_ADDRESS_UNUSABLE'];
+  if (!codes.some((code) => hasCode(error, code))) throw error;
+  throw new CommandError(`${describeFailure(error)}.`);
+}

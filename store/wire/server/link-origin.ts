@@ -1,0 +1,49 @@
+/** What the port and certificate of an accepted link allow it to be. */
+import type { Link } from '../../../base/ports/network';
+import type { MemberList } from '../../membership';
+import type { ClientBody } from '../messages';
+
+/** A link on a plaintext port that peers and clients share may be either. */
+export interface LinkOrigin {
+  readonly mayBePeer: boolean;
+  readonly mayBeClient: boolean;
+  readonly scheme: 'http' | 'https';
+}
+
+/** Classifies an accepted link. */
+export type OriginOf = (link: Link) => LinkOrigin;
+
+/** For a network without TLS or separate ports. */
+export const ANY_ORIGIN: LinkOrigin = { mayBePeer: true, mayBeClient: true, scheme: 'http' };
+
+/** Puts the client URLs first that this client can dial: it uses TLS for all members or none. */
+export function forScheme(list: MemberList, { scheme }: LinkOrigin): MemberList {
+  const rank = (url: string): number => (url.startsWith(`${scheme}:`) ? 0 : 1);
+  const members = list.members.map((member) =>
+    member.clientUrls === undefined
+      ? member
+      : { ...member, clientUrls: [...member.clientUrls].sort((a, b) => rank(a) - rank(b)) },
+  );
+  return { ...list, members };
+}
+
+/** What members ask each other besides Raft: forwarded calls, and the state for a rebuild. */
+export function isPeerCall(body: ClientBody): boolean {
+  switch (body.kind) {
+    case 'keepAliveLease':
+    case 'leaseTimeToLive':
+    case 'leaseList':
+      return body.atLeader;
+    case 'openSnapshot':
+      return body.withSessions === true;
+    case 'readSnapshot':
+    case 'memberAdd':
+    case 'memberPromote':
+    case 'memberRemove':
+    case 'memberMove':
+    case 'ping':
+      return true;
+    default:
+      return false;
+  }
+}
