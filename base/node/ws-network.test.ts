@@ -5,7 +5,8 @@ import { networkConformance, type NetworkUnderTest } from '../ports/network-conf
 import type { CloseReason, Link } from '../ports/network';
 import { createAuthority, issueCertificate, type CertifiedKey } from './certificates';
 import { parseAddress } from './address';
-import type { TlsIdentity, WebHandler } from './tls-server';
+import type { WebHandler } from './http-listener';
+import type { TlsIdentity } from './tls-server';
 import type { Traffic } from './traffic';
 import { WsLink, type WsNetworkLimits } from './ws-link';
 import { WsNetwork, type WsNetworkOptions } from './ws-network';
