@@ -1,6 +1,6 @@
 /**
- * The invariants that simulated and real runs are checked against, each with its group number in
- * docs/internals/testing.md, "Invariants". Group 0 concerns the run itself.
+ * The invariants that simulated and real runs are checked against, each with the group number that
+ * a failure cites. Group 0 concerns the run itself.
  */
 export const INVARIANTS = {
   // 0: the run

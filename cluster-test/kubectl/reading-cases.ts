@@ -109,7 +109,11 @@ export const reading: readonly KubectlGroup[] = [
       { command: 'attach p', refused: noKubelet('attach'), differs },
       { command: 'port-forward p 0:80', refused: noKubelet('portforward'), differs },
       { command: 'cp p:/etc/hosts /dev/null', refused: noKubelet('exec'), differs },
-      { command: 'top pods', refused: 'Metrics API not available' },
+      {
+        command: 'top pods',
+        refused: 'Metrics API not available',
+        differs: 'no metrics server runs',
+      },
     ],
   },
 ];
