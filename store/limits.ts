@@ -1,7 +1,9 @@
 /** The store's limits. Each is tested at the limit and one beyond. */
 export const STORE_LIMITS = {
-  /** Operations of a transaction plus those on its longest nested path, as etcd counts them. */
+  /** By default, operations of a transaction and its longest nested path, as etcd counts them. */
   operationsPerTxnMax: 128,
+  /** Levels of transactions inside a transaction. The log's codec reads no more. */
+  txnDepthMax: 128,
   /** Operations in all branches together. Bounds each member's work; etcd has no such limit. */
   operationsInAllMax: 1_024,
   /** Keys that a transaction that writes may compare, read, or delete with their values. */

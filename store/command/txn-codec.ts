@@ -3,10 +3,8 @@ import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { Given } from '../../base/protobuf';
 import type { RangeOrKey } from '../key-range';
 import type { Compare, Operation, Txn } from '../kv';
+import { STORE_LIMITS } from '../limits';
 import type * as proto from './generated/store';
-
-/** No transaction within the limit of operations is nested deeper. */
-const NESTING_MAX = 128;
 
 /** A transaction as the body of a command or of an operation. */
 export function txnToProto(txn: Txn): Given<proto.Txn> & { readonly kind: 'txn' } {
@@ -24,7 +22,7 @@ function operationToProto(operation: Operation): Given<proto.Operation> {
 
 /** Throws a `RangeError` if the transaction is nested too deep. */
 export function txnFromProto(txn: proto.Txn, depth = 0): Txn {
-  if (depth > NESTING_MAX) throw new RangeError('Invalid Txn: nested too deep');
+  if (depth > STORE_LIMITS.txnDepthMax) throw new RangeError('Invalid Txn: nested too deep');
   return {
     compare: txn.compare.map(compareFromProto),
     success: txn.success.map((each) => operationFromProto(each, depth)),

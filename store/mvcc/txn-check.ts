@@ -26,39 +26,48 @@ export function checkKey(key: Uint8Array): StoreError | undefined {
 }
 
 /** The error for a request over the size limit; undefined if it fits. */
-export function checkRequestBytes(bytes: number): StoreError | undefined {
-  if (bytes <= STORE_LIMITS.requestBytesMax) return undefined;
+export function checkRequestBytes(
+  bytes: number,
+  bytesMax: number = STORE_LIMITS.requestBytesMax,
+): StoreError | undefined {
+  if (bytes <= bytesMax) return undefined;
   return storeError(
     'STORE_TOO_LARGE',
-    `Request too large: more than ${String(STORE_LIMITS.requestBytesMax)} bytes (got ` +
-      `${String(bytes)})`,
+    `Request too large: more than ${String(bytesMax)} bytes (got ${String(bytes)})`,
   );
 }
 
-/** The error for a transaction that is invalid in any state; undefined if it is valid. */
-export function checkTxn(txn: Txn): StoreError | undefined {
+/**
+ * The error for a transaction that is invalid in any state; undefined if it is valid. Members may
+ * be configured with different limits, so apply must use the default, which is the highest.
+ */
+export function checkTxn(
+  txn: Txn,
+  operationsMax: number = STORE_LIMITS.operationsInAllMax,
+): StoreError | undefined {
   return (
-    checkOperations(txn) ??
+    checkOperations(txn, operationsMax) ??
     checkCompares(txn) ??
     checkWholeBranch(txn.success) ??
     checkWholeBranch(txn.failure)
   );
 }
 
-function checkOperations(txn: Txn): StoreError | undefined {
-  const { operationsPerTxnMax, operationsInAllMax } = STORE_LIMITS;
-  const { inAll, onLongestPath } = countOperations(txn);
-  const isPath = onLongestPath > operationsPerTxnMax;
-  if (!isPath && inAll <= operationsInAllMax) return undefined;
-  const [limit, count] = isPath
-    ? [operationsPerTxnMax, onLongestPath]
-    : [operationsInAllMax, inAll];
-  return storeError(
-    'STORE_TOO_MANY_OPERATIONS',
-    `Transaction has more than ${String(limit)} ` +
-      `operations${isPath ? ', nested ones included' : ' in all its branches'}: ` +
-      `got ${String(count)}`,
-  );
+function checkOperations(txn: Txn, operationsMax: number): StoreError | undefined {
+  const { operationsInAllMax, txnDepthMax } = STORE_LIMITS;
+  const { inAll, onLongestPath, depth } = countOperations(txn);
+  const tooMany = (limit: number, what: string, count: number): StoreError =>
+    storeError(
+      'STORE_TOO_MANY_OPERATIONS',
+      `Transaction has more than ${limit} ${what}: got ${count}`,
+    );
+  if (onLongestPath > operationsMax) {
+    return tooMany(operationsMax, 'operations, nested ones included', onLongestPath);
+  }
+  if (inAll > operationsInAllMax) {
+    return tooMany(operationsInAllMax, 'operations in all its branches', inAll);
+  }
+  return depth > txnDepthMax ? tooMany(txnDepthMax, 'levels of nesting', depth) : undefined;
 }
 
 /** The keys and values of a transaction, both branches: what it costs the log and every member. */
@@ -86,20 +95,22 @@ function rangeBytes(range: RangeOrKey): number {
  * Counts as etcd does: the length of the longest of the compare, success and failure lists, plus
  * the count of the largest nested transaction.
  */
-function countOperations(txn: Txn): { readonly inAll: number; readonly onLongestPath: number } {
+function countOperations(txn: Txn): Readonly<Record<'inAll' | 'onLongestPath' | 'depth', number>> {
   const { compare, success, failure } = txn;
   let inAll = success.length + failure.length;
   let longest = 0;
+  let depth = 0;
   for (const operations of [success, failure]) {
     for (const operation of operations) {
       if (operation.kind !== 'txn') continue;
       const nested = countOperations(operation.txn);
       inAll += nested.inAll;
       longest = Math.max(longest, nested.onLongestPath);
+      depth = Math.max(depth, nested.depth + 1);
     }
   }
   const own = Math.max(compare.length, success.length, failure.length);
-  return { inAll, onLongestPath: own + longest };
+  return { inAll, onLongestPath: own + longest, depth };
 }
 
 function checkCompares(txn: Txn): StoreError | undefined {

@@ -16,6 +16,7 @@ import { CountKeeper } from './maintenance/count-keeper';
 import { LeaseKeeper } from './leases/lease-keeper';
 import { createError } from './proposals/create-error';
 import { PendingProposals } from './proposals/pending-proposals';
+import { requestLimitsOf, type RequestLimits } from './proposals/request-limits';
 import { RestartCatchUp, type LogPosition } from './recovery/restart-catch-up';
 import type { ServedState } from './replica-state';
 import { ReplicatedStore, type AskLeader } from './replicated-store';
@@ -52,6 +53,7 @@ export interface AssemblyOptions {
   /** By default every format is accepted. */
   readonly formatGate?: FormatGate;
   readonly sessionsMax?: number | undefined;
+  readonly limits?: Partial<RequestLimits> | undefined;
   /** Where the log ended at the start; absent without a log. */
   readonly logEnd?: LogPosition;
   readonly commitApplyGap: () => number;
@@ -139,6 +141,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     membership,
     formatGate: options.formatGate ?? (() => undefined),
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
+    limits: requestLimitsOf(options.limits),
   });
   const counts = new CountKeeper({ clock, counter: () => state.counter, fail });
   attach(options, { proposals, reads, restart, feed, leases, counts });

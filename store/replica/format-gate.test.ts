@@ -138,3 +138,30 @@ t.test('an exempt entry moves the format even if it is fenced out (S59)', async 
   await applier.apply([{ ...entry!, term: 2 as Term }], CONF);
   t.strictSame([state.revision(), state.schema()], [revision, 3]);
 });
+
+t.test('a raised limit of operations waits for members that may be older (S25)', async (t) => {
+  const { cluster, a, b, c, run, restart } = await setUp(t, 'limits', { isHeld: true });
+  const send = (via: SimMember, count: number, bytes = 1) => {
+    const success = Array.from({ length: count }, (_, i) => {
+      const { success: puts } = optimisticPutTxn(
+        utf8(`k${i}`),
+        new Uint8Array(bytes),
+        0 as Revision,
+      );
+      return puts[0]!;
+    });
+    const write = via.replica!.kv.txn({ compare: [], success, failure: [] });
+    return run(write.then(() => ACCEPTED, String));
+  };
+  await restart(a, { limits: { operationsPerTxnMax: 200, requestBytesMax: 2_000 } });
+  t.match(await send(a, 200), /more than 128 operations/);
+  await restart(c);
+  t.equal(await send(a, 200), ACCEPTED);
+  t.match(await send(a, 201), /more than 200 operations/);
+  t.match(await send(a, 1, 2_000), /more than 2000 bytes/);
+  t.match(await send(b, 200), /more than 128 operations/, 'each member has its own limit');
+  const all = { start: utf8('k'), end: undefined };
+  for (const { replica } of cluster.members.slice(0, 3)) {
+    t.equal((await run(replica!.kv.count(all))).count, 200, 'but all apply the same');
+  }
+});

@@ -263,6 +263,7 @@ function storeSettingsOf(
     historyKeptMs,
     historyKeptRevisions,
     sessionsMax,
+    limits: config.limits,
     ...(watchProgressMs !== undefined && { watchProgressMs }),
     ...(leaseCheckpointMs !== undefined && { leaseCheckpointMs }),
   };

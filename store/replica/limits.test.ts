@@ -8,9 +8,11 @@ import { openLocalWatch } from '../feed';
 import type { CountResult, Operation, Revision, Txn, TxnKv, WatchBatch } from '../kv';
 import { storeError } from '../errors';
 import { STORE_LIMITS } from '../limits';
+import { checkTxn } from '../mvcc';
 import type { WatchSink, WatchSource } from '../wire';
 import { openLocalStore } from './local/local-store';
 import { ReplicatedStore, type ReplicatedStoreOptions } from './replicated-store';
+import { requestLimitsOf } from './proposals/request-limits';
 import { requireBoundedTxn } from './proposals/txn-size';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
@@ -37,6 +39,10 @@ const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
   operationsPerTxnMax: {
     use: (kv, count) => said(kv.txn(nested(count))),
     refusal: /more than 128 operations, nested ones included: got 129$/,
+  },
+  txnDepthMax: {
+    use: (_kv, depth) => Promise.resolve(checkTxn(nested(depth))?.message ?? ''),
+    refusal: /more than 128 levels of nesting: got 129$/,
   },
   operationsInAllMax: {
     use: (kv, count) => said(kv.txn(branching(count))),
@@ -227,6 +233,7 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
   const options = {
     commitApplyGap: () => 0,
     formatGate: () => obstacle,
+    limits: requestLimitsOf(),
     state: {
       ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0 },
       ranges: {

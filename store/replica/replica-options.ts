@@ -9,6 +9,7 @@ import type { LogRetention, RaftSettings, SnapshotStreamSettings } from '../../r
 import type { EngineHome } from '../engine';
 import type { BatchLimits } from '../state';
 import type { OriginOf } from '../wire';
+import type { RequestLimits } from './proposals/request-limits';
 
 /** A member of the cluster, this one included. */
 export interface ReplicaPeer {
@@ -43,6 +44,8 @@ export interface ReplicaConfig {
   readonly historyKeptRevisions?: number;
   /** Above this state size, a member makes the cluster reject growth. Default 2 GiB. */
   readonly quotaBytes?: number;
+  /** What this member accepts from its clients. Default: etcd's limits. */
+  readonly limits?: Partial<RequestLimits> | undefined;
   /** Interval between progress notifications to idle watches (S34). Default 10 min. */
   readonly watchProgressMs?: number;
   /** Interval between checkpoints of long leases (S41). Default 5 min. */

@@ -46,14 +46,7 @@ import type {
 import { checkLeaseId, checkLeaseTtl } from '../lease';
 import { STORE_LIMITS } from '../limits';
 import type { Membership } from '../membership';
-import {
-  checkKey,
-  checkRequestBytes,
-  checkTxn,
-  isReadOnly,
-  SESSION_SCHEMA_VERSION,
-  txnBytes,
-} from '../mvcc';
+import { checkKey, checkRequestBytes, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
 import type {
   LeasedAttempt,
   ServedStore,
@@ -67,6 +60,7 @@ import { LeaderLeases } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
+import { checkTxnLimits, type RequestLimits } from './proposals/request-limits';
 import type { RestartCatchUp } from './recovery/restart-catch-up';
 import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
@@ -99,6 +93,7 @@ export interface ReplicatedStoreOptions {
   readonly membership: Membership;
   readonly formatGate: FormatGate;
   readonly sessionsMax: number;
+  readonly limits: RequestLimits;
   /** The user that commands are authorized for; absent for a trusted client. */
   readonly caller?: Caller;
 }
@@ -152,7 +147,8 @@ export class ReplicatedStore implements ServedStore {
     expectedModRevision: Revision,
     options: WriteAttempt & OptimisticPutOptions = {},
   ): Promise<OptimisticResult> {
-    const refusal = checkKey(key) ?? checkRequestBytes(key.length + value.length);
+    const { requestBytesMax } = this.#options.limits;
+    const refusal = checkKey(key) ?? checkRequestBytes(key.length + value.length, requestBytesMax);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticPutTxn(key, value, expectedModRevision, options.leaseId);
     return this.#writes.submitPut(txn, options, expectedModRevision === 0).then(toOptimisticResult);
@@ -175,9 +171,9 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async txn(txn: Txn, attempt: WriteAttempt = {}): Promise<TxnResult> {
-    refuse(checkTxn(txn) ?? checkRequestBytes(txnBytes(txn)));
-    if (isReadOnly(txn)) return this.#read({}, (state) => state.read(txn));
-    const { state, formatGate } = this.#options;
+    const { state, formatGate, limits } = this.#options;
+    refuse(checkTxnLimits(txn, limits, formatGate));
+    if (isReadOnly(txn)) return this.#read({}, (served) => served.read(txn));
     await requireBoundedTxn(txn, state, formatGate, attempt);
     const body = { kind: 'txn', txn } as const;
     const result = await this.#writes.submit(body, attempt);

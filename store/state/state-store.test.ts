@@ -248,13 +248,11 @@ t.test('S24 comparisons, also with missing keys and ranges', async (t) => {
 t.test('S25 at the limit of operations and one beyond, nested ones included', async (t) => {
   const bench = await Bench.open();
   const reads = (count: number): Operation[] => Array.from({ length: count }, () => read('a'));
-  const inner: Operation = { kind: 'txn', txn: txn({ success: reads(27) }).txn };
-  t.match(await bench.one(txn({ success: reads(128) })), { kind: 'txn' });
-  t.match(await bench.one(txn({ success: [...reads(100), inner] })), { kind: 'txn' });
-  const beside = txn({ success: [...reads(99), inner, inner] });
-  t.match(await bench.one(beside), { kind: 'txn' }, 'one way into nested ones counts, as in etcd');
-  for (const operations of [reads(129), [...reads(101), inner]]) {
-    const error = { code: 'STORE_TOO_MANY_OPERATIONS', message: /got 129/ };
+  const inner: Operation = { kind: 'txn', txn: txn({ success: reads(23) }).txn };
+  t.match(await bench.one(txn({ success: reads(1024) })), { kind: 'txn' });
+  t.match(await bench.one(txn({ success: [...reads(1000), inner] })), { kind: 'txn' });
+  for (const operations of [reads(1025), [...reads(1001), inner]]) {
+    const error = { code: 'STORE_TOO_MANY_OPERATIONS', message: /got 1025/ };
     t.match(await bench.one(txn({ success: operations })), { kind: 'failed', error });
     t.match(await bench.one(txn({ failure: operations })), { kind: 'failed', error });
   }

@@ -9,7 +9,7 @@ import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { parseAddress } from '../../../base/node';
-import type { ReplicaPeer } from '../../../store/replica';
+import type { MemberAddress } from '../../../store/membership';
 import { memberIdOf } from '../../data-dir/data-directory';
 
 /** The flags that etcd and `etcdutl snapshot restore` share. An absent one has etcd's default. */
@@ -35,7 +35,7 @@ export interface EtcdIdentity {
   readonly memberId: string;
   readonly name: string;
   /** All members, this one included, sorted by name. */
-  readonly members: readonly ReplicaPeer[];
+  readonly members: readonly MemberAddress[];
   /** The absolute path of `--data-dir`. */
   readonly dataDir: string;
   /** The member directory inside it, which holds `member.json`, the WAL and the state. */

@@ -37,6 +37,7 @@ import type {
   WatchOptions,
 } from '../../kv';
 import { checkLeaseId, checkLeaseTtl } from '../../lease';
+import { STORE_LIMITS } from '../../limits';
 import { checkKey, checkRequestBytes, checkTxn, isReadOnly, txnBytes } from '../../mvcc';
 import { KV, Lease, Maintenance, type Given, type Of, type RangeRequest } from '../proto';
 import { EtcdCalls } from './calls';
@@ -194,7 +195,7 @@ export class EtcdKv implements TxnKv {
   }
 
   async #txn(txn: Txn): Promise<TxnResult> {
-    refuse(this.#rollback ?? checkTxn(txn));
+    refuse(this.#rollback ?? checkTxn(txn, STORE_LIMITS.operationsPerTxnMax));
     await this.#watches.opened();
     const isWrite = !isReadOnly(txn);
     const known = this.#knownRevision();

@@ -7,7 +7,7 @@ import { STORE_LIMITS } from '../../limits';
 import type * as proto from './generated/kv-wire';
 
 /** Well above the store's own limit, whose error is more useful than a closed connection. */
-const TXN_DEPTH_MAX = 2 * STORE_LIMITS.operationsPerTxnMax;
+const TXN_DEPTH_MAX = 2 * STORE_LIMITS.txnDepthMax;
 
 const NUMBER_TARGETS = ['version', 'createRevision', 'modRevision'] as const;
 
