@@ -12,7 +12,7 @@ export const UP_SETTINGS = {
   },
   apiservers: {
     kind: 'integer',
-    help: 'number of API servers; 0 runs only the store, for keelson migrate',
+    help: 'number of API servers; 0 runs only the store',
     max: 16,
     default: 1,
   },

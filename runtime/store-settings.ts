@@ -12,6 +12,17 @@ export const RETENTION_SETTINGS = {
     kind: 'integer',
     help: 'revisions of history that compaction keeps (default: the last 5 minutes)',
   },
+  autoCompactionMode: {
+    kind: 'text',
+    placeholder: '<mode>',
+    help: 'whether --auto-compaction-retention is a time or a number of revisions (default: periodic)',
+    choices: ['periodic', 'revision'],
+  },
+  autoCompactionRetention: {
+    kind: 'text',
+    placeholder: '<amount>',
+    help: 'history that compaction keeps: hours, a time such as 30m, or revisions; 0 keeps all (default: 5m)',
+  },
   /** Progress keeps idle watches within the retained history. */
   watchProgressNotifyInterval: {
     kind: 'interval',

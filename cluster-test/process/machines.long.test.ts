@@ -148,3 +148,21 @@ t.test('a replica joins with the command that member add prints', onLinux, async
   hosts.start(B, printedCommand(output));
   await t.resolves(hosts.logged(B, /installed a snapshot/));
 });
+
+t.test('serve runs the store alone, with its backups and retention', onLinux, async (t) => {
+  const { hosts } = await setUp(t);
+  const keelson = (line: string) => hosts.run(A, `keelson ${line} --data-dir prod`);
+  await keelson(`init --members a=${A}:2379`);
+  const serve = 'keelson serve --data-dir prod/bundles/a --apiservers 0';
+  await t.rejects(hosts.run(A, `${serve} --auto-compaction-retention soon`), /number of hours/);
+  hosts.start(A, `${serve} --backup-dir backups --auto-compaction-retention 1s`);
+  await hosts.logged(A, READY);
+  t.notMatch(hosts.server(A).log, /apiserver/);
+  await eventually('a backup', async () =>
+    /\.snapshot$/m.test(await hosts.run(A, 'ls backups || true')),
+  );
+  for (const value of ['1', '2']) await keelson(`kv put key ${value}`);
+  const readOld = () => keelson('kv get key --revision 2').catch(String);
+  await eventually('compaction', async () => /compacted/.test(await readOld()), 30_000);
+  t.match(await keelson('certs check'), /apiserver-a .*stopped/, 'which allows a rotation');
+});

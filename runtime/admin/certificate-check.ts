@@ -23,7 +23,7 @@ import { listMembers } from './members';
 export interface ProcessCheck {
   readonly process: string;
   readonly address: string;
-  /** A `stopped` process is a local one, which reads the current files when it starts. */
+  /** A `stopped` process reads the current files when it starts. */
   readonly status: 'current' | 'stopped' | 'outdated' | 'unknown';
   readonly reason: string | null;
 }
@@ -106,7 +106,9 @@ async function checkProcess(
     loaded = await askProcess(target, paths, cluster);
   } catch (error) {
     const { message: reason, cause } = error as Error;
-    return cluster.machines === undefined && systemCode(cause) === 'ECONNREFUSED'
+    // An API server shares its files with its machine's replica, whose own row covers them.
+    const mayBeStopped = cluster.machines === undefined || target.role === 'apiserver';
+    return mayBeStopped && systemCode(cause) === 'ECONNREFUSED'
       ? { process, address, status: 'stopped', reason: null }
       : { process, address, status: 'unknown', reason };
   }

@@ -20,6 +20,7 @@ import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from './supervisor/supervisor';
 import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
 import { readUpFile } from './up-file';
+import { historyOf } from '../replica/history';
 import { LOOPBACK, type ClusterOptions } from './options';
 
 const DEFAULT_REPLICAS = 3;
@@ -145,8 +146,9 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
   }
 }
 
-/** Fails for options that an API server would reject, which no restart could fix. */
-export function checkApiOptions(options: ClusterOptions): void {
+/** Fails for options that a replica or an API server would reject, which no restart could fix. */
+export function checkProcessOptions(options: ClusterOptions): void {
+  historyOf(options);
   const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
   if (

@@ -43,7 +43,7 @@ import {
 } from './options';
 import {
   awaitFormer,
-  checkApiOptions,
+  checkProcessOptions,
   checkPorts,
   ensureClusterFile,
   takeDirectory,
@@ -80,7 +80,7 @@ export async function prepareCluster(
   host: ClusterHost = {},
 ): Promise<Cluster> {
   const { nodeArgs = [builtPath('bin/keelson.ts')], profile } = host;
-  checkApiOptions(options);
+  checkProcessOptions(options);
   backupScheduleOf(options);
   const warning = auditWarning(options);
   if (warning !== undefined) host.log?.(`warning: ${warning}`);

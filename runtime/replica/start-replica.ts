@@ -28,6 +28,7 @@ import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-setting
 import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace } from './etcd-api';
+import { historyOf } from './history';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { observeCluster } from './observe-cluster';
 import type { ReplicaPorts } from './ports';
@@ -182,22 +183,13 @@ async function serveMetrics(
 
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
 
-function keptBy({
-  holdFormat,
-  quotaBytes,
-  compactionKeepRevisions,
-  watchProgressNotifyInterval = DEFAULT_WATCH_PROGRESS_MS,
-}: RetentionOptions): Pick<
-  ReplicaConfig,
-  'holdFormat' | 'quotaBytes' | 'historyKeptRevisions' | 'watchProgressMs'
-> {
+function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
+  const { holdFormat, quotaBytes, watchProgressNotifyInterval } = options;
   return {
     holdFormat,
-    watchProgressMs: watchProgressNotifyInterval,
+    watchProgressMs: watchProgressNotifyInterval ?? DEFAULT_WATCH_PROGRESS_MS,
     ...(quotaBytes !== undefined && { quotaBytes }),
-    ...(compactionKeepRevisions !== undefined && {
-      historyKeptRevisions: compactionKeepRevisions,
-    }),
+    ...historyOf(options),
   };
 }
 

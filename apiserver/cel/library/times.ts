@@ -1,4 +1,5 @@
 /** Timestamps and durations. */
+import { parseDurationNanos, UNIT_NANOS } from '../../../base/encoding/go-duration';
 import { parseTime, parseTimestamp } from '../../machinery/time';
 import {
   EvaluationError,
@@ -8,37 +9,12 @@ import {
   type Metered,
   type Spend,
 } from '../values';
-import { isInt64 } from './ranges';
 import { timeText } from './texts';
-
-const nanosOf: Readonly<Record<string, bigint>> = {
-  ns: 1n,
-  us: 1_000n,
-  µs: 1_000n,
-  μs: 1_000n,
-  ms: 1_000_000n,
-  s: 1_000_000_000n,
-  m: 60_000_000_000n,
-  h: 3_600_000_000_000n,
-};
 
 /** Parses a Go duration such as `1h30m` or `1.5s`; undefined if it is invalid. */
 export function parseDuration(text: string): Duration | undefined {
-  if (/^[-+]?0$/.test(text)) return { kind: 'duration', nanos: 0n };
-  const term = /0*(\d{0,19})(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/y;
-  term.lastIndex = /^[-+]/.test(text) ? 1 : 0;
-  let total = 0n;
-  do {
-    const [all = '', whole = '', fraction = '', unit = ''] = term.exec(text) ?? [];
-    if (!/\d/.test(all)) return undefined;
-    const size = nanosOf[unit] ?? 0n;
-    // Go scales the fraction in floating point.
-    const digits = fraction.slice(0, 18);
-    const part = Number(digits) * (Number(size) / Number(`1e${digits.length}`));
-    total += BigInt(whole) * size + BigInt(Math.trunc(part));
-  } while (term.lastIndex < text.length);
-  const nanos = text.startsWith('-') ? -total : total;
-  return isInt64(nanos) ? { kind: 'duration', nanos } : undefined;
+  const nanos = parseDurationNanos(text);
+  return nanos === undefined ? undefined : { kind: 'duration', nanos };
 }
 
 /** Parses an RFC 3339 timestamp as Go does; undefined if it is invalid. */
@@ -138,7 +114,7 @@ function zoneFormat(timeZone: string, spend: Spend): Intl.DateTimeFormat {
 }
 
 function whole(unit: string): (duration: Duration) => bigint {
-  return ({ nanos }) => nanos / (nanosOf[unit] ?? 1n);
+  return ({ nanos }) => nanos / (UNIT_NANOS[unit] ?? 1n);
 }
 
 /** The accessors of timestamps and durations, such as `getHours`. */

@@ -4,7 +4,7 @@ import type { MachineOptions } from '../../../runtime/cluster/machines/machine-p
 import { BACKUP_SETTINGS, LOG_SETTINGS } from '../../../runtime/cluster-settings';
 import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS } from '../../../runtime/store-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
-import { address } from '../../flags/parsers';
+import { address, wholeNumber } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
 
@@ -20,6 +20,12 @@ export function registerServe(program: Command): void {
     .requiredOption(
       '--data-dir <dir>',
       "this machine's bundle from keelson init; also holds its data",
+    )
+    .option(
+      '--apiservers <n>',
+      'number of API servers; 0 runs only the store',
+      wholeNumber(0, 1),
+      1,
     )
     .option(
       '--api-listen <host:port>',

@@ -9,7 +9,7 @@ import { apiAddressOf, apiServerNameOf, defaultListenAddress } from './plan';
 /** The flags of `keelson serve`. */
 export interface MachineOptions
   extends
-    Omit<ClusterOptions, 'apiservers' | 'port' | 'bindAddress' | 'restart'>,
+    Omit<ClusterOptions, 'port' | 'bindAddress' | 'restart'>,
     Pick<StartReplicaOptions, 'listen' | 'metricsListen' | 'profile'> {
   readonly apiListen?: string;
 }
@@ -25,7 +25,7 @@ export function machineContext(
   nodeArgs: readonly string[],
 ): MachineContext {
   return {
-    options: { ...options, apiservers: 1, port: 0, bindAddress: LOOPBACK, restart: true },
+    options: { ...options, port: 0, bindAddress: LOOPBACK, restart: true },
     paths: dataPaths(options.dataDir),
     nodeArgs,
     // Only "more than one" matters, and even a lone machine can be joined while it runs.

@@ -1,6 +1,6 @@
 /**
- * Runs one machine of a cluster from its bundle: a replica and an API server, each in its own
- * process and restarted if it exits. The machine is ready once its API server is and its own
+ * Runs one machine of a cluster from its bundle: a replica and usually an API server, each in its
+ * own process and restarted if it exits. The machine is ready once its API server is and its own
  * replica has joined a quorum; the API server alone could be served by the other replicas.
  */
 import { CommandError } from '../../../base/failure';
@@ -9,7 +9,7 @@ import { delay } from '../../../base/ports/clock';
 import { storeError } from '../../../store';
 import { createKvClient } from '../../../store/wire';
 import { reachable } from '../options';
-import { checkApiOptions, takeDirectory } from '../preparation';
+import { checkProcessOptions, takeDirectory } from '../preparation';
 import { updateClusterFile, type DataPaths } from '../../data-dir/data-directory';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../../service';
 import { openStoreAccess } from '../../client/store-access';
@@ -46,7 +46,7 @@ async function assemble(
 ): Promise<Omit<RunningService, 'close'>> {
   const { paths } = machine;
   const member = checkBundle(paths, context.clock.wallMs());
-  checkApiOptions(machine.options);
+  checkProcessOptions(machine.options);
   const lock = await takeDirectory(paths, 'serve');
   defer(() => lock.release());
   const { supervisor, removed } = supervise(context, defer);
@@ -65,8 +65,9 @@ async function assemble(
     await Promise.race([removed, awaitLeader(paths, address, context, closed.signal)]);
     return address;
   };
+  const apiServers = machine.options.apiservers === 0 ? [] : [machineApiServer(machine, member)];
   return {
-    addresses: await Promise.all([startMember(), start(machineApiServer(machine, member))]),
+    addresses: await Promise.all([startMember(), ...apiServers.map(start)]),
     ended: removed,
     renewCertificates: () => supervisor.renewCertificates(),
     reportBackups: (status) => supervisor.reportBackups(status),

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import t from 'tap';
+import { historyOf } from '../../replica/history';
 import { etcdIdentityOf, type BootstrapFlags } from './identity';
 
 const A = 'https://10.0.0.1:2380';
@@ -37,5 +38,23 @@ t.test('bootstrap flags that contradict each other are errors', (t) => {
     [{ initialCluster: 'a=https://10.0.0.1' }, /--initial-cluster must have URLs/],
   ];
   for (const [flags, error] of cases) t.throws(() => etcdIdentityOf({ ...FLAGS, ...flags }), error);
+  t.end();
+});
+
+t.test('history is kept by time, by revisions or forever, as etcd reads the settings', (t) => {
+  const of = (autoCompactionRetention: string, autoCompactionMode?: 'periodic' | 'revision') =>
+    historyOf({ autoCompactionRetention, ...(autoCompactionMode && { autoCompactionMode }) });
+  t.strictSame(historyOf({}), {});
+  t.strictSame(historyOf({ compactionKeepRevisions: 0 }), { historyKeptRevisions: 0 });
+  t.strictSame(of('0'), { historyKeptMs: 0 });
+  t.strictSame(of('0s'), { historyKeptMs: 0 });
+  t.strictSame(of('0', 'revision'), { historyKeptMs: 0 });
+  t.strictSame(of('2'), { historyKeptMs: 7_200_000 });
+  t.strictSame(of('1m30s', 'periodic'), { historyKeptMs: 90_000 });
+  t.strictSame(of('1000', 'revision'), { historyKeptRevisions: 1000 });
+  for (const text of ['-1', '-1h', '1d', '']) t.throws(() => of(text), /number of hours/, text);
+  t.throws(() => of('1h', 'revision'), /number of revisions/);
+  t.throws(() => historyOf({ autoCompactionMode: 'revision' }), /requires/);
+  t.throws(() => historyOf({ autoCompactionRetention: '1', compactionKeepRevisions: 1 }), /both/);
   t.end();
 });

@@ -1,0 +1,43 @@
+/** Turns the compaction settings into the history that a replica keeps. */
+import { parseDurationNanos } from '../../base/encoding/go-duration';
+import { CommandError } from '../../base/failure';
+import type { ReplicaConfig } from '../../store/replica';
+import type { RetentionOptions } from '../options';
+
+type History = Pick<ReplicaConfig, 'historyKeptMs' | 'historyKeptRevisions'>;
+
+const HOUR_MS = 3_600_000;
+/** The compactor wakes ten times per period. */
+const KEPT_MS_MIN = 1_000;
+
+/** Reads mode and retention as etcd does. Throws a `CommandError` if the settings conflict. */
+export function historyOf(options: RetentionOptions): History {
+  const { autoCompactionMode: mode, autoCompactionRetention: retention } = options;
+  const { compactionKeepRevisions } = options;
+  if (retention === undefined) {
+    if (mode !== undefined) {
+      throw new CommandError('--auto-compaction-mode requires --auto-compaction-retention.');
+    }
+    return compactionKeepRevisions === undefined
+      ? {}
+      : { historyKeptRevisions: compactionKeepRevisions };
+  }
+  if (compactionKeepRevisions !== undefined) {
+    throw new CommandError(
+      'Set --auto-compaction-retention or --compaction-keep-revisions, not both.',
+    );
+  }
+  const count = /^\d{1,15}$/.test(retention) ? Number(retention) : undefined;
+  if (count === 0) return { historyKeptMs: 0 };
+  if (mode === 'revision') {
+    if (count !== undefined) return { historyKeptRevisions: count };
+    throw invalid('a number of revisions in the mode revision', retention);
+  }
+  const ms = count === undefined ? Number(parseDurationNanos(retention)) / 1e6 : count * HOUR_MS;
+  if (!(ms >= 0)) throw invalid('a number of hours or a time such as 30m', retention);
+  return { historyKeptMs: ms === 0 ? 0 : Math.max(ms, KEPT_MS_MIN) };
+}
+
+function invalid(expected: string, retention: string): CommandError {
+  return new CommandError(`--auto-compaction-retention must be ${expected}, got "${retention}".`);
+}
