@@ -15,6 +15,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['raft/test-support/', 1],
   ['raft/errors.ts', 1],
   ['raft/limits.ts', 1],
+  ['raft/service/member-table.ts', 1],
   ['raft/', 2],
   ['store/engine/', 2],
   ['store/wire/', 2],
@@ -81,6 +82,7 @@ export function importViolation(from: string, to: string): string | undefined {
   }
   if (fromFolder === 'ui' && to === 'apiserver/control/inspection/contract.ts') return undefined;
   if (toFolder === 'base' || fromFolder === toFolder) return undefined;
+  if (from.startsWith('store/mvcc/') && to === 'raft/service/member-table.ts') return undefined;
   if (fromFolder === 'store' && toFolder === 'raft') {
     return /^store\/(replica|backup)\//.test(from)
       ? undefined
@@ -103,6 +105,7 @@ export const OPEN_FOLDERS: readonly string[] = [
 
 /** Files that their folder's index omits on purpose, so that not every importer loads them. */
 export const SIDE_DOORS: readonly string[] = [
+  'raft/service/member-table.ts',
   'store/engine/level-engine.ts',
   'store/engine/level-home.ts',
 ];

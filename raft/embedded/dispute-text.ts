@@ -2,9 +2,9 @@
 import { inspect } from 'node:util';
 import type { Index, LogReader } from '../core';
 import { raftError, type RaftError } from '../errors';
+import type { MemberTable } from '../service';
 import type { Dispute } from './agreement';
 import { decodeEntry } from './entry-codec';
-import type { MemberTable } from './member-table';
 import { decodeValue } from './value-codec';
 
 const COMMAND_CHARS_MAX = 200;

@@ -6,9 +6,8 @@ import { delay, type Clock } from '../../base/ports/clock';
 import type { ConfChangeKind, MemberId } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { RaftNode } from '../node';
-import type { PeerAddress } from '../service';
+import { judgeChange, type MemberTable, type PeerAddress } from '../service';
 import type { Agreement } from './agreement';
-import type { MemberTable } from './member-table';
 import { encodeValue } from './value-codec';
 
 const POLL_MS = 10;
@@ -52,25 +51,22 @@ export interface LeaderParts {
 export async function changeAtLeader(parts: LeaderParts, request: MemberRequest): Promise<void> {
   const { node, table, confirm } = parts;
   await confirm();
-  const { members, removed } = table();
   const { memberId, name } = request;
   if (request.kind === 'transfer') return transferAtLeader(node, request);
-  if (removed.has(memberId)) {
-    if (request.kind === 'remove') return;
+  const change = request.kind === 'add' ? request : { kind: request.kind, memberId };
+  const verdict = judgeChange(table(), node.confState().voters, change);
+  if (verdict.kind === 'inEffect') return;
+  if (verdict.kind === 'notMember') throw refused(`"${name}" is not a member`);
+  if (verdict.kind === 'removed')
     throw refused(`"${name}" was removed, and its id cannot be reused`);
+  if ('other' in verdict) {
+    throw refused(`"${verdict.other.name}" is a member at ${verdict.other.address}`);
   }
   if (request.kind === 'add') {
-    const { address } = request;
-    const known = members.get(memberId);
-    if (known?.address === address) return;
-    const other = known ?? [...members.values()].find((each) => each.address === address);
-    if (other !== undefined) throw refused(`"${other.name}" is a member at ${other.address}`);
-    await propose(node, 'addLearner', memberId, [{ memberId, name, address }]);
-  } else if (!members.has(memberId)) {
-    throw refused(`"${name}" is not a member`);
+    await propose(node, 'addLearner', memberId, [{ memberId, name, address: request.address }]);
   } else if (request.kind === 'remove') {
     await propose(node, 'remove', memberId, []);
-  } else if (!node.confState().voters.includes(memberId)) {
+  } else {
     if (!(await reachesOwnState(parts, memberId))) throw notCaughtUp(name);
     await propose(node, 'addVoter', memberId, []).catch((error: unknown) => {
       const isBehind =

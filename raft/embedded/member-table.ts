@@ -1,19 +1,23 @@
-/** Names, addresses and logs of the members: replicated state beside the program's (R59). */
-import { NO_ID } from '../../base/encoding/hex-id';
-import { membersOf, type ConfState } from '../core';
+/** The member table as an embedded member keeps it: with the founders, and as JSON in snapshots. */
 import { raftError } from '../errors';
-import type { LogIdRecord, PeerAddress, PeerRecord, PeerTable } from '../service';
+import {
+  afterContact,
+  initialMemberTable,
+  type LogIdRecord,
+  type MemberRecord,
+  type MemberTable,
+  type PeerAddress,
+} from '../service';
 
 /** Immutable. */
-export interface MemberTable extends PeerTable {
-  readonly removed: ReadonlySet<string>;
+export interface FoundedTable extends MemberTable {
   /** The sorted names of the first voters. */
   readonly founders: readonly string[];
 }
 
 /** The table as JSON. */
 export interface StoredTable {
-  readonly members: readonly PeerRecord[];
+  readonly members: readonly MemberRecord[];
   readonly removed: readonly string[];
   readonly founders: readonly string[];
 }
@@ -26,42 +30,27 @@ export interface LogIdEntry extends LogIdRecord {
 /** The table of a new cluster; without founders, that of a member that waits for a snapshot. */
 export function foundingTable(founders: readonly PeerAddress[]): StoredTable {
   const names = founders.map(({ name }) => name).sort();
-  return { members: founders.map(newRecord), removed: [], founders: names };
+  return storeTable({ ...initialMemberTable(founders), founders: names });
 }
 
 /** For a snapshot. */
-export function storeTable({ members, removed, founders }: MemberTable): StoredTable {
-  return { members: [...members.values()], removed: [...removed], founders };
+export function storeTable({ members, removed, founders }: FoundedTable): StoredTable {
+  return { members: [...members.values()], removed: [...removed.keys()], founders };
 }
 
-/** From a snapshot. */
-export function loadTable({ members, removed, founders }: StoredTable): MemberTable {
+/** From a snapshot, which does not keep the names of removed members. */
+export function loadTable({ members, removed, founders }: StoredTable): FoundedTable {
   const byId = new Map(members.map((member) => [member.memberId, member]));
-  return { members: byId, removed: new Set(removed), founders };
-}
-
-/** The table under a new configuration. `added` has the addresses of new members. */
-export function afterConfChange(
-  table: MemberTable,
-  confState: ConfState,
-  added: readonly PeerAddress[],
-): MemberTable {
-  const ids = new Set<string>(membersOf(confState));
-  const members = new Map([...table.members].filter(([id]) => ids.has(id)));
-  for (const member of added) {
-    const { memberId } = member;
-    if (ids.has(memberId) && !members.has(memberId)) members.set(memberId, newRecord(member));
-  }
-  const gone = [...table.members.keys()].filter((id) => !ids.has(id));
-  return { ...table, members, removed: new Set([...table.removed, ...gone]) };
+  const gone = new Map(removed.map((memberId) => [memberId, { memberId, name: memberId }]));
+  return { members: byId, removed: gone, founders };
 }
 
 /**
  * Records a member's log (R66). Throws if the proposer began with other voters than this member:
  * the two would count different quorums.
  */
-export function afterLogId(table: MemberTable, entry: LogIdEntry): MemberTable {
-  const { memberId, logId, incarnation, founders } = entry;
+export function afterLogId(table: FoundedTable, entry: LogIdEntry): FoundedTable {
+  const { founders } = entry;
   if (founders.join() !== table.founders.join()) {
     throw raftError(
       'RAFT_CONFIG_INVALID',
@@ -70,12 +59,5 @@ export function afterLogId(table: MemberTable, entry: LogIdEntry): MemberTable {
         'with "join: true", a new id and an empty directory',
     );
   }
-  const member = table.members.get(memberId);
-  if (member === undefined || (member.logId !== NO_ID && member.logId !== logId)) return table;
-  const next = { ...member, logId, incarnation: Math.max(member.incarnation, incarnation) };
-  return { ...table, members: new Map(table.members).set(memberId, next) };
-}
-
-function newRecord({ memberId, name, address }: PeerAddress): PeerRecord {
-  return { memberId, name, address, logId: NO_ID, incarnation: 0 };
+  return afterContact(table, entry);
 }

@@ -8,6 +8,7 @@ import { types } from 'node:util';
 import { assert } from '../../base/assert';
 import {
   decodeConfChange,
+  membersOf,
   type ConfState,
   type Entry,
   type Index,
@@ -16,19 +17,18 @@ import {
 } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { StateMachine } from '../node';
-import type { PeerAddress, ProposalTracker } from '../service';
+import { afterConfChange, type PeerAddress, type ProposalTracker } from '../service';
 import type { SnapshotSink, StateSnapshot } from '../transport';
 import type { WalIdentity } from '../wal';
 import type { Agreement } from './agreement';
 import type { AgreementGate } from './agreement-gate';
 import { decodeEntry, type ProposalEntry } from './entry-codec';
 import {
-  afterConfChange,
   afterLogId,
   loadTable,
   storeTable,
   type LogIdEntry,
-  type MemberTable,
+  type FoundedTable,
 } from './member-table';
 import type { EmbeddedOptions } from './options';
 import { lastOutcomes } from './outcomes';
@@ -62,7 +62,7 @@ export class ProgramMachine implements StateMachine {
   readonly #options: EmbeddedOptions;
   readonly #owner: MachineOwner;
   #applied: SnapshotMeta;
-  #table: MemberTable;
+  #table: FoundedTable;
   #hasWarnedOfLoss = false;
 
   /** Restores the program's state from `snapshot`. */
@@ -82,7 +82,7 @@ export class ProgramMachine implements StateMachine {
     this.#restore(snapshot, decodeState(snapshot.state));
   }
 
-  get table(): MemberTable {
+  get table(): FoundedTable {
     return this.#table;
   }
 
@@ -147,7 +147,7 @@ export class ProgramMachine implements StateMachine {
   #applyConfChange({ data }: Entry, confState: ConfState): void {
     const { context } = decodeConfChange(data);
     const added = context.length === 0 ? [] : (decodeValue(context) as PeerAddress[]);
-    this.#table = afterConfChange(this.#table, confState, added);
+    this.#table = afterConfChange(this.#table, membersOf(confState), added);
   }
 
   #applyProposal(proposal: ProposalEntry, { index, term }: Entry): void {

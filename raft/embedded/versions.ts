@@ -1,7 +1,7 @@
 /** What members of different versions can do, as each announces it in the handshake. */
 import type { MemberId } from '../core';
 import type { PeerTransport } from '../transport';
-import type { MemberTable } from './member-table';
+import type { MemberTable } from '../service';
 
 /** The format of entries. It differs from the store's, so that the two never talk. */
 export const SCHEMA = 1001;

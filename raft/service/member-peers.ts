@@ -6,26 +6,8 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { KeelsonError } from '../../base/error';
 import type { MemberId } from '../core';
 import type { PeerOptions, Transport } from '../transport';
+import { afterContact, type MemberTable, type PeerAddress } from './member-table';
 import type { Proposer } from './proposer';
-
-/** Where a member listens, and the name in its certificate. */
-export interface PeerAddress {
-  readonly memberId: string;
-  readonly name: string;
-  readonly address: string;
-}
-
-/** A member in the table. Its `logId` is `NO_ID` until the leader has recorded one (R66). */
-export interface PeerRecord extends PeerAddress {
-  readonly logId: string;
-  readonly incarnation: number;
-}
-
-/** The replicated member table, by member id. It is replaced on a change, never mutated. */
-export interface PeerTable {
-  readonly members: ReadonlyMap<string, PeerRecord>;
-  readonly removed: { has(memberId: string): boolean };
-}
 
 /** The command that records which log a member was seen with. */
 export interface LogIdRecord {
@@ -41,7 +23,7 @@ export interface LogIdRecord {
  * peer does not imply membership.
  */
 export function peersOf(
-  { members, removed }: PeerTable,
+  { members, removed }: MemberTable,
   seeds: readonly PeerAddress[],
 ): readonly PeerOptions[] {
   const unknown = seeds.filter(({ memberId }) => !members.has(memberId) && !removed.has(memberId));
@@ -59,7 +41,7 @@ export function peersOf(
 /** The member table, transport and proposer that {@link MemberPeers} connects. */
 export interface MemberPeersOptions {
   readonly memberId: string;
-  readonly table: () => PeerTable;
+  readonly table: () => MemberTable;
   /** The members named in this member's own configuration. */
   readonly seeds: readonly PeerAddress[];
   readonly transport: Pick<Transport, 'setPeers'>;
@@ -76,7 +58,7 @@ export class MemberPeers {
   readonly #options: MemberPeersOptions;
   readonly #seen = new Map<string, { readonly logId: string; readonly incarnation: number }>();
   readonly #stopListening: () => void;
-  #table: PeerTable;
+  #table: MemberTable;
   #isRecording = false;
   #isStopped = false;
 
@@ -117,10 +99,7 @@ export class MemberPeers {
     if (this.#isRecording || this.#isStopped || !this.#options.proposer.leadership().isLeader)
       return;
     for (const [memberId, { logId, incarnation }] of this.#seen) {
-      const member = this.#table.members.get(memberId);
-      if (member === undefined) continue;
-      const isNews = member.logId === NO_ID || member.incarnation < incarnation;
-      if (!isNews || (member.logId !== NO_ID && member.logId !== logId)) continue;
+      if (afterContact(this.#table, { memberId, logId, incarnation }) === this.#table) continue;
       this.#isRecording = true;
       this.#options.submit({ kind: 'logId', memberId, logId, incarnation }).then(
         () => {

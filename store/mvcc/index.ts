@@ -47,15 +47,8 @@ export {
   type LeaseRecord,
 } from './lease-record';
 export { decodeMember, decodeRemovedMember, putMember } from './member-record';
-export {
-  afterConfiguration,
-  afterContact,
-  afterMove,
-  initialConfiguration,
-  initialMemberTable,
-  type MemberTable,
-  type NewMember,
-} from './member-table';
+export { afterConfiguration, afterMove, initialConfiguration } from './member-table';
+export * from '../../raft/service/member-table';
 export {
   decodeApplied,
   decodeClusterId,

@@ -10,30 +10,9 @@
  *   body   varint length ‖ name
  */
 import { utf8, fromUtf8 } from '../../base/encoding/bytes';
+import type { MemberRecord, RemovedMember } from '../../raft/service/member-table';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
 import { memberIdOfKey, NAMESPACE } from './keyspace';
-
-/** A member as it is stored. */
-export interface MemberRecord {
-  readonly memberId: string;
-  /** The DNS name in its certificate. */
-  readonly name: string;
-  /** `host:port`, for peers and clients alike. */
-  readonly address: string;
-  /** The ID of its log at first contact; `NO_ID` before that (R66). */
-  readonly logId: string;
-  /**
-   * The highest incarnation seen (R66). A member that comes back with a lower one runs on an old
-   * copy of its log, and may have forgotten a vote.
-   */
-  readonly incarnation: number;
-}
-
-/** What is kept of a member that was removed. */
-export interface RemovedMember {
-  readonly memberId: string;
-  readonly name: string;
-}
 
 /** Writes a member. */
 export function putMember(writer: RecordWriter, sink: RecordSink, member: MemberRecord): void {

@@ -7,6 +7,7 @@
 import { assert } from '../../base/assert';
 import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import { addHash128, subtractHash128, type Hash128 } from '../../base/encoding/hash128';
+import type { MemberTable } from '../../raft/service/member-table';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import { countBelow, isInRange } from '../key-range';
@@ -24,7 +25,6 @@ import { putJournal } from './journal';
 import { leaseKey, memberKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
-import type { MemberTable } from './member-table';
 import { putApplied, SESSION_SCHEMA_VERSION, type AppliedRecord, type Configuration } from './meta';
 import type { ReadSet } from './read-set';
 import type { SessionTable } from './session-table';

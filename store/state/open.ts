@@ -41,7 +41,7 @@ import {
   type FlushedRecord,
   type LeaseRecord,
   type MemberTable,
-  type NewMember,
+  type PeerAddress,
 } from '../mvcc';
 import type { AppliedPosition } from './apply/apply-outcome';
 import { checkIntegrity } from './integrity/integrity';
@@ -69,7 +69,7 @@ export interface OpenedState {
 export async function openState(
   engine: KvEngine,
   clusterId: string,
-  initialMembers: readonly NewMember[],
+  initialMembers: readonly PeerAddress[],
 ): Promise<OpenedState> {
   if (await isEmpty(engine)) return create(engine, clusterId, initialMembers);
   const storedSchema = checkIdentity(engine, clusterId);
@@ -102,7 +102,7 @@ async function isEmpty(engine: KvEngine): Promise<boolean> {
 async function create(
   engine: KvEngine,
   clusterId: string,
-  initialMembers: readonly NewMember[],
+  initialMembers: readonly PeerAddress[],
 ): Promise<OpenedState> {
   const members = initialMemberTable(initialMembers);
   const configuration =

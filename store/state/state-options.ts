@@ -1,7 +1,7 @@
 /** The options of a state, and their defaults. */
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
-import type { NewMember } from '../mvcc';
+import type { PeerAddress } from '../mvcc';
 import type { ApplyOutcome, BatchLimits } from './apply/apply-outcome';
 
 /** The engine, identity and tuning of a `StateStore`. */
@@ -10,7 +10,7 @@ export interface StateStoreOptions {
   /** 16 hex digits. Data of another cluster is rejected. */
   readonly clusterId: string;
   /** The members of a new cluster. Empty (the default) for a member that joins one. */
-  readonly initialMembers?: readonly NewMember[];
+  readonly initialMembers?: readonly PeerAddress[];
   /** For a cluster with a single voter (S6). May be changed later. */
   readonly syncEveryBatch?: boolean;
   /** Flush after this many bytes (S4); at most half of the engine's write buffer. */

@@ -5,6 +5,7 @@
 import { storeError, type StoreError } from '../../errors';
 import type { MemberInfo, MemberList } from '../../membership';
 import type { ConfChangeRefusal } from '../../../raft';
+import type { ChangeVerdict, MemberChange } from '../../../raft/service';
 
 /** The requested change. */
 export interface WantedChange {
@@ -23,6 +24,36 @@ export interface RefusalContext {
 export function describeLag({ lastIndex }: MemberList, { matchIndex = 0 }: MemberInfo): string {
   const percent = lastIndex === 0 ? 100 : Math.floor((matchIndex / lastIndex) * 100);
   return `it has ${matchIndex} of ${lastIndex} entries (${percent} %)`;
+}
+
+/** Why the member table or the address does not allow a change; undefined if they do. */
+export function conflictOf(verdict: ChangeVerdict, change: MemberChange): string | undefined {
+  switch (verdict.kind) {
+    case 'inEffect':
+      return undefined;
+    case 'allowed':
+      // All members dial it as soon as the change is applied.
+      return 'address' in change && !isDialable(change.address)
+        ? `the address must be host:port, got ${change.address}`
+        : undefined;
+    case 'notMember':
+      return 'member not found';
+    case 'removed':
+      return change.kind === 'add'
+        ? `ID ${change.memberId} belonged to the removed member ${verdict.other.name} and ` +
+            'cannot be reused. Add it with a new ID and an empty directory'
+        : 'it was removed, and its ID cannot be reused';
+    case 'idTaken':
+      return `ID ${change.memberId} belongs to another member`;
+    case 'nameTaken':
+      return `a member with that name already exists (ID ${verdict.other.memberId})`;
+    case 'addressTaken':
+      return `${verdict.other.name} already has the address ${verdict.other.address}`;
+  }
+}
+
+function isDialable(address: string): boolean {
+  return /^[^/?#@]+:\d+$/.test(address) && URL.canParse(`ws://${address}/`);
 }
 
 /** The store error for a change that Raft rejected. */

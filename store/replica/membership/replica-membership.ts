@@ -3,6 +3,7 @@
  * member table, then proposes the change to Raft, which enforces the quorum rules. Each change
  * concerns one member, and is idempotent.
  */
+import { NO_ID } from '../../../base/encoding/hex-id';
 import {
   isRaftError,
   type ConfChange,
@@ -11,13 +12,13 @@ import {
   type MemberId,
   type RaftStatus,
 } from '../../../raft';
-import type { Proposer } from '../../../raft/service';
+import { judgeChange, type MemberChange, type Proposer } from '../../../raft/service';
 import { encodeCommand, type CommandBody, type CommandResult } from '../../command';
-import { storeError, type StoreError } from '../../errors';
+import { storeError } from '../../errors';
 import type { TransferResult } from '../../kv';
 import type { MemberAddress, MemberInfo, MemberList, Membership } from '../../membership';
 import type { Configuration, MemberTable } from '../../state';
-import { refusalError, type WantedChange } from './member-refusals';
+import { conflictOf, refusalError, type WantedChange } from './member-refusals';
 import { toStoreError } from '../proposals/raft-proposer';
 
 /** The part of the Raft node that membership changes use. */
@@ -56,34 +57,33 @@ export class ReplicaMembership implements Membership {
   }
 
   async memberAdd(member: MemberAddress): Promise<MemberList> {
-    this.#requireLeader('add', member.name);
-    const { memberId, name, address } = member;
-    const existing = this.#options.table().members.get(memberId);
-    if (existing?.name === name && existing.address === address) return this.#list();
-    this.#checkNew(member);
-    await this.#change('addLearner', { verb: 'add', member }, [member]);
+    if (this.#isNeeded({ ...member, kind: 'add' })) {
+      await this.#change('addLearner', { verb: 'add', member }, [member]);
+    }
     return this.#list();
   }
 
   async memberPromote(memberId: string): Promise<MemberList> {
-    const member = this.#requireMember('promote', memberId);
-    if (this.#options.configuration().voters.includes(memberId)) return this.#list();
-    await this.#change('addVoter', { verb: 'promote', member }, []);
+    if (this.#isNeeded({ kind: 'promote', memberId })) {
+      await this.#change('addVoter', { verb: 'promote', member: this.#named(memberId) }, []);
+    }
     return this.#list();
   }
 
   async memberRemove(memberId: string): Promise<MemberList> {
-    if (this.#options.table().removed.has(memberId)) return this.#list();
-    const member = this.#requireMember('remove', memberId);
+    // A removal is permanent, so any member can confirm it.
+    const isRemoved = this.#options.table().removed.has(memberId);
+    if (isRemoved || !this.#isNeeded({ kind: 'remove', memberId })) return this.#list();
+    const member = this.#named(memberId);
     if (memberId === this.#options.memberId) await this.#handOver(member.name);
     await this.#change('remove', { verb: 'remove', member }, []);
     return this.#list();
   }
 
   async memberMove(memberId: string, address: string): Promise<MemberList> {
-    const { name } = this.#requireMember('move', memberId);
-    this.#checkAddress('move', { memberId, name, address });
-    await this.#options.submit({ kind: 'memberMove', memberId, address });
+    if (this.#isNeeded({ kind: 'move', memberId, address })) {
+      await this.#options.submit({ kind: 'memberMove', memberId, address });
+    }
     return this.#list();
   }
 
@@ -102,7 +102,7 @@ export class ReplicaMembership implements Membership {
         address: member.address,
         ...(clientUrls && { clientUrls }),
         role: voters.includes(id) ? 'voter' : votersOutgoing.includes(id) ? 'leaving' : 'learner',
-        logId: isNone(member.logId) ? undefined : member.logId,
+        logId: member.logId === NO_ID ? undefined : member.logId,
         matchIndex: role !== 'leader' ? undefined : isHere ? lastIndex : (known?.match ?? 0),
         isSnapshotting: known?.needsSnapshot ?? false,
         isActive: isHere || (known?.isRecentlyActive ?? false),
@@ -112,56 +112,26 @@ export class ReplicaMembership implements Membership {
     return { memberId, leaderId, term, lastIndex, members };
   }
 
-  #requireLeader(verb: string, name: string): void {
-    const { leaderId, isLeader } = this.#options.proposer.leadership();
-    if (isLeader) return;
-    const code = leaderId === undefined ? 'RAFT_NO_LEADER' : 'RAFT_NOT_LEADER';
-    throw storeError(code, `Cannot ${verb} ${name}: this member is not the leader`);
+  /** False if the change is in effect. Throws if this member or the table does not allow it. */
+  #isNeeded(change: MemberChange): boolean {
+    const { proposer, table, configuration } = this.#options;
+    const { kind: verb, memberId } = change;
+    const { leaderId, isLeader } = proposer.leadership();
+    if (!isLeader) {
+      const code = leaderId === undefined ? 'RAFT_NO_LEADER' : 'RAFT_NOT_LEADER';
+      const who = verb === 'add' ? change.name : memberId;
+      throw storeError(code, `Cannot ${verb} ${who}: this member is not the leader`);
+    }
+    const verdict = judgeChange(table(), configuration().voters, change);
+    const { name } = verb === 'add' ? change : this.#named(memberId);
+    const conflict = conflictOf(verdict, change);
+    if (conflict === undefined) return verdict.kind === 'allowed';
+    throw storeError('STORE_MEMBER_REFUSED', `Cannot ${verb} ${name}: ${conflict}`);
   }
 
-  #requireMember(verb: string, memberId: string): MemberAddress {
-    this.#requireLeader(verb, memberId);
+  #named(memberId: string): WantedChange['member'] {
     const { members, removed } = this.#options.table();
-    const member = members.get(memberId);
-    if (member !== undefined) return member;
-    const gone = removed.get(memberId);
-    if (gone !== undefined) {
-      throw refused(`Cannot ${verb} ${gone.name}: it was removed, and its ID cannot be reused`);
-    }
-    throw refused(`Cannot ${verb} ${memberId}: member not found`);
-  }
-
-  #checkNew(member: MemberAddress): void {
-    const { members, removed } = this.#options.table();
-    const { memberId, name } = member;
-    const gone = removed.get(memberId);
-    if (gone !== undefined) {
-      throw refused(
-        `Cannot add ${name}: ID ${memberId} belonged to the removed member ${gone.name} and ` +
-          'cannot be reused. Add it with a new ID and an empty directory',
-      );
-    }
-    if (members.has(memberId)) {
-      throw refused(`Cannot add ${name}: ID ${memberId} belongs to another member`);
-    }
-    const same = [...members.values()].find((each) => each.name === name);
-    if (same !== undefined) {
-      throw refused(
-        `Cannot add ${name}: a member with that name already exists (ID ${same.memberId})`,
-      );
-    }
-    this.#checkAddress('add', member);
-  }
-
-  #checkAddress(verb: string, { memberId, name, address }: MemberAddress): void {
-    // All members dial it as soon as the change is applied.
-    if (!/^[^/?#@]+:\d+$/.test(address) || !URL.canParse(`ws://${address}/`)) {
-      throw refused(`Cannot ${verb} ${name}: the address must be host:port, got ${address}`);
-    }
-    const { members } = this.#options.table();
-    const same = [...members.values()].find((each) => each.address === address);
-    if (same === undefined || same.memberId === memberId) return;
-    throw refused(`Cannot ${verb} ${name}: ${same.name} already has the address ${address}`);
+    return members.get(memberId) ?? removed.get(memberId) ?? { memberId, name: memberId };
   }
 
   /** A leader hands over before its removal, since an election timeout would stall writes. */
@@ -201,12 +171,4 @@ export class ReplicaMembership implements Membership {
       throw refusalError(reason as ConfChangeRefusal, wanted, context);
     }
   }
-}
-
-function refused(message: string): StoreError {
-  return storeError('STORE_MEMBER_REFUSED', message);
-}
-
-function isNone(id: string): boolean {
-  return /^0+$/.test(id);
 }

@@ -25,7 +25,7 @@ import {
   RecordWriter,
   SCHEMA_VERSION,
   type AppliedRecord,
-  type NewMember,
+  type PeerAddress,
 } from '../../mvcc';
 import type { AppliedPosition } from '../apply/apply-outcome';
 import { BulkWriter } from './bulk-writer';
@@ -42,7 +42,7 @@ export interface StateRestoreOptions {
   readonly header: Uint8Array;
   /** The new cluster's ID. */
   readonly clusterId: string;
-  readonly members: readonly NewMember[];
+  readonly members: readonly PeerAddress[];
   /** Above the revision of the snapshot, or equal to it to keep the history. */
   readonly revision: Revision;
 }
