@@ -2,5 +2,5 @@
 export { openLocalStore, type LocalStore } from './local/local-store';
 export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
-export type { ReplicaConfig } from './replica-options';
+export type { ReplicaConfig, ReplicaPeer } from './replica-options';
 export { deferLog, isLogDeferred } from './recovery/deferred-log';
