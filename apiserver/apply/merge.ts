@@ -3,7 +3,7 @@
  * elsewhere. Arguments are never mutated, and the result shares their unchanged parts.
  */
 import { isJsonArray, isJsonObject } from '../machinery/json';
-import { setField } from '../machinery/json-parser';
+import { setField } from '../../base/encoding/json-parser';
 import type { Json, JsonObject } from '../machinery/object';
 import { childOf, isMember, isNothing, type FieldSet } from './field-set';
 import { itemsByName, namedItems, onlyItem, type NamedItem } from './list-items';

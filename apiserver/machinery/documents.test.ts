@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { encodeJson, parseJsonText, parseTrustedJson, sameJson, stringifyJson } from './json';
-import { jsonDepthMax } from './json-parser';
+import { jsonDepthMax } from '../../base/encoding/json-parser';
 import { JsonNumber, type Json } from './object';
 
 function parsed(text: string): Json {

@@ -6,7 +6,7 @@
  * thousand operations on one large map copy it only once.
  */
 import { isJsonArray, isJsonObject, sameJson } from './json';
-import { jsonDepthMax, setField } from './json-parser';
+import { jsonDepthMax, setField } from '../../base/encoding/json-parser';
 import type { Json, JsonObject } from './object';
 
 /**

@@ -1,11 +1,16 @@
 /**
- * JSON parsing and serialization. Request bodies use the exact parser of `json-parser.ts`. JSON
+ * JSON parsing and serialization. Request bodies use the exact `JsonParser`. JSON
  * that this server wrote uses `JSON.parse`, unless it may hold an integer that a double would
  * round.
  */
 import { goQuote } from './go-quote';
-import { JsonParser, JsonSyntaxError, type JsonParseOptions } from './json-parser';
-import { bigNumberMark, JsonNumber, type Json, type JsonObject } from './object';
+import {
+  JsonParser,
+  JsonSyntaxError,
+  type JsonParseOptions,
+} from '../../base/encoding/json-parser';
+import { bigNumberMark } from '../../base/encoding/json-value';
+import { JsonNumber, type Json, type JsonObject } from './object';
 
 /** A parsed value, or a syntax error. */
 export type JsonParseResult =

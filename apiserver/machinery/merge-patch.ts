@@ -1,6 +1,6 @@
 /** JSON merge patches (RFC 7386, K52): null deletes, objects merge, everything else replaces. */
 import { isJsonArray, isJsonObject } from './json';
-import { setField } from './json-parser';
+import { setField } from '../../base/encoding/json-parser';
 import type { Json } from './object';
 
 /** The document with the patch merged in; neither is changed. */

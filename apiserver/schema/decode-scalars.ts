@@ -1,6 +1,6 @@
 /** Decoding of scalars: each type's validation and canonical form (K32). */
 import { isJsonArray, isJsonObject } from '../machinery/json';
-import { numberOf } from '../machinery/json-parser';
+import { numberOf } from '../../base/encoding/json-parser';
 import { JsonNumber, type Json } from '../machinery/object';
 import { canonicalQuantity, quantityProblem } from '../machinery/quantity';
 import { canonicalMicroTime, canonicalTime, timeProblem } from '../machinery/time';

@@ -6,7 +6,7 @@
  */
 import { goQuote } from '../machinery/go-quote';
 import { isJsonArray, isJsonObject } from '../machinery/json';
-import { fieldPath, setField } from '../machinery/json-parser';
+import { fieldPath, setField } from '../../base/encoding/json-parser';
 import { JsonNumber, type GroupVersionKind, type Json, type JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from './builtin-types';
 import { decodeScalar, InvalidValue } from './decode-scalars';

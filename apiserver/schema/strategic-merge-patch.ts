@@ -5,7 +5,7 @@
  * `$retainKeys`. k8s: apimachinery/pkg/util/strategicpatch.
  */
 import { canonicalJson, isJsonArray, isJsonObject, stringifyJson } from '../machinery/json';
-import { setField } from '../machinery/json-parser';
+import { setField } from '../../base/encoding/json-parser';
 import type { GroupVersionKind, Json, JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from './builtin-types';
 import { mergeInOrder, type ItemIdentity } from './element-order';

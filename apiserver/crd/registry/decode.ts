@@ -1,7 +1,7 @@
 /** Decodes the bodies of custom resources (K30, K50): metadata by type, the rest by the schema. */
 import { conform, type DecodeResourceField } from '../schema';
 import { fieldErrorsText, invalidField } from '../../machinery/field-error';
-import { fieldPath } from '../../machinery/json-parser';
+import { fieldPath } from '../../../base/encoding/json-parser';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import {
   decodeDefinition,

@@ -2,7 +2,7 @@
 import { decodeTextFile, TextEncodingError } from '../../../base/encoding/text-file';
 import { goQuote } from '../go-quote';
 import { parseJsonText, type JsonParseResult } from '../json';
-import { fieldPath, jsonDepthMax, numberOf, setField } from '../json-parser';
+import { fieldPath, jsonDepthMax, numberOf, setField } from '../../../base/encoding/json-parser';
 import type { Json } from '../object';
 import { YamlError } from './error';
 import { keyName, resolvePlain, resolveTagged, type ScalarValue } from './scalars';

@@ -8,7 +8,7 @@
  */
 import { loadAll, Schema, Type, YAMLException, type EventType, type State } from 'js-yaml';
 import { lineOf } from '../../../base/encoding/text-file';
-import { jsonDepthMax } from '../json-parser';
+import { jsonDepthMax } from '../../../base/encoding/json-parser';
 import { YamlError } from './error';
 
 /** The tag of a scalar without quotes or an explicit tag. */

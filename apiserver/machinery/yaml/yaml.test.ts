@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { stringifyJson } from '../json';
-import { jsonDepthMax } from '../json-parser';
+import { jsonDepthMax } from '../../../base/encoding/json-parser';
 import { JsonNumber, type Json } from '../object';
 import { parseYaml, stringifyYaml, yamlBytesMax } from '.';
 

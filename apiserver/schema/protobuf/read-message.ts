@@ -1,6 +1,6 @@
 /** Reads a protobuf message as the JSON object of the same Go value (K31). */
 import { isJsonObject } from '../../machinery/json';
-import { setField } from '../../machinery/json-parser';
+import { setField } from '../../../base/encoding/json-parser';
 import type { Json, JsonObject } from '../../machinery/object';
 import type { GoType, SliceType, StringMapType, StructType, UnionType } from '../go-types';
 import { addZeroFields, isOmitted, zeroValue } from '../zero-values';

@@ -7,7 +7,7 @@
  */
 import { goQuote } from '../../../machinery/go-quote';
 import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
-import { fieldPath, setField } from '../../../machinery/json-parser';
+import { fieldPath, setField } from '../../../../base/encoding/json-parser';
 import type { Json, JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
 import { isResourceField } from './embedded-resources';

@@ -3,7 +3,7 @@
  * and has different error messages, so this one reads character by character. Its messages are
  * those of Go's decoder, which clients expect.
  */
-import { JsonNumber, type Json } from './object';
+import { JsonNumber, type Json } from './json-value';
 
 /** The nesting limit. It is lower than Go's 10,000 to fit Node's call stack. */
 export const jsonDepthMax = 1000;
