@@ -1,5 +1,5 @@
 /** The store's contract: `Kv` and its types, error codes and limits. No implementation. */
-export type { Alarm, AlarmKind, Alarms, QuotaExemption } from './alarm';
+export { hasAlarm, type Alarm, type AlarmKind, type Alarms, type QuotaExemption } from './alarm';
 export type * from './kv';
 export type * from './membership';
 export {

@@ -8,6 +8,8 @@ export interface Traffic {
   readonly peer: string;
   sentBytes: number;
   receivedBytes: number;
+  /** The latest round trip times of its Raft links. A reader removes those that it has seen. */
+  readonly roundTripsMs: number[];
 }
 
 /** Each link looks up its record once, so counting a frame costs only an addition. */
@@ -24,7 +26,7 @@ export class TrafficTable {
     const key = `${protocol} ${peer}`;
     let found = this.#all.get(key);
     if (found === undefined) {
-      found = { protocol, peer, sentBytes: 0, receivedBytes: 0 };
+      found = { protocol, peer, sentBytes: 0, receivedBytes: 0, roundTripsMs: [] };
       this.#all.set(key, found);
     }
     return found;

@@ -44,6 +44,11 @@ const DRAIN_MARK_BYTES = 64 * 1024;
 /** How long a closing handshake may take before the socket is destroyed. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
+/** A busy link needs no pings for liveness, so Raft links are pinged at least this often. */
+const ROUND_TRIP_INTERVAL_MS = 5_000;
+/** Two links, each with a sample a second at most, fill this in two minutes. */
+const ROUND_TRIPS_MAX = 256;
+
 /** Close codes of WebSockets that are used here. */
 export const CLOSE = {
   wrongData: 1003,
@@ -70,6 +75,7 @@ export class WsLink implements Link {
   #heardMs = performance.now();
   /** The last liveness check: its time, the bytes received by then, and the silence so far. */
   #look = { atMs: 0, bytes: 0, silentMs: 0 };
+  #pingedMs = 0;
   #corkedFrames = 0;
   #wasBurst = false;
   /** Set while `onDrain` is pending: the buffered amount at which it fires. */
@@ -88,7 +94,7 @@ export class WsLink implements Link {
     this.#limits = options.limits;
     this.#trafficOf = options.trafficOf;
     this.remoteAddress = remoteAddress;
-    webSocket.on('pong', () => (this.#heardMs = performance.now()));
+    webSocket.on('pong', (payload) => this.#onPong(payload));
     webSocket.on('ping', () => (this.#heardMs = performance.now()));
   }
 
@@ -207,9 +213,23 @@ export class WsLink implements Link {
     if (silentMs > deadAfterMs - pingIntervalMs / 2) {
       this.close(1001, `no data received for ${Math.round(silentMs)} ms`);
       this.#webSocket.terminate();
-    } else if ((nowMs - this.#heardMs) * 2 >= pingIntervalMs) {
-      this.#webSocket.ping();
+    } else if ((nowMs - this.#heardMs) * 2 >= pingIntervalMs || this.#isRoundTripDue(nowMs)) {
+      this.#pingedMs = nowMs;
+      this.#webSocket.ping(String(performance.now()));
     }
+  }
+
+  #isRoundTripDue(nowMs: number): boolean {
+    return this.#traffic?.protocol === 'raft' && nowMs - this.#pingedMs >= ROUND_TRIP_INTERVAL_MS;
+  }
+
+  /** A pong echoes the payload of its ping, which is the time at which that was sent. */
+  #onPong(payload: Buffer): void {
+    this.#heardMs = performance.now();
+    if (this.#traffic?.protocol !== 'raft') return;
+    const { roundTripsMs } = this.#traffic;
+    const ms = this.#heardMs - Number.parseFloat(payload.toString());
+    if (Number.isFinite(ms) && roundTripsMs.push(ms) > ROUND_TRIPS_MAX) roundTripsMs.shift();
   }
 
   /**

@@ -162,11 +162,11 @@ t.test('bytes are counted by protocol and peer, over all their links', async (t)
   }
   await until('all has arrived', () => received === 300);
   const byProtocol = (a: Traffic, b: Traffic): number => (a.protocol < b.protocol ? -1 : 1);
-  t.same([...client.traffic].sort(byProtocol), [
+  t.has([...client.traffic].sort(byProtocol), [
     { protocol: 'kv', peer: 'r1', sentBytes: 100, receivedBytes: 0 },
     { protocol: 'raft', peer: 'r1', sentBytes: 200, receivedBytes: 0 },
   ]);
-  t.same([...server.traffic].sort(byProtocol), [
+  t.has([...server.traffic].sort(byProtocol), [
     { protocol: 'kv', peer: 'r2', sentBytes: 0, receivedBytes: 100 },
     { protocol: 'raft', peer: 'r2', sentBytes: 0, receivedBytes: 200 },
   ]);
@@ -188,6 +188,7 @@ t.test('an unresponsive peer is detected (N8)', async (t) => {
     onClose: (why) => (reason = why),
   });
   await until('it is accepted', () => far !== undefined);
+  await until('a ping is timed', () => (client.traffic[0]?.roundTripsMs[0] ?? 0) > 0);
   // A paused end reads nothing, so it responds to no ping and looks dead.
   far?.pause();
   await until('the client gives up', () => reason !== undefined);

@@ -7,9 +7,8 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../base/ports/clock';
 import { realCredentials, type WebHandler } from '../../base/node';
 import type { Random } from '../../base/ports/random';
-import type { EtcdServer, ServedMember, WebPages } from '../../store/etcd';
+import type { EtcdServer, MeterCall, ServedMember, WebPages } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
-import type { RequestCount } from '../../store/wire';
 import { STORE_CLIENT } from '../pki/pki';
 import { snapshotBytes } from '../../store/backup/snapshot-file';
 
@@ -31,6 +30,11 @@ export interface EtcdFaceOptions {
 export class EtcdFace implements WebHandler {
   #options: EtcdFaceOptions | undefined;
   #server: EtcdServer | undefined;
+  readonly #meterCall: MeterCall | undefined;
+
+  constructor(meterCall?: MeterCall) {
+    this.#meterCall = meterCall;
+  }
 
   /** The replica is there. */
   begin(options: EtcdFaceOptions): void {
@@ -40,11 +44,6 @@ export class EtcdFace implements WebHandler {
   /** Whether a client has ever connected. */
   get isUsed(): boolean {
     return this.#server !== undefined;
-  }
-
-  /** What clients were answered so far. */
-  get answers(): readonly RequestCount[] {
-    return this.#server?.answers ?? [];
   }
 
   onHttp2(socket: Socket): void {
@@ -83,12 +82,14 @@ export class EtcdFace implements WebHandler {
       clusterId,
       memberId,
       health: replica.health,
+      knowsLeader: () => replica.knowsLeader,
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,
       scheme,
       membership: replica.membership,
       snapshotFile: () => snapshotFile(replica, clock),
       pages,
+      meterCall: this.#meterCall,
       clock,
       random: random.fork('etcd'),
       credentials: realCredentials(),

@@ -1,8 +1,10 @@
 /** Health and metrics of a replica, by what the replica says of itself; when its port serves. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { RealClock, WsNetwork } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
-import type { MemberStatus, Revision } from '../../store';
+import type { MemberId } from '../../raft';
+import { storeError, type Alarms, type MemberStatus, type Revision } from '../../store';
+import { KV, Watch } from '../../store/etcd/proto';
 import type { Replica, ReplicaFigures } from '../../store/replica';
 import { EtcdFace } from './etcd-api';
 import { packageVersion } from '../../base/node/package-info';
@@ -33,19 +35,59 @@ const HEALTHY: ReplicaFigures = {
   disk: 'ok',
 };
 
-const none = (): Promise<string> => Promise.resolve('');
+/** What the replica behind a listener reports. */
+interface Condition {
+  figures: ReplicaFigures;
+  alarms: Alarms;
+  readError?: Error;
+}
 
-t.test('health has named checks; only what a restart mends is asked by /livez', async (t) => {
-  let figures = HEALTHY;
+/** Starts a listener, and returns a function that gives a page's status and text. */
+async function withListener(t: Test, now: Condition): Promise<(path: string) => Promise<string>> {
+  const currentRevision = (): Promise<Revision> =>
+    now.readError ? Promise.reject(now.readError) : Promise.resolve(HEALTHY.revision);
   const listener = await startReplicaListener('127.0.0.1:0', {
-    figures: () => figures,
-    scrape: none,
+    replica: {
+      figures: () => now.figures,
+      status: () => Promise.resolve({ alarms: now.alarms } as MemberStatus),
+      kv: { currentRevision },
+    },
+    scrape: () => Promise.resolve(''),
   });
   t.teardown(() => listener.close());
-  const ask = async (path: string): Promise<string> => {
+  return async (path) => {
     const response = await fetch(`http://${listener.address}${path}`);
     return `${response.status} ${(await response.text()).trim()}`;
   };
+}
+
+t.test('probes that are written for etcd work', async (t) => {
+  const now: Condition = { figures: HEALTHY, alarms: [] };
+  const ask = await withListener(t, now);
+  const healthy = '200 {"health":"true","reason":""}';
+  t.equal(await ask('/health'), healthy);
+  for (const name of ['serializable_read', 'linearizable_read', 'data_corruption', 'non_learner']) {
+    t.equal(await ask(`/readyz/${name}`), '200 ok', name);
+  }
+  now.readError = storeError('STORE_TIMEOUT', 'no quorum');
+  t.equal(await ask('/health'), '503 {"health":"false","reason":"RANGE ERROR:no quorum"}');
+  t.match(await ask('/readyz/linearizable_read'), /^500 .*no quorum/);
+  now.figures = { ...HEALTHY, hasLeader: false, isLearner: true };
+  t.match(await ask('/health?serializable=false'), /^503 .*RAFT NO LEADER/);
+  t.equal(await ask('/livez/serializable_read'), '200 ok');
+  t.equal(await ask('/readyz?exclude=linearizable_read'), '200 ok');
+  t.match(await ask('/readyz/non_learner'), /^500 /);
+  now.alarms = [{ kind: 'noSpace', memberId: '0000000000000001' }];
+  t.match(await ask('/health?serializable=true'), /^503 .*ALARM NOSPACE/);
+  t.equal(await ask('/health?exclude=NOSPACE&serializable=true'), healthy);
+  t.equal(await ask('/readyz/data_corruption'), '200 ok');
+  now.alarms = [{ kind: 'corrupt', memberId: '0000000000000001' }];
+  t.match(await ask('/readyz/data_corruption'), /^500 .*ALARM CORRUPT/);
+});
+
+t.test('health has named checks; only what a restart mends is asked by /livez', async (t) => {
+  const now: Condition = { figures: HEALTHY, alarms: [] };
+  const ask = await withListener(t, now);
   for (const path of ['/healthz', '/livez', '/readyz']) t.equal(await ask(path), '200 ok');
   t.equal(
     await ask('/healthz?verbose'),
@@ -59,7 +101,7 @@ t.test('health has named checks; only what a restart mends is asked by /livez', 
     ['state', { hasState: false }, 'waiting for the initial snapshot'],
   ] as const;
   for (const [name, change, problem] of cases) {
-    figures = { ...HEALTHY, ...change };
+    now.figures = { ...HEALTHY, ...change };
     t.match(await ask('/readyz'), `[-]${name} failed`);
     t.equal(await ask(`/readyz/${name}`), `500 internal server error: ${problem}`);
     t.equal(await ask(`/readyz?exclude=${name}`), '200 ok');
@@ -70,9 +112,19 @@ t.test('health has named checks; only what a restart mends is asked by /livez', 
 t.test('metrics have the names that etcd’s users know', async (t) => {
   const metrics = new ReplicaMetrics(new RealClock());
   const peer = { protocol: 'raft', peer: 'replica-2', sentBytes: 10, receivedBytes: 20 } as const;
+  const roundTripsMs = [0.3];
+  const link = {
+    id: '00000000000000b2' as MemberId,
+    address: '',
+    isConnected: false,
+    reason: '',
+    queuedBytes: 0,
+  };
+  let droppedMessages = 4;
   const scrape = metrics.attach({
     replica: {
       figures: () => HEALTHY,
+      peers: () => [{ ...link, droppedMessages }],
       status: () =>
         Promise.resolve({
           databaseBytes: 4_096,
@@ -80,16 +132,25 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
           rebuiltMs: 5_500,
         } as Partial<MemberStatus> as MemberStatus),
     },
-    etcdAnswers: () => [{ kind: 'KV/Put', outcome: 'ok', count: 3 }],
     traffic: () => [
-      peer,
-      { ...peer, protocol: 'snapshot' },
-      { ...peer, protocol: 'kv', peer: 'apiserver' },
+      { ...peer, roundTripsMs },
+      { ...peer, protocol: 'snapshot', roundTripsMs: [] },
+      { ...peer, protocol: 'kv', peer: 'apiserver', roundTripsMs: [] },
     ],
     residentBytes: () => 99,
   });
   metrics.onLogSync(0.003);
   metrics.onWrite()();
+  for (const outcome of ['ok', 'ok', 'ok', 'deadlineExceeded'] as const) {
+    const meter = metrics.etcdCalls.meterCall(KV.put);
+    meter.received(10);
+    if (outcome === 'ok') meter.sent(7);
+    meter.ended(outcome);
+  }
+  metrics.etcdCalls.meterCall(Watch.watch);
+  metrics.etcdCalls.meterCall(Watch.watch).ended('cancelled');
+  const put = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
+  const watch = 'grpc_type="bidi_stream",grpc_service="etcdserverpb.Watch",grpc_method="Watch"';
   const text = await scrape();
   for (const line of [
     'etcd_server_has_leader 1',
@@ -118,12 +179,27 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
     'etcd_network_peer_sent_bytes_total{To="replica-2"} 20',
     'etcd_network_peer_received_bytes_total{From="replica-2"} 40',
     'keelson_network_client_sent_bytes_total{client="apiserver"} 10',
+    `grpc_server_started_total{${put}} 4`,
+    `grpc_server_handled_total{${put},grpc_code="OK"} 3`,
+    `grpc_server_handled_total{${put},grpc_code="DeadlineExceeded"} 1`,
+    `grpc_server_handling_seconds_bucket{le="+Inf",${put}} 4`,
+    `grpc_server_msg_sent_total{${put}} 3`,
+    `grpc_server_started_total{${watch}} 2`,
+    `grpc_server_handled_total{${watch},grpc_code="Canceled"} 1`,
+    'etcd_network_client_grpc_received_bytes_total 40',
+    'etcd_network_client_grpc_sent_bytes_total 21',
+    'etcd_network_peer_round_trip_time_seconds_bucket{le="0.0002",To="replica-2"} 0',
+    'etcd_network_peer_round_trip_time_seconds_bucket{le="0.0004",To="replica-2"} 1',
+    'etcd_network_peer_sent_failures_total{To="00000000000000b2"} 4',
+    'etcd_mvcc_db_total_size_in_use_in_bytes 4096',
     'keelson_raft_term 7',
     'process_resident_memory_bytes 99',
   ]) {
     t.ok(text.split('\n').includes(line), line);
   }
   t.equal(await scrape(), text, 'a second scrape adds nothing to totals');
+  droppedMessages = 0;
+  t.equal(await scrape(), text, 'a total never falls');
 });
 
 t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async (t) => {

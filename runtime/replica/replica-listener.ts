@@ -1,9 +1,14 @@
 /**
- * The small HTTP server beside a replica: `/livez`, `/readyz`, `/healthz`, `/metrics`, `/version`.
- * It tells nothing secret; by default there is none, and `keelson up` has it listen
- * on loopback.
+ * The small HTTP server beside a replica: health checks, `/metrics` and `/version`. It tells
+ * nothing secret; by default there is none, and `keelson up` has it listen on loopback.
  */
-import { healthAnswer, healthQuestion, type HealthPath } from '../../base/health';
+import {
+  healthAnswer,
+  healthQuestion,
+  type HealthFinding,
+  type HealthPath,
+  type HealthQuestion,
+} from '../../base/health';
 import {
   startHttpListener,
   type HttpAnswer,
@@ -12,6 +17,7 @@ import {
 } from '../../base/node';
 import type { ReplicaFigures } from '../../store/replica';
 import { packageVersion } from '../../base/node/package-info';
+import { ETCD_CHECKS, etcdHealth, type CheckedReplica } from './etcd-health';
 
 interface Check {
   readonly name: string;
@@ -41,7 +47,7 @@ const CHECKS: readonly Check[] = [
 
 /** What is shown of a replica. */
 export interface ShownReplica {
-  readonly figures: () => ReplicaFigures;
+  readonly replica: CheckedReplica;
   readonly scrape: () => Promise<string>;
 }
 
@@ -55,36 +61,49 @@ export function startReplicaListener(
 }
 
 /** The page at a path; undefined if there is none. */
-export function replicaPages(
-  replica: ShownReplica,
-): (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined> {
+export function replicaPages({
+  replica,
+  scrape,
+}: ShownReplica): (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined> {
   return async (path, query) => {
     if (path === '/metrics') {
       const contentType = 'text/plain; version=0.0.4; charset=utf-8';
-      return { status: 200, contentType, body: await replica.scrape() };
+      return { status: 200, contentType, body: await scrape() };
     }
     if (path === '/version') {
       const body = `${JSON.stringify({ keelson: packageVersion() })}\n`;
       return { status: 200, contentType: 'application/json', body };
     }
-    return health(path, query, replica.figures());
+    return path === '/health' ? etcdHealth(replica, query) : health(path, query, replica);
   };
 }
 
-function health(
+async function health(
   path: string,
   query: URLSearchParams,
-  figures: ReplicaFigures,
-): HttpAnswer | undefined {
+  replica: CheckedReplica,
+): Promise<HttpAnswer | undefined> {
   const question = healthQuestion(path, query);
   if (question === undefined) return undefined;
-  const findings = CHECKS.filter(
-    ({ name, paths }) => paths.includes(question.path) && (question.name ?? name) === name,
-  ).map(({ name, problem }) => ({
-    name,
-    problem: question.excluded.has(name) ? undefined : problem(figures),
-  }));
+  const etcdCheck = ETCD_CHECKS.get(path);
+  const findings =
+    etcdCheck === undefined
+      ? ownFindings(question, replica.figures())
+      : [{ name: path, problem: await etcdCheck(replica) }];
   const answer = healthAnswer(question, findings);
   if (answer === undefined) return undefined;
   return { status: answer.status, contentType: 'text/plain; charset=utf-8', body: answer.text };
+}
+
+function ownFindings(question: HealthQuestion, figures: ReplicaFigures): readonly HealthFinding[] {
+  const { excluded } = question;
+  // A probe that is written for etcd excludes this check to stay ready without a leader.
+  const isExcluded = (name: string): boolean =>
+    excluded.has(name) || (name === 'leader' && excluded.has('linearizable_read'));
+  return CHECKS.filter(
+    ({ name, paths }) => paths.includes(question.path) && (question.name ?? name) === name,
+  ).map(({ name, problem }) => ({
+    name,
+    problem: isExcluded(name) ? undefined : problem(figures),
+  }));
 }

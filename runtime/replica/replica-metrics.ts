@@ -8,13 +8,12 @@ import { MetricsRegistry, type Histogram } from '../../base/metrics';
 import type { Traffic } from '../../base/node';
 import type { AlarmKind } from '../../store';
 import type { Replica, ReplicaFigures } from '../../store/replica';
-import type { RequestCount } from '../../store/wire';
+import { EtcdCallMetrics } from './etcd-call-metrics';
+import { networkMetrics } from './network-metrics';
 
 /** What is read at a scrape. */
 export interface MeteredReplica {
-  readonly replica: Pick<Replica, 'figures' | 'status'>;
-  /** To clients of etcd; the replica itself counts its own. */
-  readonly etcdAnswers: () => readonly RequestCount[];
+  readonly replica: Pick<Replica, 'figures' | 'status' | 'peers'>;
   readonly traffic: () => readonly Traffic[];
   readonly residentBytes: () => number;
 }
@@ -66,6 +65,12 @@ const GAUGES: readonly Row[] = [
   ],
 ];
 
+/** Both have one value: space is reclaimed automatically, so there is nothing to defragment. */
+const SIZES = [
+  ['etcd_mvcc_db_total_size_in_bytes', 'Approximate database size on disk.'],
+  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Approximate database size in use.'],
+] as const;
+
 const ALARM_KINDS: readonly AlarmKind[] = ['noSpace', 'corrupt'];
 
 const COUNTERS: readonly Row[] = [
@@ -81,39 +86,9 @@ const COUNTERS: readonly Row[] = [
   ],
 ];
 
-const TRAFFIC = [
-  {
-    name: 'etcd_network_peer_sent_bytes_total',
-    help: 'Bytes of frames sent to other members, by member name.',
-    label: 'To',
-    isOfMembers: true,
-    read: (traffic: Traffic) => traffic.sentBytes,
-  },
-  {
-    name: 'etcd_network_peer_received_bytes_total',
-    help: 'Bytes of frames received from other members, by member name.',
-    label: 'From',
-    isOfMembers: true,
-    read: (traffic: Traffic) => traffic.receivedBytes,
-  },
-  {
-    name: 'keelson_network_client_sent_bytes_total',
-    help: 'Bytes of frames sent to clients, by certificate common name.',
-    label: 'client',
-    isOfMembers: false,
-    read: (traffic: Traffic) => traffic.sentBytes,
-  },
-  {
-    name: 'keelson_network_client_received_bytes_total',
-    help: 'Bytes of frames received from clients, by certificate common name.',
-    label: 'client',
-    isOfMembers: false,
-    read: (traffic: Traffic) => traffic.receivedBytes,
-  },
-] as const;
-
 /** The metrics of one replica. Made before it, as it is told some of them. */
 export class ReplicaMetrics {
+  readonly etcdCalls: EtcdCallMetrics;
   readonly #clock: Clock;
   readonly #registry = new MetricsRegistry();
   readonly #syncs: Histogram;
@@ -121,6 +96,7 @@ export class ReplicaMetrics {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.etcdCalls = new EtcdCallMetrics(this.#registry, clock);
     this.#syncs = this.#registry.histogram({
       name: 'etcd_disk_wal_fsync_duration_seconds',
       help: 'Time to write and sync a batch of the log.',
@@ -144,7 +120,7 @@ export class ReplicaMetrics {
 
   /** Declares all that is read of a replica; the function it returns answers a scrape. */
   attach(metered: MeteredReplica): () => Promise<string> {
-    const { replica, etcdAnswers, traffic, residentBytes } = metered;
+    const { replica, traffic, residentBytes } = metered;
     const registry = this.#registry;
     const gauges = GAUGES.map(([name, help, read]) => ({
       read,
@@ -154,10 +130,7 @@ export class ReplicaMetrics {
       read,
       metric: registry.counter({ name, help }),
     }));
-    const size = registry.gauge({
-      name: 'etcd_mvcc_db_total_size_in_bytes',
-      help: 'Approximate database size on disk.',
-    });
+    const sizes = SIZES.map(([name, help]) => registry.gauge({ name, help }));
     const alarms = registry.gauge({
       name: 'keelson_store_alarms',
       help: 'Members with an active alarm: noSpace rejects writes that add data, corrupt all writes.',
@@ -176,27 +149,20 @@ export class ReplicaMetrics {
       name: 'process_resident_memory_bytes',
       help: 'Resident memory of this process.',
     });
-    const bytes = TRAFFIC.map(({ name, help, label, isOfMembers, read }) => ({
-      isOfMembers,
-      read,
-      metric: registry.counter({ name, help, labelNames: [label] }),
-    }));
+    const publishNetwork = networkMetrics(registry);
     return async () => {
       const figures = replica.figures();
       for (const { metric, read } of [...gauges, ...counters]) {
         const value = read(figures);
         if (value !== undefined) metric.set([], value);
       }
-      for (const { metric, isOfMembers, read } of bytes) {
-        for (const [peer, total] of totalsOf(traffic(), isOfMembers, read)) {
-          metric.set([peer], total);
-        }
-      }
-      for (const { kind, outcome, count } of [...figures.answers, ...etcdAnswers()]) {
+      publishNetwork(traffic(), replica.peers());
+      this.etcdCalls.publish();
+      for (const { kind, outcome, count } of [...figures.answers, ...this.etcdCalls.answers]) {
         answers.set([kind, outcome], count);
       }
       const status = await replica.status();
-      size.set([], status.databaseBytes);
+      for (const size of sizes) size.set([], status.databaseBytes);
       for (const kind of ALARM_KINDS) {
         alarms.set([kind], status.alarms.filter((alarm) => alarm.kind === kind).length);
       }
@@ -205,18 +171,4 @@ export class ReplicaMetrics {
       return registry.scrape();
     };
   }
-}
-
-/** Members talk by several protocols, and snapshots count like the rest. */
-function totalsOf(
-  traffic: readonly Traffic[],
-  isOfMembers: boolean,
-  read: (traffic: Traffic) => number,
-): ReadonlyMap<string, number> {
-  const totals = new Map<string, number>();
-  for (const each of traffic) {
-    if ((each.protocol !== 'kv') !== isOfMembers) continue;
-    totals.set(each.peer, (totals.get(each.peer) ?? 0) + read(each));
-  }
-  return totals;
 }

@@ -89,7 +89,7 @@ async function assemble(
   checkMemberFile(directory, config, options.existing === true);
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
-  const etcd = new EtcdFace();
+  const etcd = new EtcdFace(metrics.etcdCalls.meterCall);
   const backups = new BackupReport();
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
@@ -121,11 +121,10 @@ async function assemble(
   defer(await followCluster(replica, membership, context));
   const scrape = metrics.attach({
     replica,
-    etcdAnswers: () => etcd.answers,
     traffic,
     residentBytes: () => process.memoryUsage.rss(),
   });
-  const shown = { figures: () => replica.figures(), scrape: backups.extendScrape(scrape) };
+  const shown = { replica, scrape: backups.extendScrape(scrape) };
   etcd.begin({ replica, config, scheme, pages: replicaPages(shown), clock, random });
   const metricsAddress = await serveMetrics(options, ports, shown, defer);
   return {

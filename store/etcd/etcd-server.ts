@@ -4,19 +4,19 @@
  */
 import type { Socket } from 'node:net';
 import { STORE_LIMITS } from '../limits';
-import { RequestCounts, type RequestCount } from '../wire';
 import { Access } from './access';
 import { authCalls } from './services/auth-calls';
 import { clusterCalls } from './services/cluster-calls';
 import { electionCalls, lockCalls } from './services/concurrency-calls';
 import { Gateway } from './gateway/gateway';
-import { exchangeOfHttp1, GrpcServer, type OnAnswer } from './grpc';
+import { exchangeOfHttp1, GrpcServer } from './grpc';
 import { healthCalls } from './services/health-calls';
 import { HeldMemory } from './held-memory';
 import { kvCalls } from './services/kv-calls';
 import { leaseCalls } from './services/lease-calls';
 import { maintenanceCalls } from './services/maintenance-calls';
 import { refusal, toGrpcError } from './refusals';
+import { withLeaderCheck } from './require-leader';
 import type { ServedMember } from './served-member';
 import { watchCalls } from './services/watch-calls';
 import { webPages } from './gateway/web-pages';
@@ -29,7 +29,6 @@ const STOP_GRACE_MS = 1_000;
 export class EtcdServer {
   readonly #grpc: GrpcServer;
   readonly #gateway: Gateway;
-  readonly #answers = new RequestCounts();
 
   constructor(member: ServedMember, memory = new HeldMemory()) {
     const access = new Access(member);
@@ -43,34 +42,27 @@ export class EtcdServer {
       ...lockCalls(member, access),
       ...electionCalls(member, access),
       ...healthCalls(),
-    ];
-    const onAnswer: OnAnswer = ({ path }, outcome) => this.#answers.add(path, outcome);
+    ].map((each) => withLeaderCheck(member, each));
+    const { clock, meterCall } = member;
     const messageBytesMax = STORE_LIMITS.requestBytesMax + OVERHEAD_BYTES;
     this.#gateway = new Gateway({
+      clock,
       implementations,
       // Base64 encodes three bytes as four.
       bodyBytesMax: 2 * messageBytesMax,
       memory,
-      onAnswer,
+      meterCall,
       pages: webPages(member),
     });
     this.#grpc = new GrpcServer({
-      clock: member.clock,
+      clock,
       implementations,
       toGrpcError,
       messageBytesMax,
       memory,
-      onAnswer,
+      meterCall,
       onRequest: (exchange) => this.#gateway.serve(exchange),
     });
-  }
-
-  /** Completed calls by method and outcome: `ok`, or the name of a gRPC code. */
-  get answers(): readonly RequestCount[] {
-    return this.#answers.list().map(({ kind, ...rest }) => ({
-      kind: kind.slice(kind.lastIndexOf('.') + 1),
-      ...rest,
-    }));
   }
 
   /** Takes over a connection whose client speaks HTTP/2. */

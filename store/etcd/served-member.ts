@@ -6,9 +6,8 @@ import type { Revision } from '../kv';
 import type { Membership } from '../membership';
 import type { LeaderHealth, ServedStore } from '../wire';
 import type { WebPages } from './gateway/gateway';
-import type { Call } from './grpc';
+import type { MeterCall } from './grpc';
 import type { Of, ResponseHeader } from './proto';
-import { refusal } from './refusals';
 
 /** The etcd version to report. Clients check it to decide which features they can use. */
 export const ETCD_VERSION = '3.6.0';
@@ -19,6 +18,8 @@ export interface ServedMember {
   readonly clusterId: string;
   readonly memberId: string;
   readonly health: LeaderHealth;
+  /** Unlike `health`, this turns false as soon as an election starts. */
+  readonly knowsLeader: () => boolean;
   readonly term: () => number;
   readonly quotaBytes: number;
   /** The scheme of member URLs: `http` or `https`. */
@@ -29,6 +30,7 @@ export interface ServedMember {
   readonly snapshotFile: () => AsyncIterable<Uint8Array>;
   /** The member's own pages on this port, besides etcd's. */
   readonly pages: WebPages;
+  readonly meterCall?: MeterCall | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly credentials: Credentials;
@@ -42,9 +44,4 @@ export function headerOf(
   revision: Revision = store.localRevision(),
 ): Of<typeof ResponseHeader> {
   return { clusterId, memberId, revision, raftTerm: term() };
-}
-
-/** Rejects a call with `hasleader` metadata while the member has no leader (S53). */
-export function requireLeader({ health }: ServedMember, { metadata }: Call<never>): void {
-  if (metadata['hasleader'] === 'true' && !health.hasLeader()) throw refusal('noLeader');
 }

@@ -8,10 +8,20 @@ import { pureCrc32, useNativeCrc32 } from '../../base/encoding/crc32';
 import { installNativeCrc32 } from '../../base/node';
 import { isLongRun } from '../../base/test-support/run-size';
 import type { Revision } from '../kv';
-import { ALL_KEYS, EtcdCaller, idOf, SERVED, withEtcd } from '../test-support/etcd-member';
+import { ALL_KEYS, EtcdCaller, idOf, withEtcd } from '../test-support/etcd-member';
 import type { LeaderHealth } from '../wire';
 import { frameMessage, MessageReader } from './grpc';
-import { KV, Watch, type Of } from './proto';
+import {
+  Cluster,
+  Election,
+  KV,
+  Lease,
+  Lock,
+  Maintenance,
+  Watch,
+  type Method,
+  type Of,
+} from './proto';
 
 type WatchResponse = Of<typeof Watch.watch.response>;
 type WatchCall = ClientDuplexStream<object, WatchResponse>;
@@ -116,35 +126,43 @@ t.test('a paused reader blocks no other client, and misses no event', async (t) 
 });
 
 t.test(
-  'a call that requires a leader is rejected without one, and ends when it is lost',
+  'a call that requires a leader is rejected without one, and a stream ends when it is lost',
   async (t) => {
-    let hasLeader = false;
-    let tell: (hasLeader: boolean) => void = () => undefined;
-    let listeners = 0;
+    let knowsLeader = false;
+    const listeners = new Set<(hasLeader: boolean) => void>();
     const health: LeaderHealth = {
-      hasLeader: () => hasLeader,
-      onChange: (told) => {
-        tell = told;
-        listeners += 1;
-        return () => void (listeners -= 1);
+      hasLeader: () => true,
+      onChange: (listener) => {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
       },
     };
-    const { caller } = await withEtcd(t, { health });
+    const { caller } = await withEtcd(t, { health, knowsLeader: () => knowsLeader });
     const wanted = { hasleader: 'true' };
     const noLeader = { code: 14, details: 'etcdserver: no leader' };
-    await t.rejects(caller.ask(KV.range, ALL_KEYS, wanted), noLeader);
-    await t.resolves(caller.ask(KV.range, ALL_KEYS));
-    const refused = caller.open(Watch.watch, wanted);
-    t.match(await new Promise((resolve) => refused.once('error', resolve)), noLeader);
-    t.equal(listeners, 0, 'nothing is left of it');
-    hasLeader = true;
-    const call = caller.open(Watch.watch, wanted) as WatchCall;
-    call.write({ createRequest: ALL_KEYS });
-    t.match(await answersOf(call)(), { created: true });
-    const failed = new Promise((resolve) => call.once('error', resolve));
-    hasLeader = false;
-    tell(false);
-    t.match(await failed, noLeader);
+    for (const service of [KV, Lease, Cluster, Maintenance, Lock, Election, Watch]) {
+      for (const method of Object.values(service) as Method<'duplex', object, object>[]) {
+        t.match(await once(caller.open(method, wanted).resume(), 'error'), [noLeader], method.path);
+      }
+    }
+    t.equal(listeners.size, 0, 'nothing is left of them');
+    await caller.ask(KV.put, { key: utf8('office/1') });
+    knowsLeader = true;
+    const ordinary = caller.open(Lease.keepAlive);
+    const required = caller.open(Lease.keepAlive, wanted);
+    const streams = [
+      caller.open(Watch.watch, wanted).end({ createRequest: ALL_KEYS }),
+      caller.open(Election.observe, wanted).end({ name: utf8('office') }),
+      required,
+      ordinary,
+    ];
+    for (const stream of [required, ordinary]) stream.write({ leaseId: idOf(1) });
+    await Promise.all(streams.map((stream) => once(stream, 'data')));
+    const failures = streams.slice(0, 3).map((stream) => once(stream, 'error'));
+    for (const listener of listeners) listener(false);
+    t.match(await Promise.all(failures), [[noLeader], [noLeader], [noLeader]]);
+    ordinary.end({ leaseId: idOf(2) });
+    t.match(await once(ordinary, 'data'), [{ leaseId: idOf(2) }], 'other streams go on');
   },
 );
 
@@ -298,59 +316,3 @@ t.test(
     t.match([page.status, await page.json()], [500, { message: 'Error: the state is closed' }]);
   },
 );
-
-t.test('the same port serves JSON over HTTP/1.1 and HTTP/2', async (t) => {
-  const { caller, address } = await withEtcd(t);
-  const post = async (path: string, body: unknown): Promise<unknown> => {
-    const text = typeof body === 'string' ? body : JSON.stringify(body);
-    const response = await fetch(`http://${address}${path}`, { method: 'POST', body: text });
-    return { status: response.status, ...((await response.json()) as object) };
-  };
-  t.match(await post('/v3/kv/put', { key: 'YQ==', value: 'Yg==' }), {
-    status: 200,
-    header: {
-      cluster_id: BigInt(`0x${SERVED.clusterId}`).toString(),
-      member_id: BigInt(`0x${SERVED.memberId}`).toString(),
-      revision: '2',
-      raft_term: '2',
-    },
-  });
-  const found = {
-    key: 'YQ==',
-    create_revision: '2',
-    mod_revision: '2',
-    version: '1',
-    value: 'Yg==',
-  };
-  t.match(await post('/v3/kv/range', { key: 'YQ==' }), { kvs: [found], count: '1' });
-  t.match(await post('/v3/kv/range', ''), { status: 400, code: 3, error: /key is not provided/ });
-  t.match(await post('/v3/kv/range', '{'), { status: 400, code: 3 });
-  t.match(await post('/v3/kv/range', { key: 5 }), { status: 400, code: 3 });
-  t.match(await post('/v3/auth/user/list', {}), { status: 200 });
-  const watch = await fetch(`http://${address}/v3/watch`, {
-    method: 'POST',
-    body: '{"create_request": {"key": "YQ==", "start_revision": "1"}}',
-  });
-  const lines = watch.body?.pipeThrough(new TextDecoderStream()).getReader();
-  let text = '';
-  while (!text.includes('events')) text += (await lines?.read())?.value ?? '';
-  t.match(text, /^\{"result":\{"header":.*"created":true\}\}\n\{"result":.*"events":\[\{"kv":/s);
-  await lines?.cancel();
-  const get = async (path: string): Promise<string> => {
-    const response = await fetch(`http://${address}${path}`);
-    return `${response.status} ${await response.text()}`;
-  };
-  t.equal(await get('/version'), '200 {"etcdserver":"3.6.0","etcdcluster":"3.6.0"}');
-  t.equal(await get('/health'), '200 {"health":"true","reason":""}');
-  t.equal(await get('/nothing'), '404 404 page not found\n');
-  const session = connectHttp2(`http://${address}`);
-  const stream = session.request({ ':path': '/version' });
-  t.equal(
-    Buffer.concat(await stream.toArray())
-      .toString()
-      .slice(0, 13),
-    '{"etcdserver"',
-  );
-  session.destroy();
-  await t.resolves(caller.ask(KV.range, ALL_KEYS));
-});

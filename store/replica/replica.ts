@@ -108,6 +108,11 @@ export class Replica {
     return this.#parts.node.leadership().term;
   }
 
+  /** Whether it follows a leader, or is one. */
+  get knowsLeader(): boolean {
+    return this.#parts.node.leadership().leaderId !== undefined;
+  }
+
   /** This member as `keelson status` shows it. */
   status(): Promise<MemberStatus> {
     return this.kv.status();

@@ -57,6 +57,7 @@ export async function startEtcdMember(
     store: local.kv,
     ...SERVED,
     health: { hasLeader: () => true, onChange: () => () => undefined },
+    knowsLeader: () => true,
     term: () => 2,
     quotaBytes: 2 * 1024 ** 3,
     scheme: 'http',

@@ -1,11 +1,14 @@
 /** A call with JSON messages: a plain body for a unary response, one line each for a stream. */
 import type { Writable } from 'node:stream';
+import type { Clock } from '../../../base/ports/clock';
 import {
+  CallSignal,
   GRPC_CODES,
-  GrpcError,
   type Call,
+  type CallMeter,
+  type GrpcError,
   type HeldBytes,
-  type OnAnswer,
+  type MeterCall,
   type Receiver,
   type WebExchange,
 } from '../grpc';
@@ -34,6 +37,8 @@ const STATUSES: Readonly<Record<keyof typeof GRPC_CODES, number>> = {
 };
 const JSON_TYPE = { 'content-type': 'application/json' } as const;
 const CONGESTED_BYTES = 1024 * 1024;
+/** The gateway's way to send gRPC metadata. */
+const METADATA_PREFIX = 'grpc-metadata-';
 
 /** Sends an error response in the format of etcd's gateway. */
 export function respondError(exchange: WebExchange, { code, message }: GrpcError): void {
@@ -41,24 +46,28 @@ export function respondError(exchange: WebExchange, { code, message }: GrpcError
   exchange.respond(STATUSES[code], JSON_TYPE).end(JSON.stringify(body));
 }
 
-/** The memory accounting and metrics of a gateway call. */
+/** The clock, memory accounting and metrics of a gateway call. */
 export interface GatewayCallOptions {
+  readonly clock: Clock;
   readonly memory: HeldBytes;
-  readonly onAnswer: OnAnswer;
+  readonly meterCall: MeterCall | undefined;
 }
 
 /** One request of the gateway. */
 export class GatewayCall implements Call<object> {
   readonly metadata: Call<object>['metadata'];
+  readonly meter: CallMeter | undefined;
   readonly #exchange: WebExchange;
   readonly #method: Method<MethodKind, object, object>;
   readonly #options: GatewayCallOptions;
   #heldBytes = 0;
-  readonly #controller = new AbortController();
+  #signal: CallSignal | undefined;
+  #onRoom: (() => void) | undefined;
   #receiver: Receiver<object> | undefined;
   #answer: object = {};
   #output: Writable | undefined;
   #hasEnded = false;
+  #isClosed = false;
 
   constructor(
     exchange: WebExchange,
@@ -68,7 +77,9 @@ export class GatewayCall implements Call<object> {
     this.#exchange = exchange;
     this.#method = method;
     this.#options = options;
-    this.metadata = exchange.headers;
+    this.metadata = metadataOf(exchange);
+    this.meter = options.meterCall?.(method);
+    exchange.onClose(() => this.#close());
   }
 
   /** As in etcd, the gateway ignores certificates: a caller has a token or is anonymous. */
@@ -79,12 +90,14 @@ export class GatewayCall implements Call<object> {
   /** Sets the receiver that is notified of drain and close. */
   attach(receiver: Receiver<object>): void {
     this.#receiver = receiver;
-    this.#exchange.onClose(() => {
-      this.#hasEnded = true;
-      this.#options.memory.hold(-this.#heldBytes);
-      this.#controller.abort(new GrpcError('cancelled', 'context canceled'));
-      receiver.closed();
-    });
+  }
+
+  /** Resolves with true when there is room for responses, and with false if the call has ended. */
+  async room(): Promise<boolean> {
+    if (!this.#hasEnded && this.isCongested) {
+      await new Promise<void>((resolve) => (this.#onRoom = resolve));
+    }
+    return !this.#hasEnded;
   }
 
   get #isStream(): boolean {
@@ -92,7 +105,8 @@ export class GatewayCall implements Call<object> {
   }
 
   get signal(): AbortSignal {
-    return this.#controller.signal;
+    this.#signal ??= new CallSignal(this.#options.clock, this.metadata, this.#isClosed);
+    return this.#signal.signal;
   }
 
   get isCongested(): boolean {
@@ -117,24 +131,47 @@ export class GatewayCall implements Call<object> {
       const text = JSON.stringify(toJson(this.#method.response, this.#answer));
       this.#options.memory.take(text.length);
       this.#heldBytes = text.length;
+      this.meter?.sent(text.length);
       this.#begin().end(text);
     }
     this.#hasEnded = true;
-    this.#options.onAnswer(this.#method, failure?.code ?? 'ok');
+    this.meter?.ended(failure?.code ?? 'ok');
+  }
+
+  #close(): void {
+    if (!this.#hasEnded) this.meter?.ended('cancelled');
+    this.#hasEnded = true;
+    this.#isClosed = true;
+    this.#options.memory.hold(-this.#heldBytes);
+    this.#signal?.close();
+    this.#onRoom?.();
+    this.#receiver?.closed();
   }
 
   #begin(): Writable {
     if (this.#output !== undefined) return this.#output;
     this.#output = this.#exchange.respond(200, JSON_TYPE);
-    this.#output.on('drain', () => this.#receiver?.drained());
+    this.#output.on('drain', () => {
+      this.#onRoom?.();
+      this.#receiver?.drained();
+    });
     return this.#output;
   }
 
   #line(json: object): Writable {
     const output = this.#begin();
-    output.write(`${JSON.stringify(json)}\n`);
+    const line = `${JSON.stringify(json)}\n`;
+    this.meter?.sent(line.length);
+    output.write(line);
     return output;
   }
+}
+
+function metadataOf({ headers }: WebExchange): Call<object>['metadata'] {
+  const prefixed = Object.entries(headers)
+    .filter(([name]) => name.startsWith(METADATA_PREFIX))
+    .map(([name, value]) => [name.slice(METADATA_PREFIX.length), value] as const);
+  return { ...headers, ...Object.fromEntries(prefixed) };
 }
 
 function streamError({ code, message }: GrpcError): object {

@@ -41,8 +41,19 @@ export interface Implementation {
   readonly open: (call: Call<object>) => Receiver<object>;
 }
 
-/** Called when a call ends, with `ok` or its error code. */
-export type OnAnswer = (method: Implementation['method'], outcome: GrpcErrorCode | 'ok') => void;
+/** The method of a call that is counted. */
+export type MeteredMethod = Pick<Implementation['method'], 'path' | 'kind'>;
+
+/** Counts the messages of one call, and how it ends. */
+export interface CallMeter {
+  received(bytes: number): void;
+  sent(bytes: number): void;
+  /** Called once. A call that its caller abandons ends as `cancelled`. */
+  ended(outcome: GrpcErrorCode | 'ok'): void;
+}
+
+/** Called when a call starts. */
+export type MeterCall = (method: MeteredMethod) => CallMeter;
 
 /** Implements a method with one request and one response. */
 export function onUnary<Request extends object, Response extends object>(

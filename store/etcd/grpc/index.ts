@@ -4,10 +4,13 @@ export {
   onServerStream,
   onUnary,
   type Call,
+  type CallMeter,
   type Implementation,
-  type OnAnswer,
+  type MeterCall,
+  type MeteredMethod,
   type Receiver,
 } from './implementation';
+export { CallSignal } from './call-signal';
 export type { HeldBytes } from './held-bytes';
 export { frameMessage, MessageReader } from './message-frames';
 export { GrpcServer } from './server';

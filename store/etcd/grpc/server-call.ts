@@ -1,17 +1,17 @@
 /** One call on an HTTP/2 stream: frames out, and the trailers that say how it ended. */
-import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Clock } from '../../../base/ports/clock';
 import type { Http2Headers, Http2Stream } from '../../../base/http';
+import { CallSignal } from './call-signal';
 import type { HeldBytes } from './held-bytes';
-import type { Call, Implementation, OnAnswer } from './implementation';
+import type { Call, CallMeter, Implementation, MeterCall } from './implementation';
 import { framePieces } from './message-frames';
-import { GrpcError, trailersOf } from './status';
-import { parseTimeoutMs } from './timeout';
+import { trailersOf, type GrpcError } from './status';
 
 /** What a call needs of its server. */
 export interface ServerCallOptions {
   readonly clock: Clock;
   readonly memory: HeldBytes;
-  readonly onAnswer: OnAnswer;
+  readonly meterCall: MeterCall | undefined;
   /** Converts an implementation's error to the status for the caller. */
   readonly toGrpcError: (error: unknown) => GrpcError;
   /** The common name in the client's certificate. */
@@ -21,20 +21,16 @@ export interface ServerCallOptions {
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
 /** A stream that buffers more than this has a slow reader. */
 const CONGESTED_BYTES = 1024 * 1024;
-/** The longest that a timer waits. */
-const TIMEOUT_MS_MAX = 2 ** 31 - 1;
-const GONE = new GrpcError('cancelled', 'context canceled');
 
 /** The server side of a gRPC call. */
 export class ServerCall implements Call<object> {
   readonly metadata: Http2Headers;
+  readonly meter: CallMeter | undefined;
   readonly #stream: Http2Stream;
   /** Undefined if there is no such method. */
   readonly #method: Implementation['method'] | undefined;
   readonly #options: ServerCallOptions;
-  /** Created lazily, because most calls end before anything could abort them. */
-  #controller: AbortController | undefined;
-  #cancelDeadline: Cancel | undefined;
+  #signal: CallSignal | undefined;
   #hasEnded = false;
 
   constructor(
@@ -44,6 +40,7 @@ export class ServerCall implements Call<object> {
     options: ServerCallOptions,
   ) {
     this.metadata = headers;
+    this.meter = method && options.meterCall?.(method);
     this.#stream = stream;
     this.#method = method;
     this.#options = options;
@@ -54,18 +51,8 @@ export class ServerCall implements Call<object> {
   }
 
   get signal(): AbortSignal {
-    if (this.#controller !== undefined) return this.#controller.signal;
-    const controller = new AbortController();
-    this.#controller = controller;
-    const { 'grpc-timeout': timeout } = this.metadata;
-    const timeoutMs = timeout === undefined ? undefined : parseTimeoutMs(timeout);
-    if (this.#stream.isClosed) controller.abort(GONE);
-    else if (timeoutMs !== undefined) {
-      this.#cancelDeadline = this.#options.clock.after(Math.min(timeoutMs, TIMEOUT_MS_MAX), () =>
-        controller.abort(new GrpcError('deadlineExceeded', 'context deadline exceeded')),
-      );
-    }
-    return controller.signal;
+    this.#signal ??= new CallSignal(this.#options.clock, this.metadata, this.#stream.isClosed);
+    return this.#signal.signal;
   }
 
   get isCongested(): boolean {
@@ -78,21 +65,22 @@ export class ServerCall implements Call<object> {
     if (!this.#stream.hasResponded) this.#stream.respond(HEADERS, { hasTrailers: true });
     const pieces = framePieces(this.#method.response, message);
     for (const piece of pieces) this.#stream.write(piece);
+    this.meter?.sent(pieces.reduce((sum, piece) => sum + piece.length, 0));
   }
 
   end(error?: unknown): void {
     if (this.#hasEnded) return;
     const failure = error === undefined ? undefined : this.#options.toGrpcError(error);
     this.#hasEnded = true;
-    if (this.#method) this.#options.onAnswer(this.#method, failure?.code ?? 'ok');
+    this.meter?.ended(failure?.code ?? 'ok');
     const trailers = trailersOf(failure);
     this.#stream.end(this.#stream.hasResponded ? { ...trailers } : { ...HEADERS, ...trailers });
   }
 
   /** The stream is over. */
   closed(): void {
+    if (!this.#hasEnded) this.meter?.ended('cancelled');
     this.#hasEnded = true;
-    this.#cancelDeadline?.();
-    this.#controller?.abort(GONE);
+    this.#signal?.close();
   }
 }

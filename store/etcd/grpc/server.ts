@@ -13,7 +13,7 @@ import {
   type StreamReader,
 } from '../../../base/http';
 import type { HeldBytes } from './held-bytes';
-import type { Implementation, OnAnswer } from './implementation';
+import type { Implementation, MeterCall } from './implementation';
 import { RequestPump } from './request-pump';
 import { ServerCall, type ServerCallOptions } from './server-call';
 import { GrpcError } from './status';
@@ -27,7 +27,7 @@ export interface GrpcServerOptions {
   /** A larger request is rejected from its prefix, before its body arrives. */
   readonly messageBytesMax: number;
   readonly memory: HeldBytes;
-  readonly onAnswer: OnAnswer;
+  readonly meterCall: MeterCall | undefined;
   /** Serves the requests that are not gRPC. */
   readonly onRequest: (exchange: WebExchange) => void;
 }
@@ -52,9 +52,9 @@ export class GrpcServer {
   #isStopping = false;
 
   constructor(options: GrpcServerOptions) {
-    const { clock, toGrpcError, implementations, memory, onAnswer } = options;
+    const { clock, toGrpcError, implementations, memory, meterCall } = options;
     this.#options = options;
-    this.#callOptions = { clock, toGrpcError, memory, onAnswer };
+    this.#callOptions = { clock, toGrpcError, memory, meterCall };
     this.#implementations = new Map(implementations.map((each) => [each.method.path, each]));
   }
 

@@ -3,6 +3,7 @@
  * as strings, and what is zero left out.
  */
 import { assertNever } from '../../../base/assert';
+import { JsonNumber } from '../../../base/encoding/json-value';
 import type {
   FieldDescriptor,
   Given,
@@ -18,7 +19,10 @@ export function toJson<T extends object>(type: MessageType<T>, message: Given<T>
   return objectOf(type, message);
 }
 
-/** Decodes a message, ignoring unknown fields. Throws a `RangeError` for a wrong type. */
+/**
+ * Decodes a message, ignoring unknown fields. A number that a double would round must be a string
+ * or a `JsonNumber`. Throws a `RangeError` for a wrong type.
+ */
 export function fromJson<T extends object>(type: MessageType<T>, json: unknown): T {
   return messageOf(type, json) as T;
 }
@@ -66,8 +70,9 @@ function shownValue({ kind }: FieldDescriptor, value: unknown): unknown {
 }
 
 function messageOf(type: MessageDescriptor, json: unknown): object {
-  if (typeof json !== 'object' || json === null || Array.isArray(json)) {
-    throw new RangeError(`json: cannot unmarshal ${JSON.stringify(json)} into ${type.name}`);
+  const isObject = typeof json === 'object' && json !== null && !(json instanceof JsonNumber);
+  if (!isObject || Array.isArray(json)) {
+    throw new RangeError(`json: cannot unmarshal ${quoted(json)} into ${type.name}`);
   }
   const values = json as Json;
   const message: Record<string, unknown> = {};
@@ -93,25 +98,26 @@ function readValue(field: FieldDescriptor, value: unknown): unknown {
     case 'uint32': {
       const text = numberText(value);
       const number = Number(text);
-      if (Number.isInteger(number) && text !== '') return clamped(number);
+      if (Number.isInteger(number) && text.trim() !== '') return clamped(number);
       break;
     }
     case 'id': {
-      const text = numberText(value);
-      // 64 bits have at most 20 digits, and parsing a million digits would take seconds.
-      if (!/^-?\d{1,20}$/.test(text)) break;
-      return BigInt.asUintN(64, BigInt(text)).toString(16).padStart(16, '0');
+      const id = exactInteger(numberText(value));
+      // A lease ID is signed and a member ID is not, but either form names the same 64 bits.
+      if (id === undefined || id < -(2n ** 63n) || id >= 2n ** 64n) break;
+      return BigInt.asUintN(64, id).toString(16).padStart(16, '0');
     }
     case 'enum': {
-      const number = typeof value === 'string' ? kind.values[value] : value;
-      if (typeof number === 'number') return number;
+      const number =
+        typeof value === 'string' ? kind.values[value] : Number(numberText(value) || NaN);
+      if (Number.isInteger(number)) return number;
       break;
     }
-    case 'bytes':
-      if (typeof value === 'string' && /^[\w+/-]*={0,2}$/.test(value)) {
-        return Uint8Array.from(Buffer.from(value, 'base64'));
-      }
+    case 'bytes': {
+      const bytes = typeof value === 'string' ? fromBase64(value) : undefined;
+      if (bytes !== undefined) return bytes;
       break;
+    }
     case 'bool':
       if (typeof value === 'boolean') return value;
       break;
@@ -128,7 +134,26 @@ function readValue(field: FieldDescriptor, value: unknown): unknown {
 
 /** Accepts a number or a string only, because stringifying nested arrays can take long. */
 function numberText(value: unknown): string {
+  if (value instanceof JsonNumber) return value.text;
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+}
+
+/** Reads `7`, `7.0` or `7e0`. The digits are bounded, because a million would take seconds. */
+function exactInteger(text: string): bigint | undefined {
+  const found = /^(-?\d{1,20})(?:\.(\d{1,20}))?(?:e\+?(\d{1,2}))?$/i.exec(text);
+  if (found === null) return undefined;
+  const [, whole = '', fraction = '', exponent = '0'] = found;
+  const scaled = BigInt(whole + fraction) * 10n ** BigInt(exponent);
+  const divisor = 10n ** BigInt(fraction.length);
+  return scaled % divisor === 0n ? scaled / divisor : undefined;
+}
+
+/** Accepts both alphabets, missing padding, and the line breaks that the `base64` command adds. */
+function fromBase64(text: string): Uint8Array | undefined {
+  const digits = /^([\w+/-]*)={0,2}$/.exec(text.replace(/[\r\n]/g, ''))?.[1];
+  // Node would silently drop a last digit that completes no byte.
+  if (digits === undefined || digits.length % 4 === 1) return undefined;
+  return Uint8Array.from(Buffer.from(digits, 'base64'));
 }
 
 /** Clamps to the safe integers, as the binary decoder does. */
@@ -138,6 +163,12 @@ function clamped(value: number): number {
 
 function wrong({ protoName, kind }: FieldDescriptor, value: unknown): RangeError {
   return new RangeError(
-    `json: cannot unmarshal ${JSON.stringify(value)} into field ${protoName} of type ${kind.name}`,
+    `json: cannot unmarshal ${quoted(value)} into field ${protoName} of type ${kind.name}`,
   );
+}
+
+function quoted(value: unknown): string {
+  if (value instanceof JsonNumber) return value.text;
+  if (Array.isArray(value)) return 'array';
+  return typeof value === 'object' && value !== null ? 'object' : JSON.stringify(value);
 }

@@ -16,7 +16,7 @@ import {
   rejectLargeAnswer,
   type RangeSource,
 } from './range-reading';
-import { headerOf, requireLeader, type ServedMember } from '../served-member';
+import { headerOf, type ServedMember } from '../served-member';
 
 type Answer<Kind extends OperationResult['kind']> = Extract<
   OperationResult,
@@ -49,7 +49,6 @@ export function kvCalls(
     run(call, { compare: [], success: [operation], failure: [] });
   return [
     onUnary(KV.range, async (request, call) => {
-      requireLeader(member, call);
       const operation = toRangeOperation(request);
       const found = await hotRanges.read(sourceOf(call), operation, request.serializable);
       const { revision, keyValues: kvs, more, count } = found;
@@ -57,19 +56,16 @@ export function kvCalls(
     }),
     onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call), request)),
     onUnary(KV.put, async (request, call) => {
-      requireLeader(member, call);
       const { revision, results } = await write(call, toPut(request));
       const { previous } = results[0] as Answer<'put'>;
       return { header: headerOf(member, revision), prevKv: previous };
     }),
     onUnary(KV.deleteRange, async (request, call) => {
-      requireLeader(member, call);
       const { revision, results } = await write(call, toDeletion(request));
       const { deleted, previous } = results[0] as Answer<'deleteRange'>;
       return { header: headerOf(member, revision), deleted, prevKvs: previous };
     }),
     onUnary(KV.txn, async (request, call) => {
-      requireLeader(member, call);
       const result = await run(call, toTxn(request));
       const { succeeded, results, revision } = result;
       const responses = results.map((each) => toResponse(each, revision));

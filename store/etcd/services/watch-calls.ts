@@ -31,7 +31,6 @@ class WatchStream implements Receiver<WatchRequest> {
   readonly #store: UserStore;
   readonly #watches = new Map<string, StreamWatch>();
   readonly #progress: ProgressRounds;
-  readonly #stopHealth: () => void;
   #nextId = 0;
   #isOver = false;
 
@@ -44,11 +43,6 @@ class WatchStream implements Receiver<WatchRequest> {
       watches: () => this.#watches.values(),
       answer: (revision) => call.send({ header: headerOf(member, revision), watchId: NO_WATCH }),
     });
-    const tell = (hasLeader: boolean): void => {
-      if (!hasLeader && call.metadata['hasleader'] === 'true') call.end(refusal('noLeader'));
-    };
-    this.#stopHealth = member.health.onChange(tell);
-    tell(member.health.hasLeader());
   }
 
   receive(request: WatchRequest): Promise<void> | undefined {
@@ -69,7 +63,6 @@ class WatchStream implements Receiver<WatchRequest> {
 
   closed(): void {
     this.#isOver = true;
-    this.#stopHealth();
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
   }

@@ -1,0 +1,129 @@
+/**
+ * The `grpc_server_*` metrics of etcd's stock alerts and dashboard, for gRPC and gateway calls.
+ * Labels name only implemented methods and gRPC's codes, so they are bounded. A call increments
+ * plain numbers, which a scrape copies; only the duration of a unary call is observed directly.
+ */
+import type { Counter, Histogram, HistogramSeries, MetricsRegistry } from '../../base/metrics';
+import type { Clock } from '../../base/ports/clock';
+import type { CallMeter, MeteredMethod } from '../../store/etcd';
+import type { RequestCount } from '../../store/wire';
+
+interface MethodCounts {
+  readonly labels: readonly [type: string, service: string, method: string];
+  readonly durations: HistogramSeries | undefined;
+  readonly outcomes: Map<string, number>;
+  started: number;
+  receivedMessages: number;
+  sentMessages: number;
+}
+
+const LABEL_NAMES = ['grpc_type', 'grpc_service', 'grpc_method'];
+const TYPES = { unary: 'unary', serverStream: 'server_stream', duplex: 'bidi_stream' } as const;
+/** Prometheus' default buckets, which etcd uses. */
+const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+const METHOD_TOTALS = [
+  ['started', 'grpc_server_started_total', 'Calls of the etcd API that have started.'],
+  ['receivedMessages', 'grpc_server_msg_received_total', 'Messages received from etcd clients.'],
+  ['sentMessages', 'grpc_server_msg_sent_total', 'Messages sent to etcd clients.'],
+] as const;
+const BYTE_TOTALS = [
+  ['received', 'etcd_network_client_grpc_received_bytes_total', 'Bytes from etcd clients.'],
+  ['sent', 'etcd_network_client_grpc_sent_bytes_total', 'Bytes sent to etcd clients.'],
+] as const;
+
+/** Counts the calls of one member's etcd API. */
+export class EtcdCallMetrics {
+  readonly #clock: Clock;
+  readonly #methods = new Map<string, MethodCounts>();
+  readonly #bytes = { received: 0, sent: 0 };
+  readonly #methodTotals: readonly (readonly [(typeof METHOD_TOTALS)[number][0], Counter])[];
+  readonly #byteTotals: readonly (readonly [(typeof BYTE_TOTALS)[number][0], Counter])[];
+  readonly #handled: Counter;
+  readonly #durations: Histogram;
+
+  constructor(registry: MetricsRegistry, clock: Clock) {
+    this.#clock = clock;
+    this.#methodTotals = METHOD_TOTALS.map(([field, name, help]) => [
+      field,
+      registry.counter({ name, help, labelNames: LABEL_NAMES }),
+    ]);
+    this.#byteTotals = BYTE_TOTALS.map(([field, name, help]) => [
+      field,
+      registry.counter({ name, help }),
+    ]);
+    this.#handled = registry.counter({
+      name: 'grpc_server_handled_total',
+      help: 'Calls of the etcd API that have ended, by gRPC code.',
+      labelNames: [...LABEL_NAMES, 'grpc_code'],
+    });
+    this.#durations = registry.histogram({
+      name: 'grpc_server_handling_seconds',
+      help: 'Duration of unary calls of the etcd API.',
+      labelNames: LABEL_NAMES,
+      buckets: BUCKETS,
+    });
+  }
+
+  /** Counts a call that starts now. */
+  readonly meterCall = (method: MeteredMethod): CallMeter => {
+    const counts = this.#methods.get(method.path) ?? this.#add(method);
+    const startMs = this.#clock.monotonicMs();
+    counts.started += 1;
+    return {
+      received: (bytes) => {
+        counts.receivedMessages += 1;
+        this.#bytes.received += bytes;
+      },
+      sent: (bytes) => {
+        counts.sentMessages += 1;
+        this.#bytes.sent += bytes;
+      },
+      ended: (outcome) => {
+        counts.outcomes.set(outcome, (counts.outcomes.get(outcome) ?? 0) + 1);
+        counts.durations?.observe((this.#clock.monotonicMs() - startMs) / 1_000);
+      },
+    };
+  };
+
+  /** Completed calls, for `keelson_store_requests_total`. */
+  get answers(): readonly RequestCount[] {
+    return [...this.#methods].flatMap(([path, { outcomes }]) => {
+      const kind = path.slice(path.lastIndexOf('.') + 1);
+      return [...outcomes].map(([outcome, count]) => ({ kind, outcome, count }));
+    });
+  }
+
+  /** Copies the counts into the registry, before a scrape. */
+  publish(): void {
+    for (const [field, metric] of this.#byteTotals) metric.set([], this.#bytes[field]);
+    for (const counts of this.#methods.values()) {
+      for (const [field, metric] of this.#methodTotals) metric.set(counts.labels, counts[field]);
+      for (const [outcome, count] of counts.outcomes) {
+        this.#handled.set([...counts.labels, codeName(outcome)], count);
+      }
+    }
+  }
+
+  #add({ path, kind }: MeteredMethod): MethodCounts {
+    const [, service = '', name = ''] = path.split('/');
+    const labels = [TYPES[kind], service, name] as const;
+    const counts = {
+      labels,
+      durations: kind === 'unary' ? this.#durations.series(labels) : undefined,
+      // The dashboard subtracts handled from started streams, which needs a series of both.
+      outcomes: new Map([['ok', 0]]),
+      started: 0,
+      receivedMessages: 0,
+      sentMessages: 0,
+    };
+    this.#methods.set(path, counts);
+    return counts;
+  }
+}
+
+/** The name of a code in Go, which alerts match. */
+function codeName(outcome: string): string {
+  if (outcome === 'ok') return 'OK';
+  if (outcome === 'cancelled') return 'Canceled';
+  return `${outcome.charAt(0).toUpperCase()}${outcome.slice(1)}`;
+}
