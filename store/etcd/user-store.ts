@@ -131,8 +131,8 @@ export class UserStore {
     return this.#read(anyUser, () => this.#store.status());
   }
 
-  async clearAlarm(alarm: Alarm): Promise<void> {
-    await this.#command(rootAlone, (store) => store.clearAlarm(alarm));
+  async setAlarm(alarm: Alarm, isRaised: boolean): Promise<void> {
+    await this.#command(rootAlone, (store) => store.setAlarm(alarm, isRaised));
   }
 
   changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }> {

@@ -9,7 +9,7 @@ import { NO_ID, randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import type { Random } from '../../base/ports/random';
 import type { LinearizableRead } from '../../raft/service';
-import { hasAlarm, type Alarm } from '../alarm';
+import { complementOf, hasAlarm, shownAlarms, type Alarm } from '../alarm';
 import type { AuthChange, AuthTable, Caller } from '../auth';
 import {
   disagreement,
@@ -271,8 +271,9 @@ export class ReplicatedStore implements ServedStore {
     }
   }
 
-  status(): Promise<MemberStatus> {
-    return this.#options.status();
+  async status(): Promise<MemberStatus> {
+    const status = await this.#options.status();
+    return { ...status, alarms: shownAlarms(status.alarms, this.#options.state.members().members) };
   }
 
   transferLeadership(targetId: string | undefined): Promise<TransferResult> {
@@ -283,8 +284,10 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.state.events.historyHash(revision);
   }
 
-  async clearAlarm({ kind, memberId }: Alarm): Promise<void> {
-    await this.#writes.submit({ kind: 'alarm', alarm: { kind, memberId }, isRaised: false });
+  async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {
+    await this.#writes.submit({ kind: 'alarm', alarm: complementOf({ kind, memberId }), isRaised });
+    if (!isRaised)
+      await this.#writes.submit({ kind: 'alarm', alarm: { kind, memberId }, isRaised });
   }
 
   auth(): AuthTable {

@@ -3,7 +3,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Alarm, AlarmKind } from '../../alarm';
 import type { MemberStatus, Revision, TransferReason } from '../../kv';
 import type { Access } from '../access';
-import { GrpcError, onServerStream, onUnary, type Implementation } from '../grpc';
+import { onServerStream, onUnary, type Implementation } from '../grpc';
 import { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, Maintenance, type Of } from '../proto';
 import { refusal, type Refusal } from '../refusals';
 import { ETCD_VERSION, headerOf, type ServedMember } from '../served-member';
@@ -17,6 +17,7 @@ const TYPE_OF_ALARM: Readonly<Record<AlarmKind, number>> = {
   noSpace: ALARM_TYPES.NOSPACE,
   corrupt: ALARM_TYPES.CORRUPT,
 };
+const ALARM_KINDS = Object.keys(TYPE_OF_ALARM) as readonly AlarmKind[];
 const REFUSAL_OF_TRANSFER: Readonly<Record<TransferReason, Refusal | undefined>> = {
   alreadyLeader: undefined,
   notLeader: 'notLeader',
@@ -97,7 +98,7 @@ function shownAlarm({ kind, memberId }: Alarm): string {
   return `memberID:${BigInt(`0x${memberId}`)} alarm:${kind === 'noSpace' ? 'NOSPACE' : 'CORRUPT'} `;
 }
 
-/** Lists or clears alarms. A member raises its alarm again if the cause persists. */
+/** Lists, raises or clears alarms. */
 async function changeAlarms(
   member: ServedMember,
   store: UserStore,
@@ -105,8 +106,13 @@ async function changeAlarms(
 ): Promise<AlarmResponse> {
   if (action !== ALARM_ACTIONS.GET) await store.requireRoot();
   if (action === ALARM_ACTIONS.ACTIVATE) {
-    throw new GrpcError('unimplemented', 'activating alarms manually is not supported');
+    const kind = ALARM_KINDS.find((each) => TYPE_OF_ALARM[each] === type);
+    if (kind === undefined) return { header: headerOf(member), alarms: [] };
+    await store.setAlarm({ kind, memberId }, true);
+    return { header: headerOf(member), alarms: [{ memberId, alarm: type }] };
   }
+  // An alarm may just have been raised through another member.
+  if (member.knowsLeader()) await member.store.currentRevision();
   const { alarms } = await store.status();
   const found = alarms.filter(
     (each) =>
@@ -114,7 +120,7 @@ async function changeAlarms(
       (action === ALARM_ACTIONS.GET || memberId === NO_ID || memberId === each.memberId),
   );
   if (action === ALARM_ACTIONS.DEACTIVATE) {
-    for (const each of found) await store.clearAlarm(each);
+    for (const each of found) await store.setAlarm(each, false);
   }
   const shown = found.map((each) => ({ memberId: each.memberId, alarm: TYPE_OF_ALARM[each.kind] }));
   return { header: headerOf(member), alarms: shown };

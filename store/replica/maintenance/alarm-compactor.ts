@@ -14,7 +14,8 @@ import type { Revision } from '../../kv';
 
 /** Options of {@link AlarmCompactor}. */
 export interface AlarmCompactorOptions {
-  readonly state: { alarms(): Alarms; revision(): Revision; compactRevision(): Revision };
+  readonly state: { revision(): Revision; compactRevision(): Revision };
+  readonly alarms: () => Alarms;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly isLeader: () => boolean;
@@ -41,7 +42,7 @@ export class AlarmCompactor {
   }
 
   async #run(): Promise<void> {
-    const { state, clock, isLeader } = this.#options;
+    const { state, alarms, clock, isLeader } = this.#options;
     const { signal } = this.#stop;
     /** The revision at each of the last checks, newest first. */
     for (let seen: readonly Revision[] = []; ;) {
@@ -53,7 +54,7 @@ export class AlarmCompactor {
       seen = [now, ...seen].slice(0, KEPT_INTERVALS);
       // Under the alarm, compacting the current revision moves the compact revision one above it.
       if (revision === undefined || state.compactRevision() >= revision + Number(isIdle)) continue;
-      if (hasAlarm(state.alarms(), 'noSpace') && isLeader()) await this.#compact(revision);
+      if (hasAlarm(alarms(), 'noSpace') && isLeader()) await this.#compact(revision);
     }
   }
 

@@ -86,6 +86,32 @@ t.test(
   },
 );
 
+t.test('a manual alarm lasts until it is cleared, and costs no history (S27)', async (t) => {
+  const cluster = new SimReplicas('manual alarms', 3);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const { kv } = cluster.client();
+  const put = (i: number): Promise<unknown> =>
+    simulator.runUntilSettled(
+      kv.optimisticPut(utf8(`k${i}`), utf8('v'), 0 as Revision).catch((error: unknown) => error),
+    );
+  await cluster.leader();
+  for (const i of [1, 2]) await put(i);
+  for (const kind of ['noSpace', 'corrupt'] as const) {
+    const leader = await cluster.leader();
+    const alarm = { kind, memberId: (await leader.replica!.status()).memberId };
+    await simulator.runUntilSettled(leader.replica!.kv.setAlarm(alarm, true));
+    cluster.kill(leader);
+    await cluster.start(leader);
+    await simulator.runFor(20_000);
+    for (const { alarms } of await cluster.statuses()) t.same(alarms, [alarm]);
+    t.match(await put(3), { code: kind === 'noSpace' ? 'STORE_NO_SPACE' : 'STORE_CORRUPT' });
+    t.equal(leader.replica!.figures().compactRevision, 0);
+    await simulator.runUntilSettled(leader.replica!.kv.setAlarm(alarm, false));
+  }
+  t.match(await put(3), { succeeded: true });
+});
+
 t.test('the alarm does not wait for a slow reclaim (S27)', async (t) => {
   const cluster = new SimReplicas('slow reclaim', 1, { quotaBytes: 10_000 });
   const { simulator } = cluster;

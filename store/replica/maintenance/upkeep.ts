@@ -5,6 +5,7 @@
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
+import { automaticAlarms, type Alarms } from '../../alarm';
 import type { CommandBody } from '../../command';
 import { isStoreError, type StoreError } from '../../errors';
 import { corrupt } from '../../mvcc';
@@ -55,8 +56,10 @@ export class Upkeep {
   constructor(options: UpkeepOptions) {
     this.#options = options;
     const { memberId, location, state, clock, random, logger, fail } = options;
+    // A manual alarm is never cleared here, and costs no history.
+    const automatic = (): Alarms => automaticAlarms(state.alarms(), state.members().members);
     const alarms = new AlarmKeeper({
-      alarms: () => state.alarms(),
+      alarms: automatic,
       submit: options.submit,
       logger,
       fail,
@@ -69,7 +72,7 @@ export class Upkeep {
       onOutvoted: (what) => this.damaged(corrupt(location, what)),
     });
     this.#space = new SpaceKeeper({ ...common, quotaBytes: options.quotaBytes });
-    this.#alarmCompactor = new AlarmCompactor(options);
+    this.#alarmCompactor = new AlarmCompactor({ ...options, alarms: automatic });
     this.#restFlush = new RestFlush({
       state,
       clock,

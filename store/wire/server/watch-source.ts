@@ -102,8 +102,8 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
   compactRevision(): Revision;
   /** The local history hash; 0 is the latest revision. Throws as a read at `revision` would. */
   historyHash(revision: Revision): Promise<HistoryHash>;
-  /** Clears an alarm. Its member raises it again if the cause persists. */
-  clearAlarm(alarm: Alarm): Promise<void>;
+  /** Raises or clears an alarm by hand. A member raises its own again if the cause persists. */
+  setAlarm(alarm: Alarm, isRaised: boolean): Promise<void>;
   /** The members, and changes of them. */
   readonly membership: Membership;
   /** Users and roles, as this member knows them. */
