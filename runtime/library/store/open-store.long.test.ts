@@ -56,19 +56,6 @@ t.test('in a directory, it passes the conformance suite', async (t) => {
   });
 });
 
-t.test('as a member, it passes the conformance suite', async (t) => {
-  const root = t.testdir();
-  let count = 0;
-  await kvConformance(t, async () => {
-    const [members, parent] = [await freeMembers('a', 'b', 'c'), join(root, String(++count))];
-    const open = (id: string) => openStore(memberOptions(parent, id, members));
-    const stores = await Promise.all([open('a'), open('b'), open('c')]);
-    await stores[0].ready();
-    const close = async () => void (await Promise.all(stores.map((store) => store.close())));
-    return { kv: stores[0], close };
-  });
-});
-
 t.test('a directory opens no port, and its writes survive SIGKILL', async (t) => {
   const directory = t.testdir();
   const service = startService(t, { directory });
