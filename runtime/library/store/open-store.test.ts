@@ -95,6 +95,9 @@ t.test('a directory has one opener, keeps its data, and passes keelson verify', 
   const locked = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /is locked by .*process \d+/ };
   await t.rejects(openStore({ directory }), locked);
   await first.close();
+  if (process.platform === 'linux') {
+    t.match(readFileSync('/proc/self/maps', 'utf8'), /classic-level/, 'LevelDB stays loaded');
+  }
   await run(process.execPath, [builtPath('bin/keelson.ts'), 'verify', directory]);
 
   const members = await freeMembers('a');

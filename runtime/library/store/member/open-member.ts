@@ -31,6 +31,8 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const { signal, requestTimeoutMs } = options;
   const peers = peerNetworkOf(plan);
   signal?.throwIfAborted();
+  // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
+  require('level');
   const clock = new RealClock();
   const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
