@@ -16,6 +16,10 @@ const TYPE_CHECKS = `
   export async function check(store: StoreClient, txn: Txn, pair: KeyValue) {
     const clients: [Kv, TxnKv, KvClient] = [store, store, store];
     await store.txn(txn);
+    const { results } = await store.txn({ compare: [], success: [{ kind: 'range', key: 'key' }] });
+    if (results[0].kind === 'range') results[0].keyValues.map(({ key }) => key.toString('hex'));
+    for (const each of results) if (each.kind === 'txn') each.result.succeeded;
+    await store.txn({ success: ['a'].map((key) => ({ kind: 'deleteRange', key })) });
     await store.optimisticPut(pair.key, pair.value, 0 as Revision);
     const found: KeyValue | undefined = (await store.get(pair.key)).keyValue;
     let revision: Revision = await store.currentRevision();
