@@ -1,4 +1,4 @@
-/** `keelson/store`: the store's contract, and its client, for a cluster or for a store in this process. */
+/** `keelson/store`: the store's contract, and a client of a cluster or of a store of its own. */
 import type * as Connect from './library/store/connect-store';
 
 export { NO_ID } from '../base/encoding/hex-id';

@@ -4,7 +4,7 @@
  */
 import { builtPath } from '../base/node/package-info';
 import type { KeelsonOptions } from './options';
-import { CallThread } from '../runtime/thread/call-thread';
+import { CallThread } from '../base/node/thread/call-thread';
 import type { ServerCalls } from './worker/protocol';
 
 /** What the test's side knows of one server. */

@@ -5,7 +5,7 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { CloseReason, Link, LinkHandler } from '../ports/network';
 
-/** Starts a link. `connect` gets the port for {@link acceptPort}, which may be in another thread. */
+/** Starts a link. `connect` gets the port for {@link acceptPort}, here or in another thread. */
 export function dialPort(connect: (port: MessagePort) => void, handler: LinkHandler): Link {
   const { port1, port2 } = new MessageChannel();
   const link = new PortLink(port1);
@@ -44,8 +44,8 @@ class PortLink implements Link {
   handle(handler: LinkHandler): void {
     this.#handler = handler;
     this.#port.on('message', (message: Uint8Array | CloseReason) => {
-      if ('code' in message) return this.#end(message);
-      this.#frames.push(Buffer.from(message.buffer));
+      if ('code' in message) this.#end(message);
+      else this.#frames.push(Buffer.from(message.buffer));
       this.#deliver();
     });
     this.#port.on('close', () => this.#end({ code: 1006, message: 'the other end has stopped' }));

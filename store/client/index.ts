@@ -1,5 +1,4 @@
 /** The client that `keelson/store` gives to programs, as a layer over `KvClient`. */
-export { checkedStoreError } from './checked-error';
 export type { BytesInput, RangeInput, Target } from './keys';
 export type { Election, Leadership } from './election';
 export type { Lease } from './lease';

@@ -128,5 +128,5 @@ withStore('code for untyped results still compiles', async (t, store) => {
   t.equal(literal.results[5], undefined);
   t.equal(literal.results.filter(({ kind }) => kind === 'deleteRange').length, 0);
   const [first] = literal.results;
-  t.equal(first?.kind === 'range' ? first.count : 'other', 'other');
+  t.equal(first.kind === 'range' ? first.count : 'other', 'other');
 });

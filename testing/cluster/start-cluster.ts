@@ -5,7 +5,7 @@ import { checkFields, DURATION } from '../../base/arguments/check-fields';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';
 import { checkUser } from '../options';
-import { CallThread } from '../../runtime/thread/call-thread';
+import { CallThread } from '../../base/node/thread/call-thread';
 import type { Cluster } from './cluster';
 import type { ClusterHost, ClusterInfo } from './cluster-host';
 import { checkClusterOptions, type ClusterOptions } from './options';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { checkFields, isRecord, STRING, STRINGS } from '../../base/arguments/check-fields';
 import { builtPath } from '../../base/node/package-info';
 import type { ExploreReport } from './report/report';
-import { CallThread } from '../../runtime/thread/call-thread';
+import { CallThread } from '../../base/node/thread/call-thread';
 import type { ExploreCalls } from './worker';
 
 /** Options of {@link explore}. Most are named after the flags of `keelson explore`. */

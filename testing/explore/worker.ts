@@ -3,7 +3,7 @@ import { explore, type ExploreOptions } from './explore';
 import { formatJunit } from './report/junit';
 import type { ExploreReport } from './report/report';
 import { formatReport } from './report/text';
-import { serveCalls } from '../../runtime/thread/serve-calls';
+import { serveCalls } from '../../base/node/thread/serve-calls';
 
 /** What the thread does on request. */
 export interface ExploreCalls {

@@ -1,5 +1,5 @@
 /** Serves the test's calls in the worker thread. */
-import { send, serveCalls } from '../../runtime/thread/serve-calls';
+import { send, serveCalls } from '../../base/node/thread/serve-calls';
 import { ServerHost } from './server-host';
 
 // The thread's own exit code. No code cache is kept of a thread in which no server started.

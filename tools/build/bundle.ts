@@ -1,6 +1,6 @@
 /**
- * Bundles the `keelson` command, the test kit's worker thread and the in-memory store, each into one
- * file. They would spend most of their start opening hundreds of modules. The modules stay in
+ * Bundles the `keelson` command, the test kit's worker thread and the in-memory store, each into
+ * one file. They would spend most of their start opening hundreds of modules. The modules stay in
  * `dist/` for programs that import the package.
  */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

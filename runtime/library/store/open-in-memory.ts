@@ -21,7 +21,7 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
   const { requestTimeoutMs } = options;
   const clock = new RealClock();
   // It only draws ids, which is not worth loading node:crypto.
-  const random = new SeededRandom(String(Math.random()));
+  const random = new SeededRandom(`${clock.wallMs()} ${clock.monotonicMs()}`);
   let fail: (error: unknown) => void = () => undefined;
   const failed = new Promise((resolve) => (fail = resolve));
   const local = await openLocalStore({

@@ -22,7 +22,7 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
    * them. Afterwards the stored membership counts.
    */
   readonly members?: Readonly<Record<string, string>> | undefined;
-  /** The cluster's name, which with TLS must be a DNS name of every certificate. Default `store`. */
+  /** The cluster's name, and with TLS a DNS name of every certificate. Default `store`. */
   readonly cluster?: string | undefined;
   /** Of a cluster that `keelson snapshot restore` made. By default it follows from `cluster`. */
   readonly clusterId?: string | undefined;

@@ -84,6 +84,6 @@ export class OpenedStore extends StoreClient {
 /** Never retriable: a retry loop would spin on a store that does not come back. */
 function toFailure(cause: unknown): StoreError {
   const code = isStoreError(cause) ? cause.code : 'STORE_STOPPED';
-  const message = `The store has stopped: ${cause instanceof Error ? cause.message : String(cause)}`;
-  return new KeelsonError(code, message, { retriable: false, cause });
+  const why = cause instanceof Error ? cause.message : String(cause);
+  return new KeelsonError(code, `The store has stopped: ${why}`, { retriable: false, cause });
 }

@@ -72,8 +72,8 @@ export class ClientRequests {
   }
 
   /**
-   * Sends a request, and resolves with its response. If `signal` aborts, it rejects with the reason,
-   * except for a write that may have been sent, whose outcome is unknown.
+   * Sends a request, and resolves with its response. If `signal` aborts, it rejects with the
+   * reason, except for a write that may have been sent, whose outcome is unknown.
    */
   request(body: ClientBody, kind: RequestKind, signal?: AbortSignal): Promise<ServerBody> {
     return new Promise((resolve, reject) => {

@@ -7,6 +7,7 @@ import { RealClock, systemRandom } from '../../../../base/node';
 import { libraryLogger } from '../../../../base/node/library-logger';
 import { builtPath } from '../../../../base/node/package-info';
 import { dialPort } from '../../../../base/node/port-link';
+import { CallThread } from '../../../../base/node/thread/call-thread';
 import { unusableLink } from '../../../../base/node/unusable-link';
 import { delay, type Clock } from '../../../../base/ports/clock';
 import type { LogFields } from '../../../../base/ports/logger';
@@ -14,7 +15,6 @@ import type { Network } from '../../../../base/ports/network';
 import { isStoreError } from '../../../../store';
 import type { ReplicaConfig } from '../../../../store/replica';
 import { createKvClient } from '../../../../store/wire';
-import { CallThread } from '../../../thread/call-thread';
 import { adaptLogger } from '../../raft/adapt-logger';
 import type { RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
@@ -47,7 +47,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const exit = (): Promise<void> => thread.exit();
   const abandon = (): void => void exit();
   signal?.addEventListener('abort', abandon);
-  const refusal = await thread.call('open', plan).then(errorOf, (error: Error) => error);
+  const refusal = await errorOf(thread.call('open', plan));
   signal?.removeEventListener('abort', abandon);
   if (refusal !== undefined || signal?.aborted === true) {
     await exit();
@@ -67,15 +67,12 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const endpoints = config.peers.map(({ address }) => address);
   let hasEnded = false;
   const failed = new Promise((resolve) => {
-    void thread
-      .call('ended')
-      .then(errorOf, (error: Error) => error)
-      .then((error) => {
-        hasEnded = true;
-        if (error === undefined) return;
-        logger.error('the store has stopped', { error: error.message });
-        resolve(error);
-      });
+    void errorOf(thread.call('ended')).then((error) => {
+      hasEnded = true;
+      if (error === undefined) return;
+      logger.error('the store has stopped', { error: error.message });
+      resolve(error);
+    });
   });
   const store = new OpenedStore({
     clock,
@@ -117,6 +114,12 @@ async function join(
   }
 }
 
-function errorOf(failure: Failure | undefined): Error | undefined {
-  return failure && new KeelsonError(failure.code, failure.message, failure);
+/** The failure that a call reports, or that of the thread itself. */
+async function errorOf(call: Promise<Failure | undefined>): Promise<Error | undefined> {
+  try {
+    const failure = await call;
+    return failure && new KeelsonError(failure.code, failure.message, failure);
+  } catch (error) {
+    return error as Error;
+  }
 }

@@ -1,6 +1,6 @@
 /** The entry point of a member's worker thread. */
 import type { LogFields } from '../../../../base/ports/logger';
-import { send, serveCalls } from '../../../thread/serve-calls';
+import { send, serveCalls } from '../../../../base/node/thread/serve-calls';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { MemberHost } from './member-host';
 
