@@ -7,7 +7,7 @@ import { formatAddress } from '../../../base/node';
 import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
 import type { ApiServerStandInOptions } from '../../../testing/envtest/start-apiserver';
 import type { AccessOptions, ApiFileOptions, LogOptions } from '../../../runtime/options';
-import type { GoFlags } from './flags/go-flags';
+import type { GoFlags } from '../../flags/go/go-flags';
 
 type Warn = (message: string) => void;
 

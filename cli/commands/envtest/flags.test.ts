@@ -4,8 +4,8 @@ import { isLongRun } from '../../../base/test-support/run-size';
 import { standInOptionsOf } from './apiserver-options';
 import { APISERVER_FLAGS } from './flags/apiserver-flags';
 import { ETCD_FLAGS } from './flags/etcd-flags';
-import { helpText, typeOfFlag } from './flags/flag-table';
-import { GoFlags } from './flags/go-flags';
+import { helpText, typeOfFlag } from '../../flags/go/flag-table';
+import { GoFlags } from '../../flags/go/go-flags';
 import { readFlags } from './stand-in';
 
 const REQUIRED =

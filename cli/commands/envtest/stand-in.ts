@@ -2,8 +2,8 @@
 import { CommandError } from '../../../base/failure';
 import { packageVersion } from '../../../base/node/package-info';
 import { print } from '../../output/print';
-import { helpText, type FlagTable } from './flags/flag-table';
-import { GoFlags, UsageError } from './flags/go-flags';
+import { helpText, type FlagTable } from '../../flags/go/flag-table';
+import { GoFlags, UsageError } from '../../flags/go/go-flags';
 
 /** Returns the flags to run with, or undefined after help, the version or a usage error. */
 export function readFlags(

@@ -2,7 +2,7 @@
  * Every flag of kube-apiserver. Flags that only add ways to authenticate are ignored, not rejected:
  * without them, those users get 401.
  */
-import type { FlagTable } from './flag-table';
+import type { FlagTable } from '../../../flags/go/flag-table';
 
 /** What the stand-in does with each flag. */
 export const APISERVER_FLAGS: FlagTable = {

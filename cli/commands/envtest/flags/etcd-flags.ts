@@ -2,7 +2,7 @@
  * Every flag of etcd 3.4 to 3.6. The peer TLS flags are ignored, not rejected: the stand-in opens
  * no peer port.
  */
-import type { FlagTable } from './flag-table';
+import type { FlagTable } from '../../../flags/go/flag-table';
 
 /** What the stand-in does with each flag. */
 export const ETCD_FLAGS: FlagTable = {

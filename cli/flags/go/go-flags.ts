@@ -2,8 +2,8 @@
  * Parses a command line as Go programs do. Neither commander nor `util.parseArgs` accepts
  * `-long-name value`, or a boolean that takes `=false` but never the next argument.
  */
-import { CommandError } from '../../../../base/failure';
-import { commaList } from '../../../flags/parsers';
+import { CommandError } from '../../../base/failure';
+import { commaList } from '../parsers';
 import { typeOfFlag, type FlagTable, type FlagType } from './flag-table';
 
 /** A command line that the upstream program rejects too. */
