@@ -13,6 +13,7 @@ import { registerClusterTest } from './commands/cluster-test/command';
 import { registerDemo } from './commands/demo/command';
 import { registerDown } from './commands/down/command';
 import { registerEnvtest } from './commands/envtest/command';
+import { registerEtcd } from './commands/etcd/command';
 import { registerExplore } from './commands/explore/command';
 import { registerInit } from './commands/init/command';
 import { registerFault } from './commands/fault/command';
@@ -79,6 +80,7 @@ export function buildProgram(): Command {
   registerKv(program);
   registerLease(program);
   registerReplica(program);
+  registerEtcd(program);
   registerApiServer(program);
   registerWal(program);
   registerSnapshot(program);

@@ -105,6 +105,8 @@ export async function restoreMember(
         const initialClusterToken = [token, plan.revision, await readDigest(plan.file)].join(' ');
         const identity = etcdIdentityOf({ ...options, initialClusterToken });
         const state = await writeMember({ ...identity, directory: root }, plan, 'now', onProgress);
+        const { clusterId, memberId, name, members } = identity;
+        writeMemberFile(root, { clusterId, memberId, name, members });
         return { ...state, identity };
       },
     );

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode, type RealDisk } from '../../base/node';
+import type { MemberAddress } from '../../store/membership';
 import { writePrivateFile } from './data-directory';
 import { CommandError } from '../../base/failure';
 
@@ -11,6 +12,10 @@ export interface MemberFile {
   readonly clusterId: string;
   readonly memberId: string;
   readonly name: string;
+  /** Of a member of `keelson etcd`: all members at its first start, which no flag repeats. */
+  readonly members?: readonly MemberAddress[] | undefined;
+  /** With `members`: the cluster existed before this member. */
+  readonly joins?: boolean | undefined;
 }
 
 /** Reads the file of a member's directory. */
@@ -23,13 +28,23 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
     throw error;
   }
   try {
-    const { clusterId, memberId, name } = JSON.parse(text) as Record<string, unknown>;
+    const { clusterId, memberId, name, members, joins } = JSON.parse(text) as Record<
+      string,
+      unknown
+    >;
     if (typeof clusterId !== 'string' || typeof memberId !== 'string') return 'damaged';
-    return { clusterId, memberId, name: String(name) };
+    const identity = { clusterId, memberId, name: String(name) };
+    if (members === undefined) return identity;
+    if (!Array.isArray(members) || !members.every(isMember)) return 'damaged';
+    return { ...identity, members, joins: joins === true };
   } catch {
     // Not JSON: the caller says so with the path.
     return 'damaged';
   }
+}
+
+function isMember(value: Partial<Record<keyof MemberAddress, unknown>>): value is MemberAddress {
+  return [value.memberId, value.name, value.address].every((each) => typeof each === 'string');
 }
 
 /** Reads the file of a directory that must be a member's. */
@@ -85,7 +100,8 @@ export function checkMemberFile(directory: string, member: MemberFile, mustExist
           `keelson member remove ${name}, then keelson member add with a new name.`,
       );
     }
-    writeMemberFile(directory, { clusterId, memberId, name });
+    const { members, joins } = member;
+    writeMemberFile(directory, { clusterId, memberId, name, members, joins });
     return;
   }
   if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;

@@ -19,6 +19,7 @@ const SNAPSHOT_SIZE_STEP = 512;
 export interface EtcdFaceOptions {
   readonly replica: Replica;
   readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId'>;
+  readonly tokenTtlMs?: number | undefined;
   /** Without certificates `http`. */
   readonly scheme: 'http' | 'https';
   readonly pages: WebPages;
@@ -93,6 +94,7 @@ export class EtcdFace implements WebHandler {
       clock,
       random: random.fork('etcd'),
       credentials: realCredentials(),
+      tokenTtlMs: options.tokenTtlMs,
       ownClient: STORE_CLIENT,
     };
   }

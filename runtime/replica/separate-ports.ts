@@ -30,7 +30,7 @@ interface Port extends PortUrl {
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
-  readonly web: WebHandler;
+  readonly web?: WebHandler;
 }
 
 /** The network of a member with {@link ReplicaPorts}. It loads and checks the files at once. */

@@ -45,6 +45,17 @@ export interface StartReplicaOptions
   readonly members?: readonly NamedMember[];
   /** Separate ports for peers and clients. Requires `members`. */
   readonly ports?: ReplicaPorts;
+  readonly tuning?: ReplicaTuning;
+}
+
+/** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
+export interface ReplicaTuning extends Pick<ReplicaConfig, 'raft' | 'limits'> {
+  readonly tokenTtlMs?: number | undefined;
+}
+
+/** A replica that is up. */
+export interface RunningReplica extends RunningService {
+  readonly replica: Replica;
 }
 
 /** Times of Raft, by what lies between the members. */
@@ -68,7 +79,7 @@ const LOCK_RETRY_MS = 50;
 export function startReplica(
   options: StartReplicaOptions,
   context: ServiceContext,
-): Promise<RunningService> {
+): Promise<RunningReplica> {
   return startService(context.logger, (defer) => assemble(options, context, defer));
 }
 
@@ -76,7 +87,7 @@ async function assemble(
   options: StartReplicaOptions,
   context: ServiceContext,
   defer: Defer,
-): Promise<Omit<RunningService, 'close'>> {
+): Promise<Omit<RunningReplica, 'close'>> {
   const { clock, random, logger } = context;
   const membership = membershipOf(options);
   const { config, directory, tls } = membership;
@@ -95,6 +106,7 @@ async function assemble(
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
   const ports = openPorts(options, membership, { ...context, certificates, web });
   const { network, originOf, clientUrls, scheme, traffic } = ports;
+  const { tokenTtlMs, ...tuning } = options.tuning ?? {};
   const replica = await openReplica({
     config: {
       ...config,
@@ -102,6 +114,7 @@ async function assemble(
       // Its votes were in the log, even if state and log are gone together (R66).
       isLogCreationAllowed: options.existing !== true,
       ...keptBy(options),
+      ...tuning,
     },
     clock,
     random,
@@ -125,9 +138,10 @@ async function assemble(
     residentBytes: () => process.memoryUsage.rss(),
   });
   const shown = { replica, scrape: backups.extendScrape(scrape) };
-  etcd.begin({ replica, config, scheme, pages: replicaPages(shown), clock, random });
+  etcd.begin({ replica, config, scheme, tokenTtlMs, pages: replicaPages(shown), clock, random });
   const metricsAddress = await serveMetrics(options, ports, shown, defer);
   return {
+    replica,
     addresses: [replica.address],
     ...(clientUrls && { clientUrls: clientUrls() }),
     ...(metricsAddress !== undefined && { metrics: metricsAddress }),
@@ -155,7 +169,7 @@ async function followCluster(
 function openPorts(
   options: StartReplicaOptions,
   { config, tls, redirects }: Membership,
-  parts: ConstructorParameters<typeof SeparatePorts>[1],
+  parts: Required<ConstructorParameters<typeof SeparatePorts>[1]>,
 ): MemberNetwork {
   if (options.ports !== undefined) return new SeparatePorts(options.ports, parts);
   const { listen: listenAddress, clientCertOptional: isCertificateOptional } = options;

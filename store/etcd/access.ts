@@ -17,10 +17,10 @@ export class Access implements Identification {
   readonly #store: ServedStore;
   readonly #ownClient: string | undefined;
 
-  constructor({ store, clock, credentials, ownClient }: ServedMember) {
+  constructor({ store, clock, credentials, ownClient, tokenTtlMs }: ServedMember) {
     this.#store = store;
     this.#ownClient = ownClient;
-    this.tokens = new Tokens(clock, credentials);
+    this.tokens = new Tokens(clock, credentials, tokenTtlMs);
     this.unnamed = store.as(ANONYMOUS);
   }
 

@@ -34,6 +34,8 @@ export interface ServedMember {
   readonly clock: Clock;
   readonly random: Random;
   readonly credentials: Credentials;
+  /** How long an unused auth token stays valid. Default 300 s. */
+  readonly tokenTtlMs?: number | undefined;
   /** The certificate name of the store's own client, which has full access. */
   readonly ownClient?: string;
 }

@@ -5,8 +5,8 @@
  *
  *   user (base64url) . milliseconds since 1970 (base 36) . signature
  *
- * A token is valid for 300 s. As in etcd, each use extends that to 300 s on the member that sees
- * it.
+ * A token is valid for 300 s by default. As in etcd, each use starts that time again on the member
+ * that sees it.
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials } from '../../base/ports/credentials';
@@ -25,9 +25,11 @@ interface UsedToken {
 export class Tokens {
   readonly #clock: Clock;
   readonly #credentials: Credentials;
+  readonly #lifetimeMs: number;
   readonly #used = new Map<string, UsedToken>();
 
-  constructor(clock: Clock, credentials: Credentials) {
+  constructor(clock: Clock, credentials: Credentials, lifetimeMs: number = LIFETIME_MS) {
+    this.#lifetimeMs = lifetimeMs;
     this.#clock = clock;
     this.#credentials = credentials;
   }
@@ -42,7 +44,7 @@ export class Tokens {
   userOf(auth: AuthTable, token: string): string | undefined {
     const nowMs = this.#clock.monotonicMs();
     const used = this.#used.get(token);
-    if (used === undefined || isOver(used, nowMs)) return this.#firstUse(auth, token, nowMs);
+    if (used === undefined || this.#isOver(used, nowMs)) return this.#firstUse(auth, token, nowMs);
     if (used.secret !== secretOf(auth, used.user)) return undefined;
     used.usedMs = nowMs;
     return used.user;
@@ -55,17 +57,17 @@ export class Tokens {
     if (more.length > 0 || (auth.users.get(user)?.passwordHash ?? '') === '') return undefined;
     const ageMs = this.#clock.wallMs() - Number.parseInt(madeAt, 36);
     // Members' clocks differ, so the creation time may be in the future.
-    if (!(Math.abs(ageMs) < LIFETIME_MS)) return undefined;
+    if (!(Math.abs(ageMs) < this.#lifetimeMs)) return undefined;
     const secret = secretOf(auth, user);
     if (!this.#credentials.isSigned(`${name}.${madeAt}`, secret, signature)) return undefined;
-    for (const [each, used] of this.#used) if (isOver(used, nowMs)) this.#used.delete(each);
+    for (const [each, used] of this.#used) if (this.#isOver(used, nowMs)) this.#used.delete(each);
     this.#used.set(token, { user, secret, usedMs: nowMs });
     return user;
   }
-}
 
-function isOver({ usedMs }: UsedToken, nowMs: number): boolean {
-  return nowMs - usedMs >= LIFETIME_MS;
+  #isOver({ usedMs }: UsedToken, nowMs: number): boolean {
+    return nowMs - usedMs >= this.#lifetimeMs;
+  }
 }
 
 function secretOf({ tokenSecret, users }: AuthTable, user: string): string {

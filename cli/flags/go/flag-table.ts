@@ -1,4 +1,4 @@
-/** Classifies the flags of an upstream program by what its stand-in does with them. */
+/** Classifies the flags of an upstream program by what keelson does with them. */
 
 /** `strings` is comma-separated, and accumulates when repeated. */
 export type FlagType = 'bool' | 'int' | 'duration' | 'string' | 'strings';
@@ -16,7 +16,35 @@ export interface FlagTable {
   /** Named in a warning. */
   readonly ignored: FlagTypes;
   /** Values of rejected and ignored flags that pass silently: keelson satisfies them anyway. */
-  readonly equivalents: Readonly<Record<string, readonly string[]>>;
+  readonly equivalents: Readonly<Record<string, readonly string[] | undefined>>;
+  /** Of honoured flags. */
+  readonly defaults?: Readonly<Record<string, string | undefined>>;
+}
+
+/** All that a {@link FlagTable} says about one flag. */
+export interface FlagRow {
+  readonly treatment: 'honoured' | 'rejected' | 'ignored';
+  readonly type: FlagType;
+  readonly byDefault?: string | undefined;
+  readonly equivalents?: readonly string[];
+}
+
+/** The table of a program that uses Go's `flag` package. */
+export function flagTableOf(program: string, rows: Readonly<Record<string, FlagRow>>): FlagTable {
+  const sorted = Object.entries(rows).sort(([a], [b]) => (a < b ? -1 : 1));
+  const typesOf = (wanted: FlagRow['treatment']): FlagTypes =>
+    Object.fromEntries(
+      sorted.filter(([, row]) => row.treatment === wanted).map(([name, row]) => [name, row.type]),
+    );
+  return {
+    program,
+    syntax: 'flag',
+    honoured: typesOf('honoured'),
+    rejected: typesOf('rejected'),
+    ignored: typesOf('ignored'),
+    equivalents: Object.fromEntries(sorted.map(([name, row]) => [name, row.equivalents])),
+    defaults: Object.fromEntries(sorted.map(([name, row]) => [name, row.byDefault])),
+  };
 }
 
 /** Returns undefined for an unknown flag. */
@@ -26,18 +54,23 @@ export function typeOfFlag(table: FlagTable, name: string): FlagType | undefined
 }
 
 /** The output of `--help`. controller-runtime searches it for lines that start with a flag. */
-export function helpText(table: FlagTable): string {
+export function helpText(
+  table: FlagTable,
+  heading = `keelson's stand-in for ${table.program}, written by \`keelson envtest\`.`,
+): string {
   const lines = (flags: FlagTypes): string[] =>
     Object.entries(flags).map(([name, type]) => {
       const usage = type === 'bool' ? `--${name}` : `--${name} ${type}`;
-      const values = table.equivalents[name]?.join(', ');
-      return values === undefined ? `  ${usage}` : `  ${usage} (accepted: ${values})`;
+      const byDefault = table.defaults?.[name];
+      if (byDefault !== undefined) return `  ${usage} (default: ${byDefault})`;
+      const values = table.equivalents[name]?.join(', ') ?? '';
+      return values === '' ? `  ${usage}` : `  ${usage} (accepted: ${values})`;
     });
   return [
-    `keelson's stand-in for ${table.program}, written by \`keelson envtest\`.`,
+    heading,
     '\nHonoured:',
     ...lines(table.honoured),
-    '\nRejected, because ignoring them would weaken security:',
+    '\nRejected, because ignoring them would be unsafe:',
     ...lines(table.rejected),
     '\nIgnored with a warning:',
     ...lines(table.ignored),

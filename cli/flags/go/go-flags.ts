@@ -29,11 +29,24 @@ export class GoFlags {
       const { name, type, inline } = splitFlag(table, arg);
       const value = inline ?? (type === 'bool' ? 'true' : rest.shift());
       if (value === undefined) throw new UsageError(`flag needs an argument: ${arg}`);
-      if (SYNTAX[type]?.test(value) === false) {
-        throw new UsageError(`invalid argument "${value}" for "--${name}" flag: expected ${type}`);
-      }
-      this.#add(name, type, value);
+      this.add(name, value);
     }
+  }
+
+  /** Adds a value to a flag of the table. `source` names its origin in a {@link UsageError}. */
+  add(name: string, value: string, source = `"--${name}" flag`): void {
+    const type = typeOfFlag(this.#table, name) ?? 'string';
+    if (SYNTAX[type]?.test(value) === false) {
+      throw new UsageError(`invalid argument "${value}" for ${source}: expected ${type}`);
+    }
+    const before = this.all(name);
+    if (type === 'bool') this.#values.set(name, [String(/^[1t]/i.test(value))]);
+    else this.#values.set(name, type === 'strings' ? commaList(value, before) : [...before, value]);
+  }
+
+  /** Whether the flag was given, even if empty. */
+  has(name: string): boolean {
+    return this.#values.has(name);
   }
 
   /** Every value of a repeatable flag. */
@@ -41,10 +54,10 @@ export class GoFlags {
     return this.#values.get(name) ?? [];
   }
 
-  /** The last value. */
+  /** The last value, or the table's default. */
   text(name: string): string | undefined {
-    const value = this.all(name).at(-1);
-    return value === '' ? undefined : value;
+    const value = this.all(name).at(-1) ?? '';
+    return value === '' ? this.#table.defaults?.[name] : value;
   }
 
   bool(name: string): boolean | undefined {
@@ -66,12 +79,6 @@ export class GoFlags {
       return value !== undefined && this.#table.equivalents[name]?.includes(value) !== true;
     });
     return names.map((name) => `--${name}`);
-  }
-
-  #add(name: string, type: FlagType, value: string): void {
-    const before = this.all(name);
-    if (type === 'bool') this.#values.set(name, [String(/^[1t]/i.test(value))]);
-    else this.#values.set(name, type === 'strings' ? commaList(value, before) : [...before, value]);
   }
 }
 

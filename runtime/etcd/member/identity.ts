@@ -44,15 +44,18 @@ export interface EtcdIdentity {
 
 /** etcd's default of `--initial-cluster-token`. */
 export const DEFAULT_TOKEN = 'etcd-cluster';
-const DEFAULT_NAME = 'default';
+/** etcd's default of `--name`. */
+export const DEFAULT_NAME = 'default';
 const DEFAULT_PEER_URL = 'http://localhost:2380';
+/** etcd replaces it with the member's own name and URLs, even if it is written out. */
+const DEFAULT_CLUSTER = `${DEFAULT_NAME}=${DEFAULT_PEER_URL}`;
 
 /** Throws a `CommandError` if the flags are malformed or contradict each other. */
 export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
   const { name = DEFAULT_NAME, initialAdvertisePeerUrls = DEFAULT_PEER_URL } = flags;
   const advertised = parseUrls('initial-advertise-peer-urls', initialAdvertisePeerUrls);
   const cluster =
-    flags.initialCluster === undefined
+    flags.initialCluster === undefined || flags.initialCluster === DEFAULT_CLUSTER
       ? new Map([[name, advertised]])
       : parseInitialCluster(flags.initialCluster);
   checkOwnEntry(name, cluster, advertised);

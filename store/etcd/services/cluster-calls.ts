@@ -1,7 +1,7 @@
 /** The `Cluster` service: membership. */
-import { randomHexId } from '../../../base/encoding/hex-id';
 import { isStoreError } from '../../errors';
 import type { Revision } from '../../kv';
+import { newMemberId } from '../../member-id';
 import type { MemberInfo, MemberList } from '../../membership';
 import type { Access } from '../access';
 import { onUnary, type Implementation } from '../grpc';
@@ -46,10 +46,10 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
       if (linearizable) await store.currentRevision();
       return answer(await membership.memberList());
     }),
-    onUnary(Cluster.memberAdd, async ({ peerUrls }, call) => {
+    onUnary(Cluster.memberAdd, async ({ peerUrls, isLearner }, call) => {
       await access.storeOf(call).requireRoot();
       const address = addressOf(peerUrls);
-      const memberId = randomHexId(random);
+      const memberId = newMemberId(random, isLearner ? 'learner' : 'voter');
       // Every member starts as a learner, whatever was requested, and the response shows it (R58).
       const added = { memberId, name: `member-${memberId}`, address };
       const list = await refusedAs('peerUrlExists', membership.memberAdd(added));

@@ -27,7 +27,7 @@ export function forScheme(list: MemberList, { scheme }: LinkOrigin): MemberList 
   return { ...list, members };
 }
 
-/** What members ask each other besides Raft: forwarded calls, and the state for a rebuild. */
+/** What members ask each other besides Raft: forwarded calls, how to join, and a copy of the state. */
 export function isPeerCall(body: ClientBody): boolean {
   switch (body.kind) {
     case 'keepAliveLease':
@@ -37,6 +37,9 @@ export function isPeerCall(body: ClientBody): boolean {
     case 'openSnapshot':
       return body.withSessions === true;
     case 'readSnapshot':
+    case 'currentRevision':
+    case 'status':
+    case 'memberList':
     case 'memberAdd':
     case 'memberPromote':
     case 'memberRemove':

@@ -1,0 +1,40 @@
+/** `keelson etcd`: runs a member in the foreground. */
+import { CommandError } from '../../../base/failure';
+import { packageVersion } from '../../../base/node/package-info';
+import { startEtcdMember } from '../../../runtime/etcd/member/start-member';
+import { helpText } from '../../flags/go/flag-table';
+import { UsageError } from '../../flags/go/go-flags';
+import { print } from '../../output/print';
+import { runService } from '../../run-service';
+import { logOptionsOf, memberOptionsOf } from './member-options';
+import { MEMBER_FLAGS } from './settings';
+import { readSettings, type GivenSettings } from './sources';
+
+const HEADING = `Usage: keelson etcd [flags]
+
+Runs a store member with the settings of etcd 3.4 to 3.6. Each flag can be a variable instead, such
+as ETCD_DATA_DIR for --data-dir. With --config-file, other flags and variables are ignored.`;
+
+/** Runs until it is stopped or its member is removed. `args` are flags of etcd. */
+export async function runEtcd(args: readonly string[]): Promise<void> {
+  const settings = readOrFail(args);
+  if (settings.flags.bool('help') === true) return print(helpText(MEMBER_FLAGS, HEADING));
+  if (settings.flags.bool('version') === true) return print(packageVersion());
+  const { options, unused, warnings } = memberOptionsOf(settings);
+  process.env['UV_THREADPOOL_SIZE'] ??= '16';
+  await runService('etcd', logOptionsOf(settings.flags), (context) => {
+    const { logger } = context;
+    if (unused.length > 0) logger.warn('settings without effect', { settings: unused.join(',') });
+    for (const warning of warnings) logger.warn(warning);
+    return startEtcdMember(options, context);
+  });
+}
+
+function readOrFail(args: readonly string[]): GivenSettings {
+  try {
+    return readSettings(args, process.env);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    throw new CommandError(`${error.message}. See keelson etcd --help.`);
+  }
+}

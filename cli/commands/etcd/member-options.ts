@@ -1,0 +1,150 @@
+/** Translates etcd's settings into the options of a member, with etcd's checks. */
+import { parseDurationNanos } from '../../../base/encoding/go-duration';
+import { CommandError } from '../../../base/failure';
+import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
+import type { EtcdMemberOptions } from '../../../runtime/etcd/member/start-member';
+import type { LogOptions, RetentionOptions } from '../../../runtime/options';
+import { historyOf } from '../../../runtime/replica/history';
+import { requestLimitsOf, type RequestLimits } from '../../../store/replica';
+import type { GoFlags } from '../../flags/go/go-flags';
+import { choiceOf, portsOf, unusedTlsFlags } from './port-options';
+import type { GivenSettings } from './sources';
+
+const ELECTION_TIMEOUT_MS_MAX = 50_000;
+const HEARTBEATS_PER_ELECTION_MIN = 5;
+const WATCH_PROGRESS_MS = 600_000;
+const WATCH_PROGRESS_MS_MIN = 100;
+
+/** The options, and what the member should log about its settings. */
+export interface TranslatedSettings {
+  readonly options: EtcdMemberOptions;
+  readonly unused: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Throws a `CommandError` that names a rejected or invalid setting. */
+export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): TranslatedSettings {
+  const unmet = flags.unmet('rejected');
+  // Discovery matters only at the first start.
+  const discovery = unmet.filter((flag) => flag.startsWith('--discovery'));
+  const rejected = unmet.filter((flag) => !discovery.includes(flag));
+  if (rejected.length > 0) {
+    throw new CommandError(
+      `keelson cannot honour ${rejected.join(', ')}, and ignoring that would be unsafe. ` +
+        'keelson etcd --help lists the values that it accepts.',
+    );
+  }
+  if (!isFromFile && flags.has('listen-client-urls') && !flags.has('advertise-client-urls')) {
+    throw new CommandError('--listen-client-urls requires --advertise-client-urls.');
+  }
+  const ports = portsOf(flags);
+  const { limits, warnings } = limitsOf(flags);
+  const options: EtcdMemberOptions = {
+    bootstrap: {
+      name: flags.text('name'),
+      dataDir: flags.text('data-dir'),
+      initialCluster: flags.text('initial-cluster'),
+      initialClusterToken: flags.text('initial-cluster-token'),
+      initialAdvertisePeerUrls: flags.text('initial-advertise-peer-urls'),
+      isExisting: choiceOf(flags, 'initial-cluster-state', { new: false, existing: true }),
+      discovery,
+    },
+    ports,
+    tuning: { raft: raftOf(flags), limits, tokenTtlMs: tokenTtlMsOf(flags) },
+    ...retentionOf(flags),
+  };
+  const unused = [...flags.unmet('ignored'), ...unusedTlsFlags(flags, ports), ...unread];
+  return { options, unused, warnings };
+}
+
+/** Reads `--log-level`, `--debug` and `--log-format`. */
+export function logOptionsOf(flags: GoFlags): LogOptions {
+  const levels = { debug: 'debug', info: 'info', warn: 'warn', error: 'error' } as const;
+  const level = choiceOf(flags, 'log-level', {
+    ...levels,
+    panic: 'error',
+    fatal: 'error',
+  } as const);
+  return {
+    logLevel: flags.bool('debug') === true ? 'debug' : level,
+    logFormat: choiceOf(flags, 'log-format', { console: 'human', json: 'json' } as const),
+  };
+}
+
+function raftOf(flags: GoFlags): RaftSettings {
+  const heartbeatMs = positive(flags, 'heartbeat-interval');
+  const electionMs = positive(flags, 'election-timeout');
+  const electionMsMin = HEARTBEATS_PER_ELECTION_MIN * heartbeatMs;
+  if (electionMs < electionMsMin || electionMs > ELECTION_TIMEOUT_MS_MAX) {
+    throw new CommandError(
+      `--election-timeout must be from ${electionMsMin} (${HEARTBEATS_PER_ELECTION_MIN} times ` +
+        `--heartbeat-interval) to ${ELECTION_TIMEOUT_MS_MAX}, got ${electionMs}.`,
+    );
+  }
+  const tickMs = Math.min(RAFT_DEFAULTS.tickMs, heartbeatMs);
+  const electionTimeoutTicks = Math.round(electionMs / tickMs);
+  const learners = spellingOf(flags, 'max-learners');
+  return {
+    ...RAFT_DEFAULTS,
+    tickMs,
+    heartbeatTicks: Math.round(heartbeatMs / tickMs),
+    electionTimeoutTicks,
+    snapshotRetryTicks: Math.max(RAFT_DEFAULTS.snapshotRetryTicks, 10 * electionTimeoutTicks),
+    isStrictReconfigOn: flags.bool('strict-reconfig-check') === true,
+    ...(flags.has(learners) && { maxLearners: positive(flags, learners) }),
+  };
+}
+
+function limitsOf(flags: GoFlags): { limits: RequestLimits; warnings: readonly string[] } {
+  const wanted = {
+    requestBytesMax: positive(flags, 'max-request-bytes'),
+    operationsPerTxnMax: positive(flags, 'max-txn-ops'),
+  };
+  const limits = requestLimitsOf(wanted);
+  const lowered = (flag: string, limit: keyof RequestLimits): readonly string[] =>
+    limits[limit] < wanted[limit]
+      ? [
+          `--${flag} is lowered from ${wanted[limit]} to ${limits[limit]}, the most that keelson supports`,
+        ]
+      : [];
+  const warnings = [
+    ...lowered('max-request-bytes', 'requestBytesMax'),
+    ...lowered('max-txn-ops', 'operationsPerTxnMax'),
+  ];
+  return { limits, warnings };
+}
+
+/** As in etcd, zero selects the default. */
+function tokenTtlMsOf(flags: GoFlags): number | undefined {
+  const seconds = flags.count('auth-token-ttl') ?? 0;
+  return seconds === 0 ? undefined : seconds * 1_000;
+}
+
+function retentionOf(flags: GoFlags): RetentionOptions {
+  // Zero selects the default, and a negative quota disables it.
+  const quota = Number(flags.text('quota-backend-bytes'));
+  const progress = flags.text(spellingOf(flags, 'watch-progress-notify-interval')) ?? '0';
+  const progressMs = Math.ceil(Number(parseDurationNanos(progress)) / 1e6);
+  const modes = { periodic: 'periodic', revision: 'revision' } as const;
+  const retention = {
+    ...(quota !== 0 && { quotaBytes: quota < 0 ? Number.MAX_SAFE_INTEGER : quota }),
+    autoCompactionMode: choiceOf(flags, 'auto-compaction-mode', modes),
+    autoCompactionRetention: flags.text('auto-compaction-retention') ?? '0',
+    watchProgressNotifyInterval:
+      progressMs > 0 ? Math.max(progressMs, WATCH_PROGRESS_MS_MIN) : WATCH_PROGRESS_MS,
+  };
+  // Fails before the data directory is created.
+  historyOf(retention);
+  return retention;
+}
+
+/** The name under which a flag was given that etcd 3.6 no longer calls experimental. */
+function spellingOf(flags: GoFlags, name: string): string {
+  return flags.has(name) ? name : `experimental-${name}`;
+}
+
+function positive(flags: GoFlags, name: string): number {
+  const value = flags.count(name) ?? 0;
+  if (value === 0) throw new CommandError(`--${name} must be above 0.`);
+  return value;
+}

@@ -1,0 +1,53 @@
+/**
+ * Reads etcd's settings with etcd's precedence. A configuration file replaces all flags and
+ * variables. Without one, a setting may be a flag or a variable, but not both.
+ */
+import { GoFlags, UsageError } from '../../flags/go/go-flags';
+import { ETCD_SETTINGS, MEMBER_FLAGS } from './settings';
+
+/** The settings that count, and those that do not. */
+export interface GivenSettings {
+  readonly flags: GoFlags;
+  readonly isFromFile: boolean;
+  /** Flags, variables and keys that etcd would ignore too. */
+  readonly unread: readonly string[];
+}
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Images and install scripts often set `ETCD_VERSION` for their own use. */
+const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && name !== 'version');
+
+/** Throws a `UsageError` or, for a bad file, a `CommandError`. */
+export function readSettings(args: readonly string[], environment: Environment): GivenSettings {
+  const flags = new GoFlags(MEMBER_FLAGS, args);
+  if (flags.has('help') || flags.has('version')) return { flags, isFromFile: false, unread: [] };
+  const variables = Object.keys(environment).filter(
+    (key) => key.startsWith('ETCD_') && (environment[key] ?? '') !== '',
+  );
+  const file = flags.text('config-file') ?? environment['ETCD_CONFIG_FILE'] ?? '';
+  if (file !== '') {
+    // The YAML parser is large.
+    const { readConfigFile } = require('./config-file') as typeof import('./config-file');
+    const { flags: fromFile, unknownKeys } = readConfigFile(file);
+    const replaced = [...NAMES.filter((name) => flags.has(name)).map(flagOf), ...variables];
+    const unread = replaced.filter((each) => !['--config-file', 'ETCD_CONFIG_FILE'].includes(each));
+    return { flags: fromFile, isFromFile: true, unread: [...unread, ...unknownKeys] };
+  }
+  const unread: string[] = [];
+  for (const key of variables) {
+    const name = NAMES.find((each) => variableOf(each) === key);
+    if (name === undefined) unread.push(key);
+    else if (flags.has(name)) throw new UsageError(`${key} conflicts with --${name}: unset one`);
+    else flags.add(name, environment[key] ?? '', key);
+  }
+  return { flags, isFromFile: false, unread };
+}
+
+function flagOf(name: string): string {
+  return `--${name}`;
+}
+
+function variableOf(name: string): string {
+  return `ETCD_${name.toUpperCase().replaceAll('-', '_')}`;
+}

@@ -1,0 +1,48 @@
+/** Starts a replica from etcd's settings. */
+import { CommandError } from '../../../base/failure';
+import type { RetentionOptions } from '../../options';
+import type { ReplicaPorts } from '../../replica/ports';
+import { startReplica, type ReplicaTuning } from '../../replica/start-replica';
+import type { RunningService, ServiceContext } from '../../service';
+import { establishIdentity, type Bootstrap } from './first-start';
+import { etcdPaths } from './identity';
+import { enterService } from './promotion';
+import { notifySystemd } from './systemd';
+
+/** Options of {@link startEtcdMember}. */
+export interface EtcdMemberOptions extends RetentionOptions {
+  readonly bootstrap: Bootstrap;
+  readonly ports: ReplicaPorts;
+  readonly tuning: ReplicaTuning;
+}
+
+/** Resolves once it is listening. As in etcd, systemd is notified only when it has a quorum. */
+export async function startEtcdMember(
+  { bootstrap, ...options }: EtcdMemberOptions,
+  context: ServiceContext,
+): Promise<RunningService> {
+  const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
+  const identity = await establishIdentity(bootstrap, options.ports, context);
+  const { clusterId, name, members, joins: join = false } = identity;
+  if (members === undefined) {
+    throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);
+  }
+  const { replica, ...service } = await startReplica(
+    { ...options, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
+    context,
+  );
+  const stop = new AbortController();
+  // A rejection is a bug, and ends the process.
+  void enterService(replica, context, stop.signal).then(() => {
+    if (stop.signal.aborted) return;
+    context.logger.info('serving clients', { urls: service.clientUrls?.join(',') });
+    notifySystemd(context.logger);
+  });
+  return {
+    ...service,
+    close: () => {
+      stop.abort();
+      return service.close();
+    },
+  };
+}
