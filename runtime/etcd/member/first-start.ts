@@ -57,7 +57,7 @@ function rejectOtherData(dataDir: string, bootstrap: Bootstrap): void {
     throw new CommandError(
       `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +
         'cluster, restore all members from one snapshot file, as docs/replacing-etcd.md describes. ' +
-        `To convert this directory, run: ${restoreCommand(dataDir, bootstrap)}`,
+        `To convert this directory, run \`${restoreCommand(dataDir, bootstrap)}\`.`,
     );
   }
   if (['cluster.json', 'member.json'].some((file) => existsSync(join(dataDir, file)))) {

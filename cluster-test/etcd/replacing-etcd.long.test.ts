@@ -1,0 +1,211 @@
+/** Follows docs/replacing-etcd.md, command by command, on a real etcd with TLS, users and Patroni. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { packageRoot } from '../../base/node/package-info';
+import { newAuthority } from '../../runtime/test-support/real-members';
+import { freePorts, waitFor } from '../harness/processes';
+import { Workspace } from '../launch/workspace';
+import { missingPrograms } from '../upstream/programs';
+import { missingPatroni, startPatroni, type PatroniNode } from './patroni';
+import { SystemdHost } from './systemd-host';
+
+t.setTimeout(900_000);
+
+const PAGE = readFileSync(join(packageRoot(), 'docs/replacing-etcd.md'), 'utf8');
+const USERS = [
+  'user add root:secret',
+  'user grant-role root root',
+  'user add patroni:apple',
+  'role add patroni',
+  'role grant-permission patroni readwrite /service/ --prefix',
+  'user grant-role patroni patroni',
+  'auth enable',
+];
+
+/** The hosts 10.0.0.1 to 10.0.0.4 of the page, which differ by their ports. The last is spare. */
+async function setUp(t: Test) {
+  const workspace = new Workspace('replace');
+  t.teardown(() => workspace.close());
+  const peerOf = await newAuthority(workspace.directory, 'peers');
+  const clientOf = await newAuthority(workspace.directory, 'clients');
+  const ports = await freePorts(8);
+  const [peerUrls, clientUrls] = [0, 4].map((from) =>
+    ports.slice(from, from + 4).map((port) => `https://127.0.0.1:${port}`),
+  ) as [string[], string[]];
+  const addHost = async (index: number, initial: Record<string, string>) => {
+    const [peer, server] = [await peerOf(`host${index}`), await clientOf(`host${index}`)];
+    return new SystemdHost(workspace, `10.0.0.${index + 1}`, {
+      ETCD_DATA_DIR: '/var/lib/etcd/default',
+      ETCD_LISTEN_PEER_URLS: peerUrls[index]!,
+      ETCD_LISTEN_CLIENT_URLS: clientUrls[index]!,
+      ETCD_ADVERTISE_CLIENT_URLS: clientUrls[index]!,
+      ...{
+        ETCD_CERT_FILE: server.cert,
+        ETCD_KEY_FILE: server.key,
+        ETCD_TRUSTED_CA_FILE: server.ca,
+      },
+      ...{ ETCD_PEER_CERT_FILE: peer.cert, ETCD_PEER_KEY_FILE: peer.key },
+      ...{ ETCD_PEER_TRUSTED_CA_FILE: peer.ca, ETCD_PEER_CLIENT_CERT_AUTH: 'true' },
+      DAEMON_ARGS: '--snapshot-count 10000 --election-timeout 2000 --max-txn-ops 200',
+      ...initial,
+    });
+  };
+  const members = await Promise.all(
+    [0, 1, 2].map((index) =>
+      addHost(index, {
+        ETCD_NAME: `Host${index}.example`,
+        ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrls[index]!,
+        ETCD_INITIAL_CLUSTER: [0, 1, 2].map((i) => `Host${i}.example=${peerUrls[i]}`).join(),
+      }),
+    ),
+  );
+  const tls = await clientOf('client');
+  const endpoints = clientUrls.slice(0, 3).map((url) => url.replace('https://', ''));
+  const etcd3 = {
+    hosts: endpoints,
+    protocol: 'https',
+    cacert: tls.ca,
+    cert: tls.cert,
+    key: tls.key,
+  };
+  const login = { username: 'patroni', password: 'apple', use_proxies: true };
+  const patronictl = join(workspace.directory, 'patronictl.yml');
+  writeFileSync(patronictl, JSON.stringify({ scope: 'test', etcd3: { ...etcd3, ...login } }));
+  const admin = new SystemdHost(
+    workspace,
+    'admin',
+    {},
+    {
+      PATRONICTL_CONFIG_FILE: patronictl,
+      ETCDCTL_ENDPOINTS: clientUrls.slice(0, 3).join(),
+      ...{ ETCDCTL_CACERT: tls.ca, ETCDCTL_CERT: tls.cert, ETCDCTL_KEY: tls.key },
+      ...{
+        ETCDCTL_USER: 'root:secret',
+        ETCDCTL_DIAL_TIMEOUT: '30s',
+        ETCDCTL_COMMAND_TIMEOUT: '30s',
+      },
+    },
+  );
+  const etcdctl = async (line: string) => (await admin.run(`etcdctl ${line}`)).trim();
+  /** The rows of `endpoint status`: endpoint, ID, version, size, is leader, is learner. */
+  const status = async () =>
+    (await etcdctl('endpoint status')).split('\n').map((row) => row.split(', '));
+  const store = { endpoints, tls, user: { name: 'patroni', password: 'apple' } };
+  return { members, admin, etcdctl, status, store, addHost, peerUrls, clientUrls };
+}
+
+type World = Awaited<ReturnType<typeof setUp>>;
+
+/** Runs a numbered step of the page, and returns the output of each host. */
+async function follow({ members, admin }: World, step: number): Promise<string[]> {
+  const text = PAGE.split(/^(?=\d\. |## )/m).find((each) => each.startsWith(`${step}. `)) ?? '';
+  const execStart = /^ *ExecStart=(.+)$/m.exec(text)?.[1];
+  if (execStart !== undefined) for (const host of members) host.execStart = execStart;
+  const hostOf = (name: string) => (name === 'admin' ? admin : members[Number(name.at(-1)) - 1]!);
+  const outputs: string[] = [];
+  // Each command gets a new shell, which has to read the variables again.
+  let sourced = '';
+  for (const [, prompt = '', line = ''] of text.matchAll(/^ *(\S+)\$ ((?:.*\\\n)*.+)$/gm)) {
+    const [, source, target = '', path] = /^scp (.+) (\S+):(\S+)$/.exec(line) ?? [];
+    if (prompt === 'admin') await Promise.all(members.map(({ ready }) => ready));
+    for (const host of prompt === 'each' ? members : [hostOf(prompt)]) {
+      if (line === 'systemctl stop etcd') await host.stop();
+      else if (line === 'systemctl start --no-block etcd') await host.start();
+      else if (line.startsWith('. ')) sourced = `${line}\n`;
+      else if (source !== undefined) await host.run(`cp ${source} ${hostOf(target).home}/${path}`);
+      else outputs.push(await host.run(sourced + line));
+    }
+  }
+  return outputs;
+}
+
+/** Patroni applies a setting only after it has written to the store, and read from it. */
+async function changeSetting(primary: PatroniNode, replica: PatroniNode, size: string) {
+  const body = JSON.stringify({ postgresql: { parameters: { work_mem: size } } });
+  await waitFor('the configuration is stored', async () => {
+    const response = await fetch(`${primary.url}/config`, { method: 'PATCH', body });
+    if (!response.ok) throw new Error(await response.text());
+  });
+  await waitFor('the replica has the setting', async () => {
+    if ((await replica.sql('show work_mem')) !== size) throw new Error('It has the old one');
+  });
+}
+
+const skip = missingPatroni() || missingPrograms('etcd', 'etcdctl', 'python3', 'systemd-notify');
+
+t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, async (t) => {
+  const world = await setUp(t);
+  const { members, admin, etcdctl, status } = world;
+  for (const host of members) await host.start();
+  await Promise.all(members.map(({ ready }) => ready));
+  for (const line of USERS) await admin.run(`unset ETCDCTL_USER; etcdctl ${line}`);
+  const primary = await startPatroni('first', world.store);
+  t.teardown(() => primary.close());
+  await primary.waitForRole('primary');
+  const replica = await startPatroni('second', world.store);
+  t.teardown(() => replica.close());
+  await replica.waitForRole('replica');
+  const identity = 'select pg_postmaster_start_time(), pg_is_in_recovery()';
+  const before = await primary.sql(identity);
+  const { header } = JSON.parse(await etcdctl('put key old -w json')) as {
+    header: { revision: number };
+  };
+
+  await t.rejects(follow(world, 1), {
+    message:
+      /without effect .*=--snapshot-count\n.*holds etcd's data.*keelson snapshot restore/s,
+  });
+  await follow(world, 2);
+  const rows = await status();
+  const leaderUrl = rows.find((row) => row[4] === 'true')![0];
+  await admin.run(`ETCDCTL_ENDPOINTS=${leaderUrl} etcdctl move-leader ${rows[0]![1]}`);
+  await etcdctl('put key last');
+  await follow(world, 3);
+  const ids = (await follow(world, 4)).flatMap(
+    (output) => /of cluster (\w+)/.exec(output)?.[1] ?? [],
+  );
+  t.same(ids, [ids[0], ids[0], ids[0]]);
+  await follow(world, 5);
+  await follow(world, 6);
+
+  t.same(
+    (await status()).map((row) => row[2]),
+    ['3.6.0', '3.6.0', '3.6.0'],
+  );
+  t.match(
+    await etcdctl('member list'),
+    `Host1.example, ${world.peerUrls[1]}, ${world.clientUrls[1]}`,
+  );
+  t.equal(await etcdctl('get key --print-value-only'), 'last');
+  t.equal(await etcdctl(`get key --print-value-only --rev ${header.revision}`), 'old');
+  await t.rejects(admin.run('ETCDCTL_USER=patroni:apple etcdctl get key'), /permission denied/);
+  await t.rejects(
+    admin.run('unset ETCDCTL_USER; etcdctl get key'),
+    /user name is empty|permission/,
+  );
+  const txn = (count: number) =>
+    admin.run(`(echo; seq -f 'put k%g v' ${count}; echo; echo) | etcdctl txn`);
+  t.match(await txn(200), /SUCCESS/);
+  await t.rejects(txn(201), /too many operations/);
+  await changeSetting(primary, replica, '5MB');
+
+  const leader = members[(await status()).findIndex((row) => row[4] === 'true')]!;
+  await leader.stop('SIGKILL');
+  await changeSetting(primary, replica, '6MB');
+  await leader.start();
+  await leader.ready;
+  t.equal(await etcdctl('get /service/test/leader --print-value-only'), 'first');
+  t.equal(await primary.sql(identity), before, 'the primary was never restarted or demoted');
+
+  const printed = await etcdctl(`member add fourth --peer-urls ${world.peerUrls[3]}`);
+  const variables = [...printed.matchAll(/^(ETCD_\w+)="(.*)"$/gm)].map(([, key, value]) => [
+    key,
+    value,
+  ]);
+  const added = await world.addHost(3, Object.fromEntries(variables) as Record<string, string>);
+  added.execStart = leader.execStart;
+  await added.start();
+  await added.ready;
+  t.match(await etcdctl('member list'), `${world.peerUrls[3]}, ${world.clientUrls[3]}, false`);
+});
