@@ -50,7 +50,8 @@ function printRestored(what: string, restored: Restored, { bumpRevision }: Resto
     bumpRevision === 0
       ? `History is kept from revision ${Math.max(1, compactRevision)}. If the old cluster ` +
           'accepted later writes, restore with --bump-revision, so that its clients relist.'
-      : 'History is not kept, so clients relist. --bump-revision 0 keeps it.',
+      : 'History is not kept, so clients relist. If the old cluster ended with this snapshot, ' +
+          '--bump-revision 0 keeps it.',
   );
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
 }

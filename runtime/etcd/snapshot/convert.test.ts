@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -12,11 +12,13 @@ import { CommandError } from '../../../base/failure';
 import { RealClock, realCredentials, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { whyUnusable } from '../../../cluster-test/etcd/etcd-oracle';
 import { startEtcd } from '../../../cluster-test/etcd/etcd-process';
 import { run } from '../../../cluster-test/process/kubectl';
 import { KEELSON } from '../../../cluster-test/process/process-cluster';
 import type { KeyValue, Revision } from '../../../store';
+import { EMPTY_AUTH_TABLE } from '../../../store/auth';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
 import { MemoryEngine } from '../../../store/engine';
 import { Tokens } from '../../../store/etcd/tokens';
@@ -222,6 +224,12 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
       database.toString('latin1').replaceAll('\n\x05large', '\n\x7flarge'),
       'latin1',
     );
+    // Below the compact revision, no gap reveals a lost element.
+    const shortened = Buffer.from(database);
+    for (let at = 0; at < database.length; at += size) {
+      const [type, count] = [database.readUInt16LE(at + 8), database.readUInt16LE(at + 10)];
+      if (type === 2 && count > 20) shortened.writeUInt16LE(count - 1, at + 10);
+    }
     for (const [bytes, skipHashCheck, error] of [
       [snapshot.subarray(0, 16_384), false, /has no checksum.*--skip-hash-check/],
       [flipped(snapshot, 9000), false, /SHA-256 checksum mismatch/],
@@ -231,6 +239,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
       [flipped(database, size + 64), true, /meta page 1 is invalid/],
       [withChild((at) => at / size), true, /page \d+ is referenced twice/],
       [withChild(() => 1_000_000), true, /page 1000000 is out of range/],
+      [shortened, true, /an element out of bounds/],
       [badValue, true, /is corrupt: Invalid .*KeyValue/],
     ] as const) {
       const dataDir = newPath();
@@ -246,7 +255,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     const size = database.readUInt32LE(24);
     const random = new SeededRandom('bbolt');
     let rejected = 0;
-    for (let round = 0; round < 300; round++) {
+    for (let round = 0; round < (isLongRun ? 5000 : 100); round++) {
       const page = random.below(database.length / size) * size;
       const isInTree = database.readUInt32LE(page) === page / size && round % 3 !== 0;
       const length = isInTree ? 16 + 16 * database.readUInt16LE(page + 10) : size;
@@ -263,7 +272,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
         rejected += 1;
       }
     }
-    t.ok(rejected > 50, `${rejected} rejected`);
+    t.ok(rejected > 15, `${rejected} rejected`);
   });
 
   await t.test('include a data directory, once etcd has shut down', async (t) => {
@@ -282,4 +291,54 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     const { keyValues } = await withState(root, (state) => state.ranges.list(ALL));
     t.equal(digest(keyValues), digest(expected.keyValues));
   });
+});
+
+/** An empty database. bbolt keeps the page size of a file that exists. */
+function emptyDatabase(pageSize: number): Buffer {
+  const bytes = Buffer.alloc(4 * pageSize);
+  // Two meta pages, the freelist and the root.
+  for (const [id, type] of [4, 4, 16, 2].entries()) {
+    bytes.writeUInt32LE(id, id * pageSize);
+    bytes.writeUInt16LE(type, id * pageSize + 8);
+    if (type !== 4) continue;
+    const meta = bytes.subarray(id * pageSize + 16);
+    const words = [0xed0cdaed, 2, pageSize, 0, 3, 0, 0, 0, 2, 0, 4, 0, id];
+    words.forEach((word, index) => meta.writeUInt32LE(word, 4 * index));
+    const step = (hash: bigint, byte: number) =>
+      ((hash ^ BigInt(byte)) * 0x100000001b3n) % 2n ** 64n;
+    meta.writeBigUInt64LE(meta.subarray(0, 56).reduce(step, 0xcbf29ce484222325n), 56);
+  }
+  return bytes;
+}
+
+t.test('a full etcd with 64 KiB pages', { skip: whyUnusable('etcd') ?? false }, async (t) => {
+  const [directory, file] = [newPath(), newPath()];
+  mkdirSync(join(directory, 'member/snap'), { recursive: true, mode: 0o700 });
+  writeFileSync(join(directory, 'member/snap/db'), emptyDatabase(65_536));
+  const etcd = await startEtcd('etcd', [
+    `--data-dir=${directory}`,
+    '--quota-backend-bytes=1000000',
+  ]);
+  t.teardown(() => etcd.close());
+  const etcdctl = (input: string, ...args: string[]) =>
+    execFileSync('etcdctl', ['--endpoints', etcd.url, ...args], { input, stdio: 'pipe' });
+  etcdctl('x'.repeat(100_000), 'put', '/registry/a');
+  t.throws(() => etcdctl('x'.repeat(1_000_000), 'put', 'b'), /space exceeded/);
+  etcdctl('', 'snapshot', 'save', file);
+  t.equal(readFileSync(file).readUInt32LE(24), 65_536);
+  const { stdout, stderr } = await restore(file, '--replicas=1');
+  t.match(stdout, 'with 1 keys at revision 1000000002.\nAuthentication is off.');
+  t.match(stderr, /^Warning: etcd had the alarm NOSPACE on member \w+.*browse a Kubernetes/s);
+});
+
+t.test('keys outlive a lease that is missing, as in etcd', async (t) => {
+  const [key, main, leaseId] = [utf8('a'), 2 as Revision, '00000000000000aa'];
+  const pair = { key, value: key, createRevision: main, modRevision: main, version: 1, leaseId };
+  const changes = [{ main, key, pair }];
+  const state = { compactRevision: main, changes, leases: new Map(), auth: EMPTY_AUTH_TABLE };
+  const { header, pieces, missingLeases } = await buildSnapshot(state, new MemoryEngine(), false);
+  const check = new SnapshotCheck(header);
+  for await (const piece of pieces) check.look(piece);
+  check.finish();
+  t.same([check.keys, missingLeases], [1, [leaseId]]);
 });

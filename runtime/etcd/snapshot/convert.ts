@@ -3,7 +3,8 @@
  * database followed by its SHA-256; a member's `db` has no checksum.
  */
 import { createHash } from 'node:crypto';
-import { closeSync, createReadStream, openSync, readSync, rmSync, statSync } from 'node:fs';
+import { closeSync, createReadStream, existsSync, openSync, readSync } from 'node:fs';
+import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { CommandError } from '../../../base/failure';
@@ -41,7 +42,7 @@ export async function withKeelsonSnapshot<T>(
   options: ConvertOptions,
   use: (source: SnapshotSource) => Promise<T>,
 ): Promise<T> {
-  const isDirectory = statSync(source, { throwIfNoEntry: false })?.isDirectory() === true;
+  const isDirectory = existsSync(source) && statSync(source).isDirectory();
   const path = isDirectory ? findDatabase(source) : source;
   if (!(await isEtcdSnapshot(path))) return use({ path, isFromEtcd: false, warnings: [] });
   const { mtimeMs } = statSync(path);

@@ -31,8 +31,8 @@ const BUCKETS = ['key', 'meta', 'lease', 'auth', 'authUsers', 'authRoles', 'alar
 const REVISION_BYTES = 17;
 
 /**
- * Reads all but the changes at once. `isStrict` also rejects what etcd tolerates but never writes:
- * missing buckets and revisions. In a file without a checksum, they are the only sign of damage.
+ * Reads all but the changes at once. `isStrict` also rejects what etcd tolerates but never writes,
+ * such as missing buckets and revisions. Without a checksum, that is the only sign of damage.
  */
 export function readEtcdState(database: Bbolt, isStrict: boolean): EtcdState {
   const missing = (isStrict ? BUCKETS : ['key']).find((name) => !database.has(name));
@@ -45,7 +45,7 @@ export function readEtcdState(database: Bbolt, isStrict: boolean): EtcdState {
     compactRevision: compactRevision as Revision,
     changes: readChanges(database, compactRevision, isStrict),
     leases: readLeases(database),
-    auth: readAuth(database),
+    auth: readAuth(database, isStrict),
     alarms: [...database.entries('alarm')].map(({ key }) => {
       const { type, memberId } = Alarm.decode(key);
       const name = Object.entries(ALARM_TYPES).find(([, each]) => each === type)?.[0];
@@ -92,7 +92,7 @@ function readLeases(database: Bbolt): ReadonlyMap<string, number> {
   return ttls;
 }
 
-function readAuth(database: Bbolt): AuthTable {
+function readAuth(database: Bbolt, isStrict: boolean): AuthTable {
   const users = readNamed(database, 'authUsers', User, (name, { password, roles, options }) => {
     // etcd 3.4 stores a new password of a user without one, but never accepts it.
     const passwordHash = options?.noPassword === true ? '' : Buffer.from(password).toString();
@@ -107,7 +107,7 @@ function readAuth(database: Bbolt): AuthTable {
   const settings = readSettings(database, 'auth');
   const [flag, stored] = [settings.get('authEnabled'), settings.get('authRevision')];
   const isKnown = settings.size === [flag, stored].filter(Boolean).length;
-  if (!isKnown || !/^(0[01])?$/.test(flag?.toString('hex') ?? '')) {
+  if (isStrict && !(isKnown && /^(0[01])?$/.test(flag?.toString('hex') ?? ''))) {
     throw new RangeError('the authentication settings are invalid');
   }
   const isEnabled = flag?.[0] === 1;
