@@ -1,12 +1,12 @@
 /**
  * The `grpc_server_*` metrics of etcd's stock alerts and dashboard, for gRPC and gateway calls.
- * Labels name only implemented methods and gRPC's codes, so they are bounded. A call increments
- * plain numbers, which a scrape copies; only the duration of a unary call is observed directly.
+ * Labels name only implemented methods, gRPC's codes and API versions, so they are bounded. A call
+ * increments plain numbers, which a scrape copies; only its duration is observed directly.
  */
 import type { Counter, Histogram, HistogramSeries, MetricsRegistry } from '../../base/metrics';
 import type { Clock } from '../../base/ports/clock';
-import type { CallMeter, MeteredMethod } from '../../store/etcd';
-import type { RequestCount } from '../../store/wire';
+import type { MeterCall, MeteredMethod } from '../../store/etcd';
+import { RequestCounts, type RequestCount } from '../../store/wire';
 
 interface MethodCounts {
   readonly labels: readonly [type: string, service: string, method: string];
@@ -19,6 +19,8 @@ interface MethodCounts {
 
 const LABEL_NAMES = ['grpc_type', 'grpc_service', 'grpc_method'];
 const TYPES = { unary: 'unary', serverStream: 'server_stream', duplex: 'bidi_stream' } as const;
+/** The client chooses this label, so only ten values are accepted. */
+const API_VERSION = /^3\.\d$/;
 /** Prometheus' default buckets, which etcd uses. */
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 const METHOD_TOTALS = [
@@ -38,6 +40,9 @@ export class EtcdCallMetrics {
   readonly #bytes = { received: 0, sent: 0 };
   readonly #methodTotals: readonly (readonly [(typeof METHOD_TOTALS)[number][0], Counter])[];
   readonly #byteTotals: readonly (readonly [(typeof BYTE_TOTALS)[number][0], Counter])[];
+  /** Started calls, by type and by the client's API version. */
+  readonly #versions = new RequestCounts();
+  readonly #requests: Counter;
   readonly #handled: Counter;
   readonly #durations: Histogram;
 
@@ -51,6 +56,11 @@ export class EtcdCallMetrics {
       field,
       registry.counter({ name, help }),
     ]);
+    this.#requests = registry.counter({
+      name: 'etcd_server_client_requests_total',
+      help: 'Calls of the etcd API, by the version that the client announces.',
+      labelNames: ['type', 'client_api_version'],
+    });
     this.#handled = registry.counter({
       name: 'grpc_server_handled_total',
       help: 'Calls of the etcd API that have ended, by gRPC code.',
@@ -65,10 +75,13 @@ export class EtcdCallMetrics {
   }
 
   /** Counts a call that starts now. */
-  readonly meterCall = (method: MeteredMethod): CallMeter => {
+  readonly meterCall: MeterCall = (method, metadata) => {
     const counts = this.#methods.get(method.path) ?? this.#add(method);
     const startMs = this.#clock.monotonicMs();
     counts.started += 1;
+    const version = String(metadata['client-api-version']);
+    const type = method.kind === 'unary' ? 'unary' : 'stream';
+    this.#versions.add(type, API_VERSION.test(version) ? version : 'unknown');
     return {
       received: (bytes) => {
         counts.receivedMessages += 1;
@@ -96,6 +109,9 @@ export class EtcdCallMetrics {
   /** Copies the counts into the registry, before a scrape. */
   publish(): void {
     for (const [field, metric] of this.#byteTotals) metric.set([], this.#bytes[field]);
+    for (const { kind, outcome: version, count } of this.#versions.list()) {
+      this.#requests.set([kind, version], count);
+    }
     for (const counts of this.#methods.values()) {
       for (const [field, metric] of this.#methodTotals) metric.set(counts.labels, counts[field]);
       for (const [outcome, count] of counts.outcomes) {

@@ -142,13 +142,13 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
   metrics.onLogSync(0.003);
   metrics.onWrite()();
   for (const outcome of ['ok', 'ok', 'ok', 'deadlineExceeded'] as const) {
-    const meter = metrics.etcdCalls.meterCall(KV.put);
+    const meter = metrics.etcdCalls.meterCall(KV.put, { 'client-api-version': '3.5' });
     meter.received(10);
     if (outcome === 'ok') meter.sent(7);
     meter.ended(outcome);
   }
-  metrics.etcdCalls.meterCall(Watch.watch);
-  metrics.etcdCalls.meterCall(Watch.watch).ended('cancelled');
+  metrics.etcdCalls.meterCall(Watch.watch, {});
+  metrics.etcdCalls.meterCall(Watch.watch, { 'client-api-version': '3.5.x' }).ended('cancelled');
   const put = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
   const watch = 'grpc_type="bidi_stream",grpc_service="etcdserverpb.Watch",grpc_method="Watch"';
   const text = await scrape();
@@ -186,6 +186,8 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
     `grpc_server_msg_sent_total{${put}} 3`,
     `grpc_server_started_total{${watch}} 2`,
     `grpc_server_handled_total{${watch},grpc_code="Canceled"} 1`,
+    'etcd_server_client_requests_total{type="unary",client_api_version="3.5"} 4',
+    'etcd_server_client_requests_total{type="stream",client_api_version="unknown"} 2',
     'etcd_network_client_grpc_received_bytes_total 40',
     'etcd_network_client_grpc_sent_bytes_total 21',
     'etcd_network_peer_round_trip_time_seconds_bucket{le="0.0002",To="replica-2"} 0',

@@ -3,4 +3,4 @@ export { EtcdServer } from './etcd-server';
 export { HeldMemory } from './held-memory';
 export type { WebPages } from './gateway/gateway';
 export type { ServedMember } from './served-member';
-export type { CallMeter, MeterCall, MeteredMethod } from './grpc';
+export type { MeterCall, MeteredMethod } from './grpc';

@@ -78,7 +78,7 @@ export class GatewayCall implements Call<object> {
     this.#method = method;
     this.#options = options;
     this.metadata = metadataOf(exchange);
-    this.meter = options.meterCall?.(method);
+    this.meter = options.meterCall?.(method, this.metadata);
     exchange.onClose(() => this.#close());
   }
 

@@ -53,7 +53,7 @@ export interface CallMeter {
 }
 
 /** Called when a call starts. */
-export type MeterCall = (method: MeteredMethod) => CallMeter;
+export type MeterCall = (method: MeteredMethod, metadata: Call<never>['metadata']) => CallMeter;
 
 /** Implements a method with one request and one response. */
 export function onUnary<Request extends object, Response extends object>(

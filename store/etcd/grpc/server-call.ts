@@ -40,7 +40,7 @@ export class ServerCall implements Call<object> {
     options: ServerCallOptions,
   ) {
     this.metadata = headers;
-    this.meter = method && options.meterCall?.(method);
+    this.meter = method && options.meterCall?.(method, headers);
     this.#stream = stream;
     this.#method = method;
     this.#options = options;
