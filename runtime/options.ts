@@ -23,7 +23,11 @@ export type ServerOptions = OptionsOf<typeof SERVER_SETTINGS>;
 export type AccessOptions = OptionsOf<typeof ACCESS_SETTINGS>;
 
 /** The store's endpoints and client credentials, given directly or by a data directory. */
-export type StoreOptions = OptionsOf<typeof STORE_CLIENT_SETTINGS> & { readonly dataDir: string };
+export type StoreOptions = OptionsOf<typeof STORE_CLIENT_SETTINGS> & {
+  readonly dataDir: string;
+  readonly user?: string;
+  readonly password?: string;
+};
 
 /** A member of a statically configured cluster. */
 export interface NamedMember {

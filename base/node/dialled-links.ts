@@ -8,7 +8,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { Link, LinkHandler } from '../ports/network';
 import { certificatesIn, leadsTo, peerChainOf, type PeerChain } from '../tls';
-import type { TlsIdentity } from './tls-server';
+import type { TlsIdentity } from './https-server';
 import { CLOSE } from './ws-link';
 
 /** For requests in flight; an API server waits 4.5 s for the store. */

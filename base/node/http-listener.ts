@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo, Socket } from 'node:net';
 import { formatAddress, listenError, parseAddress } from './address';
 import { nodeError } from './errors';
-import { createTlsServer, replaceServerTls, type ServerTls } from './tls-server';
+import { createTlsServer, replaceServerTls, type ServerTls } from './https-server';
 
 /** A server that is listening. */
 export interface HttpListener {

@@ -35,7 +35,7 @@ export { RealDisk } from './real-disk';
 export { systemRandom } from './real-random';
 export { createSigningKey, publicKeyOf } from './signing-key';
 export { droppedLine, LOG_LEVELS, StderrLogger, type LogLevel } from './stderr-logger';
-export type { ServerTls, TlsIdentity, TlsRules } from './tls-server';
+export type { ServerTls, TlsIdentity, TlsRules } from './https-server';
 export { type Traffic } from './traffic';
 export { sendMessages } from './ws-messages';
 export { WsNetwork, type WsNetworkOptions } from './ws-network';

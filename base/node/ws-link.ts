@@ -9,10 +9,10 @@
  * had nothing to read for `deadAfterMs` in spite of pings is dead (N8).
  */
 import type { Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import { WebSocket, type RawData } from 'ws';
 import { assert } from '../assert';
 import type { CloseReason, Link, LinkHandler } from '../ports/network';
+import { certifiedNamesOf, type CertifiedNames } from '../tls';
 import type { Traffic } from './traffic';
 
 /** Size limits and timeouts of a network; all have defaults. */
@@ -68,7 +68,7 @@ export class WsLink implements Link {
   #socket: Socket | undefined;
   /** Its byte counters, set once it is open. */
   #traffic: Traffic | undefined;
-  #peerNames: readonly string[] = [];
+  #names: CertifiedNames | undefined;
   #handler: LinkHandler | undefined;
   #state: 'opening' | 'open' | 'closed' = 'opening';
   #isPaused = false;
@@ -100,7 +100,11 @@ export class WsLink implements Link {
 
   /** Read once: Node forgets the certificate when the socket closes. */
   get peerNames(): readonly string[] {
-    return this.#peerNames;
+    return this.#names?.dnsNames ?? [];
+  }
+
+  get commonName(): string | undefined {
+    return this.#names?.commonName;
   }
 
   get bufferedBytes(): number {
@@ -115,7 +119,7 @@ export class WsLink implements Link {
   open(socket: Socket, handler: LinkHandler | undefined): void {
     if (this.#state !== 'opening') return;
     this.#socket = socket;
-    if (socket instanceof TLSSocket && socket.authorized) this.#peerNames = namesOf(socket);
+    this.#names = certifiedNamesOf(socket);
     this.#traffic = this.#trafficOf(this);
     this.#state = 'open';
     this.#heardMs = performance.now();
@@ -266,13 +270,4 @@ export class WsLink implements Link {
 /** Never below what small frames can leave buffered, since they have no send callback. */
 function drainMark(unsentBytes: number): number {
   return Math.max(unsentBytes / 2, DRAIN_MARK_BYTES);
-}
-
-/** The DNS names in the peer's verified certificate. */
-function namesOf(socket: TLSSocket): readonly string[] {
-  const text = socket.getPeerX509Certificate()?.subjectAltName ?? '';
-  // Anything unusual is quoted by Node (`DNS:"…"`) and is no name of ours.
-  return [...text.matchAll(/(?:^|, )DNS:([a-z0-9.-]+)(?=,|$)/gi)].map(
-    (match) => match[1] as string,
-  );
 }

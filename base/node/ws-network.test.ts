@@ -6,7 +6,7 @@ import type { CloseReason, Link } from '../ports/network';
 import { createAuthority, issueCertificate, type CertifiedKey } from './certificates';
 import { parseAddress } from './address';
 import type { WebHandler } from './http-listener';
-import type { TlsIdentity } from './tls-server';
+import type { TlsIdentity } from './https-server';
 import type { Traffic } from './traffic';
 import { WsLink, type WsNetworkLimits } from './ws-link';
 import { WsNetwork, type WsNetworkOptions } from './ws-network';

@@ -31,7 +31,7 @@ import type {
 import { trustAnchors } from '../tls';
 import { DialledLinks } from './dialled-links';
 import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
-import { replaceServerTls, type ServerTls } from './tls-server';
+import { replaceServerTls, type ServerTls } from './https-server';
 import { TrafficTable, type Traffic } from './traffic';
 import { unusableLink } from './unusable-link';
 import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-link';
@@ -42,7 +42,7 @@ export interface WsNetworkOptions {
     | { readonly kind: 'plaintext' }
     | (ServerTls & {
         readonly kind: 'tls';
-        /** The DNS name that a dialled server's certificate must have. Default: the dialled host. */
+        /** The DNS name that a dialled server's certificate must have. Default: its host. */
         readonly peerName?: string | undefined;
       });
   readonly limits?: Partial<WsNetworkLimits>;

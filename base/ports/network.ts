@@ -39,6 +39,8 @@ export function describeClose({ message }: CloseReason): string {
 export interface Link {
   /** The DNS names in the peer's verified certificate; empty without TLS. */
   readonly peerNames: readonly string[];
+  /** The common name in that certificate. */
+  readonly commonName?: string | undefined;
   /** For logs: the other end's address. */
   readonly remoteAddress: string;
   /** Bytes accepted by `send` and not yet given to the system. */

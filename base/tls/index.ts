@@ -1,4 +1,5 @@
 /** Which certificates a TLS endpoint trusts, on new and on open connections. */
+export { certifiedNamesOf, type CertifiedNames } from './certified-names';
 export { ClientTrust } from './client-trust';
 export { leadsTo, peerChainOf, type PeerChain } from './peer-chain';
 export { certificatesIn, trustAnchors } from './trust-anchors';

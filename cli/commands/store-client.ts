@@ -38,6 +38,7 @@ export function stopSignal(): AbortSignal {
 function withHint(error: unknown): unknown {
   const hints = [
     ['STORE_UNREACHABLE', 'Is `keelson up` or `keelson serve` running?'],
+    ['STORE_AUTH_REFUSED', 'Check --user and its roles.'],
     ['STORE_COMPACTED', 'Omit --revision, or use a later one.'],
     ['STORE_CONNECTION_LOST', 'The write may have been applied: check with `keelson kv get`.'],
     ['STORE_LEASE_NOT_FOUND', 'See `keelson lease list`.'],

@@ -18,6 +18,15 @@ export function storeOptions(): readonly Option[] {
   ];
 }
 
+/** The same with a login, for the commands that a person runs. */
+export function storeUserOptions(): readonly Option[] {
+  return [
+    ...storeOptions(),
+    new Option('--user <name[:password]>', 'user of the store, if authentication is enabled'),
+    new Option('--password <password>', 'password for --user').env('KEELSON_PASSWORD'),
+  ];
+}
+
 /** `condition` starts its description. */
 export function manifestsOption(condition = ''): Option {
   return new Option(

@@ -1,4 +1,4 @@
-/** Bugs in permission checks (S51). Each was a vulnerability in some etcd version. */
+/** Bugs in permission checks (S51). The first three were vulnerabilities in some etcd version. */
 import { test, type Mutant } from './mutant';
 
 const USERS = test('store/state/users');
@@ -41,5 +41,41 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
       },
     ],
     killers: [USERS],
+  },
+  {
+    name: 'a write with an id is proposed without its user',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/replica/proposals/client-writes.ts',
+        old: `{ writeId, ...(caller && { caller }) }`,
+        new: `{ writeId }`,
+      },
+    ],
+    killers: [test('store/wire/access/access')],
+  },
+  {
+    name: 'any client may ask what members ask each other',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/server/connection-access.ts',
+        old: `if (!mayBePeer) return false;`,
+        new: ``,
+      },
+    ],
+    killers: [test('runtime/replica/permissions')],
+  },
+  {
+    name: 'a native watch outlives its permission',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/server/watch-guard.ts',
+        old: `if (this.#mayRead()) return`,
+        new: `if (this.#handle !== undefined) return`,
+      },
+    ],
+    killers: [test('runtime/replica/permissions')],
   },
 ];

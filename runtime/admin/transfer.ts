@@ -1,6 +1,7 @@
 /** Transfers leadership to another replica (Raft §3.10, R12). */
 import { CommandError } from '../../base/failure';
-import { RealClock, systemRandom, type WsNetwork } from '../../base/node';
+import { RealClock, systemRandom } from '../../base/node';
+import type { Network } from '../../base/ports/network';
 import type { MemberStatus, TransferReason, TransferResult } from '../../store';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
 import type { StoreOptions } from '../options';
@@ -138,7 +139,7 @@ function nameOf(answers: readonly EndpointStatus[], { leaderId }: TransferResult
 }
 
 async function askAll(
-  network: WsNetwork,
+  network: Network,
   endpoints: readonly string[],
 ): Promise<readonly EndpointStatus[]> {
   const client = makeClient(network, endpoints);
@@ -148,7 +149,7 @@ async function askAll(
 }
 
 function makeClient(
-  network: WsNetwork,
+  network: Network,
   endpoints: readonly string[],
 ): ReturnType<typeof createKvClient> {
   return createKvClient({

@@ -1,6 +1,8 @@
 /** How a command reaches the store: which replicas, over which network, with which certificate. */
 import { CommandError } from '../../base/failure';
 import { WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../../base/node';
+import type { Network } from '../../base/ports/network';
+import { withLogin } from '../../store/wire';
 import { dialCheckOf, redirectsOf, rejectCopy } from '../data-dir/copies';
 import { dataPaths, requireClusterFile, type ClusterMember } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
@@ -12,7 +14,7 @@ type ClientFiles = Partial<TlsIdentity> & Pick<TlsIdentity, 'authority'>;
 
 /** A way to the store. */
 export interface StoreAccess {
-  readonly network: WsNetwork;
+  readonly network: Network;
   readonly endpoints: readonly string[];
   /** The members by name, as far as the data directory tells. */
   readonly members: readonly ClusterMember[];
@@ -25,9 +27,24 @@ export function openStoreAccess(
   options: StoreOptions,
   certificates: CertificateLoader = loadOnce,
 ): StoreAccess {
-  return options.endpoints === undefined
-    ? accessByDirectory(options, certificates)
-    : accessByEndpoints(options, options.endpoints, certificates);
+  const login = loginOf(options);
+  const access =
+    options.endpoints === undefined
+      ? accessByDirectory(options, certificates)
+      : accessByEndpoints(options, options.endpoints, certificates);
+  return login === undefined ? access : { ...access, network: withLogin(access.network, login) };
+}
+
+/** As with etcdctl, the password may follow the name after a colon. */
+function loginOf({ user, password }: StoreOptions): { user: string; password: string } | undefined {
+  if (user === undefined) return undefined;
+  const [name = '', ...rest] = password === undefined ? user.split(':') : [user, password];
+  if (name === '' || rest.length === 0) {
+    throw new CommandError(
+      '--user requires a name and a password: use NAME:PASSWORD, --password or KEELSON_PASSWORD.',
+    );
+  }
+  return { user: name, password: rest.join(':') };
 }
 
 function accessByDirectory(options: StoreOptions, certificates: CertificateLoader): StoreAccess {

@@ -12,7 +12,7 @@ import { echo, startServer } from '../../apiserver/test-support/test-server';
 import { get1, open2, session2 } from '../../apiserver/test-support/tls-client';
 import { http2Client, WsNetwork, type WebHandler } from '../../base/node';
 import { testCertificate, type TestCertificate } from '../../base/test-support/ca-hierarchy';
-import { certifiedNameOf } from '../../store/etcd/grpc/certified-name';
+import { certifiedNamesOf } from '../../base/tls';
 import { ControlClient } from '../client/control/client';
 import { findControlTarget } from '../client/control/target';
 import { renderKubeconfig } from '../data-dir/kubeconfig-text';
@@ -63,7 +63,7 @@ function network(own: TestCertificate, authority: string, web?: WebHandler) {
 async function replicaPort(t: Test, own: TestCertificate, authority: string) {
   const server = network(own, authority, {
     onHttp2: (socket) => socket.on('error', nothing).resume().write('accepted'),
-    onRequest: (request, response) => response.end(certifiedNameOf(request.socket)),
+    onRequest: (request, response) => response.end(certifiedNamesOf(request.socket).commonName),
   });
   const listener = await server.listen('127.0.0.1:0', () => ({
     onFrame: nothing,

@@ -9,7 +9,6 @@ import { realCredentials, type WebHandler } from '../../base/node';
 import type { Random } from '../../base/ports/random';
 import type { EtcdServer, MeterCall, ServedMember, WebPages } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
-import { STORE_CLIENT } from '../pki/pki';
 import { snapshotBytes } from '../../store/backup/snapshot-file';
 
 /** What etcd's own clients expect of the size of a snapshot without its checksum. */
@@ -22,6 +21,7 @@ export interface EtcdFaceOptions {
   readonly tokenTtlMs?: number | undefined;
   /** Without certificates `http`. */
   readonly scheme: 'http' | 'https';
+  readonly holderOf?: ServedMember['holderOf'];
   readonly pages: WebPages;
   readonly clock: Clock;
   readonly random: Random;
@@ -95,7 +95,7 @@ export class EtcdFace implements WebHandler {
       random: random.fork('etcd'),
       credentials: realCredentials(),
       tokenTtlMs: options.tokenTtlMs,
-      ownClient: STORE_CLIENT,
+      holderOf: options.holderOf,
     };
   }
 }

@@ -9,9 +9,10 @@ import {
 } from '../../base/node';
 import type { Network } from '../../base/ports/network';
 import type { ReplicaConfig } from '../../store/replica';
-import type { OriginOf } from '../../store/wire';
+import type { CertificateRule, OriginOf } from '../../store/wire';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import { peerNameOf, type CertificatePaths } from '../pki/pki';
+import { SHARED_PORT_RULE } from './certificate-rule';
 
 /** Starts a listener for health and metrics. */
 export type StartListener = (address: string, tls?: ServerTls) => Promise<HttpListener>;
@@ -22,6 +23,8 @@ export interface MemberNetwork {
   /** The scheme of peer URLs. */
   readonly scheme: 'http' | 'https';
   readonly originOf: OriginOf;
+  /** Absent without TLS. */
+  readonly holderOf?: CertificateRule;
   /** What it advertises to clients, once it listens; absent with one port. */
   readonly clientUrls?: () => readonly string[];
   readonly traffic: () => readonly Traffic[];
@@ -63,7 +66,9 @@ export function sharedPort(port: SharedPort, certificates: CertificateLoader): M
   return {
     network,
     scheme: 'https',
-    originOf: ({ peerNames }) => ({
+    holderOf: SHARED_PORT_RULE,
+    originOf: ({ peerNames, commonName }) => ({
+      holder: SHARED_PORT_RULE({ commonName, dnsNames: peerNames }),
       mayBePeer: peerNames.some((name) => name.toLowerCase() === peerName),
       mayBeClient: true,
       scheme: 'https',

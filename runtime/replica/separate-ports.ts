@@ -9,9 +9,10 @@ import {
   type WebHandler,
 } from '../../base/node';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
-import type { LinkOrigin } from '../../store/wire';
+import type { CertificateRule, LinkOrigin } from '../../store/wire';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import type { ServiceContext } from '../service';
+import { clientPortRule } from './certificate-rule';
 import type { MemberNetwork, StartListener } from './member-network';
 import { checkPeerSource, ReloadedTls } from './port-tls';
 import type { PortTls, ReplicaPorts } from './ports';
@@ -30,13 +31,16 @@ interface Port extends PortUrl {
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
+  /** Both are absent if it only dials. */
   readonly web?: WebHandler;
+  readonly clusterId?: string;
 }
 
 /** The network of a member with {@link ReplicaPorts}. It loads and checks the files at once. */
 export class SeparatePorts implements MemberNetwork {
   readonly network: Network;
   readonly scheme: 'http' | 'https';
+  readonly holderOf: CertificateRule;
   /** Clients' first: a peer's handshake is answered with their URLs. */
   readonly #ports: readonly Port[];
   readonly #metrics: readonly PortUrl[];
@@ -46,6 +50,7 @@ export class SeparatePorts implements MemberNetwork {
   #bound: readonly string[] = [];
 
   constructor({ peer, client, metricsUrls = [] }: ReplicaPorts, parts: Parts) {
+    this.holderOf = clientPortRule(parts.clusterId ?? '', client.tls);
     const [peers, clients] = [peer.listenUrls.map(parseUrl), client.listenUrls.map(parseUrl)];
     this.#metrics = metricsUrls.map(parseUrl);
     this.#advertised = (client.advertiseUrls ?? []).map(parseUrl).map(formatUrl);
@@ -95,7 +100,8 @@ export class SeparatePorts implements MemberNetwork {
       for (const { side, scheme, address, network } of this.#ports) {
         const origin = { mayBePeer: side === 'peer', mayBeClient: side === 'client', scheme };
         const listener = await network.listen(address, (link, protocol) => {
-          this.#origins.set(link, origin);
+          const holder = this.holderOf({ commonName: link.commonName, dnsNames: link.peerNames });
+          this.#origins.set(link, origin.mayBeClient ? { ...origin, holder } : origin);
           return accept(link, protocol);
         });
         listeners.push(listener);

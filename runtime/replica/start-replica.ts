@@ -4,7 +4,13 @@ import { resolve } from 'node:path';
 import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
-import { openFilesLimit, RealDisk, type HttpListener, type ServerTls } from '../../base/node';
+import {
+  openFilesLimit,
+  realCredentials,
+  RealDisk,
+  type HttpListener,
+  type ServerTls,
+} from '../../base/node';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
@@ -104,8 +110,9 @@ async function assemble(
   const backups = new BackupReport();
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
-  const ports = openPorts(options, membership, { ...context, certificates, web });
-  const { network, originOf, clientUrls, scheme, traffic } = ports;
+  const { clusterId } = config;
+  const ports = openPorts(options, membership, { ...context, certificates, web, clusterId });
+  const { network, originOf, clientUrls, scheme, holderOf, traffic } = ports;
   const { tokenTtlMs, ...tuning } = options.tuning ?? {};
   const replica = await openReplica({
     config: {
@@ -120,6 +127,7 @@ async function assemble(
     random,
     disk,
     ...{ network, originOf, clientUrls },
+    credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
     engines: new LevelHome({
       disk,
@@ -138,7 +146,8 @@ async function assemble(
     residentBytes: () => process.memoryUsage.rss(),
   });
   const shown = { replica, scrape: backups.extendScrape(scrape) };
-  etcd.begin({ replica, config, scheme, tokenTtlMs, pages: replicaPages(shown), clock, random });
+  const pages = replicaPages(shown);
+  etcd.begin({ replica, config, scheme, holderOf, tokenTtlMs, pages, clock, random });
   const metricsAddress = await serveMetrics(options, ports, shown, defer);
   return {
     replica,

@@ -15,6 +15,9 @@ const REASONS = {
   invalidManagement:
     'root must keep its role while authentication is enabled, and a permission requires a key ' +
     'or a non-empty range',
+  invalidAuthToken: 'invalid auth token',
+  authFailed: 'authentication failed, invalid user or password',
+  badPasswordHash: 'the password hash is not a bcrypt hash with a cost of 4 to 15',
   permissionDenied: 'permission denied',
   authRevisionOld: 'users or roles changed after the request was authorized',
 } as const;

@@ -43,6 +43,9 @@ export async function downloadSnapshot(
       return await saveFrom(address, path, options);
     } catch (error) {
       if (!isStoreError(error)) throw error;
+      if (error.code === 'STORE_AUTH_REFUSED') {
+        throw new CommandError(`${error.message}. A snapshot requires a user with the root role.`);
+      }
       reasons.push(`${address}: ${error.message}`);
     }
   }

@@ -1,46 +1,48 @@
-/**
- * Authenticates calls as etcd does: by token, else by client certificate, else as anonymous. The
- * certificate of the store's own client has full access, as it does on the native protocol.
- */
-import { ANONYMOUS, type AuthTable, type Caller } from '../auth';
-import type { ServedStore } from '../wire';
+/** Authenticates calls as etcd does: by token, else by client certificate, else as anonymous. */
+import { ANONYMOUS, type AuthTable } from '../auth';
+import {
+  BY_COMMON_NAME,
+  byCertificate,
+  UserStore,
+  type CertificateRule,
+  type Identified,
+  type ServedStore,
+} from '../wire';
+import type { Call } from './grpc';
 import type { ServedMember } from './served-member';
 import { Tokens } from './tokens';
-import { UserStore, type Calling, type Identification } from './user-store';
 
 const BEARER = 'Bearer ';
 
-/** Identifies the caller of each call. */
-export class Access implements Identification {
-  readonly tokens: Tokens;
-  readonly unnamed: ServedStore;
-  readonly #store: ServedStore;
-  readonly #ownClient: string | undefined;
+/** The credentials of a call. */
+type Calling = Pick<Call<never>, 'metadata' | 'certificate'>;
 
-  constructor({ store, clock, credentials, ownClient, tokenTtlMs }: ServedMember) {
+/** Identifies the caller of each call. */
+export class Access {
+  readonly tokens: Tokens;
+  readonly #unnamed: ServedStore;
+  readonly #store: ServedStore;
+  readonly #holderOf: CertificateRule;
+
+  constructor({ store, clock, credentials, tokenTtlMs, holderOf = BY_COMMON_NAME }: ServedMember) {
     this.#store = store;
-    this.#ownClient = ownClient;
+    this.#holderOf = holderOf;
     this.tokens = new Tokens(clock, credentials, tokenTtlMs);
-    this.unnamed = store.as(ANONYMOUS);
+    this.#unnamed = store.as(ANONYMOUS);
   }
 
   /** The store, restricted to the permissions of this call's user. */
   storeOf(call: Calling): UserStore {
-    return new UserStore(this.#store, this, call);
+    const identify = (auth: AuthTable): Identified => this.#identify(auth, call);
+    return new UserStore(this.#store, { unnamed: this.#unnamed, identify });
   }
 
-  identify(auth: AuthTable, call: Calling): Caller | 'trusted' | 'invalid' {
-    const { metadata } = call;
+  #identify(auth: AuthTable, { metadata, certificate }: Calling): Identified {
     const token = textOf(metadata['token']) ?? textOf(metadata['authorization']);
-    const { revision: authRevision } = auth;
-    if (token !== undefined) {
-      const plain = token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
-      const user = this.tokens.userOf(auth, plain);
-      return user === undefined ? 'invalid' : { user, authRevision };
-    }
-    const name = call.certifiedName();
-    if (name === undefined) return ANONYMOUS;
-    return name === this.#ownClient ? 'trusted' : { user: name, authRevision };
+    if (token === undefined) return byCertificate(certificate && this.#holderOf(certificate), auth);
+    const plain = token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
+    const user = this.tokens.userOf(auth, plain);
+    return user === undefined ? 'invalidAuthToken' : { user, authRevision: auth.revision };
   }
 }
 

@@ -232,7 +232,10 @@ async function withCertificates(t: Test): Promise<(name: string) => Promise<Etcd
     });
   const identity = { ...(await issue('member')), authority: authority.certificate };
   const member = await startEtcdMember({
-    changed: { ownClient: 'own client', scheme: 'https' },
+    changed: {
+      holderOf: ({ commonName: user = '' }) => (user === 'own client' ? 'trusted' : { user }),
+      scheme: 'https',
+    },
     security: { kind: 'tls', identity, peerName: 'localhost' },
   });
   const callers: EtcdCaller[] = [];

@@ -4,7 +4,7 @@ import type { Credentials } from '../../base/ports/credentials';
 import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
 import type { Membership } from '../membership';
-import type { LeaderHealth, ServedStore } from '../wire';
+import type { CertificateRule, LeaderHealth, ServedStore } from '../wire';
 import type { WebPages } from './gateway/gateway';
 import type { MeterCall } from './grpc';
 import type { Of, ResponseHeader } from './proto';
@@ -36,8 +36,8 @@ export interface ServedMember {
   readonly credentials: Credentials;
   /** How long an unused auth token stays valid. Default 300 s. */
   readonly tokenTtlMs?: number | undefined;
-  /** The certificate name of the store's own client, which has full access. */
-  readonly ownClient?: string;
+  /** Default: a certificate's common name is the user. */
+  readonly holderOf?: CertificateRule | undefined;
 }
 
 /** Builds a response header, by default with the current local revision. */

@@ -189,14 +189,22 @@ function makeServer(parts: {
   readonly electionTimeoutMs: number;
 }): KvServer {
   const { options, assembled, health, proposer, electionTimeoutMs } = parts;
-  const { config, logger = nullLogger } = options;
+  const { config, credentials, logger = nullLogger } = options;
   const elections: Elections = {
     timeoutMs: electionTimeoutMs,
     view: () => proposer.leadership(),
     onChange: (tell) => proposer.onLeadershipChange(tell),
   };
   const { clusterId, memberId } = config;
-  return new KvServer({ store: assembled.store, clusterId, memberId, health, elections, logger });
+  return new KvServer({
+    store: assembled.store,
+    clusterId,
+    memberId,
+    health,
+    elections,
+    credentials,
+    logger,
+  });
 }
 
 function makeMemberPeers(

@@ -7,7 +7,7 @@ import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { Proposer } from '../../raft/service';
 import { isStoreError, storeError } from '../errors';
-import { createKvClient, type KvClient } from '../wire';
+import { createKvClient, withLogin, type KvClient } from '../wire';
 import type { LeaseClocks } from '../kv';
 import type { Membership } from '../membership';
 
@@ -90,7 +90,7 @@ export class LeaderLink {
     this.#client?.kv.close();
     const { network, clock, random } = this.#options;
     const kv = createKvClient({
-      network,
+      network: withLogin(network, { isMember: true }),
       clock,
       random,
       endpoints: [address],

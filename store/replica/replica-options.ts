@@ -1,5 +1,6 @@
 /** A replica's configuration and injected dependencies. */
 import type { Clock } from '../../base/ports/clock';
+import type { Credentials } from '../../base/ports/credentials';
 import type { Disk } from '../../base/ports/disk';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import type { Logger } from '../../base/ports/logger';
@@ -78,6 +79,8 @@ export interface ReplicaOptions {
   /** The data directory; `wal/` in it belongs to the log. */
   readonly disk: Disk;
   readonly network: Network;
+  /** Checks clients' passwords. Without it, every client of the native protocol is trusted. */
+  readonly credentials?: Credentials;
   /** Default: every link may be a peer's or a client's. */
   readonly originOf?: OriginOf;
   /** What it advertises, if it serves clients on ports of their own. */

@@ -1,4 +1,13 @@
 /** The wire between API servers and replicas: `TxnKv` over a `Network`. */
+export {
+  BY_COMMON_NAME,
+  byCertificate,
+  type CertificateRule,
+  type Identified,
+} from './access/identity';
+export { Passwords } from './access/passwords';
+export { UserStore } from './access/user-store';
+export { withLogin } from './client/with-login';
 export { createKvClient, type AbortableKvClient, type KvClient } from './client/kv-client';
 export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';

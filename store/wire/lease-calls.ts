@@ -2,7 +2,6 @@
 import { assertNever } from '../../base/assert';
 import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive } from '../kv';
 import type { ClientBody, ServerBody } from './messages';
-import type { ServedStore } from './server/watch-source';
 
 /** A request about the time that leases have left. */
 export type LeaseBody = Extract<
@@ -13,8 +12,11 @@ export type LeaseBody = Extract<
 >;
 
 /** Serves a lease request on the replica. */
-export function callLease(store: ServedStore, body: LeaseBody): Promise<ServerBody> {
-  const clocks = body.atLeader ? store.atLeader : store;
+export function callLease(
+  store: LeaseClocks & { readonly atLeader?: LeaseClocks },
+  body: LeaseBody,
+): Promise<ServerBody> {
+  const clocks = body.atLeader ? (store.atLeader ?? store) : store;
   switch (body.kind) {
     case 'keepAliveLease': {
       const { leaseId } = body;

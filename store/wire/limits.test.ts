@@ -20,6 +20,7 @@ import { writeClientMessage } from './codec/client-codec';
 import { eventBytes, WIRE_LIMITS } from './flow-control';
 import { FrameCork } from './frame-cork';
 import type { ClientBody, ServerBody } from './messages';
+import { ConnectionAccess } from './server/connection-access';
 import { ANY_ORIGIN } from './server/link-origin';
 import { ServerConnection } from './server/server-connection';
 import { readServerFrame, writeServerMessage } from './codec/server-codec';
@@ -230,8 +231,10 @@ class FakeLink implements Link {
 async function connected(store: Partial<ServedStore>) {
   const link = new FakeLink();
   const nothing = (): void => undefined;
+  const served = { localRevision: () => NONE, ...store } as ServedStore;
   const connection = new ServerConnection(link, {
-    store: { localRevision: () => NONE, ...store } as ServedStore,
+    store: served,
+    access: new ConnectionAccess(served, ANY_ORIGIN),
     origin: ANY_ORIGIN,
     hello: () => ({
       kind: 'hello',

@@ -31,6 +31,13 @@ export interface WireRead {
   readonly seenRevision: Revision;
 }
 
+/** Who a client is. Without a user, its certificate counts. */
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+  readonly isMember: boolean;
+}
+
 /** A client's request, without its id. */
 export type ClientBody =
   | { readonly kind: 'get'; readonly key: Uint8Array; readonly read: WireRead }
@@ -80,6 +87,8 @@ export type ClientBody =
   | { readonly kind: 'leaseList'; readonly atLeader: boolean }
   /** Only to a replica whose hello has `hasSessions`. */
   | { readonly kind: 'openSession' }
+  /** Only as the first message, to a replica whose hello has `takesLogin`. */
+  | ({ readonly kind: 'logIn' } & Login)
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
   | {
@@ -138,6 +147,7 @@ export type ServerBody =
       readonly hasLeader: boolean;
       /** Older releases send none of these. */
       readonly hasSessions?: boolean;
+      readonly takesLogin?: boolean;
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson kv`. */
 import { Option, type Command } from 'commander';
-import { outputOption, storeOptions } from '../../flags/flags';
+import { outputOption, storeUserOptions } from '../../flags/flags';
 import { hexId, sortOrder, sortTarget, wholeNumber } from '../../flags/parsers';
 import type { KvFlags } from './kv';
 
@@ -25,7 +25,7 @@ export function registerKv(program: Command): void {
   const commands = (): typeof import('./kv') => require('./kv') as typeof import('./kv');
   const add = (usage: string, description: string): Command => {
     const command = kv.command(usage).description(description).addOption(outputOption());
-    for (const option of storeOptions()) command.addOption(option);
+    for (const option of storeUserOptions()) command.addOption(option);
     return command;
   };
   addReadOptions(add('get [key]', 'Print the value of a key.')).action(

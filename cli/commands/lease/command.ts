@@ -1,7 +1,7 @@
 /** `keelson lease …`: its commands, flags and help. */
 import type { Command } from 'commander';
 import { STORE_LIMITS } from '../../../store';
-import { outputOption, storeOptions } from '../../flags/flags';
+import { outputOption, storeUserOptions } from '../../flags/flags';
 import { hexId, wholeNumber } from '../../flags/parsers';
 import type { LeaseFlags } from './lease';
 
@@ -23,7 +23,7 @@ export function registerLease(program: Command): void {
   const commands = (): typeof import('./lease') => require('./lease') as typeof import('./lease');
   const add = (name: string, description: string): Command => {
     const command = lease.command(name).description(description).addOption(outputOption());
-    for (const option of storeOptions()) command.addOption(option);
+    for (const option of storeUserOptions()) command.addOption(option);
     return command;
   };
   add('grant', 'Grant a lease and print its ID.')

@@ -1,6 +1,6 @@
 /** `keelson member …`: its commands, flags and help. */
 import type { Command } from 'commander';
-import { outputOption, storeOptions } from '../../flags/flags';
+import { outputOption, storeUserOptions } from '../../flags/flags';
 import { address, memberName } from '../../flags/parsers';
 import type { MemberFlags } from './member';
 
@@ -25,7 +25,7 @@ export function registerMember(program: Command): void {
     const [name = '', argument] = usage.split(' ');
     const command = member.command(name).description(description).addOption(outputOption(format));
     if (argument !== undefined) command.argument(argument, 'member name', memberName);
-    for (const option of storeOptions()) command.addOption(option);
+    for (const option of storeUserOptions()) command.addOption(option);
     return command;
   };
   add('list', 'List members with role, status and replication lag.', 'table').action(

@@ -2,7 +2,7 @@
 import { Option, type Command } from 'commander';
 import { CommandError } from '../../../base/failure';
 import type { RestoreOptions } from '../../../runtime/admin/restore';
-import { outputOption, storeOptions } from '../../flags/flags';
+import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
 import { replicaCount, wholeNumber } from '../../flags/parsers';
 import type { SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
@@ -34,7 +34,7 @@ export function registerSnapshot(program: Command): void {
     .action(async (file: string, flags: SnapshotSaveFlags) =>
       online().runSnapshotSave(file, flags),
     );
-  for (const option of storeOptions()) save.addOption(option);
+  for (const option of storeUserOptions()) save.addOption(option);
   snapshot
     .command('inspect <file>')
     .description('Verify a snapshot and print its metadata.')

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson status`. */
 import type { Command } from 'commander';
-import { outputOption, storeOptions } from '../../flags/flags';
+import { outputOption, storeUserOptions } from '../../flags/flags';
 import type { StatusFlags } from './status';
 
 /** Adds `keelson status`. */
@@ -17,5 +17,5 @@ export function registerStatus(program: Command): void {
       const { runStatus } = require('./status') as typeof import('./status');
       await runStatus(flags);
     });
-  for (const option of storeOptions()) command.addOption(option);
+  for (const option of storeUserOptions()) command.addOption(option);
 }

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson transfer-leadership`. */
 import type { Command } from 'commander';
-import { outputOption, storeOptions } from '../../flags/flags';
+import { outputOption, storeUserOptions } from '../../flags/flags';
 import { memberName } from '../../flags/parsers';
 import type { TransferFlags } from './transfer';
 
@@ -24,5 +24,5 @@ export function registerTransfer(program: Command): void {
       const { runTransfer } = require('./transfer') as typeof import('./transfer');
       await runTransfer(flags);
     });
-  for (const option of storeOptions()) command.addOption(option);
+  for (const option of storeUserOptions()) command.addOption(option);
 }

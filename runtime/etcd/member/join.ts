@@ -2,7 +2,7 @@
 import { CommandError } from '../../../base/failure';
 import { isStoreError } from '../../../store';
 import type { MemberInfo } from '../../../store/membership';
-import { createKvClient } from '../../../store/wire';
+import { createKvClient, withLogin } from '../../../store/wire';
 import type { MemberFile } from '../../data-dir/member-file';
 import { CertificateReloader } from '../../pki/certificate-reloader';
 import type { ReplicaPorts } from '../../replica/ports';
@@ -58,7 +58,8 @@ async function askCluster(
   }
   const { clock, random } = context;
   const certificates = new CertificateReloader(context);
-  const { network } = new SeparatePorts(ports, { ...context, certificates });
+  const dialler = new SeparatePorts(ports, { ...context, certificates });
+  const network = withLogin(dialler.network, { isMember: true });
   certificates.close();
   const client = createKvClient({ network, endpoints, clock, random });
   try {

@@ -13,6 +13,8 @@ t.test('bad options are rejected by name', (t) => {
     [{ endpoints: ['127.0.0.1'] }, /host:port/],
     [{ endpoints }, /requires ca or insecurePlaintext/],
     [{ endpoints, ca: 'a', cert: 'b' }, /cert and key go together/],
+    [{ dataDir: 'a', user: 'eve' }, /user and password go together/],
+    [{ dataDir: 'a', user: 'eve', password: 1234 }, /"password" must be a string$/],
     [{ dataDir: 'a', requestTimeoutMs: '5s' }, /positive number/],
     ['.keelson', /expected an object of options/],
     [{ dataDir: 7 }, /"dataDir" must be a non-empty string/],

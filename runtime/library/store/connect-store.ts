@@ -20,6 +20,9 @@ export interface ConnectStoreOptions {
   readonly key?: string;
   /** The name to verify in the replicas' certificates. Default: the host that is dialled. */
   readonly peerName?: string;
+  /** With authentication enabled. Without them, the certificate's common name is the user. */
+  readonly user?: string;
+  readonly password?: string;
   /** For replicas that run without TLS. */
   readonly insecurePlaintext?: boolean;
   /** How long a request may take, failover included. Default 10 s. */
@@ -36,6 +39,8 @@ const OPTION_RULES: Record<keyof ConnectStoreOptions, LenientRule> = {
   cert: orFalsy(STRING),
   key: orFalsy(STRING),
   peerName: orFalsy(STRING),
+  user: STRING,
+  password: STRING,
   insecurePlaintext: orFalsy(BOOLEAN),
   requestTimeoutMs: {
     expected: 'a positive number',
@@ -65,11 +70,14 @@ export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
 
 function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {
   // First, because the other messages show the value, which may be a private key.
-  if (isRecord(given)) rejectPem(given);
+  if (isRecord(given)) rejectSecrets(given);
   const options = readExactFields('connectStore', given, OPTION_RULES);
   const { dataDir, endpoints, ca, cert, key } = options;
   if ((dataDir === undefined) === (endpoints === undefined)) {
     throw new TypeError('connectStore: pass either dataDir or endpoints');
+  }
+  if ((options.user === undefined) !== (options.password === undefined)) {
+    throw new TypeError('connectStore: user and password go together');
   }
   if (endpoints === undefined || options.insecurePlaintext === true) return options;
   if (ca === undefined || (cert === undefined) !== (key === undefined)) {
@@ -80,7 +88,10 @@ function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {
   return options;
 }
 
-function rejectPem(options: Readonly<Record<string, unknown>>): void {
+function rejectSecrets(options: Readonly<Record<string, unknown>>): void {
+  if (!['string', 'undefined'].includes(typeof options['password'])) {
+    throw new TypeError('connectStore: "password" must be a string');
+  }
   for (const name of ['ca', 'cert', 'key']) {
     const value = options[name];
     if (!ArrayBuffer.isView(value) && !String(value).includes('-----BEGIN')) continue;

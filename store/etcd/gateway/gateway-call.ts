@@ -82,11 +82,6 @@ export class GatewayCall implements Call<object> {
     exchange.onClose(() => this.#close());
   }
 
-  /** As in etcd, the gateway ignores certificates: a caller has a token or is anonymous. */
-  certifiedName(): undefined {
-    return undefined;
-  }
-
   /** Sets the receiver that is notified of drain and close. */
   attach(receiver: Receiver<object>): void {
     this.#receiver = receiver;

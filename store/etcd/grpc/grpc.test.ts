@@ -77,7 +77,6 @@ t.test(
       const nothing = (): void => undefined;
       const call = {
         metadata: {},
-        certifiedName: () => undefined,
         signal,
         isCongested: true,
         send: nothing,

@@ -2,6 +2,7 @@
  * Method implementations, independent of the transport, so that they serve both gRPC and the JSON
  * gateway. Every call is a bidirectional stream; unary and server-streaming calls build on that.
  */
+import type { CertifiedNames } from '../../../base/tls';
 import type { Given, Method, MethodKind } from '../proto';
 import { GrpcError, type GrpcErrorCode } from './status';
 
@@ -9,8 +10,8 @@ import { GrpcError, type GrpcErrorCode } from './status';
 export interface Call<Response> {
   /** Headers that the caller sent. */
   readonly metadata: Readonly<Record<string, string | readonly string[] | undefined>>;
-  /** The common name in the certificate of its connection; undefined without one. */
-  certifiedName(): string | undefined;
+  /** Of its connection. As in etcd, the gateway ignores certificates. */
+  readonly certificate?: CertifiedNames;
   /** Aborts when the caller disconnects or its deadline passes. */
   readonly signal: AbortSignal;
   /** Too much is buffered for the caller. A producer that can should wait for `drained`. */

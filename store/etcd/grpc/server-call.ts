@@ -1,5 +1,6 @@
 /** One call on an HTTP/2 stream: frames out, and the trailers that say how it ended. */
 import type { Clock } from '../../../base/ports/clock';
+import type { CertifiedNames } from '../../../base/tls';
 import type { Http2Headers, Http2Stream } from '../../../base/http';
 import { CallSignal } from './call-signal';
 import type { HeldBytes } from './held-bytes';
@@ -14,8 +15,7 @@ export interface ServerCallOptions {
   readonly meterCall: MeterCall | undefined;
   /** Converts an implementation's error to the status for the caller. */
   readonly toGrpcError: (error: unknown) => GrpcError;
-  /** The common name in the client's certificate. */
-  readonly certifiedName: () => string | undefined;
+  readonly certificate: CertifiedNames;
 }
 
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
@@ -46,8 +46,8 @@ export class ServerCall implements Call<object> {
     this.#options = options;
   }
 
-  certifiedName(): string | undefined {
-    return this.#options.certifiedName();
+  get certificate(): CertifiedNames {
+    return this.#options.certificate;
   }
 
   get signal(): AbortSignal {

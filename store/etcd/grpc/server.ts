@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { delay, type Clock } from '../../../base/ports/clock';
-import { certifiedNameOf } from './certified-name';
+import { certifiedNamesOf } from '../../../base/tls';
 import {
   Http2Connection,
   withMaskedAuthority,
@@ -44,7 +44,7 @@ const DISCARDING_READER: StreamReader = {
 /** Serves calls on the sockets that it is given. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #callOptions: Omit<ServerCallOptions, 'certifiedName'>;
+  readonly #callOptions: Omit<ServerCallOptions, 'certificate'>;
   readonly #implementations: ReadonlyMap<string, Implementation>;
   /** Each connection, with the callback for its close. */
   readonly #connections = new Map<Http2Connection, () => void>();
@@ -65,8 +65,7 @@ export class GrpcServer {
       return;
     }
     socket.setNoDelay(true);
-    const certifiedName = (): string | undefined => certifiedNameOf(socket);
-    const callOptions = { ...this.#callOptions, certifiedName };
+    const callOptions = { ...this.#callOptions, certificate: certifiedNamesOf(socket) };
     const connection = new Http2Connection(withMaskedAuthority(socket), {
       clock: this.#options.clock,
       onStream: (stream, headers) => this.#serve(stream, headers, callOptions),

@@ -10,7 +10,7 @@ import {
 import type { Access } from '../access';
 import { GrpcError, onUnary, type Call, type Implementation } from '../grpc';
 import { toKeyRange } from './kv-requests';
-import { Passwords } from '../passwords';
+import { Passwords } from '../../wire';
 import { Auth, PERMISSION_TYPES, type Given, type Of, type Permission } from '../proto';
 import { refusal } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';

@@ -11,10 +11,9 @@ import type { Revision, TxnKv } from '../../kv';
 import { openLocalStore } from '../../replica';
 import { withEtcd } from '../../test-support/etcd-member';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-import type { ServedStore } from '../../wire';
+import { UserStore, type ServedStore } from '../../wire';
 import { HeldMemory } from '../held-memory';
 import { KV } from '../proto';
-import { UserStore } from '../user-store';
 import { HOT_RANGE_LIMITS, HotRanges } from './hot-ranges';
 
 const RANGE = { key: utf8('r/'), rangeEnd: utf8('r0') };
@@ -46,8 +45,8 @@ async function openStore(t: Test): Promise<ServedStore> {
 
 /** Reads `r/` without a server; `mayRead` stands in for the caller's permissions. */
 function readerOf(store: ServedStore, hot: HotRanges, mayRead = () => true) {
-  const call = { metadata: {}, certifiedName: () => undefined, signal: AbortSignal.any([]) };
-  const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' }, call);
+  const call = { metadata: {}, signal: AbortSignal.any([]) };
+  const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
   user.requireReading = () => (mayRead() ? Promise.resolve() : Promise.reject(new Error('denied')));
   const source = {
     store: user,

@@ -6,7 +6,7 @@ import { onDuplex, onUnary, type Call, type Implementation, type Receiver } from
 import { Lease, type Of } from '../proto';
 import { refusal } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
-import type { UserStore } from '../user-store';
+import type { UserStore } from '../../wire';
 
 type KeepAliveRequest = Of<typeof Lease.keepAlive.request>;
 type KeepAliveResponse = Of<typeof Lease.keepAlive.response>;

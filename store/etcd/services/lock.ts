@@ -4,7 +4,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { awaitTurn, dequeue, enqueue, isQueued, type QueueEntry } from '../../lock';
 import { GrpcError } from '../grpc';
 import { toGrpcError } from '../refusals';
-import type { UserStore } from '../user-store';
+import type { UserStore } from '../../wire';
 
 /** The store and clock that acquiring a lock needs. */
 export interface TurnParts {

@@ -7,7 +7,7 @@ import { onServerStream, onUnary, type Implementation } from '../grpc';
 import { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, Maintenance, type Of } from '../proto';
 import { refusal, type Refusal } from '../refusals';
 import { ETCD_VERSION, headerOf, type ServedMember } from '../served-member';
-import type { UserStore } from '../user-store';
+import type { UserStore } from '../../wire';
 
 type AlarmRequest = Of<typeof Maintenance.alarm.request>;
 type AlarmResponse = Of<typeof Maintenance.alarm.response>;

@@ -12,7 +12,7 @@ import { GrpcError, type Call } from '../grpc';
 import type { HeldMemory } from '../held-memory';
 import type { RangeOperation } from './kv-requests';
 import { refusal } from '../refusals';
-import type { UserStore } from '../user-store';
+import type { UserStore } from '../../wire';
 
 /** Clients set no limit, but a replica must bound the memory of one response. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;

@@ -9,7 +9,7 @@ import { ProgressRounds } from './progress-rounds';
 import { Watch, type Of, type WatchCreateRequest } from '../proto';
 import { refusal, shownByGo, toGrpcError } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
-import type { UserStore } from '../user-store';
+import type { UserStore } from '../../wire';
 import { StreamWatch, type WatchResponse } from './stream-watch';
 
 type WatchRequest = Of<typeof Watch.watch.request>;

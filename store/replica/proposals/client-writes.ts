@@ -52,7 +52,7 @@ export class ClientWrites {
     if (refusal !== undefined) return Promise.reject(refusal);
     if (writeId === undefined) return proposals.submit(body, caller && { caller });
     return proposals
-      .submit(body, { writeId })
+      .submit(body, { writeId, ...(caller && { caller }) })
       .then((result) =>
         result.kind === 'repeat' ? checked(originalResult(body, result.outcome, state)) : result,
       );

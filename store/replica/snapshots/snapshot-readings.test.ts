@@ -115,9 +115,9 @@ t.test('a reader that disconnects releases the state', async (t) => {
 
 t.test('pieces are read one at a time, and only from an open snapshot', async (t) => {
   const { local } = await served('twice', 1);
-  const snapshot = new ServedSnapshot(local.kv);
+  const snapshot = new ServedSnapshot();
   t.equal(await codeOf(snapshot.read()), 'STORE_INVALID');
-  await snapshot.open({ serializable: true });
+  await snapshot.open(local.kv, { serializable: true });
   const both = [snapshot.read(), snapshot.read()];
   t.same(await Promise.all(both.map((each) => codeOf(each))), ['no failure', 'STORE_INVALID']);
   snapshot.close();

@@ -27,8 +27,12 @@ const NOT_SERVED: ReadonlySet<StoreErrorCode> = new Set([
 /** This attempt may have taken effect, and another one may succeed. */
 const UNDECIDED: ReadonlySet<StoreErrorCode> = new Set(['RAFT_LEADER_CHANGED', 'STORE_TIMEOUT']);
 
-/** These can describe the replica, and then say nothing about an earlier attempt. */
-const OF_THE_REPLICA: ReadonlySet<StoreErrorCode> = new Set(['STORE_OVERLOADED', 'STORE_CORRUPT']);
+/** These can describe the replica or the present permissions, and not an earlier attempt. */
+const OF_THE_REPLICA: ReadonlySet<StoreErrorCode> = new Set([
+  'STORE_OVERLOADED',
+  'STORE_CORRUPT',
+  'STORE_AUTH_REFUSED',
+]);
 
 /** A table so busy that it evicts each new session before its first write must not block writes. */
 const SESSIONS_PER_WRITE_MAX = 2;
@@ -121,6 +125,13 @@ export class PendingRequest {
     if (NOT_SERVED.has(error.code)) return true;
     if (UNDECIDED.has(error.code)) return this.isRepeatable;
     if (error.code === 'STORE_OVERLOADED') return this.#isInDoubt;
+    if (error.details['reason'] === 'authRevisionOld') {
+      // This is the result of the write id, so no attempt under it can be applied any more.
+      this.#isInDoubt = false;
+      this.#sessions = 0;
+      this.release();
+      return true;
+    }
     if (error.code !== 'STORE_SESSION_EXPIRED' || this.#isInDoubt) return false;
     // The only attempt that could be applied was rejected, so a new session may take the write.
     this.release();

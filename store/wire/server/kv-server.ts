@@ -1,7 +1,11 @@
 /** Serves a store on links of the protocol `kv`: any number of clients, each with many watches. */
+import type { Credentials } from '../../../base/ports/credentials';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
+import { ANONYMOUS } from '../../auth';
+import { Passwords } from '../access/passwords';
 import { PROTOCOL_VERSION, type LeaderView, type ServerBody } from '../messages';
+import { ConnectionAccess, type Authentication } from './connection-access';
 import { ANY_ORIGIN, type LinkOrigin } from './link-origin';
 import { RequestCounts, type RequestCount } from './request-counts';
 import { ServerConnection } from './server-connection';
@@ -30,6 +34,8 @@ export interface KvServerOptions {
   readonly health: LeaderHealth;
   /** Absent for a store without elections. */
   readonly elections?: Elections;
+  /** Checks passwords. Absent for a store whose every client is trusted. */
+  readonly credentials?: Credentials | undefined;
   readonly logger: Logger;
 }
 
@@ -37,6 +43,7 @@ export interface KvServerOptions {
 export class KvServer {
   readonly #options: KvServerOptions;
   readonly #connections = new Set<ServerConnection>();
+  readonly #authentication: Authentication | undefined;
   readonly #stopHealth: () => void;
   #isStopping = false;
   #isGraceOver = false;
@@ -45,6 +52,12 @@ export class KvServer {
 
   constructor(options: KvServerOptions) {
     this.#options = options;
+    const { store, credentials } = options;
+    this.#authentication = credentials && {
+      credentials,
+      passwords: new Passwords(credentials),
+      unnamed: store.as(ANONYMOUS),
+    };
     const tell = (): void => {
       const health = { kind: 'health', ...this.#health() } as const;
       for (const connection of this.#connections) connection.write(0, health);
@@ -70,6 +83,7 @@ export class KvServer {
     const connection = new ServerConnection(link, {
       store,
       origin,
+      access: new ConnectionAccess(store, origin, this.#authentication),
       hello: () => this.#hello(),
       isStopping: () => this.#isStopping,
       onGone: (gone) => {
@@ -133,6 +147,7 @@ export class KvServer {
       clusterId,
       memberId,
       hasSessions: true,
+      ...(this.#authentication && { takesLogin: true }),
       ...(elections && { electionTimeoutMs: Math.ceil(elections.timeoutMs) }),
       ...this.#health(),
     };

@@ -1,6 +1,7 @@
 /** What the port and certificate of an accepted link allow it to be. */
 import type { Link } from '../../../base/ports/network';
 import type { MemberList } from '../../membership';
+import type { CertificateRule } from '../access/identity';
 import type { ClientBody } from '../messages';
 
 /** A link on a plaintext port that peers and clients share may be either. */
@@ -8,6 +9,8 @@ export interface LinkOrigin {
   readonly mayBePeer: boolean;
   readonly mayBeClient: boolean;
   readonly scheme: 'http' | 'https';
+  /** What its certificate stands for. */
+  readonly holder?: ReturnType<CertificateRule>;
 }
 
 /** Classifies an accepted link. */
@@ -27,7 +30,7 @@ export function forScheme(list: MemberList, { scheme }: LinkOrigin): MemberList 
   return { ...list, members };
 }
 
-/** What members ask each other besides Raft: forwarded calls, how to join, and a copy of the state. */
+/** What members ask each other besides Raft: forwarded calls, how to join, and the state. */
 export function isPeerCall(body: ClientBody): boolean {
   switch (body.kind) {
     case 'keepAliveLease':
@@ -44,6 +47,7 @@ export function isPeerCall(body: ClientBody): boolean {
     case 'memberPromote':
     case 'memberRemove':
     case 'memberMove':
+    case 'logIn':
     case 'ping':
       return true;
     default:

@@ -35,21 +35,16 @@ type Answer = Extract<ServerBody, { readonly kind: 'snapshot' }>;
 
 /** The snapshot download of one connection. */
 export class ServedSnapshot {
-  readonly #source: SnapshotSource;
   #reading: SnapshotReading | undefined;
   #isBusy = false;
   #isClosed = false;
 
-  constructor(source: SnapshotSource) {
-    this.#source = source;
-  }
-
   /** Starts a download, and closes the previous one. */
-  open(request: SnapshotRequest): Promise<Answer> {
+  open(source: SnapshotSource, request: SnapshotRequest): Promise<Answer> {
     return this.#alone(async () => {
       this.#reading?.close();
       this.#reading = undefined;
-      const reading = await this.#source.openSnapshot(request);
+      const reading = await source.openSnapshot(request);
       if (this.#isClosed) reading.close();
       this.#reading = reading;
       return { kind: 'snapshot', revision: reading.revision, bytes: reading.header };

@@ -3,7 +3,6 @@
  * their responses. The order on the link guarantees that a revision's events precede both the
  * response to the write that made it and any progress notification for that revision.
  */
-import { assertNever } from '../../../base/assert';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import { txnAnswerBytes } from '../../answer-size';
 import { isStoreError, storeError, type StoreError } from '../../errors';
@@ -17,17 +16,22 @@ import { FrameCork } from '../frame-cork';
 import { callLease, type LeaseBody } from '../lease-calls';
 import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
 import { writeServerMessage } from '../codec/server-codec';
+import type { ConnectionAccess } from './connection-access';
 import { forScheme, isPeerCall, type LinkOrigin } from './link-origin';
+import { callMembership, type MemberBody } from './member-calls';
 import { ServedSnapshot } from './served-snapshot';
 import { ServerWatch, type WatchOutlet } from './server-watch';
 import { WatchOutbox, type WatchEvents } from './watch-outbox';
-import type { ServedStore } from './watch-source';
+import { WatchGuard } from './watch-guard';
+import type { ServedStore, WatchHandle, WatchSink } from './watch-source';
 import { callWrite, type WriteBody } from './write-calls';
 import { toWireFailure } from '../wire-failure';
 
 /** What a connection needs of its server. */
 export interface ServerContext {
-  readonly store: ServedStore;
+  /** For watches, which a guard authorizes. Requests get their store from `access`. */
+  readonly store: Pick<ServedStore, 'localRevision' | 'currentRevision' | 'openWatch'>;
+  readonly access: ConnectionAccess;
   readonly origin: LinkOrigin;
   /** The first message of each connection. */
   hello(): ServerBody;
@@ -48,16 +52,16 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #context: ServerContext;
   readonly #cork: FrameCork;
   readonly #watches = new Map<number, ServerWatch>();
-  readonly #snapshot: ServedSnapshot;
+  readonly #snapshot = new ServedSnapshot();
   readonly #outbox: WatchOutbox;
   #requests = 0;
+  #isFirstMessage = true;
   #isPaused = false;
   #isClosed = false;
 
   constructor(link: Link, context: ServerContext) {
     this.#link = link;
     this.#context = context;
-    this.#snapshot = new ServedSnapshot(context.store);
     this.#cork = new FrameCork(() => this.#link, { beforeFlush: () => this.#outbox.flush() });
     this.#outbox = new WatchOutbox(this.#cork.writer);
     this.write(0, context.hello());
@@ -99,7 +103,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   /** Sends the current member list. */
   tellMembers(list: MemberList): void {
-    this.write(0, this.#members(list));
+    if (this.#context.access.user?.isUser() !== false) this.write(0, this.#members(list));
   }
 
   /** Tells the client to send new requests elsewhere. */
@@ -150,6 +154,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   #receive(message: ClientMessage): void {
     const { id, body } = message;
+    const isFirst = this.#isFirstMessage;
+    this.#isFirstMessage = false;
     if (!this.#context.origin.mayBeClient && !isPeerCall(body)) {
       const error = storeError('STORE_INVALID', 'This is a peer port: connect to a client port');
       const kind = body.kind === 'watch' ? 'watchEnded' : 'failure';
@@ -157,6 +163,11 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       return;
     }
     switch (body.kind) {
+      case 'logIn':
+        // A later one would change the user of requests that were already authorized.
+        if (isFirst) this.#context.access.logIn(body);
+        else this.#link.close(1002, 'a login must be the first message');
+        return;
       case 'ping': {
         this.write(id, { kind: 'pong' });
         return;
@@ -194,9 +205,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     }
     this.#requests += 1;
     // A bug is rethrown as an unhandled rejection, which must end the process (R95).
-    void this.#call(id, body, attempt).then(
-      (answer) => this.#settle(id, body.kind, answer),
-      (error: unknown) => this.#settle(id, body.kind, expectStoreError(error)),
+    const { access } = this.#context;
+    void this.#call(id, body, access.unmasked(attempt)).then(
+      (answer) => this.#settle(id, body.kind, access.response(answer)),
+      (error: unknown) => this.#settle(id, body.kind, access.failure(expectStoreError(error))),
     );
   }
 
@@ -214,7 +226,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   #call(id: number, body: RequestBody, attempt: WriteAttempt): Promise<ServerBody> {
-    const { store } = this.#context;
+    const store = this.#context.access.storeFor(body);
     switch (body.kind) {
       case 'get':
         return store.get(body.key, this.#readOptions(body.read)).then(
@@ -244,7 +256,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
           .transferLeadership(body.targetId)
           .then((result) => ({ kind: 'transfer', result }));
       case 'openSnapshot':
-        return this.#snapshot.open(body);
+        return this.#snapshot.open(store, body);
       case 'readSnapshot':
         return this.#snapshot.read();
       case 'memberList':
@@ -252,7 +264,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'memberPromote':
       case 'memberRemove':
       case 'memberMove':
-        return this.#callMembership(body).then((list) => this.#members(list));
+        return callMembership(store.membership, body).then((list) => this.#members(list));
       case 'keepAliveLease':
       case 'leaseTimeToLive':
       case 'leaseList':
@@ -264,24 +276,6 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   #members(list: MemberList): ServerBody {
     return { kind: 'members', list: forScheme(list, this.#context.origin) };
-  }
-
-  #callMembership(body: MemberBody): Promise<MemberList> {
-    const { membership } = this.#context.store;
-    switch (body.kind) {
-      case 'memberList':
-        return membership.memberList();
-      case 'memberAdd':
-        return membership.memberAdd(body);
-      case 'memberPromote':
-        return membership.memberPromote(body.memberId);
-      case 'memberRemove':
-        return membership.memberRemove(body.memberId);
-      case 'memberMove':
-        return membership.memberMove(body.memberId, body.address);
-      default:
-        return assertNever(body);
-    }
   }
 
   #readOptions(read: WireRead): ReadOptions {
@@ -299,13 +293,21 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       this.write(id, { kind: 'watchEnded', failure });
       return;
     }
-    const { store } = this.#context;
+    const { store, access } = this.#context;
     const start = (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
     const watch = new ServerWatch(id, this, { fragments });
     this.#watches.set(id, watch);
-    // Written first: the store may offer while the watch is being opened.
-    this.write(id, { kind: 'watchStarted', startRevision: start });
-    watch.attach(store.openWatch(range, start, watch, filter));
+    const open = (sink: WatchSink): WatchHandle => {
+      // Written first: the store may offer while the watch is being opened.
+      this.write(id, { kind: 'watchStarted', startRevision: start });
+      return store.openWatch(range, start, sink, filter);
+    };
+    const onUndecided = ({ message }: StoreError): void => {
+      this.sayGoodbye();
+      watch.end(storeError('STORE_STOPPED', message));
+    };
+    const guarded = { range, startRevision: start, sink: watch, open, onUndecided };
+    watch.attach(access.user === undefined ? open(watch) : new WatchGuard(access.user, guarded));
   }
 
   #askProgress(id: number, watchIds: readonly number[]): void {
@@ -339,10 +341,6 @@ type ReadBody = Extract<
       | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'transferLeadership')
       | ('openSnapshot' | 'readSnapshot');
   }
->;
-type MemberBody = Extract<
-  ClientBody,
-  { readonly kind: 'memberList' | 'memberAdd' | 'memberPromote' | 'memberRemove' | 'memberMove' }
 >;
 type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;
 

@@ -2,7 +2,7 @@
 import type { OptimisticResult } from '../../kv';
 import type { WriteAttempt } from '../../write-id';
 import type { ClientBody, ServerBody } from '../messages';
-import type { ServedStore } from './watch-source';
+import type { RequestStore } from './connection-access';
 
 /** A request that writes, or that opens the session for writes. */
 export type WriteBody = Extract<
@@ -16,7 +16,7 @@ export type WriteBody = Extract<
 
 /** Serves one of them. */
 export function callWrite(
-  store: ServedStore,
+  store: RequestStore,
   body: WriteBody,
   attempt: WriteAttempt,
 ): Promise<ServerBody> {

@@ -2,8 +2,9 @@
  * Password hashing. A hash takes about 60 ms of CPU on the thread pool that LevelDB reads with, so
  * hashes run one at a time, from a bounded queue.
  */
-import type { Credentials } from '../../base/ports/credentials';
-import { refusal } from './refusals';
+import type { Credentials } from '../../../base/ports/credentials';
+import { authRefused } from '../../auth';
+import { storeError } from '../../errors';
 
 const WAITING_MAX = 64;
 /** A bcrypt hash with a cost that a login can afford: 15 takes two seconds. */
@@ -25,7 +26,7 @@ export class Passwords {
       return this.#inTurn(() => this.#credentials.hashPassword(password));
     }
     const hash = Buffer.from(hashed, 'base64').toString('latin1');
-    if (!HASH.test(hash)) throw refusal('badPasswordHash');
+    if (!HASH.test(hash)) throw authRefused('badPasswordHash', 'hashedPassword');
     return hash;
   }
 
@@ -35,7 +36,12 @@ export class Passwords {
   }
 
   async #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#waiting === WAITING_MAX) throw refusal('tooManyRequests');
+    if (this.#waiting === WAITING_MAX) {
+      throw storeError(
+        'STORE_OVERLOADED',
+        'Too many requests: passwords are waiting to be checked',
+      );
+    }
     this.#waiting += 1;
     const before = this.#last;
     const result = before.then(work).finally(() => (this.#waiting -= 1));

@@ -1,0 +1,30 @@
+/** Who a client is. Each protocol finds that out in its own way, and `UserStore` does the rest. */
+import type { CertifiedNames } from '../../../base/tls';
+import { ANONYMOUS, type AuthTable, type Caller } from '../../auth';
+import type { ServedStore } from '../server/watch-source';
+
+/** A user, the store's own client, or why the client's token or password is rejected. */
+export type Identified = Caller | 'trusted' | 'invalidAuthToken' | 'authFailed';
+
+/** The credentials of one call or connection. */
+export interface Identity {
+  /** The store for anonymous commands, while authentication is disabled. */
+  readonly unnamed: ServedStore;
+  /** Identifies the caller by the current table. Credentials that were valid may no longer be. */
+  identify(auth: AuthTable): Identified;
+  /** Does the slow work, if any, after which `identify` may accept the caller. */
+  verify?(): Promise<void>;
+}
+
+/** What a verified client certificate stands for: a user, full access, or nothing. */
+export type CertificateRule = (names: CertifiedNames) => { user: string } | 'trusted' | undefined;
+
+/** As in etcd, the common name is the user. */
+export const BY_COMMON_NAME: CertificateRule = ({ commonName }) =>
+  commonName === undefined ? undefined : { user: commonName };
+
+/** Identifies a client that has no token or password. */
+export function byCertificate(holder: ReturnType<CertificateRule>, auth: AuthTable): Identified {
+  if (holder === undefined) return ANONYMOUS;
+  return holder === 'trusted' ? holder : { user: holder.user, authRevision: auth.revision };
+}

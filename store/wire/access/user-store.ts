@@ -1,0 +1,365 @@
+/**
+ * The store, restricted to a caller's permissions while authentication is enabled. The etcd API and
+ * the native protocol both use it. Reads are authorized before and after, because a permission may
+ * be revoked meanwhile. Commands are authorized before they are proposed, and again at apply (S51).
+ *
+ * A lagging member may not know a user or permission yet, so it catches up before it rejects.
+ */
+import type { Alarm } from '../../alarm';
+import {
+  ANONYMOUS,
+  authRefused,
+  refusedAsAdmin,
+  rightsOf,
+  type AuthChange,
+  type AuthRefusal,
+  type AuthTable,
+  type Rights,
+} from '../../auth';
+import { mayTxn, optimisticDeleteTxn, optimisticPutTxn } from '../../command';
+import { isStoreError, type StoreError } from '../../errors';
+import type { RangeOrKey } from '../../key-range';
+import type {
+  CountResult,
+  GetResult,
+  KeyRange,
+  LeaseGrant,
+  LeaseList,
+  LeaseRenewal,
+  LeaseTimeToLive,
+  MemberStatus,
+  OptimisticResult,
+  ReadOptions,
+  Revision,
+  TransferResult,
+  Txn,
+  TxnResult,
+  WatchBatch,
+  WatchOptions,
+} from '../../kv';
+import type { Membership } from '../../membership';
+import { isReadOnly, type OnPart } from '../../mvcc';
+import type { Session, WriteAttempt } from '../../write-id';
+import type { SnapshotReading, SnapshotRequest } from '../server/served-snapshot';
+import type { LeasedAttempt, ServedStore } from '../server/watch-source';
+import type { Identity } from './identity';
+
+/** Whether a user's permissions suffice for an operation. */
+type Need = (rights: Rights) => boolean;
+type Give<T> = (store: ServedStore) => Promise<T>;
+
+/** Admits anonymous callers too. An invalid token is still rejected. */
+const anyCaller: Need = () => true;
+const anyUser: Need = () => true;
+/** Admits only users with the root role, which bypasses the check. */
+const rootAlone: Need = () => false;
+
+/** The store's operations, each authorized for one caller. */
+export class UserStore {
+  readonly #store: ServedStore;
+  readonly #identity: Identity;
+
+  constructor(store: ServedStore, identity: Identity) {
+    this.#store = store;
+    this.#identity = identity;
+  }
+
+  /** Any user may list the members, and only root may change them. */
+  get membership(): Membership {
+    const { membership } = this.#store;
+    return {
+      memberList: () => this.#read(anyUser, () => membership.memberList()),
+      memberAdd: (member) => this.requireRoot().then(() => membership.memberAdd(member)),
+      memberPromote: (id) => this.requireRoot().then(() => membership.memberPromote(id)),
+      memberRemove: (id) => this.requireRoot().then(() => membership.memberRemove(id)),
+      memberMove: (id, to) => this.requireRoot().then(() => membership.memberMove(id, to)),
+    };
+  }
+
+  get(key: Uint8Array, options?: ReadOptions): Promise<GetResult> {
+    return this.#read(reading({ key }), () => this.#store.get(key, options));
+  }
+
+  /** Parts leave before the check that follows a read, so each is authorized by itself. */
+  async list(
+    ...[range, options]: Parameters<ServedStore['list']>
+  ): ReturnType<ServedStore['list']> {
+    const need = reading(range);
+    const { onPart, ...whole } = options ?? {};
+    if (onPart === undefined) return this.#read(need, () => this.#store.list(range, whole));
+    const parts = { isWithheld: false };
+    const guarded: OnPart = (part) => {
+      parts.isWithheld ||= this.#refusedTo(need) !== undefined;
+      if (!parts.isWithheld) onPart(part);
+    };
+    const all = await this.#read(need, () =>
+      this.#store.list(range, { ...whole, onPart: guarded }),
+    );
+    return parts.isWithheld ? this.list(range, whole) : all;
+  }
+
+  count(range: KeyRange, options?: ReadOptions): Promise<CountResult> {
+    return this.#read(reading(range), () => this.#store.count(range, options));
+  }
+
+  currentRevision(): Promise<Revision> {
+    return this.#read(anyUser, () => this.#store.currentRevision());
+  }
+
+  /** Only root may exceed the quota. */
+  optimisticPut(...put: Parameters<ServedStore['optimisticPut']>): Promise<OptimisticResult> {
+    const [key, value, expected, given = {}] = put;
+    const need: Need = (rights) => mayTxn(rights, optimisticPutTxn(key, value, expected));
+    const give = (store: ServedStore): Promise<OptimisticResult> => {
+      const isDenied = given.quotaExemption && this.#refusedTo(rootAlone);
+      const options = isDenied ? { ...given, quotaExemption: undefined } : given;
+      return store.optimisticPut(key, value, expected, options);
+    };
+    return this.#command(need, give, given);
+  }
+
+  optimisticDelete(
+    key: Uint8Array,
+    expected: Revision,
+    attempt?: WriteAttempt,
+  ): Promise<OptimisticResult> {
+    const need: Need = (rights) => mayTxn(rights, optimisticDeleteTxn(key, expected));
+    return this.#command(need, (store) => store.optimisticDelete(key, expected, attempt), attempt);
+  }
+
+  txn(txn: Txn, attempt?: WriteAttempt): Promise<TxnResult> {
+    const need: Need = (rights) => mayTxn(rights, txn);
+    if (isReadOnly(txn)) return this.#read(need, () => this.#store.txn(txn));
+    return this.#command(need, (store) => store.txn(txn, attempt), attempt);
+  }
+
+  compact(revision: Revision, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }> {
+    return this.#command(rootAlone, (store) => store.compact(revision, attempt), attempt);
+  }
+
+  /** Proposed without its user, because apply would admit only root. */
+  async openSession(): Promise<Session | undefined> {
+    await this.requireUser();
+    return this.#store.openSession();
+  }
+
+  grantLease(ttlSeconds: number, options?: LeasedAttempt): Promise<LeaseGrant> {
+    return this.#command(anyUser, (store) => store.grantLease(ttlSeconds, options), options);
+  }
+
+  /** Authorized before proposing too, because renewals wait even for a revoke that will fail. */
+  async revokeLease(
+    leaseId: string,
+    attempt?: WriteAttempt,
+  ): Promise<{ readonly revision: Revision }> {
+    await this.#requireLease(leaseId);
+    return this.#command(anyUser, (store) => store.revokeLease(leaseId, attempt), attempt);
+  }
+
+  async keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
+    await this.#requireLease(leaseId);
+    return this.#store.keepAliveLease(leaseId);
+  }
+
+  async leaseTimeToLive(
+    leaseId: string,
+    options?: { readonly withKeys?: boolean },
+  ): Promise<LeaseTimeToLive> {
+    const lease = await this.#read(anyUser, () => this.#store.leaseTimeToLive(leaseId, options));
+    await this.#admit(readingAll(lease.keys));
+    return lease;
+  }
+
+  /** Requires read access to all keys attached to any lease. */
+  async leaseList(): Promise<LeaseList> {
+    const list = await this.#read(anyUser, () => this.#store.leaseList());
+    if (this.#refusedTo(rootAlone) === undefined) return list;
+    for (const leaseId of list.leaseIds) await this.leaseTimeToLive(leaseId, { withKeys: true });
+    return list;
+  }
+
+  status(): Promise<MemberStatus> {
+    return this.#read(anyUser, () => this.#store.status());
+  }
+
+  async setAlarm(alarm: Alarm, isRaised: boolean): Promise<void> {
+    await this.#command(rootAlone, (store) => store.setAlarm(alarm, isRaised));
+  }
+
+  async transferLeadership(targetId: string | undefined): Promise<TransferResult> {
+    await this.requireRoot();
+    return this.#store.transferLeadership(targetId);
+  }
+
+  async openSnapshot(request: SnapshotRequest): Promise<SnapshotReading> {
+    let opened: SnapshotReading | undefined;
+    const open = async (): Promise<SnapshotReading> =>
+      (opened = await this.#store.openSnapshot(request));
+    return this.#read(rootAlone, open).catch((error: unknown) => {
+      opened?.close();
+      throw error;
+    });
+  }
+
+  changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }> {
+    return this.#command(rootAlone, (store) => store.changeAuth(change));
+  }
+
+  /** Reads the auth table linearizably, for callers that `need` admits; by default only root. */
+  async auth(need = rootAlone): Promise<AuthTable> {
+    await this.#store.currentRevision();
+    await this.#admit(need);
+    return this.#store.auth();
+  }
+
+  /** The same for any caller, because clients that sign tokens need the auth revision. */
+  authForAll(): Promise<AuthTable> {
+    return this.auth(anyCaller);
+  }
+
+  /** Rejects every caller but root. For operations that do not go through the store. */
+  requireRoot(): Promise<void> {
+    return this.#admit(rootAlone);
+  }
+
+  /** Rejects anonymous and unknown callers. */
+  requireUser(): Promise<void> {
+    return this.#admit(anyUser);
+  }
+
+  /** Whether the caller is a user, as far as this member knows. */
+  isUser(): boolean {
+    return this.#refusedTo(anyUser) === undefined;
+  }
+
+  /** Whether the caller may read a range, as far as this member knows. */
+  mayRead(range: KeyRange): boolean {
+    return this.#refusedTo(reading(range)) === undefined;
+  }
+
+  /** Rejects a caller that may not read the range. */
+  requireReading(range: KeyRange): Promise<void> {
+    return this.#admit(reading(range));
+  }
+
+  /**
+   * For long-lived reads: returns a check that the caller may still read the range. An expired
+   * token does not fail it, but a revoked permission does.
+   */
+  lastingReader(range: KeyRange): () => boolean {
+    let known = this.#store.auth();
+    let caller = known.isEnabled ? this.#identity.identify(known) : undefined;
+    return () => {
+      const auth = this.#store.auth();
+      if (auth === known || !auth.isEnabled) return true;
+      caller ??= this.#identity.identify(auth);
+      if (caller !== 'trusted') {
+        const { user } = typeof caller === 'string' ? ANONYMOUS : caller;
+        const rights = rightsOf(auth, { user, authRevision: auth.revision });
+        if (typeof rights === 'string' || !rights.mayRead(range)) return false;
+      }
+      known = auth;
+      return true;
+    };
+  }
+
+  /** Fails with "permission denied" once the read permission is revoked. */
+  async *watch(range: KeyRange, options: WatchOptions): AsyncIterable<WatchBatch> {
+    await this.requireReading(range);
+    const mayRead = this.lastingReader(range);
+    for await (const batch of this.#store.watch(range, options)) {
+      if (!mayRead()) throw this.#error('permissionDenied');
+      yield batch;
+    }
+  }
+
+  /** Renewing or revoking a lease requires write access to all its keys. */
+  async #requireLease(leaseId: string): Promise<void> {
+    if (this.#refusedTo(rootAlone) === undefined) return;
+    const { keys } = await this.#store.leaseTimeToLive(leaseId, { withKeys: true });
+    await this.#admit((rights) => keys.every((key) => rights.mayWrite({ key })));
+  }
+
+  async #read<T>(need: Need, read: () => Promise<T>): Promise<T> {
+    if (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
+    const answer = await read();
+    if (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
+    return answer;
+  }
+
+  /** Not `async`, which would add a promise to every write, although most stores have no users. */
+  #command<T>(need: Need, give: Give<T>, attempt?: WriteAttempt): Promise<T> {
+    if (!this.#store.auth().isEnabled) return give(this.#identity.unnamed);
+    return this.#commandOfUser(need, give, attempt);
+  }
+
+  /**
+   * If users or roles change before the command is applied, it has no effect. This then authorizes
+   * the caller again and retries, whereas etcd leaves that to the client. A write with an id keeps
+   * its first result, so its client must retry under another.
+   */
+  async #commandOfUser<T>(need: Need, give: Give<T>, attempt?: WriteAttempt): Promise<T> {
+    for (;;) {
+      // Nothing is awaited between the last check and naming the caller.
+      while (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
+      try {
+        return await give(this.#named());
+      } catch (error) {
+        const isOld = isStoreError(error) && error.details['reason'] === 'authRevisionOld';
+        if (!isOld || attempt?.writeId !== undefined) throw error;
+      }
+    }
+  }
+
+  async #admit(need: Need): Promise<void> {
+    if (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
+  }
+
+  /** A password is checked first, which needs no leader. */
+  async #catchUp(need: Need): Promise<void> {
+    await this.#identity.verify?.();
+    if (this.#refusedTo(need) === undefined) return;
+    await this.#store.currentRevision();
+    await this.#identity.verify?.();
+    const refused = this.#refusedTo(need);
+    if (refused !== undefined) throw this.#error(refused);
+  }
+
+  /** Why the caller is rejected, by this member's local state. */
+  #refusedTo(need: Need): AuthRefusal | undefined {
+    const auth = this.#store.auth();
+    if (!auth.isEnabled) return undefined;
+    const caller = this.#identity.identify(auth);
+    if (caller === 'trusted') return undefined;
+    if (typeof caller === 'string') return caller;
+    if (need === anyCaller) return undefined;
+    if (need === rootAlone) return refusedAsAdmin(auth, caller);
+    const rights = rightsOf(auth, caller);
+    if (typeof rights === 'string') return rights;
+    return rights.isRoot || need(rights) ? undefined : 'permissionDenied';
+  }
+
+  #error(reason: AuthRefusal): StoreError {
+    const caller = this.#identity.identify(this.#store.auth());
+    const isNamed = typeof caller !== 'string' && caller.user !== '';
+    return authRefused(reason, isNamed ? `user "${caller.user}"` : 'the store requires a login');
+  }
+
+  /** The store that proposes commands as the caller. */
+  #named(): ServedStore {
+    const auth = this.#store.auth();
+    if (!auth.isEnabled) return this.#identity.unnamed;
+    const caller = this.#identity.identify(auth);
+    if (caller === 'trusted') return this.#store;
+    if (typeof caller === 'string') throw this.#error(caller);
+    return this.#store.as(caller);
+  }
+}
+
+function reading(range: RangeOrKey): Need {
+  return (rights) => rights.mayRead(range);
+}
+
+function readingAll(keys: readonly Uint8Array[]): Need {
+  return (rights) => keys.every((key) => rights.mayRead({ key }));
+}

@@ -1,0 +1,45 @@
+/** Makes every native connection of a network say who it is, before its first request. */
+import type { Network } from '../../../base/ports/network';
+import { readServerFrame } from '../codec/server-codec';
+import { writeClientMessage } from '../codec/client-codec';
+import { MessageBuffer } from '../../../base/protobuf';
+import type { Login } from '../messages';
+
+/** A replica of an older release gets no login, since it would close the connection. */
+export function withLogin(network: Network, login: Partial<Login>): Network {
+  const body = { kind: 'logIn', user: '', password: '', isMember: false, ...login } as const;
+  return {
+    listen: (address, accept) => network.listen(address, accept),
+    dial: (address, protocol, handler) => {
+      if (protocol !== 'kv') return network.dial(address, protocol, handler);
+      let isFirst = true;
+      const link = network.dial(address, protocol, {
+        onOpen: () => handler.onOpen?.(),
+        onFrame: (frame) => {
+          if (isFirst && takesLogin(frame)) {
+            const buffer = new MessageBuffer();
+            writeClientMessage(buffer, 0, body);
+            link.send(buffer.take());
+          }
+          isFirst = false;
+          handler.onFrame(frame);
+        },
+        onClose: (reason) => handler.onClose(reason),
+        onDrain: () => handler.onDrain?.(),
+        onStale: () => handler.onStale?.(),
+      });
+      return link;
+    },
+  };
+}
+
+function takesLogin(frame: Uint8Array): boolean {
+  try {
+    const body = readServerFrame(frame)[0]?.body;
+    return body?.kind === 'hello' && body.takesLogin === true;
+  } catch (error) {
+    // The connection reads the frame too, and reports it.
+    if (error instanceof RangeError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Decides which store serves each request of a native connection. A client gets a `UserStore`,
+ * which authorizes every call, so a request that is added later cannot be open by accident.
+ * Only the store's own client, and members for what they ask each other, get the store itself.
+ */
+import type { Credentials } from '../../../base/ports/credentials';
+import { authRefused } from '../../auth';
+import type { StoreError } from '../../errors';
+import type { LeaseClocks } from '../../kv';
+import type { WriteAttempt } from '../../write-id';
+import { byCertificate, type CertificateRule, type Identified } from '../access/identity';
+import { PasswordLogin } from '../access/password-login';
+import type { Passwords } from '../access/passwords';
+import { UserStore } from '../access/user-store';
+import type { ClientBody, Login, ServerBody } from '../messages';
+import { isPeerCall, type LinkOrigin } from './link-origin';
+import type { ServedStore } from './watch-source';
+
+/** What requests may call. */
+export type RequestStore = Pick<
+  UserStore,
+  | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'openSnapshot')
+  | ('optimisticPut' | 'optimisticDelete' | 'txn' | 'compact' | 'openSession')
+  | ('grantLease' | 'revokeLease' | 'keepAliveLease' | 'leaseTimeToLive' | 'leaseList')
+  | ('transferLeadership' | 'membership')
+> & { readonly atLeader?: LeaseClocks };
+
+/** What a server needs to authenticate its clients. */
+export interface Authentication {
+  readonly credentials: Credentials;
+  readonly passwords: Passwords;
+  readonly unnamed: ServedStore;
+}
+
+/** The identity of one connection. */
+export class ConnectionAccess {
+  readonly #store: ServedStore;
+  readonly #origin: LinkOrigin;
+  readonly #authentication: Authentication | undefined;
+  readonly #holder: ReturnType<CertificateRule>;
+  readonly #user: UserStore | undefined;
+  #login: PasswordLogin | undefined;
+  #name: string | undefined;
+  #saysMember = false;
+  #mask = { secret: '', bits: 0 };
+
+  /** Without `authentication`, every client is trusted. */
+  constructor(store: ServedStore, origin: LinkOrigin, authentication?: Authentication) {
+    this.#store = store;
+    this.#origin = origin;
+    this.#authentication = authentication;
+    this.#holder = origin.holder;
+    this.#name = typeof origin.holder === 'object' ? origin.holder.user : undefined;
+    this.#user =
+      authentication &&
+      new UserStore(store, {
+        unnamed: authentication.unnamed,
+        identify: (auth): Identified =>
+          this.#login?.identify(auth) ?? byCertificate(this.#holder, auth),
+        verify: async () => this.#login?.verify(() => store.auth()),
+      });
+  }
+
+  /** Undefined for a client with full access. */
+  get user(): UserStore | undefined {
+    return this.#holder === 'trusted' && this.#login === undefined ? undefined : this.#user;
+  }
+
+  /** Takes the first message of a connection. A password counts for more than a certificate. */
+  logIn(login: Login): void {
+    this.#saysMember = login.isMember;
+    if (login.user === '' || this.#authentication === undefined) return;
+    this.#login = new PasswordLogin(login, this.#authentication.passwords);
+    this.#name = login.user;
+  }
+
+  storeFor(body: ClientBody): RequestStore {
+    const { user } = this;
+    return user === undefined || this.#isFromPeer(body) ? this.#store : user;
+  }
+
+  /** Turns the session token that a client sends into the stored one. */
+  unmasked(attempt: WriteAttempt): WriteAttempt {
+    const { writeId, isRepeat } = attempt;
+    if (writeId === undefined || this.#name === undefined) return attempt;
+    return { writeId: { ...writeId, token: this.#masked(writeId.token) }, isRepeat };
+  }
+
+  /** The response as this client gets it. */
+  response(body: ServerBody): ServerBody {
+    if (body.kind !== 'session' || body.session === undefined) return body;
+    return { ...body, session: { ...body.session, token: this.#masked(body.session.token) } };
+  }
+
+  /** A write that authentication overtook was proposed without its user, and may be sent again. */
+  failure(error: StoreError): StoreError {
+    if (this.#name === undefined || error.details['reason'] !== 'userNameEmpty') return error;
+    return authRefused('authRevisionOld', 'authentication was enabled');
+  }
+
+  /**
+   * Binds sessions to their users without storing either: a user holds the token under a secret
+   * mask of its own, so for any other user the same write id names no session.
+   */
+  #masked(token: number): number {
+    const { isEnabled, tokenSecret: secret } = this.#store.auth();
+    if (!isEnabled || this.#name === undefined || this.#authentication === undefined) return token;
+    if (this.#mask.secret !== secret) {
+      const signature = this.#authentication.credentials.sign(`session ${this.#name}`, secret);
+      this.#mask = { secret, bits: Buffer.from(signature, 'base64url').readUInt32BE() };
+    }
+    return (token ^ this.#mask.bits) >>> 0;
+  }
+
+  /**
+   * On a shared plaintext port, members cannot prove what they are, to Raft either. Their calls are
+   * then told from those of ordinary clients by what the connection says of itself.
+   */
+  #isFromPeer(body: ClientBody): boolean {
+    const { mayBePeer, mayBeClient, scheme } = this.#origin;
+    if (!mayBePeer) return false;
+    const isMember = this.#saysMember || !mayBeClient || scheme === 'https';
+    // The rebuild of an older release may not ask for the sessions.
+    if (isMember) return isPeerCall(body) || body.kind === 'openSnapshot';
+    // Older releases do not say what they are, but only members make these calls.
+    return isPeerCall(body) && ('atLeader' in body || body.kind === 'openSnapshot');
+  }
+}

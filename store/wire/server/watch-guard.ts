@@ -1,0 +1,98 @@
+/**
+ * Stands between the store and a user's watch. The watch opens once the user may read its range,
+ * and ends at the first batch after that permission is gone. While a doubt is being settled, by a
+ * password check or by catching up with the cluster, batches wait in the store's history.
+ */
+import { isStoreError, type StoreError } from '../../errors';
+import type { KeyRange, Revision, WatchBatch } from '../../kv';
+import type { UserStore } from '../access/user-store';
+import type { WatchHandle, WatchSink } from './watch-source';
+
+/** The watch that a guard protects. */
+export interface GuardedWatch {
+  readonly range: KeyRange;
+  readonly startRevision: Revision;
+  readonly sink: WatchSink;
+  /** Opens it in the store. */
+  open(sink: WatchSink): WatchHandle;
+  /** The permission could not be checked here, so the client should try another replica. */
+  onUndecided(error: StoreError): void;
+}
+
+/** A sink to the store, and a handle to the connection. */
+export class WatchGuard implements WatchSink, WatchHandle {
+  readonly takesParts = true;
+  readonly startRevision: Revision;
+  readonly #user: UserStore;
+  readonly #watch: GuardedWatch;
+  #handle: WatchHandle | undefined;
+  /** Undefined during a check. */
+  #mayRead: (() => boolean) | undefined;
+  /** Asked for before the watch was open. */
+  #progressAt: Revision | undefined;
+  #isClosed = false;
+
+  constructor(user: UserStore, watch: GuardedWatch) {
+    this.#user = user;
+    this.#watch = watch;
+    this.startRevision = watch.startRevision;
+    if (user.mayRead(watch.range)) this.#admit();
+    else this.#check();
+  }
+
+  offer(batch: WatchBatch): boolean {
+    if (this.#mayRead === undefined) return false;
+    if (this.#mayRead()) return this.#watch.sink.offer(batch);
+    this.#check();
+    return false;
+  }
+
+  end(error: StoreError): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#watch.sink.end(error);
+  }
+
+  resume(): void {
+    this.#handle?.resume();
+  }
+
+  progressAt(revision: Revision): void {
+    if (this.#handle === undefined) this.#progressAt = revision;
+    else this.#handle.progressAt(revision);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#handle?.close();
+  }
+
+  #check(): void {
+    this.#mayRead = undefined;
+    void this.#user.requireReading(this.#watch.range).then(
+      () => {
+        if (this.#isClosed) return;
+        // The table may have changed again since the check.
+        if (this.#user.mayRead(this.#watch.range)) this.#admit();
+        else this.#check();
+      },
+      (error: unknown) => {
+        if (!isStoreError(error)) throw error;
+        if (this.#isClosed) return;
+        this.close();
+        if (error.retriable) this.#watch.onUndecided(error);
+        else this.#watch.sink.end(error);
+      },
+    );
+  }
+
+  #admit(): void {
+    this.#mayRead = this.#user.lastingReader(this.#watch.range);
+    if (this.#handle !== undefined) {
+      this.#handle.resume();
+      return;
+    }
+    this.#handle = this.#watch.open(this);
+    if (this.#progressAt !== undefined) this.#handle.progressAt(this.#progressAt);
+  }
+}
