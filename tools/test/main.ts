@@ -17,6 +17,8 @@ interface Flags {
 
 const TIMEOUT_SECONDS = 300;
 const LONG_TIMEOUT_SECONDS = 1200;
+/** The extra process uses the time in which the others wait for servers and timers. */
+const JOBS = availableParallelism() + 1;
 
 async function runTests(given: readonly string[], flags: Flags): Promise<void> {
   const isLong = flags.long === true;
@@ -43,7 +45,7 @@ new Command('npm test --')
   .argument('[path...]', 'test files or folders (default: all)')
   .option('--long', 'run at full size, and include *.long.test.ts')
   .option('--grep <pattern>', 'run only the top-level tests whose name matches')
-  .option('--jobs <n>', 'processes to run at a time', wholeNumber(1, 256), availableParallelism())
+  .option('--jobs <n>', 'processes to run at a time', wholeNumber(1, 256), JOBS)
   .action(runTests)
   .parseAsync()
   .catch((error: unknown) => {

@@ -35,7 +35,7 @@ export async function runFile(
   });
   for (const output of outputs) closeSync(output);
   // A process that is stuck in a loop cannot handle a signal.
-  const killTimer = setTimeout(() => child.kill('SIGKILL'), timeoutMs * 1.1);
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), timeoutMs * 1.1).unref();
   const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
   clearTimeout(killTimer);
 

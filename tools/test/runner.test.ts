@@ -140,6 +140,10 @@ t.test('paths select files and folders', (t) => {
   t.strictSame(select('./a/', 'a/x.test.ts'), ['a/x.test.ts']);
   t.strictSame(select('c/z.long.test.ts'), ['c/z.long.test.ts']);
   t.equal(selectTests(sources, { paths: [], isLong: true }).length, 3);
+  t.strictSame(selectTests(['a/x.test.ts', 'testing/y.test.ts'], { paths: [], isLong: false }), [
+    'testing/y.test.ts',
+    'a/x.test.ts',
+  ]);
   t.throws(() => select('c'), /only long tests/);
   t.throws(() => select('a', 'typo'), /typo is neither/);
   t.end();

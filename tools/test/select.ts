@@ -1,6 +1,9 @@
 /** Which test files a command line selects. */
 import { relative } from 'node:path';
 
+/** The slowest files are here. They start first, so that none is left running alone at the end. */
+const SLOW_FOLDERS = /^(cluster-test|testing)\//;
+
 /** A path on the command line that selects nothing. */
 export class NoTestsError extends Error {
   override readonly name = 'NoTestsError';
@@ -14,7 +17,9 @@ export function selectTests(
   sources: readonly string[],
   { paths, isLong }: { readonly paths: readonly string[]; readonly isLong: boolean },
 ): readonly string[] {
-  const tests = sources.filter((file) => file.endsWith('.test.ts'));
+  const tests = sources
+    .filter((file) => file.endsWith('.test.ts'))
+    .sort((a, b) => Number(SLOW_FOLDERS.test(b)) - Number(SLOW_FOLDERS.test(a)));
   const eligible = tests.filter((file) => isLong || !file.endsWith('.long.test.ts'));
   const selected = (paths.length === 0 ? ['.'] : paths).flatMap((given) => {
     const path = relative('.', given);
