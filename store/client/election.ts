@@ -18,12 +18,13 @@ import {
   type LockOptions,
   type Ownership,
 } from './lock';
+import { signalOf, type RequestOptions } from './options';
 import { isTransient, RETRY_DELAY_MS } from './retry';
 
 /** The leadership of a candidate that was elected. */
 export interface Leadership extends Ownership {
   /** Publishes a new value. Rejects if the leadership has ended. */
-  proclaim(value: BytesInput): Promise<void>;
+  proclaim(value: BytesInput, options?: RequestOptions): Promise<void>;
   /** Hands over to the next candidate. Idempotent. If it rejects, the leadership will expire. */
   resign(): Promise<void>;
 }
@@ -33,7 +34,7 @@ export interface Election {
   /** Waits until this candidate leads. Candidates are elected in the order of their arrival. */
   campaign(value: BytesInput, options?: LockOptions): Promise<Leadership>;
   /** The leader's key and value; undefined if there is no candidate. */
-  leader(): Promise<KeyValue<Buffer> | undefined>;
+  leader(options?: RequestOptions): Promise<KeyValue<Buffer> | undefined>;
   /**
    * Yields what `leader` would return, now and after each change, until the signal aborts or the
    * client closes. It may skip a leader that has already resigned.
@@ -49,7 +50,8 @@ export function electionOf(host: LockHost, name: Uint8Array, closed: AbortSignal
       const claim = await acquire(host, { ...request, value: toBytes('campaign', 'value', value) });
       return leadershipOf(host, claim);
     },
-    leader: async () => maybeKeyValueOf((await firstEntry(host.kv, name)).first),
+    leader: async (options) =>
+      maybeKeyValueOf((await firstEntry(host.kv.withSignal(signalOf(options)), name)).first),
     observe: (options = {}) => {
       const { signal } = readExactFields('observe', options, { signal: SIGNAL });
       return observe(host, name, closed, signal);
@@ -61,11 +63,12 @@ function leadershipOf({ kv }: LockHost, claim: Claim): Leadership {
   const { entry, lease } = claim;
   return {
     ...ownershipOf(claim),
-    proclaim: async (value) => {
+    proclaim: async (value, options) => {
       const bytes = toBytes('proclaim', 'value', value);
       lease.signal.throwIfAborted();
       // Not retried: a late first attempt could overwrite a later value.
-      if ((await setValue(kv, entry, bytes)) === undefined) throw deleted(entry);
+      const written = await setValue(kv.withSignal(signalOf(options)), entry, bytes);
+      if (written === undefined) throw deleted(entry);
     },
     resign: () => lease.revoke(),
   };

@@ -17,8 +17,8 @@ import {
   firstEntry,
   isQueued,
   type QueueEntry,
-  type QueueStore,
 } from '../lock';
+import type { AbortableKvClient } from '../wire';
 import { asBuffer } from './buffers';
 import { toBytes } from './keys';
 import type { Leases, RenewedLease } from './lease';
@@ -62,7 +62,7 @@ export interface Lock extends Ownership {
 
 /** What locks and elections need of their client. */
 export interface LockHost {
-  readonly kv: QueueStore;
+  readonly kv: AbortableKvClient;
   readonly clock: Clock;
   readonly leases: Leases;
 }

@@ -1,6 +1,7 @@
 /** The part of the client that inspects and changes the cluster's members. */
 import { allowAsCallbacks } from '../../base/arguments/callbacks';
 import { checkArgument, checkFields, isOptions, STRING } from '../../base/arguments/check-fields';
+import { abortable } from '../../base/async/abortable';
 import type { TransferResult } from '../kv';
 import type { MemberAddress, MemberList } from '../membership';
 import type { AbortableKvClient, EndpointStatus } from '../wire';
@@ -22,8 +23,12 @@ export class MemberCalls {
   }
 
   /** The status of each endpoint, in their order. */
-  async endpointStatus(timeoutMs?: number): Promise<readonly EndpointStatus[]> {
-    return this.#cluster.endpointStatus(toTimeout('endpointStatus', timeoutMs));
+  async endpointStatus(
+    timeoutMs?: number,
+    options?: RequestOptions,
+  ): Promise<readonly EndpointStatus[]> {
+    const statuses = this.#cluster.endpointStatus(toTimeout('endpointStatus', timeoutMs));
+    return abortable(statuses, signalOf(options));
   }
 
   memberList(options?: RequestOptions): Promise<MemberList> {
@@ -31,9 +36,14 @@ export class MemberCalls {
   }
 
   /** The members as the replica at `address` knows them; undefined if it is unreachable. */
-  async memberListAt(address: string, timeoutMs?: number): Promise<MemberList | undefined> {
+  async memberListAt(
+    address: string,
+    timeoutMs?: number,
+    options?: RequestOptions,
+  ): Promise<MemberList | undefined> {
     checkArgument('memberListAt', 'address', address, STRING);
-    return this.#cluster.memberListAt(address, toTimeout('memberListAt', timeoutMs));
+    const list = this.#cluster.memberListAt(address, toTimeout('memberListAt', timeoutMs));
+    return abortable(list, signalOf(options));
   }
 
   /** Adds a learner. */

@@ -17,7 +17,8 @@ function withStore(name: string, run: (t: Test, store: StoreClient) => Promise<v
 const reason = new Error('no longer wanted');
 
 withStore('an aborted signal rejects every request, and nothing is sent', async (t, store) => {
-  const { leaseId } = await store.grantLease(60);
+  const leadership = await store.election('election').campaign('old');
+  const { leaseId } = leadership;
   const { revision } = await store.put('key', 'old', { leaseId });
   const options = { signal: AbortSignal.abort(reason) };
   const requests = [
@@ -46,6 +47,10 @@ withStore('an aborted signal rejects every request, and nothing is sent', async 
     store.memberMove(leaseId, 'b:1', options),
     store.memberRemove(leaseId, options),
     store.transferLeadership(undefined, options),
+    store.endpointStatus(undefined, options),
+    store.memberListAt('a', undefined, options),
+    store.election('election').leader(options),
+    leadership.proclaim('new', options),
   ];
   for (const [i, outcome] of (await Promise.allSettled(requests)).entries()) {
     t.equal(outcome.status === 'rejected' && outcome.reason, reason, `request ${i}`);
@@ -64,6 +69,10 @@ withStore('an aborted write is dropped if it waits, and unknown once sent', asyn
   t.equal(await put('before the connection'), reason);
   await store.put('connected', '');
   t.match(await put('sent'), { code: 'STORE_TIMEOUT', outcome: 'unknown', cause: reason });
+  const controller = new AbortController();
+  const removal = store.memberRemove('0000000000000001', { signal: controller.signal });
+  controller.abort(reason);
+  await t.rejects(removal, { code: 'STORE_TIMEOUT', outcome: 'unknown' });
   await store.put('later', '');
   t.equal((await store.get('before the connection')).keyValue, undefined);
 });
@@ -129,4 +138,16 @@ withStore('code for untyped results still compiles', async (t, store) => {
   t.equal(literal.results.filter(({ kind }) => kind === 'deleteRange').length, 0);
   const [first] = literal.results;
   t.equal(first.kind === 'range' ? first.count : 'other', 'other');
+});
+
+withStore('a variable takes the results of different transactions', async (t, store) => {
+  let result = await store.txn({ success: [{ kind: 'put', key: 'a', value: '' }] });
+  t.equal(result.results[0].previous, undefined);
+  result = await store.txn({ success: [{ kind: 'range', key: 'a' }] });
+  t.equal(result.results[0].kind === 'range' && result.results[0].count, 1);
+  result = await store.txn({ compare: [{ key: 'a', version: 0 }] });
+  t.equal(result.succeeded, false);
+
+  const [counted] = await Promise.all([store.txn({ success: [{ kind: 'range', key: 'a' }] })]);
+  t.equal(counted.results[0].count, 1);
 });

@@ -172,15 +172,19 @@ export class StoreClient extends MemberCalls implements KvClient {
     return optimisticResultOf(result);
   }
 
-  /** Runs a transaction atomically. Each result has the type that belongs to its operation. */
-  txn<Success extends Kinds = []>(
+  /**
+   * Runs a transaction atomically. Each result has the type that belongs to its operation. `Result`
+   * lets a variable that holds the result of one transaction take that of another.
+   */
+  txn<Success extends Kinds = [], Result extends TxnResult<Buffer> = PlainResult<Success>>(
     txn: PlainTxn<Success>,
     options?: RequestOptions,
-  ): Promise<PlainResult<Success>>;
-  txn<Success extends Kinds = [], Failure extends Kinds = []>(
-    txn: TxnOfKinds<Success, Failure>,
-    options?: RequestOptions,
-  ): Promise<BranchedResult<Success, Failure>>;
+  ): Promise<Result>;
+  txn<
+    Success extends Kinds = [],
+    Failure extends Kinds = [],
+    Result extends TxnResult<Buffer> = BranchedResult<Success, Failure>,
+  >(txn: TxnOfKinds<Success, Failure>, options?: RequestOptions): Promise<Result>;
   txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>>;
   async txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>> {
     return txnResultOf(await this.#kvFor(options).txn(toTxn('txn', txn)));

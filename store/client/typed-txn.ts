@@ -15,9 +15,13 @@ type Operations<Branch extends Kinds> =
   | readonly [...{ [I in keyof Branch]: OperationInput & { readonly kind: Branch[I] } }]
   | readonly OperationInput[];
 
-/** Open-ended, so that code that handles every kind, or reads any index, compiles too. */
+/** The fields of this kind. `kind` itself stays open, so code that tests for any kind compiles. */
+type Result<Kind> = AnyResult & FieldsOf<Extract<AnyResult, { readonly kind: Kind }>>;
+type FieldsOf<Each> = Each extends unknown ? Omit<Each, 'kind'> : never;
+
+/** Open-ended, so that code that reads any index compiles too. */
 type Results<Branch extends Kinds> = readonly [
-  ...{ [I in keyof Branch]: Extract<AnyResult, { readonly kind: Branch[I] }> },
+  ...{ [I in keyof Branch]: Result<Branch[I]> },
   ...AnyResult[],
 ];
 

@@ -34,6 +34,14 @@ const OF_THE_REPLICA: ReadonlySet<StoreErrorCode> = new Set([
   'STORE_AUTH_REFUSED',
 ]);
 
+/** These are repeated like reads, but have an outcome like writes. */
+const MEMBER_CHANGES: ReadonlySet<ClientBody['kind']> = new Set([
+  'memberAdd',
+  'memberPromote',
+  'memberRemove',
+  'memberMove',
+]);
+
 /** A table so busy that it evicts each new session before its first write must not block writes. */
 const SESSIONS_PER_WRITE_MAX = 2;
 
@@ -64,6 +72,7 @@ export class PendingRequest {
   /** What the last attempt failed with. */
   lastError: StoreError | undefined;
   #isInDoubt = false;
+  #mayHaveArrived = false;
   #session: OpenSession | undefined;
   #sequence = 0;
   #sessions = 0;
@@ -115,6 +124,7 @@ export class PendingRequest {
   abandon(mayTakeEffect: boolean): void {
     this.connection = undefined;
     this.isSent = false;
+    this.#mayHaveArrived ||= mayTakeEffect;
     if (mayTakeEffect && this.start.kind !== 'read') this.#isInDoubt = true;
   }
 
@@ -164,8 +174,11 @@ export class PendingRequest {
   abort(reason: unknown): void {
     this.abandon(this.connection !== undefined);
     const message = `Outcome of ${this.start.body.kind} unknown: it was aborted after it was sent`;
+    const isUnknown = MEMBER_CHANGES.has(this.start.body.kind)
+      ? this.#mayHaveArrived
+      : this.#isInDoubt;
     this.#end(
-      this.#isInDoubt ? storeError('STORE_TIMEOUT', message, { cause: reason }) : (reason as Error),
+      isUnknown ? storeError('STORE_TIMEOUT', message, { cause: reason }) : (reason as Error),
     );
   }
 
