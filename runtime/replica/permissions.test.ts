@@ -1,9 +1,11 @@
 /** Users and roles are one boundary, for the etcd API and the native protocol alike. */
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { RealClock } from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
 import type { Revision } from '../../store';
 import type { StoreClient } from '../../store/client';
 import {
@@ -21,7 +23,7 @@ import { openRemoteSnapshot } from '../../store/wire';
 import { openStoreAccess } from '../client/store-access';
 import type { ConnectStoreOptions } from '../library/store/connect-store';
 import { STORE_CLIENT } from '../pki/pki';
-import { connectStore } from '../store-entry';
+import { connectStore, openStore } from '../store-entry';
 import {
   CLUSTER_ID,
   etcdCaller,
@@ -294,3 +296,37 @@ t.test('open connections follow changes of users, and a login survives failover'
   };
   await t.rejects(drain(), refused('permissionDenied'));
 });
+
+for (const hasTls of [true, false]) {
+  t.test(`members of openStore restrict only other programs, with TLS: ${hasTls}`, async (t) => {
+    const [dataDir, cluster] = [join(directory, `opened-${hasTls}`), `peer.${CLUSTER_ID}`];
+    const issue = await newAuthority(directory, `opened-${hasTls}`);
+    const planned = await planMembers(2);
+    const members = Object.fromEntries(planned.map(({ name, address }) => [name, address]));
+    const files = await issue('member', { dnsNames: ['m0', 'm1', cluster, 'localhost'] });
+    const plain = { insecurePlaintext: true };
+    const sole = { name: 'm0', dataDir, members: planned.slice(0, 1) };
+    const replica = await startMember(t, { ...sole, ...(hasTls ? files : plain) });
+    const admin = etcdCaller(t, members['m0'] ?? '', hasTls ? files : undefined);
+    await addUsers(admin);
+    await admin.ask(Auth.authEnable, {});
+    admin.close();
+    await replica.close();
+
+    const read = (name: keyof typeof files) => readFileSync(files[name]);
+    const tls = hasTls ? { ca: read('ca'), cert: read('cert'), key: read('key') } : undefined;
+    const common = { members, cluster, tls, logger: nullLogger };
+    await using first = await openStore({ ...common, directory: join(dataDir, 'm0'), id: 'm0' });
+    const joining = { ...common, directory: join(dataDir, 'm1'), id: 'm1', join: true };
+    await using second = await openStore(joining);
+    await first.put(secret, '');
+    await second.keepAliveLease((await second.lock('lock')).leaseId);
+
+    const asEve = hasTls ? await issue('eve') : { ...plain, user: 'eve', password: 'eve' };
+    for (const address of Object.values(members)) {
+      const eve = connect(t, { endpoints: [address], ...asEve });
+      const calls = [eve.put(key, ''), eve.get(secret), eve.memberRemove(NO_MEMBER)];
+      t.same(await Promise.all(calls.map(verdictOf)), ['allowed', 'denied', 'denied']);
+    }
+  });
+}

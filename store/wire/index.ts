@@ -8,7 +8,12 @@ export {
 export { Passwords } from './access/passwords';
 export { UserStore } from './access/user-store';
 export { withLogin } from './client/with-login';
-export { createKvClient, type AbortableKvClient, type KvClient } from './client/kv-client';
+export {
+  createKvClient,
+  type AbortableKvClient,
+  type KvClient,
+  type KvClientOptions,
+} from './client/kv-client';
 export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, type LinkOrigin, type OriginOf } from './server/link-origin';

@@ -24,8 +24,6 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   readonly members?: Readonly<Record<string, string>> | undefined;
   /** The cluster's name, and with TLS a DNS name of every certificate. Default `store`. */
   readonly cluster?: string | undefined;
-  /** Of a cluster that `keelson snapshot restore` made. By default it follows from `cluster`. */
-  readonly clusterId?: string | undefined;
   /** Adds this member to the running cluster of the other `members`, and waits until it votes. */
   readonly join?: boolean | undefined;
   /** Cancels the opening. It has no effect afterwards. */

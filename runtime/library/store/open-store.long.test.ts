@@ -9,7 +9,6 @@ import { createAuthority, issueCertificate } from '../../../base/node';
 import { builtPath, packageRoot } from '../../../base/node/package-info';
 import { kvConformance } from '../../../store/kv-conformance';
 import { connectStore, openStore } from '../../store-entry';
-import { readMemberFile } from '../../data-dir/member-file';
 import type { DurableOptions } from './open-options';
 import { freeMembers, memberOptions } from './test-support';
 
@@ -159,7 +158,6 @@ t.test('over TLS, a member joins, and a snapshot is saved, restored and opened',
   await keelson('snapshot', 'save', snapshot, `--endpoints=${b}`, '--peer-name=store', ...flags);
   await keelson('snapshot', 'restore', snapshot, `--data-dir=${root}/restored`, '--replicas=1');
   const directory = join(root, 'restored', 'replica-1');
-  const { clusterId } = readMemberFile(directory) as { clusterId: string };
-  await using restored = await openStore({ directory, id: 'replica-1', clusterId });
+  await using restored = await openStore({ directory });
   t.equal((await restored.get('key')).keyValue?.value.toString(), 'saved');
 });

@@ -68,11 +68,15 @@ t.test('bad options are rejected by name', async (t) => {
   const cases = [
     ['data', /expected an object of options/],
     [{ dir: directory }, /unknown option "dir"/],
-    [{ directory: undefined }, /"directory" must be a non-empty string/],
-    [{ id: 'a', members }, /"directory" must be/],
+    [
+      { directory: undefined },
+      /"directory" is undefined, .* unset .* in memory.* leave the option/,
+    ],
+    [Object.create({ directory: 7 }) as object, /"directory" must be a non-empty string/],
+    [{ id: 'a', members }, /"id" requires "directory"/],
     [{ historyKeptMs: '5m' }, /"historyKeptMs" must be a positive number/],
     [{ directory, id: 'a' }, /"id" requires "members"/],
-    [{ directory, members: undefined }, /"members" must be/],
+    [{ directory, members: undefined }, /"members" is undefined, .* unset .* no other process/],
     [{ directory, members }, /"id" must be/],
     [{ directory, id: 'b', members }, /must include the id "b"/],
     [{ directory, id: 'a', members, join: true }, /must name a member to join/],
@@ -152,13 +156,11 @@ t.test('three members share a store, and one that lost its disk is replaced', as
 
   await c.lock('lock');
   t.equal(await a.tryLock('lock'), undefined);
-  const { memberId, clusterId } = await c.status();
+  const { memberId } = await c.status();
   await c.close();
   t.ok(await a.tryLock('lock'));
   const { directory } = memberOptions(root, 'c', members);
-  await t.rejects(openStore({ directory, id: 'c', clusterId }), /belongs to a cluster/);
-  const renamed = { ...memberOptions(root, 'c', members), cluster: 'other' };
-  await t.rejects(openStore(renamed), /belongs to c of cluster/);
+  await t.rejects(openStore({ directory }), /belongs to a cluster/);
 
   rmSync(directory, { recursive: true });
   await t.rejects(open('c'), /The cluster rejects c, because .* is empty or an old copy/);
@@ -184,6 +186,35 @@ t.test('three members share a store, and one that lost its disk is replaced', as
   await watchFails;
   await t.rejects(stale.put('key', ''), removed);
   t.match(lock.signal.reason, removed);
+});
+
+t.test('a longer list of members founds no second cluster, and needs a join', async (t) => {
+  const [root, members] = [t.testdir(), await freeMembers('a', 'b', 'c')];
+  const [a, b] = [memberOptions(root, 'a', members), memberOptions(root, 'b', members)];
+  await using sole = await openStore({ ...a, members: { a: members['a'] ?? '' } });
+  await sole.put('key', 'kept');
+  const different = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /belong to different clusters/ };
+  await t.rejects(openStore(b), different);
+  await sole.close();
+
+  await using founder = await openStore(b);
+  await t.rejects(openStore(a), different);
+  await founder.close();
+
+  rmSync(b.directory, { recursive: true });
+  const signal = AbortSignal.timeout(50);
+  await t.rejects(openStore({ ...b, join: true, signal }), { name: 'TimeoutError' });
+  const [first, second] = await Promise.all([openStore(a), openStore({ ...b, join: true })]);
+  t.equal(await valueOf(second, 'key'), 'kept');
+  await Promise.all([first.close(), second.close()]);
+});
+
+t.test('an opening that is aborted leaves the directory free', async (t) => {
+  const [directory, controller] = [t.testdir(), new AbortController()];
+  process.once('worker', () => controller.abort());
+  await t.rejects(openStore({ directory, signal: controller.signal }), { name: 'AbortError' });
+  await using store = await openStore({ directory });
+  t.equal(await valueOf(store, 'key'), undefined);
 });
 
 t.test('a program exits after close, as CommonJS or as a module', async (t) => {

@@ -12,7 +12,8 @@ import type { OpenedStore } from './opened-store';
  */
 export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedStore> {
   // Even an undefined `directory`, as from a variable that is not set, must not mean memory.
-  if (isOptions(options) && Object.keys(options).every((name) => name in COMMON_RULES)) {
+  const hasNoDirectory = isOptions(options) && !('directory' in options);
+  if (hasNoDirectory && Object.keys(options).every((name) => name in COMMON_RULES)) {
     return (require('./open-in-memory') as typeof InMemory).openInMemory(options);
   }
   return (require('./member/open-member') as typeof Member).openMember(options as DurableOptions);

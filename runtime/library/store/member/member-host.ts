@@ -5,6 +5,7 @@ import { CommandError } from '../../../../base/failure';
 import {
   openFilesLimit,
   RealClock,
+  realCredentials,
   RealDisk,
   systemCode,
   systemRandom,
@@ -23,7 +24,7 @@ import { ClusterLog } from '../../../replica/cluster-log';
 import { observeCluster } from '../../../replica/observe-cluster';
 import { startService, type Defer, type RunningService } from '../../../service';
 import { MemberNetwork } from './member-network';
-import { peerNetworkOf, type MemberPlan } from './plan';
+import type { MemberPlan } from './plan';
 
 /** An error as data, since a copy between threads loses the class and the code. */
 export interface Failure {
@@ -71,10 +72,11 @@ export class MemberHost {
     const { directory: root, config } = plan;
     const [clock, logger] = [this.#clock, this.#logger];
     const disk = await takeDirectory(plan, defer);
-    const network = (this.#network = new MemberNetwork(peerNetworkOf(plan)));
+    const network = (this.#network = new MemberNetwork(plan));
     const engines = new LevelHome({ disk, root, openFilesLimit: openFilesLimit() });
     const { random } = systemRandom();
-    const replica = await Replica.open({ config, clock, random, disk, network, engines, logger });
+    const access = { network, originOf: network.originOf, credentials: realCredentials() };
+    const replica = await Replica.open({ config, clock, random, disk, engines, logger, ...access });
     defer(() => replica.close());
     await this.#checkMembers(plan, replica);
     const log = new ClusterLog(logger, config.peers);
@@ -88,6 +90,13 @@ export class MemberHost {
     });
     const ended = Promise.race([replica.run(), rejected]);
     await Promise.race([ended, network.contacted(), delay(clock, CONTACT_MS)]);
+    if (network.stranger !== undefined) {
+      throw new CommandError(
+        `${root} and the member at ${network.stranger} belong to different clusters. All ` +
+          'founders need the same "members" and "cluster". A member that is added later needs ' +
+          'an empty directory and "join: true".',
+      );
+    }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
   }
 

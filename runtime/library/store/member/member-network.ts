@@ -5,7 +5,6 @@
  */
 import type { MessagePort } from 'node:worker_threads';
 import { acceptPort } from '../../../../base/node/port-link';
-import { unusableLink } from '../../../../base/node/unusable-link';
 import type {
   Acceptor,
   Link,
@@ -15,6 +14,8 @@ import type {
   Protocol,
 } from '../../../../base/ports/network';
 import { CLOSE_CODES } from '../../../../raft/transport/hello';
+import { ANY_ORIGIN, BY_COMMON_NAME, type OriginOf } from '../../../../store/wire';
+import { peerNetworkOf, type MemberPlan } from './plan';
 
 const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, CLOSE_CODES.oldIncarnation];
 
@@ -22,25 +23,39 @@ const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, CLOSE_CODES.oldIn
 export class MemberNetwork implements Network {
   /** Resolves with the peer's message. */
   readonly rejected: Promise<string>;
-  readonly #peers: Network | undefined;
+  /** The address of a peer that has answered as a member of another cluster. */
+  stranger: string | undefined;
+  readonly #peers: Network;
+  /** With TLS, the name that only members' certificates have. */
+  readonly #peerName: string | undefined;
+  readonly #ownLinks = new WeakSet<Link>();
   /** By address. Each resolves once the first dial was answered or has failed. */
   readonly #contacts = new Map<string, Promise<void>>();
   #reject: (message: string) => void = () => undefined;
   #accept: Acceptor | undefined;
 
-  constructor(peers: Network | undefined) {
-    this.#peers = peers;
+  constructor({ network }: MemberPlan) {
+    this.#peers = peerNetworkOf(network);
+    this.#peerName = network?.tls && network.cluster;
     this.rejected = new Promise((resolve) => (this.#reject = resolve));
   }
 
+  /** The program owns the directory, so it has full access. All others are subject to roles. */
+  readonly originOf: OriginOf = (link) => {
+    if (this.#ownLinks.has(link)) return { ...ANY_ORIGIN, holder: 'trusted' };
+    if (this.#peerName === undefined) return ANY_ORIGIN;
+    const { commonName, peerNames: dnsNames } = link;
+    const holder = BY_COMMON_NAME({ commonName, dnsNames });
+    const mayBePeer = dnsNames.some((name) => name.toLowerCase() === this.#peerName);
+    return { holder, mayBePeer, mayBeClient: true, scheme: 'https' };
+  };
+
   listen(address: string, accept: Acceptor): Promise<Listener> {
     this.#accept = accept;
-    const none = { address, close: () => Promise.resolve() };
-    return this.#peers?.listen(address, accept) ?? Promise.resolve(none);
+    return this.#peers.listen(address, accept);
   }
 
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {
-    if (this.#peers === undefined) return unusableLink(address, handler, 'no "members" were given');
     if (protocol !== 'raft') return this.#peers.dial(address, protocol, handler);
     let contacted: () => void = () => undefined;
     const contact = new Promise<void>((resolve) => (contacted = resolve));
@@ -56,6 +71,7 @@ export class MemberNetwork implements Network {
       },
       onClose: (reason) => {
         if (!hasHello && LOG_REJECTED.includes(reason.code)) this.#reject(reason.message);
+        if (reason.code === CLOSE_CODES.cluster) this.stranger = address;
         contacted();
         handler.onClose(reason);
       },
@@ -69,6 +85,9 @@ export class MemberNetwork implements Network {
 
   /** Takes a link of the member's own program. */
   connect(port: MessagePort): void {
-    acceptPort(port, (link) => this.#accept?.(link, 'kv'));
+    acceptPort(port, (link) => {
+      this.#ownLinks.add(link);
+      return this.#accept?.(link, 'kv');
+    });
   }
 }

@@ -8,34 +8,31 @@ import { libraryLogger } from '../../../../base/node/library-logger';
 import { builtPath } from '../../../../base/node/package-info';
 import { dialPort } from '../../../../base/node/port-link';
 import { CallThread } from '../../../../base/node/thread/call-thread';
-import { unusableLink } from '../../../../base/node/unusable-link';
-import { delay, type Clock } from '../../../../base/ports/clock';
 import type { LogFields } from '../../../../base/ports/logger';
 import type { Network } from '../../../../base/ports/network';
-import { isStoreError } from '../../../../store';
-import type { ReplicaConfig } from '../../../../store/replica';
-import { createKvClient } from '../../../../store/wire';
+import { createKvClient, withLogin } from '../../../../store/wire';
 import { adaptLogger } from '../../raft/adapt-logger';
 import type { RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
+import { askClusterId, join } from './join';
 import type { Failure, MemberHost } from './member-host';
-import { peerNetworkOf, planMember } from './plan';
-
-const JOIN_RETRY_MS = 100;
+import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 
 /** Starts the member. If that fails, its thread has ended and its directory is free. */
 export async function openMember(options: DurableOptions): Promise<OpenedStore> {
-  const plan = planMember(options);
-  const { config } = plan;
+  checkOptions(options);
   const { signal, requestTimeoutMs } = options;
-  const peers = peerNetworkOf(plan);
+  const peers = withLogin(peerNetworkOf(peerOptionsOf(options)), { isMember: true });
   signal?.throwIfAborted();
+  const clock = new RealClock();
+  const sink = options.logger ?? libraryLogger('keelson/store', clock);
+  const common = { network: peers, clock, random: systemRandom().random, requestTimeoutMs };
+  const plan = await planMember(options, () => askClusterId(options, common, sink));
+  const { config } = plan;
   // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
   require('level');
-  const clock = new RealClock();
   const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
-  const sink = options.logger ?? libraryLogger('keelson/store', clock);
   const logger = adaptLogger(sink, names, { member: config.name });
   const thread = new CallThread<MemberHost>(
     builtPath('runtime/library/store/member/worker.ts'),
@@ -45,25 +42,19 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
     },
   );
   const exit = (): Promise<void> => thread.exit();
-  const abandon = (): void => void exit();
-  signal?.addEventListener('abort', abandon);
   const refusal = await errorOf(thread.call('open', plan));
-  signal?.removeEventListener('abort', abandon);
-  if (refusal !== undefined || signal?.aborted === true) {
+  if (refusal !== undefined) {
     await exit();
-    signal?.throwIfAborted();
-    throw refusal as Error;
+    throw refusal;
   }
 
   const network: Network = {
+    listen: () => Promise.reject(new Error('A client does not listen')),
     dial: (address, protocol, handler) =>
       address === config.address
         ? dialPort((port) => void thread.call('connect', port).catch(() => port.close()), handler)
-        : (peers?.dial(address, protocol, handler) ??
-          unusableLink(address, handler, 'no "members" were given')),
-    listen: () => Promise.reject(new Error('A client does not listen')),
+        : peers.dial(address, protocol, handler),
   };
-  const common = { network, clock, random: systemRandom().random, requestTimeoutMs };
   const endpoints = config.peers.map(({ address }) => address);
   let hasEnded = false;
   const failed = new Promise((resolve) => {
@@ -76,41 +67,24 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   });
   const store = new OpenedStore({
     clock,
-    kv: createKvClient({ ...common, endpoints: [config.address] }),
-    cluster: createKvClient({ ...common, endpoints, followsMembers: peers !== undefined }),
+    kv: createKvClient({ ...common, network, endpoints: [config.address] }),
+    cluster: createKvClient({
+      ...common,
+      network,
+      endpoints,
+      followsMembers: 'members' in options,
+    }),
     failed,
     stop: () => (hasEnded ? exit() : thread.call('close').finally(exit)),
   });
   try {
+    // Not earlier: to the next start, a thread that was ended midway would look like a crash.
+    signal?.throwIfAborted();
     if (config.isJoining === true) await join(store, config, clock, signal);
     return store;
   } catch (error) {
     await store.close();
     throw error;
-  }
-}
-
-/** Each step can be repeated, so an interrupted join continues at the next start. */
-async function join(
-  store: OpenedStore,
-  { memberId, name, address }: ReplicaConfig,
-  clock: Clock,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const options = signal && { signal };
-  const { members } = await store.memberList(options);
-  if (members.some((each) => each.memberId === memberId && each.role === 'voter')) return;
-  for (;;) {
-    try {
-      await store.memberAdd({ memberId, name, address }, options);
-      await store.ready(options);
-      await store.memberPromote(memberId, options);
-      return;
-    } catch (error) {
-      if (!isStoreError(error)) throw error;
-      if (!error.retriable && error.details['reason'] !== 'notCaughtUp') throw error;
-    }
-    await delay(clock, JOIN_RETRY_MS);
   }
 }
 

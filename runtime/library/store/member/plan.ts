@@ -4,15 +4,16 @@ import {
   BOOLEAN,
   checkArgument,
   checkFields,
-  required,
   SIGNAL,
   STRING,
   type Rule,
 } from '../../../../base/arguments/check-fields';
+import { unusableLink } from '../../../../base/node/unusable-link';
 import type { Network } from '../../../../base/ports/network';
 import { RAFT_PROFILES } from '../../../../raft';
 import type { ReplicaConfig } from '../../../../store/replica';
 import { memberIdOf } from '../../../data-dir/data-directory';
+import { readMemberFile } from '../../../data-dir/member-file';
 import { NAME, NETWORK_RULES, openNetwork, type NetworkOptions } from '../../raft/create-network';
 import { checkMembers, MEMBER_RULES } from '../../raft/options';
 import { COMMON_RULES, historyKeptMsOf, POSITIVE, type DurableOptions } from '../open-options';
@@ -22,8 +23,10 @@ export interface MemberPlan {
   readonly directory: string;
   readonly config: ReplicaConfig;
   /** Undefined for a store without `members`, which opens no socket. */
-  readonly network: NetworkOptions | undefined;
+  readonly network: PeerOptions | undefined;
 }
+
+type PeerOptions = NetworkOptions & { readonly id: string };
 
 const CALLER = 'openStore';
 
@@ -32,16 +35,18 @@ const DEFAULT_CLUSTER = 'store';
 const SOLE_ID = 'local';
 const SOLE_ADDRESS = 'localhost:0';
 
+/** An unset variable must not lose the data, or give each copy of a service its own locks. */
+const IF_LEFT_OUT = {
+  directory: 'a store in memory, which keeps nothing',
+  members: 'a store that no other process shares',
+};
+
 const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
-  directory: required(STRING),
+  directory: STRING,
   id: NAME,
   members: { ...MEMBER_RULES.members, isRequired: false },
   join: BOOLEAN,
   ...NETWORK_RULES,
-  clusterId: {
-    expected: 'a string of 16 hex digits',
-    accepts: (value) => typeof value === 'string' && /^[0-9a-f]{16}$/.test(value),
-  },
   ...COMMON_RULES,
   signal: SIGNAL,
   profile: MEMBER_RULES.profile,
@@ -50,26 +55,36 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   logger: MEMBER_RULES.logger,
 };
 
-/** Throws a `TypeError` that names the first wrong option. */
-export function planMember(options: DurableOptions): MemberPlan {
-  checkOptions(options);
-  const { id = SOLE_ID, cluster = DEFAULT_CLUSTER, members, quotaBytes } = options;
-  const { clusterId = memberIdOf('store', cluster), tls, insecurePlaintext, listen } = options;
-  const peerOf = (name: string, address = SOLE_ADDRESS): ReplicaConfig['peers'][number] => ({
-    memberId: memberIdOf(clusterId, name),
-    name,
-    address,
-  });
+/**
+ * The cluster's id is in the directory, or else a joining member asks for it. A new cluster derives
+ * it from its founders, so that members that were founded with different lists never mix their logs.
+ */
+export async function planMember(
+  options: DurableOptions,
+  askClusterId: () => Promise<string>,
+): Promise<MemberPlan> {
+  const { cluster = DEFAULT_CLUSTER, members, quotaBytes, join = false } = options;
+  const directory = resolve(options.directory);
+  const found = readMemberFile(directory);
+  const stored = typeof found === 'object' ? found : undefined;
+  const id = options.id ?? stored?.name ?? SOLE_ID;
   // Founders need the same order everywhere.
   const names = members === undefined ? [id] : Object.keys(members).sort();
+  const clusterId =
+    stored?.clusterId ?? (join ? await askClusterId() : memberIdOf(cluster, names.join()));
+  const peerOf = (name: string): ReplicaConfig['peers'][number] => ({
+    memberId: memberIdOf(clusterId, name),
+    name,
+    address: members?.[name] ?? SOLE_ADDRESS,
+  });
   return {
-    directory: resolve(options.directory),
+    directory,
     config: {
       clusterId,
-      ...peerOf(id, members?.[id]),
-      peers: names.map((name) => peerOf(name, members?.[name])),
-      isJoining: options.join === true,
-      isMutuallyAuthenticated: tls !== undefined,
+      ...peerOf(id),
+      peers: names.map(peerOf),
+      isJoining: join,
+      isMutuallyAuthenticated: options.tls !== undefined,
       raft: RAFT_PROFILES[options.profile ?? 'default'],
       historyKeptMs: historyKeptMsOf(options),
       // Progress keeps an idle watch within the history.
@@ -77,28 +92,47 @@ export function planMember(options: DurableOptions): MemberPlan {
       holdFormat: options.holdFormat,
       ...(quotaBytes !== undefined && { quotaBytes }),
     },
-    network: members && { cluster, tls, insecurePlaintext, listen },
+    network: peerOptionsOf(options),
   };
 }
 
-/** The way to the other members. Throws a `TypeError` for unfit certificates. */
-export function peerNetworkOf({ network, config }: MemberPlan): Network | undefined {
-  return network && openNetwork(CALLER, network, [config.name]);
+/** The options that concern the other members, if there are any. */
+export function peerOptionsOf(options: DurableOptions): PeerOptions | undefined {
+  const { id, cluster = DEFAULT_CLUSTER, tls, insecurePlaintext, listen } = options;
+  return id === undefined ? undefined : { id, cluster, tls, insecurePlaintext, listen };
 }
 
-function checkOptions(options: DurableOptions): void {
+/** The way to the other members. Throws a `TypeError` for unfit certificates. */
+export function peerNetworkOf(options: PeerOptions | undefined): Network {
+  if (options !== undefined) return openNetwork(CALLER, options, [options.id]);
+  return {
+    listen: (address) => Promise.resolve({ address, close: () => Promise.resolve() }),
+    dial: (address, _protocol, handler) =>
+      unusableLink(address, handler, 'no "members" were given'),
+  };
+}
+
+/** Throws a `TypeError` that names the first wrong option. */
+export function checkOptions(options: DurableOptions): void {
   checkFields(CALLER, options, RULES);
+  for (const [name, result] of Object.entries(IF_LEFT_OUT)) {
+    if (!(name in options) || Reflect.get(options, name) !== undefined) continue;
+    throw new TypeError(
+      `${CALLER}: "${name}" is undefined, perhaps from an unset environment variable. ` +
+        `If you want ${result}, leave the option out.`,
+    );
+  }
   const { id, members } = options;
-  if ('members' in options) {
-    // Undefined, it would make each copy of a service a store of its own.
-    checkArgument(CALLER, 'members', members, MEMBER_RULES.members);
+  if (!STRING.accepts(options.directory)) {
+    const stray = Object.keys(options).find((name) => !(name in COMMON_RULES));
+    throw new TypeError(`${CALLER}: "${stray}" requires "directory"`);
+  }
+  if (members !== undefined) {
     checkArgument(CALLER, 'id', id, NAME);
-    checkMembers(CALLER, { ...options, id: id ?? '', members: members ?? {} });
+    checkMembers(CALLER, { ...options, id: id ?? '', members });
     return;
   }
-  // An `id` alone is more likely a mistake than a name, unless it is that of a restored member.
   const names = ['join', 'tls', 'insecurePlaintext', 'listen', 'cluster', 'id'] as const;
   const stray = names.find((name) => options[name] !== undefined);
-  if (stray === undefined || (stray === 'id' && options.clusterId !== undefined)) return;
-  throw new TypeError(`${CALLER}: "${stray}" requires "members"`);
+  if (stray !== undefined) throw new TypeError(`${CALLER}: "${stray}" requires "members"`);
 }

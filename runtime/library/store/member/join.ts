@@ -1,0 +1,58 @@
+/** Joins a running cluster. Each step can be repeated, so the next start continues a join. */
+import { delay, type Clock } from '../../../../base/ports/clock';
+import { isStoreError } from '../../../../store';
+import type { ReplicaConfig } from '../../../../store/replica';
+import { createKvClient, type KvClientOptions } from '../../../../store/wire';
+import type { RaftLogger } from '../../raft/options';
+import type { DurableOptions } from '../open-options';
+import type { OpenedStore } from '../opened-store';
+
+const RETRY_MS = 100;
+
+/** Waits until one of the other members answers. */
+export async function askClusterId(
+  { id, members = {}, signal }: DurableOptions,
+  client: Omit<KvClientOptions, 'endpoints'>,
+  logger: RaftLogger,
+): Promise<string> {
+  const endpoints = Object.entries(members).flatMap(([name, at]) => (name === id ? [] : [at]));
+  const kv = createKvClient({ ...client, endpoints });
+  try {
+    for (;;) {
+      try {
+        return (await kv.withSignal(signal).status()).clusterId;
+      } catch (error) {
+        if (!isStoreError(error) || !error.retriable) throw error;
+        logger.warn('waiting for a member to join', { error: error.message });
+      }
+      await delay(client.clock, RETRY_MS);
+    }
+  } finally {
+    kv.close();
+  }
+}
+
+/** Adds the member as a learner, and promotes it once it has caught up. */
+export async function join(
+  store: OpenedStore,
+  { memberId, name, address }: ReplicaConfig,
+  clock: Clock,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const options = signal && { signal };
+  const { members } = await store.memberList(options);
+  if (members.some((each) => each.memberId === memberId && each.role === 'voter')) return;
+  for (;;) {
+    try {
+      await store.memberAdd({ memberId, name, address }, options);
+      await store.ready(options);
+      await store.memberPromote(memberId, options);
+      return;
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!isStoreError(error)) throw error;
+      if (!error.retriable && error.details['reason'] !== 'notCaughtUp') throw error;
+    }
+    await delay(clock, RETRY_MS);
+  }
+}
