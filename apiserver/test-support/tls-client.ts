@@ -6,7 +6,11 @@ import {
   type ClientHttp2Stream,
   type SecureClientSessionOptions,
 } from 'node:http2';
-import { request as httpsRequest, type Agent } from 'node:https';
+import type { Agent } from 'node:https';
+import { text as textOf } from 'node:stream/consumers';
+import { sendRequest } from '../../base/node/http-request';
+
+export { textOf };
 
 /** A certificate and its key, in PEM. */
 export interface KeyPair {
@@ -33,7 +37,7 @@ export interface Http1Request {
 }
 
 /** Opens an HTTP/1.1 request; resolves with the response's headers. */
-export function open1(
+export async function open1(
   { port, authority }: Target,
   {
     method = 'GET',
@@ -45,20 +49,14 @@ export function open1(
     headers = {},
   }: Http1Request = {},
 ): Promise<{ readonly response: IncomingMessage; readonly abort: () => void }> {
-  return new Promise((resolve, reject) => {
-    const request = httpsRequest({
-      ...{ host: '127.0.0.1', port, method, path, ca: authority },
-      ...(pair === undefined ? {} : { cert: pair.certificate, key: pair.key }),
-      headers: { ...headers, ...(chunked ? { 'transfer-encoding': 'chunked' } : {}) },
-      agent: agent ?? false,
-    });
-    request.on('error', reject);
-    request.on('response', (response) => {
-      response.on('error', () => undefined);
-      resolve({ response, abort: () => request.destroy() });
-    });
-    request.end(body);
+  const response = await sendRequest({
+    ...{ host: '127.0.0.1', port, method, path, body, ca: authority },
+    ...(pair === undefined ? {} : { cert: pair.certificate, key: pair.key }),
+    headers: { ...headers, ...(chunked ? { 'transfer-encoding': 'chunked' } : {}) },
+    agent: agent ?? false,
   });
+  response.on('error', () => undefined);
+  return { response, abort: () => response.destroy() };
 }
 
 /** Sends an HTTP/1.1 request and reads the whole response. */
@@ -100,11 +98,4 @@ export function open2(
     stream.on('error', reject);
     stream.on('response', (headers) => resolve({ stream, headers }));
   });
-}
-
-/** A body as text. */
-export async function textOf(stream: AsyncIterable<unknown>): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stream) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('utf8');
 }

@@ -1,7 +1,7 @@
 /** The outbound HTTPS port on `node:https`: HTTP/1.1, with a connection pool per trust setting. */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
+import { Agent } from 'node:https';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import {
@@ -12,13 +12,13 @@ import {
   type HttpsTrust,
 } from '../ports/https-client';
 import { systemCode } from './errors';
+import { closeIdle, sendRequest } from './http-request';
 import { isCertificateError, serverNameError, transportError } from './https-errors';
 import { fetchSelfIssued } from './self-issued';
 
 const POOLS_MAX = 200;
 const IDLE_CONNECTIONS_MAX = 64;
 const IDLE_TIMEOUT_MS = 90_000;
-const CLOSED_BY_PEER = ['ECONNRESET', 'EPIPE'];
 
 /** The production {@link HttpsClient}. Idle connections do not keep the process alive. */
 export class NodeHttpsClient implements HttpsClient {
@@ -37,7 +37,7 @@ export class NodeHttpsClient implements HttpsClient {
         readBody: (bytesMax) => readBody(message, request, bytesMax),
       };
     } catch (error) {
-      throw transportError(error, request);
+      throw failureOf(error, request);
     }
   }
 
@@ -87,10 +87,6 @@ export class NodeHttpsClient implements HttpsClient {
   }
 }
 
-function closeIdle(pool: Agent): void {
-  for (const socket of Object.values(pool.freeSockets).flat()) socket?.destroy();
-}
-
 function createPool(trust: HttpsTrust, serverName: string): Agent {
   return new Agent({
     keepAlive: true,
@@ -133,42 +129,17 @@ function certificatesOf(bundle: string): string[] {
 }
 
 function send(request: HttpsRequest, agent: Agent): Promise<IncomingMessage> {
-  const { method, host, port, path, body, signal } = request;
-  return new Promise((resolve, reject) => {
-    if (signal.aborted) throw canceled();
-    const headers = { ...request.headers } as OutgoingHttpHeaders;
-    // Node would send the body of a DELETE without any framing.
-    if (body !== undefined) headers['content-length'] = body.length;
-    const outgoing = httpsRequest({ agent, method, host, port, path, headers });
-    let response: IncomingMessage | undefined;
-    const abort = (): void => {
-      (response ?? outgoing).destroy(canceled());
-    };
-    signal.addEventListener('abort', abort);
-    outgoing.on('response', (message) => {
-      response = message;
-      resolve(message);
-    });
-    outgoing.on('error', (error) => {
-      if (response !== undefined) return;
-      const isStale = outgoing.reusedSocket && CLOSED_BY_PEER.includes(systemCode(error) ?? '');
-      if (isStale && request.isIdempotent === true) {
-        // If the server restarted, the other idle connections are dead too.
-        closeIdle(agent);
-        resolve(send({ ...request, isIdempotent: false }, agent));
-      } else reject(error);
-    });
-    outgoing.on('close', () => {
-      signal.removeEventListener('abort', abort);
-      // After an unrequested protocol upgrade Node emits neither a response nor an error.
-      if (response === undefined) reject(new HttpsError('transport', 'EOF'));
-    });
-    outgoing.end(body);
-  });
+  const { method, host, port, path, body, signal, isIdempotent } = request;
+  const length = body && { 'content-length': body.length };
+  const headers = { ...request.headers, ...length } as OutgoingHttpHeaders;
+  return sendRequest({ agent, method, host, port, path, headers, body, signal, isIdempotent });
 }
 
-function canceled(): HttpsError {
-  return new HttpsError('transport', 'context canceled');
+function failureOf(error: unknown, request: HttpsRequest): HttpsError {
+  const isCanceled = request.signal.aborted && error === request.signal.reason;
+  return isCanceled
+    ? new HttpsError('transport', 'context canceled')
+    : transportError(error, request);
 }
 
 async function* streamBody(
@@ -178,7 +149,7 @@ async function* streamBody(
   try {
     yield* message as AsyncIterable<Uint8Array>;
   } catch (error) {
-    throw transportError(error, request);
+    throw failureOf(error, request);
   }
 }
 

@@ -2,8 +2,9 @@
  * One client's connection to the API servers. It sticks to one server and fails over to another,
  * like a client behind a load balancer. Every request has a deadline.
  */
-import type { IncomingMessage } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
+import { Agent } from 'node:https';
+import { text as textOf } from 'node:stream/consumers';
+import { linesOf, sendRequest } from '../../base/node/http-request';
 import type { Random } from '../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 import { SILENCE } from '../history/record';
@@ -43,7 +44,7 @@ export class ApiConnection {
 
   async send(method: string, path: string, body?: object): Promise<ApiAnswer> {
     try {
-      const { status, text } = await this.#exchange(method, path, body);
+      const [status, text] = await this.#exchange(method, path, body);
       if (status < 300) return { status, error: '', body: JSON.parse(text) as unknown };
       // The body adds nothing, and that of a 429 is not JSON.
       return { status, error: `HTTP ${status}`, body: undefined };
@@ -55,26 +56,10 @@ export class ApiConnection {
 
   /** Starts a watch and passes its lines to `onLine`. It is aborted after `forMs`. */
   follow(path: string, onLine: (line: string) => void, forMs: number): Followed {
-    const sent = httpsRequest(`${this.#url}${path}`, { ...this.#cluster.admin, agent: false });
-    const ended = new Promise<string>((resolve) => {
-      sent.on('response', (response) => {
-        if (response.statusCode !== 200) {
-          resolve(`HTTP ${String(response.statusCode)}`);
-          sent.destroy();
-          return;
-        }
-        readLines(response, onLine).then(() => resolve(''), fail);
-      });
-      const fail = (error: unknown): void => {
-        this.#url = this.#choose();
-        resolve(codeOf(error));
-      };
-      sent.on('error', fail);
-    });
-    const late = setTimeout(() => sent.destroy(failure(SILENCE)), forMs);
-    void ended.then(() => clearTimeout(late));
-    sent.end();
-    return { ended, close: () => sent.destroy() };
+    const stop = new AbortController();
+    const late = setTimeout(() => stop.abort(failure(SILENCE)), forMs);
+    const ended = this.#readLines(path, onLine, stop.signal).finally(() => clearTimeout(late));
+    return { ended, close: () => stop.abort(failure('ECONNRESET')) };
   }
 
   close(): void {
@@ -85,47 +70,36 @@ export class ApiConnection {
     return this.#random.pick(this.#cluster.apiServers).url;
   }
 
-  #exchange(
-    method: string,
-    path: string,
-    body: object | undefined,
-  ): Promise<{ readonly status: number; readonly text: string }> {
-    return new Promise((resolve, reject) => {
-      const text = body === undefined ? '' : JSON.stringify(body);
-      // Without Content-Length, the body of a DELETE would be parsed as the next request.
-      const length = Buffer.byteLength(text);
-      const headers = { 'content-type': 'application/json', 'content-length': length };
-      const options = { method, headers, agent: this.#agent };
-      const sent = httpsRequest(`${this.#url}${path}`, options, (response) => {
-        textOf(response).then((answer) => {
-          clearTimeout(late);
-          resolve({ status: response.statusCode ?? 0, text: answer });
-        }, reject);
-      });
-      // Defer the abort, so that a response that arrived while this process stalled is read first.
-      const giveUp = (): unknown => setImmediate(() => sent.destroy(failure(SILENCE)));
-      const late = setTimeout(giveUp, DEADLINE_MS);
-      sent.on('error', (error) => {
-        clearTimeout(late);
-        reject(error);
-      });
-      sent.end(text);
-    });
+  async #exchange(method: string, path: string, value?: object): Promise<[number, string]> {
+    const body = value === undefined ? '' : JSON.stringify(value);
+    const headers = { 'content-type': 'application/json' };
+    const stop = new AbortController();
+    // Defer the abort, so that a response that arrived while this process stalled is read first.
+    const late = setTimeout(() => setImmediate(() => stop.abort(failure(SILENCE))), DEADLINE_MS);
+    try {
+      const request = { url: this.#url + path, method, headers, body, signal: stop.signal };
+      const response = await sendRequest({ ...request, agent: this.#agent });
+      return [response.statusCode ?? 0, await textOf(response)];
+    } finally {
+      clearTimeout(late);
+    }
   }
-}
 
-async function textOf(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of response) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString();
-}
-
-async function readLines(response: IncomingMessage, onLine: (line: string) => void): Promise<void> {
-  let rest = '';
-  for await (const chunk of response.setEncoding('utf8')) {
-    const lines = `${rest}${String(chunk)}`.split('\n');
-    rest = lines.pop() ?? '';
-    for (const line of lines) onLine(line);
+  async #readLines(
+    path: string,
+    onLine: (line: string) => void,
+    signal: AbortSignal,
+  ): Promise<string> {
+    try {
+      const url = this.#url + path;
+      const response = await sendRequest({ ...this.#cluster.admin, url, signal, agent: false });
+      if (response.statusCode !== 200) return `HTTP ${String(response.destroy().statusCode)}`;
+      for await (const line of linesOf(response)) onLine(line);
+      return '';
+    } catch (error) {
+      this.#url = this.#choose();
+      return codeOf(error);
+    }
   }
 }
 

@@ -1,10 +1,11 @@
 /** `fetch` over an HTTPS agent. The global one cannot be given a CA or a client certificate. */
 import type { IncomingMessage } from 'node:http';
-import { request, type Agent } from 'node:https';
+import type { Agent } from 'node:https';
 import { Readable } from 'node:stream';
 import { types } from 'node:util';
 import { isOptions, SIGNAL, STRING } from '../../base/arguments/check-fields';
 import { essential, orFalsy, readFields, type LenientRule } from '../../base/arguments/read-fields';
+import { sendRequest } from '../../base/node/http-request';
 
 /** As for the global `fetch`, but `body` may also be a value to send as JSON. */
 export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'signal'> {
@@ -46,23 +47,10 @@ export async function fetchThrough(agent: Agent, url: URL, given: FetchInit): Pr
     'user-agent': 'keelson-testing',
     ...(body !== undefined && {
       'content-type': method === 'PATCH' ? patchTypeOf(init.body) : 'application/json',
-      'content-length': Buffer.byteLength(body),
     }),
     ...(init.headers !== undefined && Object.fromEntries(new Headers(init.headers))),
   };
-  signal?.throwIfAborted();
-  return new Promise((resolve, reject) => {
-    let incoming: IncomingMessage | undefined;
-    const outgoing = request(url, { method, headers, agent }, (message) => {
-      incoming = message;
-      responseOf(message).then(resolve, reject);
-    });
-    const abort = (): void => void (incoming ?? outgoing).destroy(signal?.reason as Error);
-    signal?.addEventListener('abort', abort);
-    outgoing.on('close', () => signal?.removeEventListener('abort', abort));
-    outgoing.on('error', reject);
-    outgoing.end(body);
-  });
+  return responseOf(await sendRequest({ url, method, headers, body, agent, signal }));
 }
 
 function patchTypeOf(body: FetchInit['body']): string {

@@ -1,6 +1,7 @@
 /** The API server's side of the claim that `placeholder.ts` describes. */
-import { request, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { CommandError } from '../../base/failure';
+import { sendRequest } from '../../base/node/http-request';
 import { delay, type Clock } from '../../base/ports/clock';
 import { CLAIM_PATH, PERSISTENT_HINT } from './placeholder';
 
@@ -56,11 +57,9 @@ async function sendClaim(url: string, clock: Clock): Promise<IncomingMessage> {
   }
 }
 
-function send(method: string, url: string, clock: Clock): Promise<IncomingMessage> {
-  const outgoing = request(url + CLAIM_PATH, { method, agent: false });
-  const cancel = clock.after(WAIT_MS, () => outgoing.destroy(new Error('timed out')));
-  return new Promise<IncomingMessage>((resolve, reject) => {
-    outgoing.on('response', (response) => resolve(response.resume()));
-    outgoing.on('error', reject).end();
-  }).finally(cancel);
+async function send(method: string, url: string, clock: Clock): Promise<IncomingMessage> {
+  const timeout = new AbortController();
+  const cancel = clock.after(WAIT_MS, () => timeout.abort(new Error('timed out')));
+  const request = { url: url + CLAIM_PATH, method, agent: false, signal: timeout.signal };
+  return (await sendRequest(request).finally(cancel)).resume();
 }

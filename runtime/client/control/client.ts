@@ -3,10 +3,11 @@
  * cannot hit, and only socket timeouts, which fake timers cannot stop.
  */
 import type { IncomingMessage } from 'node:http';
-import { Agent, request, type AgentOptions } from 'node:https';
+import { Agent, type AgentOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { isRegExp } from 'node:util/types';
 import { CommandError } from '../../../base/failure';
+import { linesOf, sendRequest } from '../../../base/node/http-request';
 
 /** An API server and the credentials for it. */
 export interface ControlTarget {
@@ -74,15 +75,10 @@ export class ControlClient {
   async *stream<Line>(path: string, options: CallOptions = {}): AsyncGenerator<Line, void> {
     const response = await this.open('GET', path, { idleTimeoutMs: 0, ...options });
     await this.#checkStatus(response);
-    let partial = '';
-    for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
-      const lines = (partial + chunk).split('\n');
-      partial = lines.pop() ?? '';
-      for (const line of lines) {
-        const value = JSON.parse(line) as { kind?: string; code: number; message: string };
-        if (value.kind === 'Status') throw new ControlError(value.code, value.message);
-        yield value as Line;
-      }
+    for await (const line of linesOf(response)) {
+      const value = JSON.parse(line) as { kind?: string; code: number; message: string };
+      if (value.kind === 'Status') throw new ControlError(value.code, value.message);
+      yield value as Line;
     }
   }
 
@@ -97,20 +93,15 @@ export class ControlClient {
     const payload = body === undefined ? '' : JSON.stringify(body, rejectFunctions);
     const headers = {
       'content-type': 'application/json',
-      'content-length': Buffer.byteLength(payload),
       'user-agent': 'keelson',
       ...this.#target.headers,
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
     };
-    return new Promise((resolve, reject) => {
-      const outgoing = request(url.href, { method, headers, signal, agent: this.#agent }, resolve);
-      outgoing.setTimeout(idleTimeoutMs, () => outgoing.destroy(new Error('timed out')));
-      outgoing.on('error', (cause) => {
-        const message = `Cannot reach the API server at ${server}: ${cause.message}`;
-        const hint = unreachableHint === undefined ? '' : `. ${unreachableHint}`;
-        reject(new CommandError(message + hint, { cause }));
-      });
-      outgoing.end(payload);
+    const request = { url, method, headers, body: payload, signal, idleTimeoutMs };
+    return sendRequest({ ...request, agent: this.#agent }).catch((cause: unknown) => {
+      const message = `Cannot reach the API server at ${server}: ${(cause as Error).message}`;
+      const hint = unreachableHint === undefined ? '' : `. ${unreachableHint}`;
+      throw new CommandError(message + hint, { cause });
     });
   }
 

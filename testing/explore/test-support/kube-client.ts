@@ -1,9 +1,10 @@
 /** The smallest Kubernetes client that an operator needs. It loads in a few milliseconds. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import { Agent, request } from 'node:https';
+import { Agent } from 'node:https';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
+import { sendRequest } from '../../../base/node/http-request';
 
 /** The fields that the test operator uses. */
 export interface Item {
@@ -43,11 +44,8 @@ const agent = new Agent({
 
 function open(method: string, path: string, body?: object): Promise<IncomingMessage> {
   const headers = { 'content-type': 'application/json' };
-  return new Promise((resolve, reject) => {
-    request(field('server') + path, { method, agent, headers }, resolve)
-      .on('error', reject)
-      .end(body && JSON.stringify(body));
-  });
+  const url = field('server') + path;
+  return sendRequest({ url, method, agent, headers, body: body && JSON.stringify(body) });
 }
 
 /** Rejects with a {@link StatusError}. */
