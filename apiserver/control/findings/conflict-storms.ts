@@ -1,26 +1,26 @@
 /** Finds a client whose writes of an object keep failing with a conflict. */
+import { textAt } from '../../machinery/fields';
 import type { ApiError } from '../../machinery/status';
 import { Bursts, STORM } from './bursts';
-import type { FindingList } from './finding-list';
-import { sightingKey, type Sighting } from './sighting';
+import type { Detector, DetectorScope, SeenResponse } from './detector';
+import { sightingKey } from './sighting';
 import { clientName, clipped, seconds, targetName } from './wording';
+import type { SeenWrite } from './write-effects';
 
 /** The `conflict-storm` detector. */
-export class ConflictStorms {
-  readonly #findings: FindingList;
+export class ConflictStorms implements Detector {
   readonly #bursts = new Bursts(STORM.windowMs);
 
-  constructor(findings: FindingList) {
-    this.#findings = findings;
-  }
-
   /** A controller with a cache loses about one race per write that succeeds. */
-  onSuccess(sighting: Sighting): void {
-    this.#bursts.forgive(sightingKey(sighting));
+  onWrite({ sighting, isOwn }: SeenWrite): void {
+    if (!isOwn) this.#bursts.forgive(sightingKey(sighting));
   }
 
-  /** `sentVersion` is the resourceVersion in the request; empty if it had none. */
-  onConflict(sighting: Sighting, error: ApiError, sentVersion: string): void {
+  onResponse(seen: SeenResponse, scope: DetectorScope): void {
+    const { conflict: error, context } = seen;
+    if (error === undefined || error.reason === 'AlreadyExists') return;
+    const sentVersion = textAt(context.record.requestObject, 'metadata', 'resourceVersion');
+    const sighting = seen.sighting();
     const { client, target, action, timeMs } = sighting;
     const key = sightingKey(sighting);
     const why = error.message.replace(/^Operation cannot be fulfilled on \S+ "[^"]*": /, '');
@@ -30,7 +30,7 @@ export class ConflictStorms {
     if (count < STORM.count) return;
     const field = fieldOf(error);
     const often = `${count} conflicts in ${seconds(timeMs - startMs)}`;
-    this.#findings.report(key, {
+    scope.findings.report(key, {
       kind: 'conflict-storm',
       message: `${clientName(client)} got ${often} on ${field} of ${targetName(target)}.`,
       clients: [client],

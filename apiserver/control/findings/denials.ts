@@ -1,12 +1,23 @@
 /** Finds the requests that RBAC denied. A finding is one missing permission. */
+import { WELL_KNOWN } from '../../auth';
+import type { Detector, DetectorScope, SeenResponse } from './detector';
 import type { FindingList } from './finding-list';
 import type { Sighting } from './sighting';
 import { clientName, evidenceLine, targetName, times } from './wording';
 
 const EVIDENCE_LINES_MAX = 2;
 
-/** Reports a denial, which `message` explains. */
-export function onDenied(findings: FindingList, sighting: Sighting, message: string): void {
+/** The `rbac-denied` detector. */
+export class Denials implements Detector {
+  onResponse({ context, sighting, denial }: SeenResponse, { findings }: DetectorScope): void {
+    const isAllowed = context.record.annotations['authorization.k8s.io/decision'] === 'allow';
+    if (denial !== undefined) {
+      if (context.user.name !== WELL_KNOWN.anonymousUser) onDenied(findings, sighting(), denial);
+    } else if (isAllowed && findings.has('rbac-denied')) onAllowed(findings, sighting());
+  }
+}
+
+function onDenied(findings: FindingList, sighting: Sighting, message: string): void {
   const { client, target, action, timeMs } = sighting;
   const key = keyOf(sighting);
   const known = findings.get('rbac-denied', key);
@@ -26,7 +37,7 @@ export function onDenied(findings: FindingList, sighting: Sighting, message: str
 }
 
 /** Withdraws a denial once the same request passes: a client may start before its role is bound. */
-export function onAllowed(findings: FindingList, sighting: Sighting): void {
+function onAllowed(findings: FindingList, sighting: Sighting): void {
   const key = keyOf(sighting);
   // A role may allow some names only. That of a create is not known when it is denied.
   const name = findings.get('rbac-denied', key)?.name;

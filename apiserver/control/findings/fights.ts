@@ -1,10 +1,11 @@
 /** Finds two clients that keep undoing each other's change of a field. */
 import { Bursts } from './bursts';
+import type { Detector, DetectorScope } from './detector';
 import type { FindingClient } from './finding';
-import type { FindingList } from './finding-list';
 import type { Revert } from './reverts';
 import { clientKey, targetKey, type Sighting } from './sighting';
 import { clientName, clipped, seconds, targetName, times } from './wording';
+import { textOf, type SeenWrite } from './write-effects';
 
 const WINDOW_MS = 60_000;
 const REVERTS_MIN = 8;
@@ -14,16 +15,19 @@ const REVERTS_WITH_TOOL_MIN = 40;
 const TOOL = /^(kubectl($|-)|helm$|keelson-testing$)/;
 
 /** The `fight` detector. */
-export class Fights {
-  readonly #findings: FindingList;
+export class Fights implements Detector {
   readonly #bursts = new Bursts(WINDOW_MS);
 
-  constructor(findings: FindingList) {
-    this.#findings = findings;
+  /** A write of keelson's own controllers can be one side of a fight too. */
+  onWrite({ sighting, reverts = [] }: SeenWrite, scope: DetectorScope): void {
+    for (const revert of reverts) if (revert.isMutual) this.#onRevert(sighting, revert, scope);
   }
 
-  /** `text` describes the change. A pair of clients is one finding per object. */
-  onRevert({ client, target, timeMs }: Sighting, { change, other }: Revert, text: string): void {
+  /** A pair of clients is one finding per object. */
+  #onRevert(sighting: Sighting, { change, other }: Revert, scope: DetectorScope): void {
+    const { client, target, timeMs } = sighting;
+    if (clientKey(other) === clientKey(client)) return;
+    const text = textOf(sighting, change);
     const clients = [client, other].sort((a, b) => (clientKey(a) < clientKey(b) ? -1 : 1));
     const key = [...clients.map(clientKey), targetKey(target)].join('\0');
     const field = clipped(change.path);
@@ -32,7 +36,7 @@ export class Fights {
     if (count < (clients.some(isTool) ? REVERTS_WITH_TOOL_MIN : REVERTS_MIN)) return;
     const who = clients.map(clientName).join(' and ');
     const often = `${times(count)} in ${seconds(timeMs - startMs)}`;
-    this.#findings.report(key, {
+    scope.findings.report(key, {
       kind: 'fight',
       message: `${who} reverted each other's change of ${field} in ${targetName(target)} ${often}.`,
       clients,

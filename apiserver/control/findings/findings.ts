@@ -1,21 +1,36 @@
-/** The findings of one API server, across resets, and their route. */
+/** Tells every detector what the clients of one API server do, and serves the findings. */
 import type { Clock } from '../../../base/ports/clock';
 import type { RequestContext } from '../../http';
 import type { ObservedWrite } from '../../storage';
 import type { ControlDependencies } from '../dependencies';
+import { failureOf } from '../observation/failure';
 import { booleanQuery, integerQuery } from '../query';
 import type { ControlRoute } from '../route';
-import { Detectors } from './detectors';
+import type { DetectorScope } from './detector';
+import { DETECTORS } from './detectors';
 import type { FindingPage } from './finding';
 import { FindingList } from './finding-list';
+import { RecentCount } from './recent-count';
+import { Reverts } from './reverts';
+import { isBusyByDesign, sightingOf } from './sighting';
 import { FINALIZER_MS } from './stuck-finalizers';
+import { effectOf } from './write-effects';
+
+/** All that a reset discards. */
+class Scope implements DetectorScope {
+  readonly findings = new FindingList();
+  readonly changes = new RecentCount();
+  readonly reverts = new Reverts();
+  readonly detectors = Object.values(DETECTORS).map((Kind) => new Kind());
+  hasClients = false;
+}
 
 /** Observes clients. It runs no timer, and all its tables are bounded. */
 export class Findings {
   readonly #clock: Clock;
   readonly #dependencies: ControlDependencies;
   readonly #beforeReset = new FindingList();
-  #detectors = new Detectors();
+  #scope = new Scope();
 
   constructor(dependencies: ControlDependencies) {
     this.#dependencies = dependencies;
@@ -23,26 +38,56 @@ export class Findings {
   }
 
   onWrite(context: RequestContext, write: ObservedWrite): void {
+    if (isBusyByDesign(context)) return;
+    const scope = this.#scope;
     const isOwn = this.#dependencies.loopback.isOwn(context.request);
-    this.#detectors.onWrite(context, write, this.#clock.wallMs(), isOwn);
+    scope.hasClients ||= !isOwn;
+    const made = { ...write, isOwn, sighting: sightingOf(context, this.#clock.wallMs(), write) };
+    const seen = { ...made, ...effectOf(made, scope.reverts) };
+    for (const each of scope.detectors) each.onWrite?.(seen, scope);
+    // What the server does at its start explains nothing.
+    if (seen.isChange && scope.hasClients) scope.changes.add(seen.sighting.timeMs);
   }
 
   onResponse(context: RequestContext, status: number): void {
-    this.#detectors.onResponse(context, status, this.#clock.wallMs());
+    const { record, request } = context;
+    const scope = this.#scope;
+    const timeMs = this.#clock.wallMs();
+    scope.hasClients = true;
+    // A client retries after an injected failure, and repeats its other requests too.
+    if (record.isFailureInjected) return scope.changes.add(timeMs);
+    const failure = failureOf(context, status);
+    const isConflict = status === 409 && !request.query.has('dryRun') && !isBusyByDesign(context);
+    const seen = {
+      context,
+      sighting: () => sightingOf(context, timeMs),
+      denial: failure?.failure === 'rbac' ? failure.message : undefined,
+      conflict: isConflict ? record.error : undefined,
+    };
+    for (const each of scope.detectors) each.onResponse?.(seen, scope);
   }
 
   /** `ended` aborts when the watch ends. */
   onWatch(context: RequestContext, ended: AbortSignal): void {
-    this.#detectors.onWatchOpened(context, this.#clock.wallMs());
+    if (isBusyByDesign(context)) return;
+    const { query } = context.request;
+    const sighting = sightingOf(context, this.#clock.wallMs());
+    for (const each of this.#scope.detectors) each.onWatchOpened?.(sighting, query, this.#scope);
     // A watch outlives resets, and must not keep the detectors of its own time alive.
-    const onEnd = (): void => this.#detectors.onWatchEnded(context, this.#clock.wallMs());
+    const onEnd = (): void => {
+      const { error, faults } = context.record;
+      if (faults !== undefined) return;
+      const how = error === undefined ? 'was closed' : `failed: ${error.message}`;
+      const atEnd = { ...sighting, timeMs: this.#clock.wallMs() };
+      for (const each of this.#scope.detectors) each.onWatchEnded?.(atEnd, query, how);
+    };
     ended.addEventListener('abort', onEnd, { once: true });
   }
 
   /** Starts over. What was found stays available with `acrossResets`. */
   reset(): void {
     this.#addCurrent(this.#beforeReset, FINALIZER_MS);
-    this.#detectors = new Detectors();
+    this.#scope = new Scope();
   }
 
   /** `GET findings`. */
@@ -54,7 +99,7 @@ export class Findings {
       handle: async ({ query }): Promise<FindingPage> => {
         const acrossResets = booleanQuery(query, 'acrossResets');
         const finalizerMs = integerQuery(query, 'finalizerMs') ?? FINALIZER_MS;
-        await this.#detectors.finalizers.refresh(this.#dependencies.kv);
+        for (const each of this.#scope.detectors) await each.refresh?.(this.#dependencies.kv);
         const list = new FindingList();
         if (acrossResets) list.include(this.#beforeReset);
         this.#addCurrent(list, finalizerMs);
@@ -64,7 +109,8 @@ export class Findings {
   }
 
   #addCurrent(list: FindingList, finalizerMs: number): void {
-    list.include(this.#detectors.findings);
-    this.#detectors.finalizers.report(list, this.#clock.wallMs(), finalizerMs);
+    list.include(this.#scope.findings);
+    for (const each of this.#scope.detectors)
+      each.report?.(list, this.#clock.wallMs(), finalizerMs);
   }
 }

@@ -4,19 +4,11 @@
  */
 import { LRUCache } from 'lru-cache';
 import { Bursts, KEYS_MAX, REPEATS_PER_CHANGE, STORM } from './bursts';
-import type { FindingList } from './finding-list';
+import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { RecentCount } from './recent-count';
 import { sightingKey, type Sighting } from './sighting';
 import { clientName, clipped, seconds, targetName, times } from './wording';
-
-/** A write that made no progress. */
-export interface IdleWrite {
-  readonly effect: 'nothing' | 'timestamp' | 'flip';
-  /** Empty for `nothing`. */
-  readonly field: string;
-  /** For the evidence. */
-  readonly text: string;
-}
+import type { IdleWrite, SeenWrite } from './write-effects';
 
 /** A client's last write of a timestamp or a flip. */
 interface Churn extends Pick<IdleWrite, 'effect' | 'field'> {
@@ -26,27 +18,28 @@ interface Churn extends Pick<IdleWrite, 'effect' | 'field'> {
 /** Kubernetes' timestamps have whole seconds, so rewriting one changes nothing for that long. */
 const TIMESTAMP_RESOLUTION_MS = 1000;
 
+const EXISTS: IdleWrite = { effect: 'nothing', field: '', text: 'it already exists' };
+
 /** The `hot-loop` detector. */
-export class HotLoops {
-  readonly #findings: FindingList;
-  readonly #changes: RecentCount;
+export class HotLoops implements Detector {
   /** Idle writes that still cause watch events, to which other clients may react. */
   readonly #churnCount = new RecentCount();
   readonly #churn = new LRUCache<string, Churn>({ max: KEYS_MAX });
   readonly #bursts = new Bursts(STORM.windowMs);
 
-  constructor(findings: FindingList, changes: RecentCount) {
-    this.#findings = findings;
-    this.#changes = changes;
+  onWrite({ sighting, isOwn, idle, stampedField }: SeenWrite, scope: DetectorScope): void {
+    if (idle !== undefined && !isOwn) this.#onIdleWrite(sighting, idle, scope);
+    if (stampedField === undefined) return;
+    // The finding names this field if idle writes follow.
+    const field = clipped(stampedField);
+    this.#churn.set(sightingKey(sighting), { effect: 'nothing', field, timeMs: sighting.timeMs });
   }
 
-  /** A write set a timestamp among other changes. It names the field if idle writes follow. */
-  onTimestampSet(sighting: Sighting, field: string): void {
-    const churn = { effect: 'nothing', field: clipped(field), timeMs: sighting.timeMs } as const;
-    this.#churn.set(sightingKey(sighting), churn);
+  onResponse({ conflict, sighting }: SeenResponse, scope: DetectorScope): void {
+    if (conflict?.reason === 'AlreadyExists') this.#onIdleWrite(sighting(), EXISTS, scope);
   }
 
-  onIdleWrite(sighting: Sighting, { effect, field, text }: IdleWrite): void {
+  #onIdleWrite(sighting: Sighting, { effect, field, text }: IdleWrite, scope: DetectorScope): void {
     const { client, target, action, timeMs } = sighting;
     const key = sightingKey(sighting);
     if (effect !== 'nothing') {
@@ -58,10 +51,10 @@ export class HotLoops {
     const last = this.#churn.get(key);
     const churn = last && last.timeMs >= startMs - TIMESTAMP_RESOLUTION_MS ? last : undefined;
     const isChurning = churn !== undefined && churn.effect !== 'nothing';
-    const causes = this.#changes.at(timeMs) + (isChurning ? 0 : this.#churnCount.at(timeMs));
+    const causes = scope.changes.at(timeMs) + (isChurning ? 0 : this.#churnCount.at(timeMs));
     if (count < STORM.count + REPEATS_PER_CHANGE * causes) return;
     const often = `${times(count)} in ${seconds(timeMs - startMs)}`;
-    this.#findings.report(key, {
+    scope.findings.report(key, {
       kind: 'hot-loop',
       message: `${clientName(client)} wrote ${targetName(target)} ${often}, ${effectOf(churn)}.`,
       clients: [client],

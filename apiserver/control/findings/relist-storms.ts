@@ -4,37 +4,29 @@
  */
 import { LRUCache } from 'lru-cache';
 import { Bursts, KEYS_MAX, REPEATS_PER_CHANGE, STORM } from './bursts';
-import type { FindingList } from './finding-list';
-import type { RecentCount } from './recent-count';
+import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { sightingKey, type Sighting } from './sighting';
 import { clientName, clipped, seconds, targetName, times } from './wording';
 
 /** The `relist-storm` detector. */
-export class RelistStorms {
-  readonly #findings: FindingList;
-  readonly #changes: RecentCount;
+export class RelistStorms implements Detector {
   readonly #bursts = new Bursts(STORM.windowMs);
   /** What has happened since each watch was last open. */
   readonly #ended = new LRUCache<string, { readonly how: string; hasListed: boolean }>({
     max: KEYS_MAX,
   });
 
-  constructor(findings: FindingList, changes: RecentCount) {
-    this.#findings = findings;
-    this.#changes = changes;
-  }
-
-  /** `how` completes "after the last one". */
   onWatchEnded(sighting: Sighting, query: URLSearchParams, how: string): void {
     this.#ended.set(keyOf(sighting, query), { how: clipped(how), hasListed: false });
   }
 
-  onList(sighting: Sighting, query: URLSearchParams): void {
-    const ended = this.#ended.get(keyOf(sighting, query));
+  onResponse({ context, sighting, denial }: SeenResponse): void {
+    if (context.info.verb !== 'list' || denial !== undefined) return;
+    const ended = this.#ended.get(keyOf(sighting(), context.request.query));
     if (ended !== undefined) ended.hasListed = true;
   }
 
-  onWatchOpened(sighting: Sighting, query: URLSearchParams): void {
+  onWatchOpened(sighting: Sighting, query: URLSearchParams, scope: DetectorScope): void {
     const { client, target, timeMs } = sighting;
     const key = keyOf(sighting, query);
     const ended = this.#ended.get(key);
@@ -42,10 +34,10 @@ export class RelistStorms {
     const start = query.get('resourceVersion') || 'the current state';
     const text = `${ended.hasListed ? 'list and ' : ''}watch from ${start}, after the last one ${ended.how}`;
     const { startMs, count, evidence } = this.#bursts.add(key, timeMs, text);
-    if (count < STORM.count + REPEATS_PER_CHANGE * this.#changes.at(timeMs)) return;
+    if (count < STORM.count + REPEATS_PER_CHANGE * scope.changes.at(timeMs)) return;
     const what = ended.hasListed ? 'relisted' : 'restarted its watch of';
     const often = `${times(count)} in ${seconds(timeMs - startMs)}`;
-    this.#findings.report(key, {
+    scope.findings.report(key, {
       kind: 'relist-storm',
       message: `${clientName(client)} ${what} ${targetName(target)} ${often}.`,
       clients: [client],

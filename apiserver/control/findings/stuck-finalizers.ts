@@ -3,13 +3,15 @@ import { LRUCache } from 'lru-cache';
 import type { Kv } from '../../../store/index';
 import { numberAt, textAt, textsAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
-import { translated, type ObservedWrite } from '../../storage';
+import { translated, type ObservedWrite, type StoredObject } from '../../storage';
 import { finalizerManager } from '../inspection/blockers';
 import { KEYS_MAX } from './bursts';
+import type { Detector } from './detector';
 import type { FindingClient } from './finding';
 import type { FindingList } from './finding-list';
 import { targetKey, type Sighting } from './sighting';
 import { clientName, clipped, evidenceLine, seconds, targetName } from './wording';
+import type { SeenWrite } from './write-effects';
 
 /** How long a terminating object may stay unchanged by default. Less than `waitFor` waits. */
 export const FINALIZER_MS = 3000;
@@ -21,6 +23,7 @@ const BUILTIN = /^(orphan|foregroundDeletion|([^/]+\.)?(kubernetes|k8s)\.io(\/.*
 const BUSY_FACTOR = 10;
 
 const FINALIZERS_PER_OBJECT_MAX = 8;
+const FINALIZERS = Buffer.from('"finalizers":');
 
 interface Terminating extends Pick<ObservedWrite, 'resource' | 'path' | 'revision'> {
   /** The first write that was seen of the terminating object: usually its deletion. */
@@ -31,16 +34,13 @@ interface Terminating extends Pick<ObservedWrite, 'resource' | 'path' | 'revisio
 }
 
 /** The `stuck-finalizer` detector. It has no timer: findings are computed when they are read. */
-export class StuckFinalizers {
+export class StuckFinalizers implements Detector {
   /** The client that added each finalizer, by object and name. */
   readonly #owners = new LRUCache<string, FindingClient>({ max: KEYS_MAX });
   readonly #terminating = new LRUCache<string, Terminating>({ max: KEYS_MAX });
 
-  /** Takes each write that made progress on an object that has, or had, finalizers. */
-  onChange(
-    sighting: Sighting,
-    { resource, path, revision, previous, current }: ObservedWrite,
-  ): void {
+  onWrite({ sighting, isChange, resource, path, revision, previous, current }: SeenWrite): void {
+    if (!isChange || ![previous, current].some(mayHaveFinalizers)) return;
     const key = targetKey(sighting.target);
     const names = finalizersOf(current?.object);
     const had = finalizersOf(previous?.object);
@@ -107,4 +107,11 @@ function finalizersOf(object: KubernetesObject | undefined): readonly string[] {
     .filter((name) => !BUILTIN.test(name))
     .slice(0, FINALIZERS_PER_OBJECT_MAX)
     .map((name) => clipped(name));
+}
+
+/** Searches the bytes, which spares most writes a parse. */
+function mayHaveFinalizers(stored: StoredObject | undefined): boolean {
+  if (stored === undefined) return false;
+  const { buffer, byteOffset, length } = stored.json;
+  return Buffer.from(buffer, byteOffset, length).includes(FINALIZERS);
 }
