@@ -41,7 +41,7 @@ export class BackupReport {
     return async () => (await scrape()) + this.#metrics();
   }
 
-  /** Adds the status route to the store's port, where TLS has authenticated the client. */
+  /** Adds the status route to the store's port. */
   extendWeb(web: WebHandler): WebHandler {
     return {
       onHttp2: (socket) => web.onHttp2(socket),
