@@ -1,4 +1,5 @@
 /** Queries each member of a cluster's store for its status. */
+import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
 import { fetchBackupStatus } from '../cluster/backups/fetch-status';
@@ -37,6 +38,7 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
   const client = createKvClient({ network, clock, random: systemRandom().random, endpoints });
   const responses = await client.endpointStatus();
   client.close();
+  rejectDenied(responses);
   const backups = new Map<string, BackupStatus>();
   const reachable = responses.filter((each) => each.reachable);
   await Promise.all(
@@ -46,6 +48,13 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
     }),
   );
   return { storage: 'keelson', responses, members, backups };
+}
+
+/** Throws if a member has rejected the login, which would otherwise look like an outage. */
+export function rejectDenied(responses: readonly EndpointStatus[]): void {
+  for (const each of responses) {
+    if (!each.reachable && each.isDenied) throw new CommandError(`${each.reason}. Check --user.`);
+  }
 }
 
 /**

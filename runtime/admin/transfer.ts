@@ -6,6 +6,7 @@ import type { MemberStatus, TransferReason, TransferResult } from '../../store';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
 import type { StoreOptions } from '../options';
 import { openStoreAccess } from '../client/store-access';
+import { rejectDenied } from './status';
 
 /** Options of {@link transferLeadership}. */
 export interface TransferOptions extends StoreOptions {
@@ -145,6 +146,7 @@ async function askAll(
   const client = makeClient(network, endpoints);
   const answers = await client.endpointStatus();
   client.close();
+  rejectDenied(answers);
   return answers;
 }
 

@@ -20,6 +20,7 @@ import {
 } from '../../store/etcd/proto';
 import { idOf, type EtcdCaller } from '../../store/test-support/etcd-member';
 import { openRemoteSnapshot } from '../../store/wire';
+import { clusterStatus } from '../admin/status';
 import { openStoreAccess } from '../client/store-access';
 import type { ConnectStoreOptions } from '../library/store/connect-store';
 import { STORE_CLIENT } from '../pki/pki';
@@ -256,6 +257,10 @@ t.test('open connections follow changes of users, and a login survives failover'
   await t.rejects(anonymous.put(key, ''), refused('userNameEmpty'));
   await t.rejects(anonymous.memberRemove(NO_MEMBER), refused('userNameEmpty'));
   await t.rejects(anonymous.status(), refused('userNameEmpty'));
+  await t.rejects(
+    clusterStatus({ dataDir, ...at[0], user: 'eve:guess' }),
+    /password.*Check --user/,
+  );
   await root.ask(KV.put, { key });
   await t.rejects(open?.next() as Promise<unknown>, refused('userNameEmpty'));
   t.match(await kept?.next(), { done: false }, 'a watch with a login goes on');

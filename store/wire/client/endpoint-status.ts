@@ -9,7 +9,12 @@ import type { ClientBody, ServerBody } from '../messages';
 /** One endpoint's status, or why it is unreachable. */
 export type EndpointStatus = { readonly address: string } & (
   | { readonly reachable: true; readonly status: MemberStatus }
-  | { readonly reachable: false; readonly reason: string }
+  | {
+      readonly reachable: false;
+      readonly reason: string;
+      /** It responded, but requires a login that it did not get. */
+      readonly isDenied?: true;
+    }
 );
 
 /** Fetches the status of `address` on a new connection. A failure is returned, not thrown. */
@@ -22,7 +27,9 @@ export async function askEndpoint(
   if (answer.body?.kind === 'status') {
     return { address, reachable: true, status: answer.body.status };
   }
-  return { address, reachable: false, reason: answer.reason };
+  const { body, reason } = answer;
+  const isDenied = body?.kind === 'failure' && body.failure.code === 'STORE_AUTH_REFUSED';
+  return { address, reachable: false, reason, ...(isDenied && { isDenied }) };
 }
 
 /** The members as the replica at `address` has them; undefined if it cannot be asked. */
