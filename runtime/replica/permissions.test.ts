@@ -85,7 +85,7 @@ const watching = (watched: Uint8Array): [Send, Send] => [
       .next()
       .finally(() => watch.close());
   },
-  ({ first }) => first(Watch.watch as never, { createRequest: { key: watched } }),
+  ({ first }) => first(Watch.watch, { createRequest: { key: watched } }),
 ];
 
 /** The users besides root who may make a call, and the call in each protocol. */
@@ -99,9 +99,9 @@ const CALLS: Readonly<Record<string, readonly [string, Send, Send]>> = {
   'count more': ['', (s) => s.native.count({ prefix: 'o' }),
     (s) => s.ask(KV.range, { key: utf8('o'), rangeEnd: utf8('p'), countOnly: true })],
   put: ['eve writer', (s) => s.native.put(key, ''), (s) => s.ask(KV.put, { key })],
-  'optimistic put': ['eve', (s) => s.native.optimisticPut(key, '', 0 as Revision),
+  'optimistic put': ['eve', (s) => s.native.optimisticPut(key, '', 0),
     (s) => s.ask(KV.put, { key, prevKv: true })],
-  'optimistic delete': ['eve', (s) => s.native.optimisticDelete('own/b', 1 as Revision),
+  'optimistic delete': ['eve', (s) => s.native.optimisticDelete('own/b', 1),
     (s) => s.ask(KV.deleteRange, { key: utf8('own/b'), prevKv: true })],
   'a branch that is not taken': ['',
     (s) => s.native.txn({ failure: [{ kind: 'put', key: secret, value: '' }] }),
@@ -112,7 +112,7 @@ const CALLS: Readonly<Record<string, readonly [string, Send, Send]>> = {
   'watch another key': ['', ...watching(secret)],
   grant: [USERS, (s) => s.native.grantLease(60), (s) => s.ask(Lease.grant, { ttl: 60 })],
   renew: ['', (s) => s.native.keepAliveLease(s.leaseId),
-    (s) => s.first(Lease.keepAlive as never, { leaseId: s.leaseId })],
+    (s) => s.first(Lease.keepAlive, { leaseId: s.leaseId })],
   "a lease's keys": ['', (s) => s.native.leaseTimeToLive(s.leaseId, { withKeys: true }),
     (s) => s.ask(Lease.timeToLive, { leaseId: s.leaseId, keys: true })],
   leases: ['', (s) => s.native.leaseList(), (s) => s.ask(Lease.leases, {})],
@@ -126,7 +126,7 @@ const CALLS: Readonly<Record<string, readonly [string, Send, Send]>> = {
     (s) => s.ask(Cluster.memberAdd, {})],
   transfer: ['', (s) => s.native.transferLeadership(NO_MEMBER),
     (s) => s.ask(Maintenance.moveLeader, { targetId: NO_MEMBER })],
-  snapshot: ['', snapshot, (s) => s.first(Maintenance.snapshot as never, {})],
+  snapshot: ['', snapshot, (s) => s.first(Maintenance.snapshot, {})],
   compact: ['', (s) => s.native.compact(FUTURE), (s) => s.ask(KV.compact, { revision: FUTURE })],
   revoke: ['', (s) => s.native.revokeLease(s.leaseId),
     (s) => s.ask(Lease.revoke, { leaseId: s.leaseId })],

@@ -2,6 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { lookup, reverse } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import type { PeerCertificate } from 'node:tls';
 import { CommandError } from '../../base/failure';
 import type { ServerTls, TlsIdentity, TlsRules } from '../../base/node';
 import type { CertificateLoader } from '../pki/certificate-reloader';
@@ -51,7 +52,8 @@ function checkAllowed(
   commonNames: readonly string[],
   hosts: readonly string[],
 ): string | undefined {
-  const name = [certificate.toLegacyObject().subject?.CN ?? ''].flat().at(-1) ?? '';
+  const { subject } = certificate.toLegacyObject() as Partial<PeerCertificate>;
+  const name = [subject?.CN ?? ''].flat().at(-1) ?? '';
   if (commonNames.length > 0 && !commonNames.includes(name)) {
     return `the certificate's common name "${name}" is not allowed`;
   }

@@ -135,19 +135,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const server = makeServer({ options, assembled, health, proposer, electionTimeoutMs });
   const { memberId, quotaBytes = QUOTA_BYTES } = config;
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
-  const ends = {
-    figures,
-    server,
-    health,
-    link,
-    memberPeers,
-    clientUrls,
-    upkeep,
-    failed,
-    fail,
-    removed,
-  };
-  return { clock, electionTimeoutMs, node, transport, state, applier, assembled, ...ends };
+  const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
+  return { ...opened, clock, electionTimeoutMs, node, transport, applier, assembled, ...ends };
 }
 
 /** Records corruption that background work has met, so that the next start rebuilds (S7). */
