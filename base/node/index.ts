@@ -34,7 +34,7 @@ export { realCredentials } from './real-credentials';
 export { RealDisk } from './real-disk';
 export { systemRandom } from './real-random';
 export { createSigningKey, publicKeyOf } from './signing-key';
-export { droppedLine, LOG_LEVELS, StderrLogger, type LogLevel } from './stderr-logger';
+export { droppedLine, LOG_LEVELS, StderrLogger } from './stderr-logger';
 export type { ServerTls, TlsIdentity, TlsRules } from './https-server';
 export { type Traffic } from './traffic';
 export { sendMessages } from './ws-messages';

@@ -3,5 +3,5 @@ export { openLocalStore, type LocalStore } from './local/local-store';
 export { requestLimitsOf, type RequestLimits } from './proposals/request-limits';
 export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
-export type { ReplicaConfig, ReplicaPeer } from './replica-options';
+export type { ReplicaConfig } from './replica-options';
 export { deferLog, isLogDeferred } from './recovery/deferred-log';

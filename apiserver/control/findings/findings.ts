@@ -55,7 +55,10 @@ export class Findings {
     const timeMs = this.#clock.wallMs();
     scope.hasClients = true;
     // A client retries after an injected failure, and repeats its other requests too.
-    if (record.isFailureInjected) return scope.changes.add(timeMs);
+    if (record.isFailureInjected) {
+      scope.changes.add(timeMs);
+      return;
+    }
     const failure = failureOf(context, status);
     const isConflict = status === 409 && !request.query.has('dryRun') && !isBusyByDesign(context);
     const seen = {
