@@ -1,5 +1,5 @@
 /** A machine with Debian's unit for etcd, as a directory. It plays the part of systemd. */
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -58,8 +58,8 @@ export class SystemdHost {
   /** `systemctl start --no-block`. */
   async start(): Promise<void> {
     const socket = join(this.home, 'notify');
-    const listener: ChildProcess = spawn('python3', ['-c', AWAIT_READY, socket]);
-    await once(listener.stdout!, 'data');
+    const listener = spawn('python3', ['-c', AWAIT_READY, socket]);
+    await once(listener.stdout, 'data');
     const script = this.#localize(`set -a; . /etc/default/etcd; exec ${this.execStart}`);
     const env = { ...this.#environment, NOTIFY_SOCKET: socket };
     const unit = this.#workspace.run('sh', ['-c', script], { cwd: this.home, env });

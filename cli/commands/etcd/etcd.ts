@@ -18,8 +18,12 @@ as ETCD_DATA_DIR for --data-dir. With --config-file, other flags and variables a
 /** Runs until it is stopped or its member is removed. `args` are flags of etcd. */
 export async function runEtcd(args: readonly string[]): Promise<void> {
   const settings = readOrFail(args);
-  if (settings.flags.bool('help') === true) return print(helpText(MEMBER_FLAGS, HEADING));
-  if (settings.flags.bool('version') === true) return print(packageVersion());
+  if (settings.flags.bool('help') === true) print(helpText(MEMBER_FLAGS, HEADING));
+  else if (settings.flags.bool('version') === true) print(packageVersion());
+  else await runMember(settings);
+}
+
+async function runMember(settings: GivenSettings): Promise<void> {
   const { options, unused, warnings } = memberOptionsOf(settings);
   process.env['UV_THREADPOOL_SIZE'] ??= '16';
   await runService('etcd', logOptionsOf(settings.flags), (context) => {

@@ -30,7 +30,7 @@ export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): T
   const rejected = unmet.filter((flag) => !discovery.includes(flag));
   if (rejected.length > 0) {
     throw new CommandError(
-      `keelson cannot honour ${rejected.join(', ')}, and ignoring that would be unsafe. ` +
+      `A member cannot honour ${rejected.join(', ')}, and ignoring that would be unsafe. ` +
         'keelson etcd --help lists the values that it accepts.',
     );
   }

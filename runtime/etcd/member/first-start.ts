@@ -38,7 +38,7 @@ export async function establishIdentity(
   rejectOtherData(dataDir, bootstrap);
   if (bootstrap.discovery.length > 0) {
     throw new CommandError(
-      `keelson cannot honour ${bootstrap.discovery.join(', ')}. List the members in --initial-cluster.`,
+      `A member cannot honour ${bootstrap.discovery.join(', ')}. List the members in --initial-cluster.`,
     );
   }
   const listed = etcdIdentityOf(bootstrap);

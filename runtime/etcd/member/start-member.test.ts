@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { RAFT_PROFILES } from '../../../raft';
-import { Cluster } from '../../../store/etcd/proto';
+import { Auth, Cluster } from '../../../store/etcd/proto';
 import { etcdCaller, newAuthority, planMembers } from '../../test-support/real-members';
 import type { Bootstrap } from './first-start';
 import { startEtcdMember } from './start-member';
@@ -17,7 +17,7 @@ async function planUrls(count: number): Promise<string[]> {
   return (await planMembers(count)).map(({ address }) => `https://${address}`);
 }
 
-/** Starts the member `m${index}` of those at `urls`. */
+/** Starts the member `m${index}` of those at `urls`. Its tokens expire at once. */
 async function start(t: Test, urls: string[], index: number, changes: Partial<Bootstrap> = {}) {
   let onServing = (): void => undefined;
   const serving = new Promise<void>((resolve) => (onServing = resolve));
@@ -36,7 +36,7 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
     client: { listenUrls: ['http://127.0.0.1:0'] },
   };
   const member = await startEtcdMember(
-    { bootstrap, ports, tuning: { raft: RAFT_PROFILES.default } },
+    { bootstrap, ports, tuning: { raft: RAFT_PROFILES.default, tokenTtlMs: 0 } },
     { clock: new RealClock(), random: systemRandom().random, logger },
   );
   t.teardown(() => member.close());
@@ -91,4 +91,15 @@ t.test("a member never starts empty over etcd's data, or without its discovery",
       `--initial-cluster m0=${urls[0]} --initial-advertise-peer-urls ${urls[0]}`,
   });
   t.notOk(existsSync(join(dataDir, 'keelson')));
+});
+
+t.test('tokens expire after the configured time', async (t) => {
+  const { etcd, serving } = await start(t, await planUrls(1), 0);
+  await serving;
+  const root = { name: 'root', password: 'secret' };
+  await etcd.ask(Auth.userAdd, root);
+  await etcd.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
+  await etcd.ask(Auth.authEnable, {});
+  const { token } = await etcd.ask(Auth.authenticate, root);
+  await t.rejects(etcd.ask(Auth.userList, {}, { token }), /invalid auth token/);
 });
