@@ -24,3 +24,9 @@ export const STORE_LIMITS = {
   /** New requests are rejected while this many entries wait for apply. */
   commitApplyGapMax: 5_000,
 } as const;
+
+/** The limits that a member may set: etcd's `--max-request-bytes` and `--max-txn-ops`. */
+export interface RequestLimits {
+  readonly requestBytesMax: number;
+  readonly operationsPerTxnMax: number;
+}

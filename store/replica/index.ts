@@ -1,6 +1,6 @@
 /** One replica of the store: the only folder that joins raft and store. */
 export { openLocalStore, type LocalStore } from './local/local-store';
-export { requestLimitsOf, type RequestLimits } from './proposals/request-limits';
+export { requestLimitsOf } from './proposals/request-limits';
 export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
 export type { ReplicaConfig } from './replica-options';

@@ -8,9 +8,9 @@ import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { LogRetention, RaftSettings, SnapshotStreamSettings } from '../../raft';
 import type { EngineHome } from '../engine';
+import type { RequestLimits } from '../limits';
 import type { BatchLimits } from '../state';
 import type { OriginOf } from '../wire';
-import type { RequestLimits } from './proposals/request-limits';
 
 /** A member of the cluster, this one included. */
 export interface ReplicaPeer {

@@ -44,7 +44,7 @@ import type {
   WatchOptions,
 } from '../kv';
 import { checkLeaseId, checkLeaseTtl } from '../lease';
-import { STORE_LIMITS } from '../limits';
+import { STORE_LIMITS, type RequestLimits } from '../limits';
 import type { Membership } from '../membership';
 import { checkKey, checkRequestBytes, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
 import type {
@@ -60,7 +60,7 @@ import { LeaderLeases } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
-import { checkTxnLimits, type RequestLimits } from './proposals/request-limits';
+import { checkTxnLimits } from './proposals/request-limits';
 import type { RestartCatchUp } from './recovery/restart-catch-up';
 import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';

@@ -1,4 +1,4 @@
-/** Decides who a member is: from its directory if that has data, else from the bootstrap settings. */
+/** Decides who a member is: from its directory if that has data, else from its settings. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteForShell } from '../../../base/encoding/shell';

@@ -1,4 +1,4 @@
-/** Asks a running cluster, at its peer ports, which member `etcdctl member add` has made of this one. */
+/** Asks a running cluster, at its peer ports, for the ids that it has given an added member. */
 import { CommandError } from '../../../base/failure';
 import { isStoreError } from '../../../store';
 import type { MemberInfo } from '../../../store/membership';

@@ -1,15 +1,9 @@
 /** The limits that a member applies to its clients' requests, before anything is proposed (S25). */
 import type { StoreError } from '../../errors';
 import type { Txn } from '../../kv';
-import { STORE_LIMITS } from '../../limits';
+import { STORE_LIMITS, type RequestLimits } from '../../limits';
 import { checkRequestBytes, checkTxn, LATEST_SCHEMA_VERSION, txnBytes } from '../../mvcc';
 import type { FormatGate } from '../format-gate';
-
-/** etcd's `--max-request-bytes` and `--max-txn-ops`. */
-export interface RequestLimits {
-  readonly requestBytesMax: number;
-  readonly operationsPerTxnMax: number;
-}
 
 /** Fills in the defaults, and lowers a limit to the highest that the log and apply support. */
 export function requestLimitsOf(wanted: Partial<RequestLimits> = {}): RequestLimits {
