@@ -414,3 +414,23 @@ t.test('an alarm can be raised, for any member ID', async (t) => {
   }
   t.same((await caller.ask(Maintenance.alarm, { action: ACTIVATE })).alarms, [], 'of no type');
 });
+
+t.test('a transaction of serializable ranges is served from the local state', async (t) => {
+  const { caller } = await withEtcd(t);
+  const key = utf8('a');
+  await caller.ask(KV.put, { key });
+  // This alarm rejects exactly the reads that need the other members.
+  const alarm = { action: ALARM_ACTIONS.ACTIVATE, alarm: ALARM_TYPES.CORRUPT };
+  await caller.ask(Maintenance.alarm, alarm);
+  const local = { requestRange: { key, serializable: true } };
+  t.match(await caller.ask(KV.txn, { compare: [{ key }], success: [local], failure: [local] }), {
+    responses: [{ responseRange: { count: 1 } }],
+  });
+  for (const request of [
+    { success: [local], failure: [{ requestRange: { key } }] },
+    { success: [local, { requestPut: { key } }] },
+    { compare: [{ key }] },
+  ]) {
+    await t.rejects(caller.ask(KV.txn, request), /corrupt cluster/);
+  }
+});

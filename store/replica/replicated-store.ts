@@ -52,6 +52,7 @@ import type {
   ServedStore,
   SnapshotReading,
   SnapshotRequest,
+  TxnAttempt,
   WatchHandle,
 } from '../wire';
 import type { Session, WriteAttempt } from '../write-id';
@@ -170,10 +171,11 @@ export class ReplicatedStore implements ServedStore {
     return openLocalWatch(host, range, options);
   }
 
-  async txn(txn: Txn, attempt: WriteAttempt = {}): Promise<TxnResult> {
+  async txn(txn: Txn, attempt: TxnAttempt = {}): Promise<TxnResult> {
     const { state, formatGate, limits } = this.#options;
     refuse(checkTxnLimits(txn, limits, formatGate));
-    if (isReadOnly(txn)) return this.#read({}, (served) => served.read(txn));
+    const { serializable = false } = attempt;
+    if (isReadOnly(txn)) return this.#read({ serializable }, (served) => served.read(txn));
     await requireBoundedTxn(txn, state, formatGate, attempt);
     const body = { kind: 'txn', txn } as const;
     const result = await this.#writes.submit(body, attempt);

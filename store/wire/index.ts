@@ -23,6 +23,7 @@ export type { SnapshotReading, SnapshotRequest } from './server/served-snapshot'
 export { serveStatusOnly } from './server/status-only';
 export type {
   LeasedAttempt,
+  TxnAttempt,
   ServedStore,
   WatchHandle,
   WatchSink,

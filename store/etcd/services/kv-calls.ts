@@ -2,11 +2,12 @@
 import { assertNever } from '../../../base/assert';
 import { pairBytes } from '../../answer-size';
 import type { Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
+import type { TxnAttempt } from '../../wire';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
 import { HotRanges } from './hot-ranges';
-import { toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
+import { isSerializable, toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
 import { inParts } from './parts';
 import { KV, type Given, type Of, type RangeRequest, type ResponseOp } from '../proto';
 import {
@@ -40,8 +41,8 @@ export function kvCalls(
   const sourceOf = (call: Call<never>): RangeSource => {
     return { store: access.storeOf(call), catchUp, memory, call };
   };
-  const run = async (call: Call<never>, txn: Txn): Promise<TxnResult> => {
-    const result = await access.storeOf(call).txn(txn).catch(rejectLargeAnswer);
+  const run = async (call: Call<never>, txn: Txn, attempt?: TxnAttempt): Promise<TxnResult> => {
+    const result = await access.storeOf(call).txn(txn, attempt).catch(rejectLargeAnswer);
     checkTxnAnswer(result, memory);
     return result;
   };
@@ -66,7 +67,8 @@ export function kvCalls(
       return { header: headerOf(member, revision), deleted, prevKvs: previous };
     }),
     onUnary(KV.txn, async (request, call) => {
-      const result = await run(call, toTxn(request));
+      const attempt = isSerializable(request) ? { serializable: true } : undefined;
+      const result = await run(call, toTxn(request), attempt);
       const { succeeded, results, revision } = result;
       const responses = results.map((each) => toResponse(each, revision));
       return { header: headerOf(member, revision), succeeded, responses };

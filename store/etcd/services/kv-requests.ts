@@ -103,6 +103,12 @@ export function toTxn({ compare, success, failure }: TxnRequest): Txn {
   };
 }
 
+/** Whether a transaction may be served from the local state: all it has are serializable ranges. */
+export function isSerializable({ success, failure }: TxnRequest): boolean {
+  const operations = [...success, ...failure];
+  return operations.length > 0 && operations.every((each) => each.requestRange?.serializable);
+}
+
 function toOperation(request: RequestOp): Operation {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = request;
   if (requestRange !== undefined) return toRangeOperation(requestRange);

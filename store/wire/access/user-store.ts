@@ -41,7 +41,7 @@ import type { Membership } from '../../membership';
 import { isReadOnly, type OnPart } from '../../mvcc';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { SnapshotReading, SnapshotRequest } from '../server/served-snapshot';
-import type { LeasedAttempt, ServedStore } from '../server/watch-source';
+import type { LeasedAttempt, ServedStore, TxnAttempt } from '../server/watch-source';
 import type { Identity } from './identity';
 
 /** Whether a user's permissions suffice for an operation. */
@@ -127,9 +127,9 @@ export class UserStore {
     return this.#command(need, (store) => store.optimisticDelete(key, expected, attempt), attempt);
   }
 
-  txn(txn: Txn, attempt?: WriteAttempt): Promise<TxnResult> {
+  txn(txn: Txn, attempt?: TxnAttempt): Promise<TxnResult> {
     const need: Need = (rights) => mayTxn(rights, txn);
-    if (isReadOnly(txn)) return this.#read(need, () => this.#store.txn(txn));
+    if (isReadOnly(txn)) return this.#read(need, () => this.#store.txn(txn, attempt));
     return this.#command(need, (store) => store.txn(txn, attempt), attempt);
   }
 

@@ -67,6 +67,9 @@ export interface WatchSource {
   ): WatchHandle;
 }
 
+/** `serializable` applies to a transaction that only reads. */
+export type TxnAttempt = WriteAttempt & { readonly serializable?: boolean };
+
 /** The options of a write that names a lease. */
 export type LeasedAttempt = WriteAttempt & { readonly leaseId?: string };
 
@@ -85,7 +88,7 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
     expectedModRevision: Revision,
     attempt?: WriteAttempt,
   ): Promise<OptimisticResult>;
-  txn(txn: Txn, attempt?: WriteAttempt): Promise<TxnResult>;
+  txn(txn: Txn, attempt?: TxnAttempt): Promise<TxnResult>;
   compact(revision: Revision, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }>;
   grantLease(ttlSeconds: number, options?: LeasedAttempt): Promise<LeaseGrant>;
   revokeLease(leaseId: string, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }>;
