@@ -219,14 +219,11 @@ t.test('an opening that is aborted leaves the directory free', async (t) => {
 
 t.test('a program exits after close, as CommonJS or as a module', async (t) => {
   const program = `
-    const startedMs = performance.now(), cpu = process.cpuUsage();
     const { openStore } = LOAD;
-    const memory = await openStore();
-    const { user, system } = process.cpuUsage(cpu);
-    console.log(Math.round(performance.now() - startedMs), 'ms,', (user + system) / 1000, 'ms CPU');
-    for (const store of [memory, await openStore({ directory: process.argv[1] })]) {
+    for (const store of [await openStore(), await openStore({ directory: process.argv[1] })]) {
       await store.lock('lock');
       await store.close();
+      console.log('closed');
     }`;
   const programs = {
     commonjs: `(async () => { ${program.replace('LOAD', "require('keelson/store')")} })()`,
@@ -236,7 +233,6 @@ t.test('a program exits after close, as CommonJS or as a module', async (t) => {
   for (const [type, code] of Object.entries(programs)) {
     const args = [`--input-type=${type}`, '-e', code, directory];
     const { stdout } = await run(process.execPath, args, { cwd: packageRoot() });
-    t.match(stdout, /ms CPU/);
-    t.comment(`${type}: the store in memory loaded and opened in ${stdout.trim()}`);
+    t.equal(stdout, 'closed\nclosed\n');
   }
 });

@@ -57,7 +57,7 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
 
 /**
  * The cluster's id is in the directory, or else a joining member asks for it. A new cluster derives
- * it from its founders, so that members that were founded with different lists never mix their logs.
+ * it from its founders, so that members with different first lists never mix their logs.
  */
 export async function planMember(
   options: DurableOptions,
