@@ -16,12 +16,12 @@ import {
   type Bounds,
 } from '../mvcc';
 
-/** One removed version in this many is read, to estimate the size of all. */
-const SAMPLE_INTERVAL = 32;
+/** One removed value in this many is read. A prime, since large and small ones often alternate. */
+const SAMPLE_INTERVAL = 31;
 
 /** Removes old records. Its owner must not run it concurrently with an apply. */
 export class Compactor {
-  /** An estimate of the bytes in the versions that it has removed. */
+  /** An estimate of the bytes in the records that it has removed. */
   removedBytes = 0;
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
@@ -58,7 +58,9 @@ export class Compactor {
     const superseded = due
       .map(({ key, value }) => supersededKey(decodeRevisionLog(this.#engine.location, key, value)))
       .filter((key) => key !== undefined);
-    this.removedBytes += await this.#estimateBytes(superseded);
+    this.removedBytes += await this.#estimateValueBytes(superseded);
+    for (const key of superseded) this.removedBytes += key.length;
+    for (const { key, value } of due) this.removedBytes += key.length + value.length;
     const batch = this.#engine.batch();
     for (const key of superseded) batch.delete(key);
     for (const { key } of due) batch.delete(key);
@@ -68,7 +70,7 @@ export class Compactor {
     return true;
   }
 
-  async #estimateBytes(keys: readonly Uint8Array[]): Promise<number> {
+  async #estimateValueBytes(keys: readonly Uint8Array[]): Promise<number> {
     if (keys.length === 0) return 0;
     const values = await this.#engine.getMany(keys.filter((_, i) => i % SAMPLE_INTERVAL === 0));
     const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);

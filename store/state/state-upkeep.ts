@@ -78,7 +78,7 @@ export class StateUpkeep {
 
   /** An estimate of the bytes that compaction has removed since the state was opened. */
   removedBytes(): number {
-    return this.#options.compactor.removedBytes;
+    return this.#options.compactor.removedBytes + this.#options.sweeper.removedBytes;
   }
 
   /** Bytes written since the last flush, which the next start would have to check. */

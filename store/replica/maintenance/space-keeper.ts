@@ -136,8 +136,9 @@ export class SpaceKeeper {
     const worthBytes = Math.max(RECLAIM_BYTES_MIN, GROWTH * this.#bytesAfterReclaim);
     if (isCompacted && bytes > Math.min(worthBytes, quotaBytes * ROOM)) return 'reclaim';
     const removedBytes = state.upkeep.removedBytes() - this.#removedBytes;
-    const isMostlyRemoved = bytes > RECLAIM_BYTES_MIN && removedBytes > REMOVED_SHARE * bytes;
-    if (isCompacted && isMostlyRemoved) return 'reclaim';
+    // Not a share of `bytes`, which the deletes have raised by copying their values to the history.
+    const isMostlyRemoved = removedBytes > REMOVED_SHARE * this.#bytesAfterReclaim;
+    if (isCompacted && isMostlyRemoved && bytes > RECLAIM_BYTES_MIN) return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
     return isUp ? 'rewrite' : 'reclaim';
   }

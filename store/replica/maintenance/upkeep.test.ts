@@ -158,7 +158,9 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
   await simulator.runUntilSettled(kv.txn({ ...touch, success: puts }));
   await remove(30);
   t.equal(passes().length, 0, 'not for a third');
-  await remove(70);
+  // Deletes copy their values to the history.
+  engine.sizeBytes = () => Promise.resolve(140 * 1_000_000);
+  await remove(55);
   t.equal(passes().length, 1);
   await remove(80);
   t.equal(passes().length, 0, 'the count starts again');

@@ -336,6 +336,25 @@ t.test('a sweep does not copy values that are compacted already (S9)', async (t)
   t.ok((await store.sweeper.unsweptBytes()) > 100_000);
   await store.sweeper.finish();
   t.ok((await store.sizeBytes()) < 30_000);
+  t.ok(store.upkeep.removedBytes() > 100_000, 'they count towards the next rewrite');
+});
+
+t.test('removed bytes include keys, and values that alternate in size', async (t) => {
+  const kinds = {
+    keys: (i: number) => put(`k${i}`.padEnd(300, '.'), ''),
+    values: (i: number) => put(`k${i}`, 'v'.repeat((i % 2) * 2_000)),
+  };
+  for (const [name, make] of Object.entries(kinds)) {
+    const bench = await Bench.open(new MemoryEngine());
+    const { store } = bench;
+    await bench.apply(...Array.from({ length: 124 }, (_, i) => make(100 + i)));
+    await bench.apply(DELETE_ALL, put('other', '1'));
+    const before = await store.sizeBytes();
+    await bench.apply({ kind: 'compact', revision: store.revision() });
+    while (await store.compactSlice()) continue;
+    const ratio = store.upkeep.removedBytes() / (before - (await store.sizeBytes()));
+    t.ok(ratio > 0.8 && ratio < 1.2, `${name}: ${ratio} of the real size`);
+  }
 });
 
 t.test('a sweep keeps the previous values at the compact revision (S9, S31)', async (t) => {

@@ -82,6 +82,8 @@ export function putPosition(
 
 /** Runs the sweeps of one `StateStore`. */
 export class Sweeper {
+  /** The bytes that it has removed without a copy in the history, since they were compacted. */
+  removedBytes = 0;
   readonly #options: SweeperOptions;
   readonly #writer = new RecordWriter();
   /** The queue with which refolding has reached the log's end. */
@@ -168,6 +170,7 @@ export class Sweeper {
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
     const { sweptBytes, ...after } = await sweepSlice(sweep, slice);
+    if (slice.applied.compactRevision > sweep.main) this.removedBytes += sweptBytes;
     const { sweeps, cursor } = after.sweeps;
     const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#unreclaimed ?? {};
     const [first] = sweep.ranges;
