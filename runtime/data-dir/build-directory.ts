@@ -7,13 +7,18 @@ import { dataPaths, makePrivateDirectory, type DataPaths } from './data-director
 
 const SUFFIXES = { init: 'initializing', restore: 'restoring' } as const;
 
+/** Where `operation` builds `root`. It remains if the process is killed. */
+export function buildingPath(root: string, operation: keyof typeof SUFFIXES): string {
+  return `${root}.${SUFFIXES[operation]}`;
+}
+
 /** Runs `fill` on a new directory that then becomes `root`, which must be empty or missing. */
 export async function buildDirectory<T>(
   root: string,
   operation: keyof typeof SUFFIXES,
   fill: (paths: DataPaths) => Promise<T>,
 ): Promise<T> {
-  const building = dataPaths(`${root}.${SUFFIXES[operation]}`);
+  const building = dataPaths(buildingPath(root, operation));
   if (existsSync(building.root)) {
     throw new CommandError(
       `Cannot create ${root}: ${building.root} exists, so another ${operation} is running or was ` +

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
+import { buildingPath } from '../../data-dir/build-directory';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import { checkMemberFile, readMemberFile, type MemberFile } from '../../data-dir/member-file';
 import type { ReplicaPorts } from '../../replica/ports';
@@ -53,6 +54,13 @@ export async function establishIdentity(
 
 /** To clients, an empty store in place of the old one would look as if all keys were deleted. */
 function rejectOtherData(dataDir: string, bootstrap: Bootstrap): void {
+  const restoring = buildingPath(etcdPaths(bootstrap).directory, 'restore');
+  if (existsSync(restoring)) {
+    throw new CommandError(
+      `${restoring} exists, so a restore is running or was interrupted. Wait for it, or delete ` +
+        'that directory and restore again.',
+    );
+  }
   if (existsSync(join(dataDir, 'member'))) {
     throw new CommandError(
       `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +

@@ -103,3 +103,10 @@ t.test('tokens expire after the configured time', async (t) => {
   const { token } = await etcd.ask(Auth.authenticate, root);
   await t.rejects(etcd.ask(Auth.userList, {}, { token }), /invalid auth token/);
 });
+
+t.test('a member never starts empty after an interrupted restore', async (t) => {
+  const dataDir = join(root, 'interrupted');
+  mkdirSync(join(dataDir, 'keelson.restoring'), { recursive: true });
+  await t.rejects(start(t, await planUrls(1), 0, { dataDir }), /was interrupted/);
+  t.notOk(existsSync(join(dataDir, 'keelson')));
+});
