@@ -6,7 +6,13 @@ import { existsSync, readdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
+import {
+  installNativeCrc32,
+  RealClock,
+  realCredentials,
+  RealDisk,
+  systemRandom,
+} from '../../base/node';
 import { createLog } from '../../raft';
 import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
@@ -35,7 +41,11 @@ import {
   type BootstrapFlags,
   type EtcdIdentity,
 } from '../etcd/member/identity';
-import { withKeelsonSnapshot, type SnapshotSource } from '../etcd/snapshot/convert';
+import {
+  withKeelsonSnapshot,
+  type ConvertOptions,
+  type SnapshotSource,
+} from '../etcd/snapshot/convert';
 import { bundleDirectory, createAdminDirectory } from '../cluster/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../cluster/machines/plan';
 import { withMemberStorage } from './offline-member';
@@ -71,7 +81,8 @@ export async function restoreCluster(
   const { root } = dataPaths(options.dataDir);
   const cluster = await restoredCluster(options);
   const isLocal = cluster.machines === undefined;
-  return restoreInto(root, { path, ...options, onProgress }, async (building, plan) => {
+  const tokenSeed = realCredentials().makeSecret();
+  return restoreInto(root, { path, ...options, tokenSeed, onProgress }, async (building, plan) => {
     if (isLocal) writeClusterFile(building, cluster);
     else await createAdminDirectory(building, cluster, new RealClock().wallMs());
     let state: RestoredState | undefined;
@@ -95,13 +106,13 @@ export async function restoreMember(
   onProgress?: OnProgress,
 ): Promise<Restored & { readonly identity: EtcdIdentity }> {
   const { dataDir, directory } = etcdIdentityOf(options);
+  const { initialClusterToken: token = DEFAULT_TOKEN } = options;
   const isNew = !existsSync(dataDir);
   try {
     return await restoreInto(
       directory,
-      { path, ...options, onProgress },
+      { path, ...options, tokenSeed: token, onProgress },
       async ({ root }, plan) => {
-        const { initialClusterToken: token = DEFAULT_TOKEN } = options;
         const initialClusterToken = [token, plan.revision, await readDigest(plan.file)].join(' ');
         const identity = etcdIdentityOf({ ...options, initialClusterToken });
         const state = await writeMember({ ...identity, directory: root }, plan, 'now', onProgress);
@@ -119,14 +130,16 @@ export async function restoreMember(
 /** Verifies the snapshot, and lets `fill` write the directory that becomes `root`. */
 function restoreInto<T>(
   root: string,
-  options: RestoreSettings & { readonly path: string; readonly onProgress: OnProgress | undefined },
+  options: RestoreSettings &
+    Pick<ConvertOptions, 'tokenSeed' | 'onProgress'> & { readonly path: string },
   fill: (building: DataPaths, plan: RestorePlan) => Promise<T>,
 ): Promise<T & Omit<Restored, keyof RestoredState>> {
-  const { path, bumpRevision, skipHashCheck = false, onProgress } = options;
+  const { path, bumpRevision, skipHashCheck = false, tokenSeed, onProgress } = options;
   installNativeCrc32();
   return buildDirectory(root, 'restore', (building) => {
     const scratch = join(building.root, '.converting');
-    const settings = { scratch, skipHashCheck, keepsHistory: bumpRevision === 0, onProgress };
+    const keepsHistory = bumpRevision === 0;
+    const settings = { scratch, skipHashCheck, keepsHistory, tokenSeed, onProgress };
     return withKeelsonSnapshot(path, settings, async ({ path: file, ...source }) => {
       const plan = await planRestore(file, bumpRevision, onProgress);
       const { keys, revision } = plan;

@@ -10,7 +10,9 @@ import type { SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 /** More than any cluster writes between its last backup and its end. */
 const BUMP_REVISION = 1_000_000_000;
 
-interface RestoreFlags extends Omit<RestoreOptions, 'bumpRevision'> {
+interface RestoreFlags extends Omit<RestoreOptions, 'bumpRevision' | 'dataDir'> {
+  readonly dataDir?: string;
+  readonly name?: string;
   readonly bumpRevision?: number;
   readonly markCompacted?: boolean;
 }
@@ -58,7 +60,10 @@ function registerRestore(snapshot: Command): void {
         'With --name or an --initial-* flag, it writes one member for `keelson etcd`, and keeps ' +
         'the revision and the history as etcdutl does. Restore each member from the same file.',
     )
-    .requiredOption('--data-dir <dir>', 'new data directory; must be empty or not exist')
+    .option(
+      '--data-dir <dir>',
+      'new data directory; must be empty or not exist (default for one member: NAME.etcd)',
+    )
     .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
     .addOption(membersOption().conflicts('replicas'))
     .option(
@@ -72,19 +77,24 @@ function registerRestore(snapshot: Command): void {
     .action(async (file: string, flags: RestoreFlags) => {
       const run = require('./restore') as typeof import('./restore');
       const isMember = memberOptions.some((option) => option.attributeName() in flags);
+      const { name = 'default', dataDir = isMember ? `${name}.etcd` : undefined } = flags;
+      if (dataDir === undefined) throw new CommandError('--data-dir is required.');
       const keepsHistory = isMember && flags.markCompacted !== true;
       const { bumpRevision = keepsHistory ? 0 : BUMP_REVISION } = flags;
       if (flags.markCompacted === true && bumpRevision === 0) {
         throw new CommandError('--mark-compacted requires a --bump-revision above 0.');
       }
       const restore = isMember ? run.runMemberRestore : run.runSnapshotRestore;
-      await restore(file, { ...flags, bumpRevision });
+      await restore(file, { ...flags, dataDir, bumpRevision });
     });
   for (const option of machineApiOptions()) restore.addOption(option);
   const memberOptions = [
     new Option('--name <name>', 'name of the one member to restore (default: default)'),
     new Option('--initial-cluster <name=url,...>', 'peer URLs of all members of the new cluster'),
-    new Option('--initial-cluster-token <token>', 'any text; the same for all members'),
+    new Option(
+      '--initial-cluster-token <token>',
+      'any text, best a secret one; the same for all members',
+    ),
     new Option('--initial-advertise-peer-urls <urls>', "this member's peer URLs"),
   ];
   for (const option of memberOptions) {

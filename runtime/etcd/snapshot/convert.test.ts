@@ -24,7 +24,7 @@ import { MemoryEngine } from '../../../store/engine';
 import { Tokens } from '../../../store/etcd/tokens';
 import { buildSnapshot, SnapshotCheck, StateStore } from '../../../store/state';
 import { withStoppedMember } from '../../admin/offline-member';
-import { restoreMember } from '../../admin/restore';
+import { restoreCluster, restoreMember } from '../../admin/restore';
 import { openEtcd } from '../client';
 import { Bbolt } from './bbolt';
 import { readEtcdState } from './etcd-state';
@@ -72,7 +72,7 @@ function digest(pairs: readonly (KeyValue | undefined)[]): string {
 /** Converts in memory, and returns the verified snapshot. */
 async function convert(bytes: Buffer): Promise<SnapshotCheck> {
   const read = (at: number, length: number) => bytes.subarray(at, at + length);
-  const state = readEtcdState(new Bbolt({ size: bytes.length, read }), true);
+  const state = readEtcdState(new Bbolt({ size: bytes.length, read }), true, '');
   const { header, pieces } = await buildSnapshot(state, new MemoryEngine(), true);
   const check = new SnapshotCheck(header);
   for await (const piece of pieces) check.look(piece);
@@ -200,6 +200,27 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     t.not(again.clusterId, a.clusterId, 'members from different files reject each other');
   });
 
+  await t.test('do not reveal the token secret', async (t) => {
+    const options = () => ({ dataDir: newPath(), bumpRevision: 1, replicas: 1 });
+    const restored = [
+      await restoreCluster(file, options()),
+      await restoreCluster(file, options()),
+      await restoreMember(file, options()),
+      await restoreMember(file, { ...options(), initialClusterToken: 'private' }),
+    ];
+    t.equal(new Set(restored.map(({ auth }) => auth.tokenSecret)).size, 4);
+  });
+
+  await t.test("take etcdutl's default directory", async (t) => {
+    const cwd = newPath();
+    mkdirSync(cwd);
+    const command = (...flags: string[]) =>
+      run(process.execPath, [KEELSON, 'snapshot', 'restore', empty, ...flags], { cwd });
+    t.match((await command()).stderr, /--data-dir is required/);
+    t.match((await command('--name=m1')).stdout, /keelson etcd --data-dir m1\.etcd\n/);
+    t.same(readdirSync(join(cwd, 'm1.etcd')), ['keelson']);
+  });
+
   await t.test('keep a revision that has no record', async (t) => {
     for (const [path, revision] of [[empty, 1] as const, [endsCompacted, 7] as const]) {
       const restored = await restoreMember(path, { dataDir: newPath(), bumpRevision: 0 });
@@ -280,7 +301,10 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     await t.rejects(restoreMember(etcdDirectory, options), /running/);
     const crashed = newPath();
     cpSync(etcdDirectory, crashed, { recursive: true });
-    await t.rejects(restoreMember(crashed, options), /did not shut down cleanly/);
+    await t.rejects(
+      restoreMember(crashed, options),
+      /did not shut down cleanly.*--force-new-cluster/,
+    );
     kv.close();
     await etcd.close('SIGTERM');
     const unasked = { ...options, skipHashCheck: false };

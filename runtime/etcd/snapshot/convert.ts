@@ -23,6 +23,8 @@ export interface ConvertOptions {
   readonly scratch: string;
   readonly skipHashCheck: boolean;
   readonly keepsHistory: boolean;
+  /** Part of the token secret, which any of etcd's backups would otherwise reveal. */
+  readonly tokenSeed: string;
   readonly onProgress: OnProgress | undefined;
 }
 
@@ -103,13 +105,13 @@ async function convert(
   path: string,
   target: string,
   isUnverified: boolean,
-  { scratch, keepsHistory, onProgress }: ConvertOptions,
+  { scratch, keepsHistory, tokenSeed, onProgress }: ConvertOptions,
 ): Promise<string[]> {
   const engine = await openLevelEngine({ directory: join(scratch, 'state') });
   const descriptor = openSync(path, 'r');
   try {
     const database = new Bbolt(fileOf(descriptor, statSync(path).size, onProgress));
-    const state = readEtcdState(database, isUnverified || keepsHistory);
+    const state = readEtcdState(database, isUnverified || keepsHistory, tokenSeed);
     const { header, pieces, missingLeases } = await buildSnapshot(state, engine, keepsHistory);
     // Without a time, equal states give equal files, from which members derive their cluster id.
     await writeSnapshotFile(target, { madeMs: 0, header }, pieces);

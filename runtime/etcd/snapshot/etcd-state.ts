@@ -33,8 +33,9 @@ const REVISION_BYTES = 17;
 /**
  * Reads all but the changes at once. `isStrict` also rejects what etcd tolerates but never writes,
  * such as missing buckets and revisions. Without a checksum, that is the only sign of damage.
+ * Equal users and an equal `tokenSeed` give the same token secret.
  */
-export function readEtcdState(database: Bbolt, isStrict: boolean): EtcdState {
+export function readEtcdState(database: Bbolt, isStrict: boolean, tokenSeed: string): EtcdState {
   const missing = (isStrict ? BUCKETS : ['key']).find((name) => !database.has(name));
   if (missing !== undefined) throw new RangeError(`the bucket "${missing}" is missing`);
   const meta = readSettings(database, 'meta');
@@ -45,7 +46,7 @@ export function readEtcdState(database: Bbolt, isStrict: boolean): EtcdState {
     compactRevision: compactRevision as Revision,
     changes: readChanges(database, compactRevision, isStrict),
     leases: readLeases(database),
-    auth: readAuth(database, isStrict),
+    auth: readAuth(database, isStrict, tokenSeed),
     alarms: [...database.entries('alarm')].map(({ key }) => {
       const { type, memberId } = Alarm.decode(key);
       const name = Object.entries(ALARM_TYPES).find(([, each]) => each === type)?.[0];
@@ -92,7 +93,7 @@ function readLeases(database: Bbolt): ReadonlyMap<string, number> {
   return ttls;
 }
 
-function readAuth(database: Bbolt, isStrict: boolean): AuthTable {
+function readAuth(database: Bbolt, isStrict: boolean, tokenSeed: string): AuthTable {
   const users = readNamed(database, 'authUsers', User, (name, { password, roles, options }) => {
     // etcd 3.4 stores a new password of a user without one, but never accepts it.
     const passwordHash = options?.noPassword === true ? '' : Buffer.from(password).toString();
@@ -113,8 +114,8 @@ function readAuth(database: Bbolt, isStrict: boolean): AuthTable {
   const isEnabled = flag?.[0] === 1;
   const revision = stored === undefined ? 0 : counterAt(stored, 0);
   if (!isEnabled && users.size + roles.size === 0 && revision <= 1) return EMPTY_AUTH_TABLE;
-  // Each member derives the same secret. It is as hard to guess as the salts of the passwords.
-  const secret = createHash('sha256').update(JSON.stringify([...users.values()]));
+  // If the seed is public, the secret is still as hard to guess as the salts of the passwords.
+  const secret = createHash('sha256').update(JSON.stringify([tokenSeed, ...users.values()]));
   const tokenSecret = isEnabled ? secret.digest('hex') : '';
   // Revision 1 stands for a table without records.
   return { isEnabled, revision: Math.max(2, revision), tokenSecret, users, roles };

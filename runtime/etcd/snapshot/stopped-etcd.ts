@@ -26,12 +26,15 @@ export function checkStopped(path: string): boolean {
   const wal = join(dirname(realpathSync(path)), '..', 'wal');
   const names = existsSync(wal) ? readdirSync(wal) : [];
   // etcd keeps its next WAL segment ready under this name, and removes it when it shuts down.
+  // A `1.tmp` from a crash survives later runs, until one of them has filled a segment.
   const spare = names.find((name) => /^[01]\.tmp$/.test(name));
   if (spare === undefined) return names.some((name) => name.endsWith('.wal'));
   throw new CommandError(
     `etcd is running or did not shut down cleanly (${join(wal, spare)} exists), so its last ` +
-      `writes may be missing from ${path}. With etcd running, use etcdctl snapshot save. To ` +
-      'accept the loss instead, copy db to another directory and restore the copy.',
+      `writes may be missing from ${path}. Start etcd and use etcdctl snapshot save; without a ` +
+      'quorum, start it on a copy with --force-new-cluster. To accept the loss instead, copy db ' +
+      'to another directory and restore the copy. That loses nothing if the last shutdown was ' +
+      'clean, and the file is from an earlier crash.',
   );
 }
 
