@@ -118,8 +118,8 @@ export class Tracker {
   }
 
   /**
-   * Forgets all votes: a new round begins (R5). A late grant from an earlier round must not decide
-   * this one.
+   * Forgets all votes: a new round begins (R5). Grants of an earlier round, such as pre-votes, must
+   * not count in this one.
    */
   clearVotes(): void {
     this.#votes.clear();

@@ -9,7 +9,7 @@ import type { SnapshotReceiver, SnapshotSendResult, StateSnapshot } from './snap
 export interface TransportReceiver {
   /**
    * Messages of one frame, in order. Their entries own their memory (R94). The log keeps them, and
-   * the socket's buffer may be reused.
+   * a view would keep the whole frame in memory.
    */
   receive(messages: readonly Message[]): void;
   /** Messages for this member were lost (R34). */
