@@ -15,7 +15,7 @@ export interface WorkloadHost {
 
 /** The controllers, scheduler and kubelet that make Pods run without containers. */
 export interface Workloads {
-  /** By name. Throws a `RangeError` if the options of the workloads are invalid. */
+  /** By name. Throws a `RangeError` if an unknown controller is selected. */
   controllers(host: WorkloadHost): ReadonlyMap<string, ControllerFactory>;
   /** The routes for Pod rules and Node failures. */
   routes(loopback: Loopback): readonly ControlRoute[];

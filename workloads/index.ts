@@ -10,7 +10,6 @@ import { checkNodeOptions } from './node-options';
 import { podLimitedClient } from './pod-limit';
 
 export type { WorkloadOptions } from './context';
-export { checkNodeOptions } from './node-options';
 export type { PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
 
 const kubelet = (): typeof import('./kubelet') =>
@@ -59,8 +58,9 @@ export const SIMULATED_CONTROLLER_NAMES: readonly string[] = Object.keys(SIMULAT
 /** A workload that keeps failing, as one over its quota does, should cost little. */
 const RETRY_MS_MAX = 30_000;
 
-/** The workloads for an API server. */
+/** Throws a `RangeError` if the options of the Nodes are invalid. */
 export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
+  checkNodeOptions(options.nodes ?? {});
   return {
     controllers: (host) => loadControllers(options, host),
     routes: (loopback) => (require('./rules') as typeof import('./rules')).ruleRoutes(loopback),
@@ -72,7 +72,6 @@ function loadControllers(
   workloads: WorkloadOptions,
   host: WorkloadHost,
 ): ReadonlyMap<string, ControllerFactory> {
-  checkNodeOptions(workloads.nodes ?? {});
   const factories = new Map<string, ControllerFactory>();
   for (const name of workloads.controllers ?? SIMULATED_CONTROLLER_NAMES) {
     if (!SIMULATED_CONTROLLER_NAMES.includes(name)) {

@@ -2,7 +2,6 @@
 import { selectPlugins } from '../../apiserver/admission';
 import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
 import { parseClusterIpRanges } from '../../apiserver/registry';
-import { checkNodeOptions } from '../../workloads';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';
@@ -22,7 +21,7 @@ export function checkApiFeatures(options: ApiFeatureOptions): void {
   try {
     selectPlugins(options);
     controllersOf(options);
-    checkNodeOptions(workloadsOf(options)?.nodes ?? {});
+    workloadsOf(options);
     parseClusterIpRanges(options.serviceClusterIpRange);
     parseServiceAddresses(options.serviceAddress);
   } catch (error) {

@@ -2,11 +2,7 @@
 import { selectControllers, type ControllerName } from '../../apiserver/controllers';
 import type { Workloads } from '../../apiserver/workloads';
 import { termsOf } from '../../base/arguments/settings';
-import {
-  SIMULATED_CONTROLLER_NAMES,
-  simulatedWorkloads,
-  type WorkloadOptions,
-} from '../../workloads';
+import { SIMULATED_CONTROLLER_NAMES, simulatedWorkloads } from '../../workloads';
 import type { ApiFeatureOptions, WorkloadSettings } from '../options';
 
 /** All by default. Throws a `RangeError` for an unknown name. */
@@ -16,8 +12,8 @@ export function controllersOf({
   return selectControllers(termsOf(controllers));
 }
 
-/** Undefined if workloads are off. Throws a `RangeError` for an unknown part. */
-export function workloadsOf(options: WorkloadSettings): WorkloadOptions | undefined {
+/** Undefined if workloads are off. Throws a `RangeError` for an unknown part or invalid Nodes. */
+export function workloadsOf(options: WorkloadSettings): Workloads | undefined {
   const {
     workloads = false,
     nodes: count,
@@ -26,13 +22,8 @@ export function workloadsOf(options: WorkloadSettings): WorkloadOptions | undefi
     nodePods: pods,
   } = options;
   if (workloads === false) return undefined;
-  return { controllers: selectParts(termsOf(workloads)), nodes: { count, cpu, memory, pods } };
-}
-
-/** The simulation that the options select; undefined if workloads are off. */
-export function simulationOf(options: WorkloadSettings): Workloads | undefined {
-  const selected = workloadsOf(options);
-  return selected && simulatedWorkloads(selected);
+  const controllers = selectParts(termsOf(workloads));
+  return simulatedWorkloads({ controllers, nodes: { count, cpu, memory, pods } });
 }
 
 /** As for controllers, except that terms which only remove start from all. */

@@ -46,7 +46,7 @@ import { openAuditLog } from './audit-log';
 import { checkApiFeatures, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
-import { controllersOf, simulationOf } from './selected-controllers';
+import { controllersOf, workloadsOf } from './selected-controllers';
 import { shownFlags } from './shown-flags';
 import { workloadsHint } from './workloads-hint';
 
@@ -185,7 +185,7 @@ function apiServerOptions(
         options,
       ),
     controllers: controllersOf(options),
-    workloads: simulationOf(options),
+    workloads: workloadsOf(options),
     https,
     apiserverCount: options.apiserverCount,
     frontProxy: openFrontProxy(options, frontProxy, certificates),
