@@ -9,7 +9,7 @@
  * A pipe is written through a socket, which waits in the event loop; a file or terminal through
  * the thread pool, where a stopped terminal holds one thread and nothing else.
  */
-import { fstatSync, write, writeSync } from 'node:fs';
+import { fstatSync, write } from 'node:fs';
 import { Socket } from 'node:net';
 
 /** Options of a line writer. */
@@ -74,17 +74,6 @@ export class LineWriter {
         resolve();
       });
     });
-  }
-
-  /** Writes the queue synchronously, for a process about to exit; a full pipe loses the rest. */
-  flushNow(): void {
-    const rest = this.#takeQueue();
-    if (rest === '') return;
-    try {
-      writeSync(this.#options.fd, rest);
-    } catch {
-      // A full pipe (EAGAIN) or one without a reader (EPIPE): there is nowhere to report it.
-    }
   }
 
   #pump(): void {

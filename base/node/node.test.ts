@@ -207,7 +207,7 @@ t.test('the process survives a reader that goes away', async (t) => {
     const writer = new LineWriter({ fd: 2, describeDropped: String });
     process.stdin.on('data', () => {
       for (let i = 0; i < 100; i++) writer.write('line');
-      setTimeout(() => { writer.flushNow(); process.exit(7); }, 20);
+      setTimeout(() => process.exit(7), 20);
     });
     console.log('up');`;
   const child = spawn(process.execPath, ['-e', code], {
