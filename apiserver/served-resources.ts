@@ -2,6 +2,7 @@
  * The built-in resources with their storage: each key segment has one storage (and one watch
  * cache), which all served versions of a resource share (K77, K78).
  */
+import { childSignal } from '../base/async/child-signal';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';
@@ -126,14 +127,7 @@ export class Storages {
 
   /** Keeps all caches current until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    // A signal per cache: one signal with that many listeners would look like a leak.
-    const own = this.#cachers.map(() => new AbortController());
-    const stop = (): void => own.forEach((each) => each.abort());
-    signal.addEventListener('abort', stop, { once: true });
-    if (signal.aborted) stop();
-    await Promise.all(
-      this.#cachers.map((cacher, i) => cacher.run((own[i] ?? new AbortController()).signal)),
-    );
+    await Promise.all(this.#cachers.map((cacher) => cacher.run(childSignal(signal).signal)));
   }
 
   /** The latest cache of a resource, if it has one. */

@@ -4,11 +4,12 @@
  *   pending ──filled──▶ ready ──history lost──▶ pending
  *      └──────────stop──────────▶ stopped ◀──────┘ (also from ready)
  */
+import { Condition } from '../../base/async/condition';
 
 /** A readiness state that callers can wait for. */
 export class Readiness {
   #state: 'pending' | 'ready' | 'stopped' = 'pending';
-  #waiters = new Set<(error?: Error) => void>();
+  readonly #changed = new Condition();
 
   get isReady(): boolean {
     return this.#state === 'ready';
@@ -21,7 +22,7 @@ export class Readiness {
   setReady(): void {
     if (this.#state === 'stopped') return;
     this.#state = 'ready';
-    this.#wake();
+    this.#changed.notify();
   }
 
   setPending(): void {
@@ -30,28 +31,15 @@ export class Readiness {
 
   stop(): void {
     this.#state = 'stopped';
-    this.#wake(new Error('The watch cache was stopped'));
+    this.#changed.notify();
   }
 
   /** Resolves when ready; rejects when stopped or aborted before. */
-  whenReady(signal?: AbortSignal): Promise<void> {
-    if (this.#state === 'ready') return Promise.resolve();
-    return new Promise((resolve, reject) => {
-      const settle = (error?: Error): void => {
-        this.#waiters.delete(settle);
-        signal?.removeEventListener('abort', onAbort);
-        if (error === undefined) resolve();
-        else reject(error);
-      };
-      const onAbort = (): void => settle(new Error('The wait for the watch cache was aborted'));
-      this.#waiters.add(settle);
-      if (signal?.aborted === true) onAbort();
-      else if (this.#state === 'stopped') settle(new Error('The watch cache was stopped'));
-      else signal?.addEventListener('abort', onAbort, { once: true });
-    });
-  }
-
-  #wake(error?: Error): void {
-    for (const settle of [...this.#waiters]) settle(error);
+  async whenReady(signal?: AbortSignal): Promise<void> {
+    while (!this.isReady) {
+      if (signal?.aborted === true) throw new Error('The wait for the watch cache was aborted');
+      if (this.isStopped) throw new Error('The watch cache was stopped');
+      await this.#changed.until(() => this.#state !== 'pending', signal);
+    }
   }
 }

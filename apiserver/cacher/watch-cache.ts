@@ -4,7 +4,8 @@
  * synchronous, so between two batches a reader sees one consistent state of the store.
  */
 import { assert } from '../../base/assert';
-import type { Cancel, Clock } from '../../base/ports/clock';
+import { Condition } from '../../base/async/condition';
+import type { Clock } from '../../base/ports/clock';
 import type { KeyValue, Revision, WatchEvent as KvEvent } from '../../store/index';
 import { isApiError, type ApiError } from '../machinery/status';
 import {
@@ -23,11 +24,6 @@ import type { CacherLimits } from './limits';
 import { PastView } from './past-view';
 import { WatchHistory } from './watch-history';
 import { WatchStore, type Found } from './watch-store';
-
-interface Waiter {
-  readonly revision: Revision;
-  readonly wake: () => void;
-}
 
 /** A pair that cannot be read, with the failure that its readers get (K81). */
 interface Undecodable {
@@ -59,7 +55,7 @@ export class WatchCache {
   readonly #shared = new SharedParts();
   readonly #history: WatchHistory;
   readonly #undecodable = new Map<string, Undecodable>();
-  readonly #waiters = new Set<Waiter>();
+  readonly #advanced = new Condition();
   #revision = 0 as Revision;
 
   constructor(options: {
@@ -200,39 +196,24 @@ export class WatchCache {
   }
 
   /** Whether the cache reached `revision` within `timeoutMs` of the injected clock (K8). */
-  waitUntilFresh(revision: Revision, timeoutMs: number, signal?: AbortSignal): Promise<boolean> {
+  async waitUntilFresh(
+    revision: Revision,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    const isFresh = (): boolean => this.#revision >= revision;
+    if (signal?.aborted === true && !isFresh()) return false;
     const startMs = this.#clock.monotonicMs();
-    const observe = (): void => {
-      const { metrics, resource } = this.#resource;
-      const seconds = (this.#clock.monotonicMs() - startMs) / 1000;
-      metrics?.freshnessWaits.observe([resource.resource], seconds);
-    };
-    if (this.#revision >= revision) {
-      observe();
-      return Promise.resolve(true);
-    }
-    if (signal?.aborted === true) return Promise.resolve(false);
-    return new Promise((resolve) => {
-      const end = (isFresh: boolean): void => {
-        cancel();
-        signal?.removeEventListener('abort', onAbort);
-        this.#waiters.delete(waiter);
-        observe();
-        resolve(isFresh);
-      };
-      const onAbort = (): void => end(false);
-      const waiter = { revision, wake: () => end(true) };
-      const cancel: Cancel = this.#clock.after(timeoutMs, () => end(false));
-      this.#waiters.add(waiter);
-      signal?.addEventListener('abort', onAbort, { once: true });
-    });
+    await this.#advanced.until(isFresh, signal, { clock: this.#clock, ms: timeoutMs });
+    const { metrics, resource } = this.#resource;
+    const seconds = (this.#clock.monotonicMs() - startMs) / 1000;
+    metrics?.freshnessWaits.observe([resource.resource], seconds);
+    return isFresh();
   }
 
   #advance(revision: Revision): void {
     this.#revision = revision;
-    for (const waiter of [...this.#waiters]) {
-      if (waiter.revision <= revision) waiter.wake();
-    }
+    this.#advanced.notify();
   }
 
   #change(event: KvEvent, failures: { path: string; error: ApiError }[]): ChangeEvent | undefined {

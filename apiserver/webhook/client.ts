@@ -3,6 +3,7 @@
  * `Retry-After`. Unlike client-go it bounds the response, and follows no redirect to another
  * origin, which would let a webhook point the API server at any address (CVE-2020-8561).
  */
+import { onAbort } from '../../base/async/abortable';
 import { ABORTED } from '../../base/async/shared-abort';
 import { delay, type Clock } from '../../base/ports/clock';
 import { HttpsError, type HttpsClient } from '../../base/ports/https-client';
@@ -70,9 +71,7 @@ export class WebhookClient {
     const target = targetOf(call.clientConfig);
     const endCall = this.slowCalls.begin(urlOf({ target, path: target.path }), signal);
     const controller = new AbortController();
-    const abort = (): void => controller.abort(ABORTED);
-    if (signal?.aborted === true) abort();
-    signal?.addEventListener('abort', abort);
+    const stopListening = onAbort(signal, () => controller.abort(ABORTED));
     const cancelTimeout = this.#dependencies.clock.after(timeoutSeconds * 1000, () =>
       controller.abort(DEADLINE_EXCEEDED),
     );
@@ -90,7 +89,7 @@ export class WebhookClient {
       this.#inFlight.delete(controller);
       endCall();
       cancelTimeout();
-      signal?.removeEventListener('abort', abort);
+      stopListening();
     }
   }
 

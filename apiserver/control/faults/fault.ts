@@ -1,6 +1,6 @@
 /** An installed fault: its rules, its counts and the requests that it holds. */
+import { Condition } from '../../../base/async/condition';
 import type { Clock } from '../../../base/ports/clock';
-import { Condition } from '../condition';
 import type { Matcher } from '../match';
 import type { RequestSubject } from '../inspection/contract';
 import { chaosRules } from './chaos';

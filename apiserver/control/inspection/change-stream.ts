@@ -2,12 +2,12 @@
  * One client's stream of changes. A store watch fills a bounded backlog at the store's pace, and
  * the client drains it at a limited rate, so neither a slow nor a fast reader burdens the server.
  */
+import { Condition } from '../../../base/async/condition';
 import { childSignal } from '../../../base/async/child-signal';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { delay } from '../../../base/ports/clock';
 import type { KvWatch, Revision, WatchBatch, WatchEvent } from '../../../store/index';
 import { translated } from '../../storage';
-import { Condition } from '../condition';
 import type { ControlDependencies } from '../dependencies';
 import type { Catalog } from './catalog';
 import { presentChange } from './change';

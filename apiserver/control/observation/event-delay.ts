@@ -1,8 +1,8 @@
 /** Delays the events of one watch, without losing or reordering any. */
+import { Condition } from '../../../base/async/condition';
 import { BoundedQueue } from '../../../base/async/bounded-queue';
 import type { Clock } from '../../../base/ports/clock';
 import type { StorageWatchEvent } from '../../storage';
-import { Condition } from '../condition';
 
 /** Beyond this backlog the watch ends after what is queued, like that of any slow client. */
 const BACKLOG_EVENTS_MAX = 10_000;

@@ -1,10 +1,11 @@
 /** Counts the work of all controllers of a server, to tell when they are idle. */
+import { Condition } from '../../../base/async/condition';
 import { delay, type Clock } from '../../../base/ports/clock';
 
 /** Lists, reconciles and Event writes in progress. */
 export class Activity {
   readonly #realClock: Clock;
-  readonly #waiting = new Set<() => void>();
+  readonly #finished = new Condition();
   #running = 0;
   #changes = 0;
 
@@ -25,7 +26,7 @@ export class Activity {
       if (!isRunning) return;
       isRunning = false;
       this.#changes++;
-      if (--this.#running === 0) for (const wake of this.#waiting) wake();
+      if (--this.#running === 0) this.#finished.notify();
     };
   }
 
@@ -35,22 +36,10 @@ export class Activity {
    */
   async whenIdle(signal?: AbortSignal): Promise<void> {
     while (signal?.aborted !== true) {
-      if (this.#running > 0) await this.#whenNoneRuns(signal);
+      if (this.#running > 0) await this.#finished.until(() => this.#running === 0, signal);
       const changes = this.#changes;
       await delay(this.#realClock, 0, signal);
       if (this.#running === 0 && this.#changes === changes) return;
     }
-  }
-
-  #whenNoneRuns(signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        this.#waiting.delete(wake);
-        signal?.removeEventListener('abort', wake);
-        resolve();
-      };
-      this.#waiting.add(wake);
-      signal?.addEventListener('abort', wake);
-    });
   }
 }

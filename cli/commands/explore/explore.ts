@@ -1,6 +1,6 @@
 /** `keelson explore`: shows progress, prints the report and sets the exit code. */
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { whenAborted } from '../../../base/async/abortable';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
@@ -109,5 +109,5 @@ async function hold(
     '\nThe operator is stopped, and the state is held until you press Ctrl-C. To inspect it:\n' +
       `  keelson ui --kubeconfig ${file}\n  export KUBECONFIG=${file}\n`,
   );
-  await once(signal, 'abort');
+  await whenAborted(signal);
 }

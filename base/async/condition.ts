@@ -1,5 +1,5 @@
 /** A condition variable with cancellation and timeouts. */
-import type { Clock } from '../../base/ports/clock';
+import type { Clock } from '../ports/clock';
 
 /** Lets callers wait for a predicate over state that its owner changes. */
 export class Condition {
@@ -13,14 +13,14 @@ export class Condition {
   /** Resolves when the predicate holds, the signal aborts or the timeout passes. */
   until(
     predicate: () => boolean,
-    signal: AbortSignal,
+    signal: AbortSignal | undefined,
     timeout?: { readonly clock: Clock; readonly ms: number },
   ): Promise<void> {
-    if (signal.aborted || predicate()) return Promise.resolve();
+    if (signal?.aborted === true || predicate()) return Promise.resolve();
     return new Promise((resolve) => {
       const finish = (): void => {
         cancelTimer?.();
-        signal.removeEventListener('abort', finish);
+        signal?.removeEventListener('abort', finish);
         this.#waiters.delete(check);
         resolve();
       };
@@ -28,7 +28,7 @@ export class Condition {
         if (predicate()) finish();
       };
       const cancelTimer = timeout?.clock.after(timeout.ms, finish);
-      signal.addEventListener('abort', finish);
+      signal?.addEventListener('abort', finish);
       this.#waiters.add(check);
     });
   }
