@@ -8,7 +8,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
-import { apiArguments } from '../cluster/arguments';
+import { apiArguments } from '../cluster/processes';
 import { openEtcd } from '../etcd/client';
 import { etcdServersOf, type StorageOptions } from '../etcd/servers';
 import { createFrontProxyPki } from '../memory/credentials';

@@ -1,13 +1,12 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import { LOG_SETTINGS } from '../cluster-settings';
 import type { DataPaths } from '../data-dir/data-directory';
-import { STORAGE_SETTINGS } from '../settings';
+import { API_SETTINGS, STORAGE_SETTINGS } from '../settings';
 import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS } from '../store-settings';
 import type { ChildSpec } from './supervisor/child-process';
-import { apiArguments } from './arguments';
 import type { ClusterHost } from './cluster';
 import { apiServerAddress, type ClusterOptions } from './options';
 
@@ -60,6 +59,26 @@ export function apiServerSpec(
   // Long lines from several processes would interleave in one pipe.
   const sharesStdout = options.auditLogPath === AUDIT_TO_STDOUT && options.apiservers === 1;
   return { ...spec, sharesStdout };
+}
+
+/** The settings of the API server `name`. Each of several servers has its own audit log. */
+export function apiArguments(
+  options: GivenOptions<typeof API_SETTINGS>,
+  name: string,
+  isOnly: boolean,
+): string[] {
+  const { auditLogPath: path } = options;
+  const isShared = path === undefined || path === AUDIT_TO_STDOUT || isOnly;
+  return argumentsOf(
+    API_SETTINGS,
+    isShared ? options : { ...options, auditLogPath: withName(path, name) },
+  );
+}
+
+/** `logs/audit.log` as `logs/audit-apiserver-2.log`. */
+function withName(file: string, name: string): string {
+  const extension = extname(file);
+  return `${file.slice(0, file.length - extension.length)}-${name}${extension}`;
 }
 
 /** Added to a replica's inherited environment; undefined removes a variable. */
