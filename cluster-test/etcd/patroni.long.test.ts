@@ -54,7 +54,7 @@ t.test('Patroni survives a killed store leader, and fails over', { skip }, async
 
   const leaderKey = (): Promise<string> => etcdctl('get /service/test/leader --print-value-only');
   const startedAt = await first.sql('select pg_postmaster_start_time()');
-  process.kill((await cluster.leader()).pid!, 'SIGKILL');
+  process.kill((await cluster.leader()).pid, 'SIGKILL');
   // Patroni applies this setting only after a cycle in which it has reached the store.
   const body = JSON.stringify({ postgresql: { parameters: { work_mem: '5MB' } } });
   await waitFor('the configuration is stored', async () => {
