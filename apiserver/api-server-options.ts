@@ -38,7 +38,6 @@ export interface ApiServerParts {
 /** A task that runs until the signal aborts. Its failure stops the server. */
 export type Loop = (signal: AbortSignal) => Promise<void>;
 
-/** The dependencies and settings of an API server. */
 export interface ApiServerOptions {
   readonly kv: Kv;
   readonly clock: Clock;

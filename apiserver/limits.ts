@@ -3,7 +3,6 @@
  * store is bounded by one of these; a test may pass smaller ones.
  */
 
-/** The limits of one API server. */
 export interface ApiServerLimits {
   /** The largest request body (K30). */
   readonly requestBodyBytesMax: number;

@@ -60,7 +60,6 @@ export interface Selection {
   readonly maxCreateRevision?: Revision;
 }
 
-/** Options of a list. */
 export interface ListOptions extends ReadOptions {
   /** The maximum number of pairs; 0 or absent means all. A page may have fewer and set `more`. */
   readonly limit?: number;
@@ -142,7 +141,6 @@ export interface WatchFilter {
   readonly noPrevious?: boolean;
 }
 
-/** Options of a watch. */
 export interface WatchOptions extends WatchFilter {
   /** The first revision to deliver, inclusive; 0 or absent means the next one. */
   readonly startRevision?: Revision;
@@ -169,7 +167,6 @@ export interface KvWatch extends AsyncIterable<WatchBatch> {
   close(): void;
 }
 
-/** A granted lease. */
 export interface LeaseGrant {
   readonly revision: Revision;
   readonly leaseId: string;
@@ -177,7 +174,6 @@ export interface LeaseGrant {
   readonly ttlSeconds: number;
 }
 
-/** Options of an optimistic put. */
 export interface OptimisticPutOptions {
   readonly leaseId?: string;
   /** Ignored for a create, by etcd, and by replicas up to 0.3.0. */

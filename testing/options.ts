@@ -51,7 +51,6 @@ export interface UserOptions {
   readonly groups?: readonly string[];
 }
 
-/** The rules of {@link ApiOptions}. */
 export const API_OPTION_RULES = { ...rulesOf(offeredBy(API_SETTINGS, 'kit')), port: PORT };
 
 /** The rules of {@link KeelsonOptions}. */

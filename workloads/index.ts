@@ -52,7 +52,6 @@ const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>>
   kubelet: () => kubelet().kubeletController,
 };
 
-/** The names of all simulated controllers. */
 export const SIMULATED_CONTROLLER_NAMES: readonly string[] = Object.keys(SIMULATED_CONTROLLERS);
 
 /** A workload that keeps failing, as one over its quota does, should cost little. */

@@ -29,7 +29,6 @@ export interface Target extends Backend {
   readonly endpoint: Endpoint;
 }
 
-/** Dependencies of {@link BackendClient}. */
 export interface BackendClientOptions {
   readonly https: HttpsClient | undefined;
   readonly frontProxy: FrontProxy | undefined;

@@ -24,7 +24,6 @@ import {
   type ProbeResult,
 } from './probe';
 
-/** Dependencies of {@link ApiServiceMonitor}. */
 export interface MonitorOptions extends ProbeOptions {
   readonly loopback: Loopback;
   readonly clock: Clock;

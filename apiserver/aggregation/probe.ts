@@ -17,7 +17,6 @@ import {
 import { authorityOf, type BackendClient, type Target } from './backend-client';
 import { fromAggregated, fromLegacy } from './remote-discovery';
 
-/** Dependencies of {@link probe}. */
 export interface ProbeOptions {
   readonly services: ServiceResolver;
   readonly storageOf: (resource: GroupResource) => Storage;

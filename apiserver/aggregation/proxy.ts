@@ -17,7 +17,6 @@ import type { Backend } from './api-service';
 import { authorityOf, type BackendClient, type FrontProxy } from './backend-client';
 import { forwardedHeaders, returnedHeaders } from './headers';
 
-/** Dependencies of {@link BackendProxy}. */
 export interface BackendProxyOptions {
   readonly services: ServiceResolver;
   readonly webhooks: { readonly slowCalls: SlowCalls };
@@ -29,7 +28,6 @@ export interface BackendProxyOptions {
 
 const REDIRECTED = 'the backend attempted to redirect this request, which is not permitted';
 
-/** The proxy for all backends. */
 export class BackendProxy {
   readonly #client: BackendClient;
   readonly #options: BackendProxyOptions;

@@ -10,7 +10,6 @@ import { RbacAuthorizer } from './rbac';
 import { RbacPolicy } from './rbac-policy';
 import { RBAC_GROUP } from './rbac-rules';
 
-/** Dependencies of the RBAC authorizer. */
 export interface RbacAuthorizerParts {
   readonly storageOf: (resource: GroupResource) => Storage;
   readonly clock: Clock;

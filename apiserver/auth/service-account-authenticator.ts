@@ -15,7 +15,6 @@ import { serviceAccountGroups, serviceAccountUser } from './service-account-name
 import type { ServiceAccountTokens, TokenClaims, TokenReference } from './service-account-tokens';
 import type { UserInfo } from './user';
 
-/** Dependencies of the service account authenticator. */
 export interface ServiceAccountAuthenticatorOptions {
   readonly tokens: ServiceAccountTokens;
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get'>;

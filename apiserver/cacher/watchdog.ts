@@ -6,7 +6,6 @@ import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import type { CacherLimits } from './limits';
 
-/** Options of {@link startWatchdog}. */
 export interface WatchdogOptions {
   readonly clock: Clock;
   readonly limits: CacherLimits;

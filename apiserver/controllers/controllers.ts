@@ -64,7 +64,6 @@ const CONTROLLERS = {
   'policy-status': policyStatus,
 } as const satisfies Readonly<Record<string, BuiltinController>>;
 
-/** Names a controller. */
 export type ControllerName = keyof typeof CONTROLLERS;
 
 /** The names of all controllers, which run by default. */

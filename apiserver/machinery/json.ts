@@ -44,7 +44,6 @@ export function parseJson(bytes: Uint8Array, options?: JsonParseOptions): JsonPa
   return parseJsonText(decoder.decode(bytes), options);
 }
 
-/** {@link parseJson} of a text. */
 export function parseJsonText(text: string, options?: JsonParseOptions): JsonParseResult {
   const parser = new JsonParser(text, options);
   try {

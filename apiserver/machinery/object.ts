@@ -35,12 +35,10 @@ export interface GroupResource {
   readonly resource: string;
 }
 
-/** A resource of one version. */
 export interface GroupVersionResource extends GroupResource {
   readonly version: string;
 }
 
-/** A kind of one version. */
 export interface GroupVersionKind {
   readonly group: string;
   readonly version: string;

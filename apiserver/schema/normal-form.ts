@@ -18,7 +18,6 @@ import { decodeScalar, InvalidValue, withoutSpareBits } from './decode-scalars';
 import type { GoField, GoType, ScalarType, StructType } from './go-types';
 import { isEmptyCollection, isOmitted, unsetValue, zeroValue } from './zero-values';
 
-/** One of the forms. */
 export type ObjectForm = 'marshalled' | 'persisted' | 'normal';
 
 type Draft = Record<string, Json | undefined>;

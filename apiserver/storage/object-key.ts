@@ -65,7 +65,6 @@ export function namespaceOfPath(path: string): string {
   return slash === -1 ? '' : path.slice(0, slash);
 }
 
-/** The name of a path. */
 export function nameOfPath(path: string): string {
   return path.slice(path.indexOf('/') + 1);
 }

@@ -16,7 +16,6 @@ import { NoProcessError, type ServiceResolver } from './service-resolver';
 import { SlowCalls } from './slow-calls';
 import { targetOf, type Target } from './target';
 
-/** One call of a webhook. */
 export interface WebhookCall {
   /** As in the API: `url` or `service`, and `caBundle` in base64. */
   readonly clientConfig: JsonObject;

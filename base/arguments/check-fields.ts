@@ -33,7 +33,6 @@ export const PORT: Rule = {
 /** True or false. */
 export const BOOLEAN: Rule = oneOf(true, false);
 
-/** A function. */
 export const FUNCTION: Rule = {
   expected: 'a function',
   accepts: (value) => typeof value === 'function',

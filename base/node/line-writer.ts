@@ -12,7 +12,6 @@
 import { fstatSync, write } from 'node:fs';
 import { Socket } from 'node:net';
 
-/** Options of a line writer. */
 export interface LineWriterOptions {
   /** 1 or 2, or any descriptor opened for writing. */
   readonly fd: number;

@@ -9,13 +9,11 @@ import type { LogFields, Logger } from '../ports/logger';
 /** The log levels, from most to least verbose. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
-/** A level of {@link LOG_LEVELS}. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** The form of a line. */
 export type LogFormat = 'human' | 'json';
 
-/** Options of a logger. */
 export interface StderrLoggerOptions {
   readonly writer: { write(line: string): unknown };
   readonly level: LogLevel;

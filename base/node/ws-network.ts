@@ -36,7 +36,6 @@ import { TrafficTable, type Traffic } from './traffic';
 import { unusableLink } from './unusable-link';
 import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-link';
 
-/** Options of a network. */
 export interface WsNetworkOptions {
   readonly security:
     | { readonly kind: 'plaintext' }

@@ -8,7 +8,6 @@ export interface HttpsTrust {
   readonly clientCertificate?: { readonly certificate: string; readonly key: string } | undefined;
 }
 
-/** One request. */
 export interface HttpsRequest {
   readonly method: string;
   /** The name or IP address to connect to, without brackets. */

@@ -199,7 +199,6 @@ export type Message =
   | ReadIndexResponse
   | Propose;
 
-/** The kinds of {@link Message}. */
 export type MessageKind = Message['kind'];
 
 /** Which kinds are subject to the term check. Requests to the leader are valid in any term. */

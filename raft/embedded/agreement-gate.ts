@@ -9,7 +9,6 @@ import type { Cancel, Clock } from '../../base/ports/clock';
 import type { CreateError } from '../service';
 import type { Agreement, Dispute } from './agreement';
 
-/** Options of an {@link AgreementGate}. */
 export interface AgreementGateOptions {
   readonly agreement: Agreement;
   readonly clock: Clock;

@@ -49,7 +49,6 @@ export interface RaftMemberStatus {
   readonly members: readonly MemberStatus[];
 }
 
-/** Options of `propose`. */
 export interface ProposeOptions {
   /**
    * Ends the wait. The call rejects with the signal's reason if nothing was written, and otherwise

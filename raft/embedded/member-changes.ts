@@ -18,7 +18,6 @@ import { encodeValue } from './value-codec';
 
 const RETRY_DELAY_MS = 20;
 
-/** Options of {@link MemberChanges}. */
 export interface MemberChangesOptions extends LeaderParts {
   readonly identity: WalIdentity;
   readonly deadlineMs: number;

@@ -28,7 +28,6 @@ const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp)$/;
 export const REMEDY =
   'Replace the member: call removeMember on another one, then add a member with a new id';
 
-/** An open directory. */
 export interface OpenDirectory {
   readonly wal: Wal;
   readonly snapshot: StoredSnapshot;

@@ -14,7 +14,6 @@ import type { Index, MemberId, Term } from '../core';
 import type { SnapshotSendResult, StateSnapshot, Transport } from '../transport';
 import type { StateMachine } from './state-machine';
 
-/** The dependencies and limits of a {@link SnapshotSender}. */
 export interface SnapshotSenderOptions {
   readonly stateMachine: StateMachine;
   readonly transport: Transport;

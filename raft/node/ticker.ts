@@ -14,7 +14,6 @@ import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { RawNode } from '../core';
 
-/** Options of a {@link Ticker}. */
 export interface TickerOptions {
   readonly clock: Clock;
   readonly tickMs: number;

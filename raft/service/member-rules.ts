@@ -4,7 +4,6 @@
  */
 import type { MemberTable, PeerAddress, RemovedMember } from './member-table';
 
-/** A change of one member. */
 export type MemberChange =
   | ({ readonly kind: 'add' } & PeerAddress)
   | { readonly kind: 'move'; readonly memberId: string; readonly address: string }

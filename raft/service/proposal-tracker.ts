@@ -24,7 +24,6 @@ const SWEEP_INTERVAL_MS = 50;
 /** By then a proposal that did reach the leader is usually applied, and a dead leader replaced. */
 const LOSS_GRACE_MS = 100;
 
-/** Options of a {@link ProposalTracker}. */
 export interface ProposalTrackerOptions {
   readonly proposer: Proposer;
   readonly clock: Clock;

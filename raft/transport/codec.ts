@@ -54,7 +54,6 @@ const BATCH_DECODING: DecodeOptions = {
   childrenMax: Math.max(RAFT_LIMITS.messagesPerFrameMax, RAFT_LIMITS.entriesPerMessageMax),
 };
 
-/** Encodes a hello. */
 export function encodeHello(hello: Hello): Uint8Array {
   const address = utf8(hello.address);
   const clientUrls = hello.clientUrls?.map((url) => utf8(url));

@@ -58,7 +58,6 @@ export interface SnapshotEnd {
 export type SnapshotFrame =
   SnapshotHeader | SnapshotChunk | SnapshotTrailer | SnapshotAck | SnapshotEnd;
 
-/** Encodes a frame. */
 export function encodeSnapshotFrame(frame: SnapshotFrame): Uint8Array {
   return sealFrame(proto.SnapshotFrame.encode({ crc: 0, body: bodyToProto(frame) }));
 }

@@ -26,7 +26,6 @@ export interface SnapshotPeer {
   readonly address: string;
 }
 
-/** The settings and dependencies of {@link SnapshotStreams}. */
 export interface SnapshotStreamOptions {
   readonly own: OwnSide;
   readonly peerOf: (id: MemberId) => SnapshotPeer | undefined;

@@ -45,7 +45,6 @@ const POSITION_PAYLOAD = encodeConfState(simpleConfState([]));
 
 const KIND_NUMBER = { normal: 0, confChange: 1 } as const satisfies Record<EntryKind, number>;
 
-/** The record of an entry. */
 export function entryRecord(entry: Entry): ScannedRecord {
   return {
     type: RECORD_TYPE.entry,
@@ -62,7 +61,6 @@ export function snapshotRecord({ index, term, confState }: SnapshotMeta): Scanne
   return { type: RECORD_TYPE.snapshotMark, entryKind: 0, index, term, payload };
 }
 
-/** The entry of a record. */
 export function recordEntry(record: ScannedRecord): Entry {
   return {
     index: record.index as Index,

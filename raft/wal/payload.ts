@@ -30,7 +30,6 @@ export interface Seal {
   readonly hardState: HardState;
 }
 
-/** Encodes a hard state. */
 export function encodeHardState(state: HardState): Uint8Array {
   const bytes = new Uint8Array(HARD_STATE_BYTES);
   writeHardState(bytes, 0, state);
@@ -55,7 +54,6 @@ export function decodeHardState(bytes: Uint8Array, at = 0): HardState {
   };
 }
 
-/** Encodes a seal. */
 export function encodeSeal(seal: Seal): Uint8Array {
   const bytes = new Uint8Array(SEAL_BYTES);
   const view = viewOf(bytes);

@@ -18,7 +18,6 @@ export type ReserveState = 'ok' | 'noSpace';
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 16_000;
 
-/** The dependencies of a {@link Reserve}. */
 export interface ReserveOptions {
   readonly files: SegmentFiles;
   readonly clock: Clock;

@@ -98,7 +98,6 @@ export function segmentNames(names: readonly string[]): SegmentName[] {
   return found.sort((a, b) => a.sequence - b.sequence);
 }
 
-/** Encodes a header. */
 export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
   const view = viewOf(bytes);

@@ -28,7 +28,6 @@ export interface ProcessCheck {
   readonly reason: string | null;
 }
 
-/** Options of {@link checkCertificates}. */
 export interface CheckOptions {
   readonly dataDir: string;
   /** How long processes may take to reload. The default covers several of their polls. */

@@ -59,7 +59,6 @@ export interface RestoreSettings {
   readonly skipHashCheck?: boolean;
 }
 
-/** Options of {@link restoreCluster}. */
 export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions> {
   /** Of a local cluster; unused with `members`. */
   readonly replicas: number;

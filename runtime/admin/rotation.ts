@@ -23,7 +23,6 @@ import {
 import { checkCertificates, isBehind, type CheckOptions } from './certificate-check';
 import { updateCredentials } from './certificates';
 
-/** Options of {@link rotateAuthorities}. */
 export interface RotateOptions extends CheckOptions {
   /** Skips the check that the previous step has reached every process. */
   readonly force?: boolean;

@@ -8,7 +8,6 @@ import type { StoreOptions } from '../options';
 import { openStoreAccess } from '../client/store-access';
 import { rejectDenied } from './status';
 
-/** Options of {@link transferLeadership}. */
 export interface TransferOptions extends StoreOptions {
   /** The name of the member that is to lead; by default the leader chooses. */
   readonly to?: string;

@@ -13,7 +13,6 @@ import { serveApi, type ServeApiOptions } from './serve-api';
 import { loadServiceAccountKeys, type ServiceAccountOptions } from './service-account-keys';
 import { loadServing, type ServingOptions } from './serving-certificates';
 
-/** Options of {@link startApiServer}. */
 export interface StartApiServerOptions
   extends ServeApiOptions, ServingOptions, StorageOptions, ServiceAccountOptions {}
 

@@ -7,7 +7,6 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { formatAddress, listenError, type HostPort } from '../../base/node';
 
-/** Options of the front port. */
 export interface FrontPortOptions {
   readonly listen: HostPort;
   /** The API servers that live now. */

@@ -12,7 +12,6 @@ import type { LeafProfile } from './profiles';
 const LEAF_DAYS = 365;
 const LEAF_MS = LEAF_DAYS * 24 * 60 * 60 * 1000;
 
-/** Options of an {@link Issuer}. */
 export interface IssuerOptions {
   readonly nowMs: number;
   /** Also replaces leaves that are still good. */

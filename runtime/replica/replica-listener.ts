@@ -45,13 +45,11 @@ const CHECKS: readonly Check[] = [
   },
 ];
 
-/** What is shown of a replica. */
 export interface ShownReplica {
   readonly replica: CheckedReplica;
   readonly scrape: () => Promise<string>;
 }
 
-/** Starts it. */
 export function startReplicaListener(
   address: string,
   replica: ShownReplica,

@@ -42,7 +42,6 @@ import { replicaPages, startReplicaListener, type ShownReplica } from './replica
 import { ReplicaMetrics } from './replica-metrics';
 import { SeparatePorts } from './separate-ports';
 
-/** Options of {@link startReplica}. */
 export interface StartReplicaOptions
   extends RetentionOptions, OptionsOf<typeof MEMBER_SETTINGS & typeof REPLICA_NETWORK_SETTINGS> {
   readonly name: string;

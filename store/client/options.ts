@@ -26,7 +26,6 @@ export interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Options of `put`. */
 export interface PutOptions extends RequestOptions {
   /** The key is deleted when this lease ends. Without one, the key leaves its current lease. */
   readonly leaseId?: string;
@@ -34,20 +33,17 @@ export interface PutOptions extends RequestOptions {
   readonly withPrevious?: boolean;
 }
 
-/** The result of `put`. */
 export interface PutResult {
   readonly revision: Revision;
   /** Set if `withPrevious` was, and the key existed. */
   readonly previous: KeyValue<Buffer> | undefined;
 }
 
-/** Options of `delete`. */
 export interface DeleteOptions extends RequestOptions {
   /** Also return the keys and values that were deleted. */
   readonly withPrevious?: boolean;
 }
 
-/** The result of `delete`. */
 export interface DeleteResult {
   readonly revision: Revision;
   readonly deleted: number;
@@ -55,7 +51,6 @@ export interface DeleteResult {
   readonly previous: readonly KeyValue<Buffer>[];
 }
 
-/** Options of `iterate`. */
 export interface IterateOptions extends ReadOptions {
   /** The most keys per request; 1000 by default. */
   readonly pageSize?: number;
@@ -108,7 +103,6 @@ export const PAGE_RULES = {
   ),
 } satisfies Record<string, LenientRule>;
 
-/** Of `iterate`. */
 export const ITERATE_RULES: Record<keyof IterateOptions, LenientRule> = {
   ...READ_RULES,
   pageSize: INTEGER,
@@ -121,13 +115,10 @@ export const LEASE_RULES = { leaseId: essential(ID, 'lease', 'ttl', 'ttlSeconds'
 /** Of a write that can return what it replaced. */
 export const PREVIOUS_RULES = { withPrevious: essential(FLAG, 'prevKv') };
 
-/** Of `delete`. */
 export const DELETE_RULES = { ...PREVIOUS_RULES, signal: SIGNAL };
 
-/** Of `put`. */
 export const PUT_RULES: Record<keyof PutOptions, LenientRule> = { ...LEASE_RULES, ...DELETE_RULES };
 
-/** Of `watch`. */
 export const WATCH_RULES: Record<keyof WatchOptions, LenientRule> = {
   startRevision: essential(INTEGER, 'revision', 'rev', 'fromRevision'),
   noPuts: essential(FLAG),
@@ -137,7 +128,6 @@ export const WATCH_RULES: Record<keyof WatchOptions, LenientRule> = {
   signal: SIGNAL,
 };
 
-/** Of `list`. */
 export const LIST_RULES: Record<keyof ListOptions, LenientRule> = {
   ...READ_RULES,
   ...PAGE_RULES,

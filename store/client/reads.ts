@@ -22,7 +22,6 @@ import {
 /** With these options, other clients turn a key into a range. */
 const WIDENING = ['prefix', 'withPrefix', 'recursive', 'rangeEnd', 'range_end'];
 
-/** Of `get`. */
 export function toGet(key: unknown, given: ReadOptions): [Uint8Array, ReadOptions] {
   const options = readFields('get', given, READ_RULES, widening(given));
   const target = toTarget('get', key, unsetOf(options, ['revision']));
@@ -30,7 +29,6 @@ export function toGet(key: unknown, given: ReadOptions): [Uint8Array, ReadOption
   throw new TypeError('get: "key" must be one key. For a prefix or a range, use list().');
 }
 
-/** Of `list`. */
 export function toList(range: unknown, given: ListOptions): [KeyRange, ListOptions] {
   const options = withSelection('list', readFields('list', given, LIST_RULES));
   return [rangeOf('list', range, given, unsetOf(options, ['revision', ...NARROWING])), options];
@@ -53,7 +51,6 @@ export function toCount(range: unknown, given: ReadOptions): [KeyRange, ReadOpti
   return [rangeOf('count', range, given, unsetOf(options, ['revision', ...filters])), options];
 }
 
-/** Of `watch`. */
 export function toWatch(target: unknown, given: WatchOptions): [KeyRange, WatchOptions] {
   const isKey = target !== undefined && !isOptions(target);
   const options = readFields('watch', given, WATCH_RULES, isKey ? widening(given) : []);

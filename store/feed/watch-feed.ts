@@ -26,7 +26,6 @@ export interface WatchFeedState {
 type Published = Pick<ApplyOutcome, 'changes' | 'revision' | 'compactRevision'> &
   Partial<Pick<ApplyOutcome, 'sweeps'>>;
 
-/** The dependencies and settings of a {@link WatchFeed}. */
 export interface WatchFeedOptions {
   readonly state: WatchFeedState;
   readonly clock: Clock;

@@ -26,7 +26,6 @@ import type {
   WatchOptions,
 } from '../kv';
 
-/** What a queue needs of the store. */
 export interface QueueStore extends Pick<TxnKv, 'get' | 'list' | 'txn'> {
   watch(range: KeyRange, options: WatchOptions): AsyncIterable<WatchBatch>;
 }

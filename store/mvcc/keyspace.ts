@@ -155,7 +155,6 @@ export function historyBounds(range: KeyRange): Bounds {
   };
 }
 
-/** The parts of a history key. */
 export function parseHistoryKey(engineKey: Uint8Array): {
   key: Uint8Array;
   main: Revision;

@@ -33,7 +33,6 @@ export interface LoggedChange {
   readonly valueCrc: number;
 }
 
-/** A record of the log. */
 export interface RevisionLogRecord extends LoggedChange {
   /** Sub 0 only: the number of changes in the revision, and the fold after all of them. */
   readonly head: { readonly changeCount: number; readonly fold: number } | undefined;

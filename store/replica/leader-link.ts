@@ -11,7 +11,6 @@ import { createKvClient, withLogin, type KvClient } from '../wire';
 import type { LeaseClocks } from '../kv';
 import type { Membership } from '../membership';
 
-/** The dependencies of a {@link LeaderLink}. */
 export interface LeaderLinkOptions {
   readonly network: Network;
   readonly clock: Clock;

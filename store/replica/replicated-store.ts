@@ -71,7 +71,6 @@ import { requireBoundedTxn } from './proposals/txn-size';
 /** Runs a lease call on the leader. */
 export type AskLeader = <T>(ask: (clocks: LeaseClocks) => Promise<T>) => Promise<T>;
 
-/** The parts and settings of a {@link ReplicatedStore}. */
 export interface ReplicatedStoreOptions {
   readonly state: ServedState;
   readonly proposals: PendingProposals;

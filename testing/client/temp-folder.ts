@@ -10,7 +10,6 @@ function removeAll(): void {
   for (const folder of folders) folder.remove();
 }
 
-/** One folder. */
 export class TempFolder {
   readonly path = mkdtempSync(join(tmpdir(), 'keelson-'));
 

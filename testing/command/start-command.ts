@@ -11,7 +11,6 @@ import { findProcess } from './process-table';
 import { ProcessTree, sendSignal, type TreeRoot } from './process-tree';
 import { startWatchdog, type Watchdog } from './watchdog';
 
-/** Options of {@link startCommand}. */
 export interface CommandOptions {
   /** The whole environment; that of this process by default. */
   readonly env?: NodeJS.ProcessEnv;

@@ -37,7 +37,6 @@ export interface RequestFilter extends RequestMatch {
   readonly limit?: number;
 }
 
-/** Options of `minimalRoles()`. */
 export interface MinimalRolesOptions {
   /** Of the roles and bindings; `<user>-minimal` by default. */
   readonly name?: string;
@@ -49,7 +48,6 @@ export interface MinimalRolesOptions {
   readonly acrossResets?: boolean;
 }
 
-/** Options of `findings()`. */
 export interface FindingsOptions {
   /** Cover everything since the start, instead of since the last reset. */
   readonly acrossResets?: boolean;

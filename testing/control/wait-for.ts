@@ -17,7 +17,6 @@ import { queryOf } from './query';
 /** Returns the client for a call of `method`, or throws if the server was stopped. */
 export type ClientFor = (method: string) => ControlCalls;
 
-/** Options of a wait. */
 export interface WaitOptions {
   /** In real time, even under fake timers; 4000 by default. */
   readonly timeoutMs?: number;

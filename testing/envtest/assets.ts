@@ -6,7 +6,6 @@ import { delimiter, join, resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { builtPath } from '../../base/node/package-info';
 
-/** Options of {@link writeAssets}. */
 export interface AssetOptions {
   /** By default a cache folder, one per installation and set of `args`. */
   readonly directory?: string | undefined;

@@ -23,7 +23,6 @@ import { claimPlaceholder, type Claim } from './claim';
 import { PERSISTENT_HINT } from './placeholder';
 import { loadServing, type ServingOptions } from './serving';
 
-/** Options of {@link startApiServerStandIn}. */
 export interface ApiServerStandInOptions extends ServeApiOptions, ServingOptions, EtcdServers {
   readonly etcdPrefix: string;
   /** The first issues tokens; all are accepted. */

@@ -5,7 +5,6 @@ import { CommandError } from '../../base/failure';
 import type { RunningService, ServiceContext } from '../../runtime/service';
 import { PERSISTENT_HINT, startPlaceholder } from './placeholder';
 
-/** Options of {@link startEtcdStandIn}. */
 export interface EtcdStandInOptions {
   /** `host:port`, served without TLS. */
   readonly listen: string;

@@ -1,7 +1,6 @@
 /** A line diff of YAML whose context is the path to each change, not the neighbouring lines. */
 import { diffArrays, diffWordsWithSpace } from 'diff';
 
-/** One line of a diff. */
 export interface DiffLine {
   readonly kind: 'same' | 'added' | 'removed';
   readonly text: string;

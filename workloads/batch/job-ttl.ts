@@ -10,7 +10,6 @@ import { requeueAt, timeOf } from './times';
  */
 const HELM_HOOK_TTL_SECONDS_MIN = 30;
 
-/** The `job-ttl` controller. */
 export function jobTtlController(context: SimulationContext): Controller {
   const { client, clock } = context;
   const jobs = context.lister(JOBS);

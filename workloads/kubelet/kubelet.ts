@@ -29,7 +29,6 @@ import { ReferencedObjects } from './referenced-objects';
 import type { Referenced } from './references';
 import { RULES_KEY, RuleSource } from './rule-source';
 
-/** Creates the `kubelet` controller. */
 export function kubeletController(context: SimulationContext): Controller {
   const kubelet = new Kubelet(context);
   return {

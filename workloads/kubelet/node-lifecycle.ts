@@ -61,7 +61,6 @@ const ORPHANED: PodCondition = {
   message: 'PodGC: node no longer exists',
 };
 
-/** Creates the `node-lifecycle` controller. */
 export function nodeLifecycleController(context: SimulationContext): Controller {
   const pods = context.lister(PODS);
   const lifecycle = new NodeLifecycle(context);

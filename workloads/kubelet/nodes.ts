@@ -18,7 +18,6 @@ import { LEASE_NAMESPACE, NodeLeases } from './node-leases';
 import { healthyStatus, newNode, nodeSize, type NodeFacts } from './node-objects';
 import { NODE_DEFAULTS } from '../node-options';
 
-/** Creates the `nodes` controller. */
 export function nodesController(context: SimulationContext): Controller {
   const { client, clock, kubernetesVersion } = context;
   const { nodes: options = {} } = context.workloads;

@@ -39,7 +39,6 @@ export function loadBalancerController(context: SimulationContext): Controller {
   };
 }
 
-/** The `ingress-address` controller. */
 export function ingressAddressController(context: SimulationContext): Controller {
   const ingresses = context.lister(INGRESSES);
   return {

@@ -21,7 +21,6 @@ const MANAGED_BY = 'endpoints.kubernetes.io/managed-by';
 const OVER_CAPACITY = 'endpoints.kubernetes.io/over-capacity';
 const COMPONENT = 'endpoint-controller';
 
-/** The `endpoints` controller. */
 export function endpointsController(context: SimulationContext): Controller {
   const { client } = context;
   const services = context.lister(SERVICES);

@@ -40,7 +40,6 @@ const SCHEDULER_NAME = 'default-scheduler';
 const RETRY_ALL = '#all';
 const RETRY_ATTRACTED = '#attracted';
 
-/** Creates the `scheduler` controller. */
 export function schedulerController(context: SimulationContext): Controller {
   const scheduler = new Scheduler(context);
   return { watches: scheduler.watches, workers: 16, reconcile: (key) => scheduler.reconcile(key) };

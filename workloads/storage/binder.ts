@@ -24,7 +24,6 @@ import type { Step } from './steps';
 
 type Subject = PersistentVolume | PersistentVolumeClaim;
 
-/** The `volume-binder` controller. */
 export function volumeBinderController(context: SimulationContext): Controller {
   const { client } = context;
   const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];

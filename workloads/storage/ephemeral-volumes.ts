@@ -15,7 +15,6 @@ import type { SimulationContext } from '../context';
 import { announceOnce, warning } from '../notices';
 import { ownershipProblem } from '../scheduler';
 
-/** The `ephemeral-volume` controller. */
 export function ephemeralVolumeController(context: SimulationContext): Controller {
   const { client } = context;
   const [pods, claims] = [context.lister(PODS), context.lister(CLAIMS)];

@@ -21,7 +21,6 @@ import { classNameOf, sizeOf } from '../volume-matching';
 import { annotation, PROVISIONED_BY, WANTED_PROVISIONER } from './annotations';
 import { PROVISIONER } from './default-class';
 
-/** The `volume-provisioner` controller. */
 export function volumeProvisionerController(context: SimulationContext): Controller {
   const { client } = context;
   const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];

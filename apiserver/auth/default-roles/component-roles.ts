@@ -94,7 +94,6 @@ function automaticApproval(kind: string): KubernetesObject {
   ]);
 }
 
-/** The roles of components. */
 export const COMPONENT_ROLES: readonly KubernetesObject[] = [
   node,
   scheduler,

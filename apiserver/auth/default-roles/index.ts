@@ -16,7 +16,6 @@ const { authenticatedGroup, mastersGroup, serviceAccountsGroup, unauthenticatedG
 
 const controllers = Object.entries(CONTROLLER_RULES);
 
-/** All ClusterRoles. */
 export const BOOTSTRAP_CLUSTER_ROLES: readonly KubernetesObject[] = [
   ...USER_ROLES,
   ...COMPONENT_ROLES,

@@ -37,7 +37,6 @@ export function paths(urls: string): JsonObject {
 /** Writing events, which every component does. */
 export const EVENTS = inGroups(['', 'events.k8s.io'], rule('create patch update', '', 'events'));
 
-/** A ClusterRole. */
 export function clusterRole(
   name: string,
   rules: readonly JsonObject[],
@@ -60,7 +59,6 @@ export function aggregatedRole(
   };
 }
 
-/** A Role. */
 export function role(
   namespace: string,
   name: string,

@@ -13,7 +13,6 @@ import { tokenRequest, type TokenRequestParts } from './token-request';
 
 export type { Review } from './review';
 
-/** Dependencies of the reviews. */
 export interface ReviewParts extends TokenRequestParts {
   readonly authenticators: readonly Authenticator[];
   readonly authorizer: Authorizer;

@@ -10,7 +10,6 @@ export const FINDING_KINDS = [
   'rbac-denied',
 ] as const;
 
-/** One of {@link FINDING_KINDS}. */
 export type FindingKind = (typeof FINDING_KINDS)[number];
 
 /** A program that sends requests. A field that is not known is empty. */

@@ -14,7 +14,6 @@ import type { Lister } from './lister';
 import type { Watch } from './watches';
 import type { ReconcileResult, WorkQueue } from './work-queue';
 
-/** The dependencies of one controller. */
 export interface ControllerContext {
   /** Its field manager and user agent are `keelson-` and the controller's name. */
   readonly client: Client;

@@ -44,83 +44,58 @@ export function asStored<T extends StoredObject>(kind: Kind<T>, object: Kubernet
   return { apiVersion: kind.apiVersion, kind: kind.kind, ...object, metadata } as unknown as T;
 }
 
-/** ConfigMaps. */
 export const CONFIG_MAPS = kindOf<api.ConfigMap>('v1', 'ConfigMap', 'configmaps');
-/** Endpoints. */
 export const ENDPOINTS = kindOf<api.Endpoints>('v1', 'Endpoints', 'endpoints');
-/** Events. */
 export const EVENTS = kindOf<api.Event>('v1', 'Event', 'events');
-/** Namespaces. */
 export const NAMESPACES = kindOf<api.Namespace>('v1', 'Namespace', 'namespaces');
-/** Nodes. */
 export const NODES = kindOf<api.Node>('v1', 'Node', 'nodes');
-/** PersistentVolumes. */
 export const PERSISTENT_VOLUMES = kindOf<api.PersistentVolume>(
   'v1',
   'PersistentVolume',
   'persistentvolumes',
 );
-/** PersistentVolumeClaims. */
 export const PERSISTENT_VOLUME_CLAIMS = kindOf<api.PersistentVolumeClaim>(
   'v1',
   'PersistentVolumeClaim',
   'persistentvolumeclaims',
 );
-/** Pods. */
 export const PODS = kindOf<api.Pod>('v1', 'Pod', 'pods');
-/** ResourceQuotas. */
 export const RESOURCE_QUOTAS = kindOf<api.ResourceQuota>('v1', 'ResourceQuota', 'resourcequotas');
-/** Secrets. */
 export const SECRETS = kindOf<api.Secret>('v1', 'Secret', 'secrets');
-/** Services. */
 export const SERVICES = kindOf<api.Service>('v1', 'Service', 'services');
-/** ServiceAccounts. */
 export const SERVICE_ACCOUNTS = kindOf<api.ServiceAccount>(
   'v1',
   'ServiceAccount',
   'serviceaccounts',
 );
-/** ControllerRevisions. */
 export const CONTROLLER_REVISIONS = kindOf<api.ControllerRevision>(
   'apps/v1',
   'ControllerRevision',
   'controllerrevisions',
 );
-/** DaemonSets. */
 export const DAEMON_SETS = kindOf<api.DaemonSet>('apps/v1', 'DaemonSet', 'daemonsets');
-/** Deployments. */
 export const DEPLOYMENTS = kindOf<api.Deployment>('apps/v1', 'Deployment', 'deployments');
-/** ReplicaSets. */
 export const REPLICA_SETS = kindOf<api.ReplicaSet>('apps/v1', 'ReplicaSet', 'replicasets');
-/** StatefulSets. */
 export const STATEFUL_SETS = kindOf<api.StatefulSet>('apps/v1', 'StatefulSet', 'statefulsets');
-/** CronJobs. */
 export const CRON_JOBS = kindOf<api.CronJob>('batch/v1', 'CronJob', 'cronjobs');
-/** Jobs. */
 export const JOBS = kindOf<api.Job>('batch/v1', 'Job', 'jobs');
-/** Leases. */
 export const LEASES = kindOf<api.Lease>('coordination.k8s.io/v1', 'Lease', 'leases');
-/** EndpointSlices. */
 export const ENDPOINT_SLICES = kindOf<api.EndpointSlice>(
   'discovery.k8s.io/v1',
   'EndpointSlice',
   'endpointslices',
 );
-/** Ingresses. */
 export const INGRESSES = kindOf<api.Ingress>('networking.k8s.io/v1', 'Ingress', 'ingresses');
-/** PodDisruptionBudgets. */
 export const POD_DISRUPTION_BUDGETS = kindOf<api.PodDisruptionBudget>(
   'policy/v1',
   'PodDisruptionBudget',
   'poddisruptionbudgets',
 );
-/** ClusterRoles. */
 export const CLUSTER_ROLES = kindOf<api.ClusterRole>(
   'rbac.authorization.k8s.io/v1',
   'ClusterRole',
   'clusterroles',
 );
-/** StorageClasses. */
 export const STORAGE_CLASSES = kindOf<api.StorageClass>(
   'storage.k8s.io/v1',
   'StorageClass',

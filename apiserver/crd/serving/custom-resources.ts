@@ -15,7 +15,6 @@ import type { ResourceDefinition } from '../../registry';
 import { everything, type Storage, type StoredObject } from '../../storage';
 import { CustomResource, type CustomResourceParts } from './custom-resource';
 
-/** The dependencies of {@link CustomResources}. */
 export interface CustomResourcesOptions extends CustomResourceParts {
   /** The storage of the CRDs. */
   readonly definitions: Storage;

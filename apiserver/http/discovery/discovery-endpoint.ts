@@ -13,7 +13,6 @@ import { aggregatedContentType, aggregatedDocument, aggregatedFormOf } from './a
 import type { Registration } from './groups';
 import { coreVersions, groupDocument, groupList, resourceList } from './legacy';
 
-/** The parts of a request that discovery uses. */
 export interface DiscoveryRequest {
   /** Decoded, one leading slash, none at the end: `/api`, `/apis/apps/v1`. */
   readonly path: string;

@@ -56,7 +56,6 @@ export function statuszEndpoint(options: StatuszOptions): NonResourceEndpoint {
   });
 }
 
-/** `/flagz`. */
 export function flagzEndpoint(flags: Readonly<Record<string, string>>): NonResourceEndpoint {
   return pageEndpoint('Flagz', () => ({
     fields: { flags },

@@ -28,7 +28,6 @@ const FLAG_OF_TLS_KEY: ReadonlyMap<string, string> = new Map<string, string>([
   [`${PEER}.skip-client-san-verification`, 'peer-skip-client-san-verification'],
 ]);
 
-/** The settings of a file. */
 export interface ConfigFile {
   readonly flags: GoFlags;
   /** etcd ignores them silently. */

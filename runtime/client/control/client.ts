@@ -28,7 +28,6 @@ export type Query = Readonly<
 /** The part of {@link ControlClient} that parses responses. */
 export type ControlCalls = Pick<ControlClient, 'call' | 'stream'>;
 
-/** Options of one call. */
 export interface CallOptions {
   readonly query?: Query;
   readonly body?: unknown;

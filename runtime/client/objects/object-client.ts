@@ -14,7 +14,6 @@ export type Send = (
   init: { method: string; headers?: Record<string, string>; body?: string },
 ) => Promise<Response>;
 
-/** Options of `apply`. */
 export interface ApplyOptions {
   /** `keelson-testing` by default. */
   readonly fieldManager?: string;

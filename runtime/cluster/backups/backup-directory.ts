@@ -17,7 +17,6 @@ import { checkSnapshotFile, openSnapshotFile } from '../../../store/backup/snaps
 import { SnapshotCheck } from '../../../store/state';
 import type { SavedBackup } from './status';
 
-/** Options of a {@link BackupDirectory}. */
 export interface BackupDirectoryOptions {
   readonly directory: string;
   /** Part of each file name. No other running supervisor has the same one. */

@@ -12,7 +12,6 @@ import type { BackupDirectory } from './backup-directory';
 import type { BackupSchedule } from './options';
 import type { BackupStatus } from './status';
 
-/** Options of a {@link BackupScheduler}. */
 export interface BackupSchedulerOptions {
   readonly schedule: BackupSchedule;
   readonly files: Pick<BackupDirectory, 'list' | 'save' | 'prune'>;

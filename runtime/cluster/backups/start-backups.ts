@@ -11,7 +11,6 @@ import { openStoreAccess } from '../../client/store-access';
 import { BackupDirectory } from './backup-directory';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 
-/** Options of {@link startBackups}. */
 export interface StartBackupsOptions extends Omit<BackupSchedulerOptions, 'files'> {
   readonly paths: DataPaths;
   /** The replica to try first: on several machines, the local one. */

@@ -6,7 +6,6 @@ import { dataPaths, type ClusterFile } from '../../data-dir/data-directory';
 import { createAdminDirectory } from './admin-directory';
 import { planCluster, type MachinesOptions } from './plan';
 
-/** Options of {@link initCluster}. */
 export interface InitOptions extends MachinesOptions {
   readonly dataDir: string;
 }

@@ -44,7 +44,6 @@ export function machineReplica(
   return { ...spec, logFile: undefined };
 }
 
-/** The API server. */
 export function machineApiServer(context: MachineContext, member: ClusterMember): ChildSpec {
   const advertised = apiAddressOf(member);
   const { apiListen = defaultListenAddress(advertised) } = context.options;

@@ -47,7 +47,6 @@ export interface ChildEnd {
   readonly isFinal?: boolean;
 }
 
-/** A child that is running. */
 export interface RunningChild {
   readonly pid: number;
   /** Asks it to stop; it decides how. */

@@ -9,7 +9,6 @@ import { etcdPaths } from './identity';
 import { enterService } from './promotion';
 import { notifySystemd } from './systemd';
 
-/** Options of {@link startEtcdMember}. */
 export interface EtcdMemberOptions extends RetentionOptions {
   readonly bootstrap: Bootstrap;
   readonly ports: ReplicaPorts;

@@ -21,7 +21,6 @@ import { offeredBy, rulesOf } from '../../../base/arguments/settings';
 import type { WorkloadOptions } from '../../../workloads';
 import { API_SETTINGS } from '../../settings';
 
-/** The parts and settings of an API server. */
 export interface ApiServerOptions extends Omit<Parts, 'workloads'> {
   /** Runs the simulated controllers, scheduler and kubelet too; false by default. */
   readonly workloads?: boolean | WorkloadOptions | undefined;

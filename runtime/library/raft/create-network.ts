@@ -18,7 +18,6 @@ export interface RaftTls {
   readonly key: string | Uint8Array;
 }
 
-/** Options of {@link createNetwork}. */
 export interface NetworkOptions {
   /** The cluster's name, which with TLS must be a DNS name of every certificate. Default `raft`. */
   readonly cluster?: string | undefined;
@@ -29,7 +28,6 @@ export interface NetworkOptions {
   readonly listen?: string | undefined;
 }
 
-/** The default of `cluster`. */
 export const DEFAULT_CLUSTER = 'raft';
 
 /** A name that a certificate can carry. Lower case, because peers compare names exactly. */
@@ -49,7 +47,6 @@ export const ADDRESS: Rule = {
     URL.canParse(`ws://${value}/`),
 };
 
-/** The rules of {@link NetworkOptions}. */
 export const NETWORK_RULES: Readonly<Record<keyof NetworkOptions, Rule>> = {
   cluster: NAME,
   tls: { expected: 'an object with ca, cert and key', accepts: isOptions },

@@ -25,7 +25,6 @@ import {
 /** Receives a message and its fields. `console` fits. */
 export type RaftLogger = Pick<Logger, 'info' | 'warn' | 'error'>;
 
-/** Options of `startRaftNode`. */
 export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State = unknown>
   extends RaftStateMachine<Command, Result, State>, NetworkOptions {
   /** See {@link IndexedRaftNodeOptions}. */

@@ -47,7 +47,6 @@ export const POSITIVE: Rule = {
   accepts: (value) => typeof value === 'number' && value > 0,
 };
 
-/** The rules of {@link CommonOptions}. */
 export const COMMON_RULES: Readonly<Record<keyof CommonOptions, Rule>> = {
   requestTimeoutMs: POSITIVE,
   historyKeptMs: POSITIVE,

@@ -8,7 +8,6 @@ import type { WatchHandle, WatchSink, WatchSource } from '../../wire';
 import type { EtcdCalls } from './calls';
 import { EtcdChanges, type ChangesOwner } from './changes';
 
-/** The dependencies of {@link EtcdWatches}. */
 export interface EtcdWatchesOptions {
   readonly calls: EtcdCalls;
   readonly random: Random;

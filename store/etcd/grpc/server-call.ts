@@ -8,7 +8,6 @@ import type { Call, CallMeter, Implementation, MeterCall } from './implementatio
 import { framePieces } from './message-frames';
 import { trailersOf, type GrpcError } from './status';
 
-/** What a call needs of its server. */
 export interface ServerCallOptions {
   readonly clock: Clock;
   readonly memory: HeldBytes;

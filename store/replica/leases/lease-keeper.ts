@@ -18,7 +18,6 @@ const EXPIRE_BATCH_MAX = 1_000;
 const EXPIRE_INTERVAL_MS = 1_000;
 const POLL_MS = 20;
 
-/** The dependencies and timing of a {@link LeaseKeeper}. */
 export interface LeaseKeeperOptions {
   readonly clock: Clock;
   readonly logger: Logger;

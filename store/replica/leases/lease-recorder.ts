@@ -13,7 +13,6 @@ import type { Lessor } from '../../lease';
 const BATCH_MAX = 1_000;
 const BATCH_INTERVAL_MS = 100;
 
-/** The dependencies of a {@link LeaseRecorder}. */
 export interface LeaseRecorderOptions {
   readonly clock: Clock;
   readonly logger: Logger;

@@ -12,7 +12,6 @@ import type { CommandBody } from '../../command';
 import { isStoreError } from '../../errors';
 import type { Revision } from '../../kv';
 
-/** Options of {@link AlarmCompactor}. */
 export interface AlarmCompactorOptions {
   readonly state: { revision(): Revision; compactRevision(): Revision };
   readonly alarms: () => Alarms;

@@ -4,7 +4,6 @@ import { hasAlarm, type Alarm, type Alarms } from '../../alarm';
 import type { CommandBody } from '../../command';
 import { isStoreError } from '../../errors';
 
-/** The dependencies of an {@link AlarmKeeper}. */
 export interface AlarmKeeperOptions {
   readonly alarms: () => Alarms;
   readonly submit: (body: CommandBody) => Promise<unknown>;

@@ -5,7 +5,6 @@
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { KeyCounter } from '../../state';
 
-/** The dependencies of a {@link CountKeeper}. */
 export interface CountKeeperOptions {
   readonly clock: Clock;
   /** The counter of the current state, which a snapshot may replace. */

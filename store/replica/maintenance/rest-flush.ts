@@ -11,7 +11,6 @@ export interface RestingState {
   readonly upkeep: Pick<StateUpkeep, 'unflushedBytes' | 'flush'>;
 }
 
-/** The dependencies of a {@link RestFlush}. */
 export interface RestFlushOptions {
   readonly state: RestingState;
   readonly clock: Clock;

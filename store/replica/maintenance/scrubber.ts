@@ -8,7 +8,6 @@ import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 
-/** The dependencies of a {@link Scrubber}. */
 export interface ScrubberOptions {
   readonly clock: Clock;
   readonly random: Random;

@@ -20,13 +20,11 @@ import type { Configuration, HashPoint, StateHashes } from '../../state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
 
-/** What of a state is compared. */
 export interface ComparedState {
   applied(): { readonly index: number; readonly confState: Configuration };
   readonly hashes: Pick<StateHashes, 'at' | 'newest'>;
 }
 
-/** The dependencies of a {@link StateComparison}. */
 export interface StateComparisonOptions {
   readonly memberId: string;
   readonly state: ComparedState;

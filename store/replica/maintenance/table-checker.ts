@@ -7,7 +7,6 @@ import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { isStoreError, type StoreError } from '../../errors';
 
-/** The dependencies of a {@link TableChecker}. */
 export interface TableCheckerOptions {
   readonly clock: Clock;
   readonly logger: Logger;

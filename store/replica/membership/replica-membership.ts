@@ -28,7 +28,6 @@ export interface MembershipRaft {
   proposeConfChange(change: ConfChange): Promise<unknown>;
 }
 
-/** The dependencies and limits of a {@link ReplicaMembership}. */
 export interface ReplicaMembershipOptions {
   readonly memberId: string;
   readonly raft: MembershipRaft;

@@ -4,7 +4,6 @@ import type { CommandBody, CommandOrigin, CommandResult } from '../../command';
 import { createError } from './create-error';
 import { encodeFencedCommand } from './fenced-command';
 
-/** Options of {@link PendingProposals}. */
 export interface PendingProposalsOptions extends Omit<ProposalTrackerOptions, 'createError'> {
   readonly memberId: string;
   /** Increases with each start of the member, so that no request ID is used twice. */

@@ -9,7 +9,6 @@ import type { Cancel, Clock } from '../../../base/ports/clock';
 
 const WAIT_MS_MAX = 2_000;
 
-/** A position in the log. */
 export interface LogPosition {
   readonly index: number;
   readonly term: number;

@@ -27,7 +27,6 @@ export interface StateSource {
   close(): void;
 }
 
-/** The dependencies of {@link SnapshotReadings}. */
 export interface SnapshotReadingsOptions {
   readonly clock: Clock;
   /** Exports the current state. */

@@ -28,7 +28,6 @@ import type { ReadView } from './read-view';
 const SLICE_KEYS = 1024;
 const ALL: KeyRange = { start: EMPTY_BYTES, end: undefined };
 
-/** What to count. */
 export interface CountRead {
   readonly range: KeyRange;
   /** 0: the latest. */

@@ -19,7 +19,6 @@ import type { KeyCounter } from './key-counter';
 import { walkRange } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
 
-/** What to read of a range. */
 export interface RangeRead extends WantedPairs {
   /**
    * 0 for the latest. Fails with `STORE_COMPACTED` below the compact revision, and with

@@ -40,7 +40,6 @@ export interface RequestsHost {
   expire(nowMs: number): boolean;
 }
 
-/** All requests of a client. */
 export class ClientRequests {
   readonly #host: RequestsHost;
   /** In the order of their ids. */

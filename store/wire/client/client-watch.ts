@@ -9,7 +9,6 @@ import type { KeyRange, KvWatch, Revision, WatchBatch, WatchEvent, WatchFilter }
 import { eventsBytes, WIRE_LIMITS } from '../flow-control';
 import { FragmentCursor } from '../fragment-cursor';
 
-/** What a watch needs of its client. */
 export interface WatchClient {
   /** The consumer took this much. */
   sendCredit(watch: ClientWatch, bytes: number): void;

@@ -44,7 +44,6 @@ export interface SelectorOptions {
   readonly logger: Logger;
 }
 
-/** The owner of a selector. */
 export interface SelectorOwner {
   /** Requests and watches go to this connection from now on. */
   onCurrent(connection: ClientConnection): void;

@@ -19,7 +19,6 @@ export type PlanStatus =
   /** It was not run. */
   | 'skipped';
 
-/** One plan. */
 export interface PlanResult {
   readonly id: string;
   readonly disturbance: Plan['disturbance'];

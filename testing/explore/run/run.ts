@@ -22,7 +22,6 @@ import { Recorder } from './recorder';
 import { beginStep, type RunningStep } from './steps';
 import type { Testbed } from './testbed';
 
-/** What a run needs. */
 export interface RunOptions {
   readonly scenario: Scenario;
   readonly testbed: Testbed;

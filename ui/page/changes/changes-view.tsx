@@ -13,7 +13,6 @@ import { ChangeRow, GapRow } from './change-row';
 const RECONNECT_MS = 500;
 const SUGGESTIONS_POLL_MS = 30_000;
 
-/** The Changes view. */
 export function ChangesView({ route }: RouteProps): VNode {
   const query = changesQuery(route);
   const key = JSON.stringify(query);

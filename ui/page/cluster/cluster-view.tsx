@@ -25,7 +25,6 @@ const LATENCY: PlotSpec = {
   ],
 };
 
-/** The Cluster view. */
 export function ClusterView({ cluster }: { cluster: Live<ClusterReport> }): VNode {
   const report = cluster.value;
   if (report === undefined) return <LoadState live={cluster} />;

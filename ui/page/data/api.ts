@@ -7,7 +7,6 @@ import { parseJson, RouteError } from '../../model/response';
 import { queryString } from '../../model/route';
 import { currentToken } from './token';
 
-/** The name of a route. */
 export type RouteName = keyof InspectionRoutes;
 
 /** A route's parameters. Undefined and empty ones are not sent. */

@@ -21,7 +21,6 @@ import { WatchTable } from './watch-table';
 const POLL_MS = 1000;
 const OUTCOMES = Object.entries({ '': 'All outcomes', failed: 'All failures', ...FAILURE_LABELS });
 
-/** The Requests view. */
 export function RequestsView({ route }: RouteProps): VNode {
   const hold = useHold(JSON.stringify(route));
   const requests = useRequests(route);

@@ -25,7 +25,6 @@ import { REVISION, rolloutOf } from './revisions';
 import { sizeOf } from './sizes';
 import { deadlineMs, deploymentStatus, failedStatus, type SyncResult } from './status';
 
-/** The `deployment` controller. */
 export function deploymentController(context: ControllerContext): Controller {
   const deployments = context.lister(DEPLOYMENTS);
   const reconciler = new DeploymentReconciler(context);

@@ -37,7 +37,6 @@ import { deadlineMs, recordedVerdict } from './verdict';
 
 const OWN_NAME = 'kubernetes.io/job-controller';
 
-/** The `job` controller. */
 export function jobController(context: SimulationContext): Controller {
   const reconciler = new JobReconciler(context);
   return {

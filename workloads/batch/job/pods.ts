@@ -80,7 +80,6 @@ export function newPod(job: Job): Draft<Pod> {
   return { ...pod, metadata: { ...pod.metadata, finalizers } };
 }
 
-/** The Pod for an index. */
 export function newIndexedPod(job: Job, index: number, failures: IndexFailures): Draft<Pod> {
   const { metadata, spec } = newPod(job);
   const suffix = `-${index}-`;

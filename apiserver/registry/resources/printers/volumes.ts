@@ -31,7 +31,6 @@ export function storageClassText(object: KubernetesObject): string {
 /** The wide columns of `volumeModeCells`. */
 export const volumeModeColumns = [wide('VolumeMode')];
 
-/** The volume mode. */
 export const volumeModeCells = (object: KubernetesObject): readonly string[] => [
   textAt(object, 'spec', 'volumeMode') || unset,
 ];

@@ -8,7 +8,6 @@ import { newUid } from '../../../../machinery/uid';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { canonicalIp, familyOf } from '../../validation/addresses';
 
-/** The dependencies of a {@link ClaimStore}. */
 export interface ClaimStoreOptions {
   readonly services: Storage;
   readonly addresses: Storage;

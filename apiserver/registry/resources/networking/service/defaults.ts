@@ -34,7 +34,6 @@ const affinity = all(
 
 const balancerAddress = when((ingress) => textAt(ingress, 'ip') !== '', absent({ ipMode: 'VIP' }));
 
-/** The defaults of a service. */
 export const serviceDefaults = all(
   ensured(
     'spec',

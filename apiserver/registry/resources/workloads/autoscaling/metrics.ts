@@ -21,7 +21,6 @@ import { amountOf, containerResourceName } from '../../validation/quantities';
 /** The kind and name of a CrossVersionObjectReference. */
 export const kindAndName = fields({ kind: required(pathSegment), name: required(pathSegment) });
 
-/** `version` or `group/version` */
 export const groupVersion = text((found) =>
   found.split('/').length > 2 ? [`unexpected GroupVersion string: ${found}`] : [],
 );

@@ -23,7 +23,6 @@ const mutableFields = [
   '`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)',
 ].join(',');
 
-/** Errors of a change to a pod. */
 export function podChangeErrors(pod: KubernetesObject, old: KubernetesObject): FieldErrors {
   return [
     ...annotationChangeErrors(pod, old),

@@ -57,7 +57,6 @@ const specOfTemplate = fields({
   ephemeralContainers: forbidden('ephemeral containers not allowed in pod template'),
 });
 
-/** A pod template. */
 export const podTemplate = perOptions((options) =>
   all(
     misplaced('metadata', fields({ labels: labelErrors, annotations: annotationErrors })),

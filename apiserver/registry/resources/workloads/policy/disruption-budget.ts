@@ -35,7 +35,6 @@ const budgetPrinter = printer(
   ],
 );
 
-/** PodDisruptionBudget */
 export const podDisruptionBudgetKind: BuiltinKind = {
   group: 'policy',
   kind: 'PodDisruptionBudget',

@@ -68,7 +68,6 @@ const oneValue = object(({ value, valueFrom }, at) => {
   return count > 1 ? reject(severalSources) : [];
 });
 
-/** `env` */
 export const env = each(
   fields({ name: required(environmentName), valueFrom: fields(valueSources) }),
   oneValue,
@@ -86,7 +85,6 @@ const oneReference = object(({ configMapRef, secretRef }, at) => {
   return [invalidField(at, '', detail)];
 });
 
-/** `envFrom` */
 export const envFrom = all(
   each(fields({ prefix: environmentName, configMapRef: namedSource, secretRef: namedSource })),
   eachUnindexed(oneReference),

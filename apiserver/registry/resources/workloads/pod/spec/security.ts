@@ -51,7 +51,6 @@ const appArmorName = required(
   'must be set when AppArmor type is Localhost',
 );
 
-/** `appArmorProfile` */
 export const appArmorProfile = untilError(
   profileType('appArmorProfile'),
   localProfile('AppArmor', appArmorName),
@@ -120,7 +119,6 @@ export const podSecurity = perOptions((options) => {
 const escalates = (what: string): Check =>
   invalidIfSet(`cannot set \`allowPrivilegeEscalation\` to false and ${what}`);
 
-/** `securityContext` of a container. */
 export const containerSecurityContext = all(
   fields({
     runAsUser: unixId,
