@@ -9,7 +9,7 @@ import type { Random } from '../../base/ports/random';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
 import { sweepTouches } from '../mvcc';
-import type { ApplyOutcome, EventReader, SweepObstacle } from '../state';
+import type { BatchResult, EventReader, SweepObstacle } from '../state';
 import { checkWatch, WatchHub, type CatchUp, type Watcher } from '../watch';
 import type { WatchHandle, WatchSink, WatchSource } from '../wire';
 
@@ -23,8 +23,8 @@ export interface WatchFeedState {
   compactRevision(): Revision;
 }
 
-type Published = Pick<ApplyOutcome, 'changes' | 'revision' | 'compactRevision'> &
-  Partial<Pick<ApplyOutcome, 'sweeps'>>;
+type Published = Pick<BatchResult, 'changes' | 'revision' | 'compactRevision'> &
+  Partial<Pick<BatchResult, 'sweeps'>>;
 
 export interface WatchFeedOptions {
   readonly state: WatchFeedState;

@@ -20,15 +20,15 @@ import { decodeFencedProposal } from '../../raft/service';
 import { decodeCommand, type Command } from '../command';
 import { storeError } from '../errors';
 import type { Revision } from '../kv';
-import type { ApplyOutcome, StateEntry } from '../state';
+import type { BatchResult, StateEntry } from '../state';
 import type { ServedState, StateSnapshots } from './replica-state';
 
 /** Is notified of each applied batch, in the turn in which reads begin to see it. */
 export interface ApplyListener {
   /** Events, in order; before anything else of a batch. */
-  onOutcome(outcome: ApplyOutcome): void;
+  onOutcome(outcome: BatchResult): void;
   /** Each command with its result, in log order, regardless of which member proposed it. */
-  onCommand(command: Command, outcome: NonNullable<ApplyOutcome['results'][number]>): void;
+  onCommand(command: Command, outcome: NonNullable<BatchResult['results'][number]>): void;
   /** A command that was appended in a later term than it was proposed in, and had no effect. */
   onFencedOut(command: Command, term: number): void;
   /** After the commands of a batch: no entry of an earlier term follows. */
@@ -113,7 +113,7 @@ export class Applier implements StateMachine {
   }
 
   /** The state's `onApplied`: the batch is visible from now on. */
-  visible(outcome: ApplyOutcome): void {
+  visible(outcome: BatchResult): void {
     const decoded = this.#decoded.splice(0, outcome.results.length);
     const listener = this.#listener;
     assert(listener !== undefined, 'a member that applies has a listener');

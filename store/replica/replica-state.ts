@@ -21,7 +21,7 @@ import type { Lease } from '../lease';
 import {
   StateStore,
   type AppliedPosition,
-  type ApplyOutcome,
+  type BatchResult,
   type Configuration,
   type EventReader,
   type ExportContent,
@@ -181,7 +181,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.sizeBytes();
   }
 
-  async apply(entries: readonly StateEntry[], confState: Configuration): Promise<ApplyOutcome> {
+  async apply(entries: readonly StateEntry[], confState: Configuration): Promise<BatchResult> {
     // A sole voter has no peer to rebuild from, so it syncs every batch (S6).
     this.#current.setSyncEveryBatch(isAlone(confState));
     try {

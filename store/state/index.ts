@@ -1,6 +1,6 @@
 /** The replicated state on an engine: apply, reads, old events. */
 export type { Configuration, MemberTable } from '../mvcc';
-export type { AppliedPosition, ApplyOutcome, BatchLimits, StateEntry } from './apply/apply-outcome';
+export type { AppliedPosition, BatchResult, BatchLimits, StateEntry } from './apply/batch-result';
 export { EventReader, type EventSlice, type SweepObstacle } from './read/event-reader';
 export type { KeyCounter } from './read/key-counter';
 export { RangeReader } from './read/range-reader';

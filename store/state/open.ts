@@ -43,7 +43,7 @@ import {
   type MemberTable,
   type PeerAddress,
 } from '../mvcc';
-import type { AppliedPosition } from './apply/apply-outcome';
+import type { AppliedPosition } from './apply/batch-result';
 import { checkIntegrity } from './integrity/integrity';
 
 /** The parts of a state that are loaded into memory at open. */

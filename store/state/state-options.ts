@@ -2,7 +2,7 @@
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
 import type { PeerAddress } from '../mvcc';
-import type { ApplyOutcome, BatchLimits } from './apply/apply-outcome';
+import type { BatchResult, BatchLimits } from './apply/batch-result';
 
 /** The engine, identity and tuning of a `StateStore`. */
 export interface StateStoreOptions {
@@ -28,7 +28,7 @@ export interface StateStoreOptions {
    * Called in the same turn in which a batch becomes visible to reads, before `apply` resolves.
    * Watch events queued here cannot be overtaken by a response.
    */
-  readonly onApplied?: (outcome: ApplyOutcome) => void;
+  readonly onApplied?: (outcome: BatchResult) => void;
 }
 
 /** The defaults of {@link StateStoreOptions}. */

@@ -24,7 +24,7 @@ import {
   type StagedState,
   type SweepQueue,
 } from '../mvcc';
-import type { AppliedPosition, ApplyOutcome, StateEntry } from './apply/apply-outcome';
+import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 import { attachedKeyChunks } from './apply/attached-keys';
 import { Compactor } from './compactor';
 import { CurrentSource } from './apply/current-source';
@@ -227,7 +227,7 @@ export class StateStore {
    * engine batch if they fit its limits. Resolves with the outcome of the last batch. Concurrent
    * calls run in order. A rejection is fatal (R95).
    */
-  apply(entries: readonly StateEntry[], confState: Configuration): Promise<ApplyOutcome> {
+  apply(entries: readonly StateEntry[], confState: Configuration): Promise<BatchResult> {
     // Only the last entry can change the membership (R52).
     const configurationAfter = (entry: StateEntry): Configuration =>
       entry === entries.at(-1) ? confState : this.#applied.configuration;
@@ -339,7 +339,7 @@ export class StateStore {
   async #applyBatch(
     entries: readonly StateEntry[],
     configurationAfter: (entry: StateEntry) => Configuration,
-  ): Promise<ApplyOutcome | undefined> {
+  ): Promise<BatchResult | undefined> {
     const before = this.#position;
     const { faults, batchLimits: limits } = this.#options;
     const batch = await stageBatch(entries, configurationAfter, {
@@ -361,7 +361,7 @@ export class StateStore {
   }
 
   /** From here on reads see the batch; its events are queued in the same turn. */
-  #publish(staged: StagedState, outcome: ApplyOutcome): void {
+  #publish(staged: StagedState, outcome: BatchResult): void {
     staged.forEachChangedKey((id, record, previous) => {
       this.#source.set(id, record);
       if (previous === undefined && record !== undefined) this.counter.change(id, 1);

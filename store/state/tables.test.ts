@@ -10,7 +10,7 @@ import { MemoryEngine } from '../engine';
 import { openLevelEngine } from '../engine/level-engine';
 import type { Txn } from '../kv';
 import type { Configuration } from '../mvcc';
-import type { StateEntry } from './apply/apply-outcome';
+import type { StateEntry } from './apply/batch-result';
 import { StateStore } from './state-store';
 import { at, Bench, CLUSTER, LEASE, put, remove, seeded } from './test-support';
 

@@ -6,7 +6,7 @@ import { MemoryEngine, type KvEngine } from '../engine';
 import type { Operation, Revision } from '../kv';
 import type { StateStoreOptions } from './state-options';
 import { StateStore } from './state-store';
-import type { ApplyOutcome, StateEntry } from './apply/apply-outcome';
+import type { BatchResult, StateEntry } from './apply/batch-result';
 
 /** The cluster of all test stores. */
 export const CLUSTER = '00000000000000c1';
@@ -51,7 +51,7 @@ export class Bench<Engine extends KvEngine = MemoryEngine> {
     });
   }
 
-  apply(...bodies: readonly CommandBody[]): Promise<ApplyOutcome> {
+  apply(...bodies: readonly CommandBody[]): Promise<BatchResult> {
     return this.store.apply(this.entries(bodies), CONF);
   }
 

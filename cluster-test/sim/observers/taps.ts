@@ -4,7 +4,7 @@
  */
 import { PeerTransport, RaftNode, type Message } from '../../../raft';
 import { OverlayEngine, type KvEngine } from '../../../store/engine';
-import { StateStore, type ApplyOutcome, type StateEntry } from '../../../store/state';
+import { StateStore, type BatchResult, type StateEntry } from '../../../store/state';
 import type { SeenConfiguration } from '../../check/configuration-observer';
 
 /** Receives each event synchronously. Must not throw. */
@@ -20,7 +20,7 @@ export interface TapSink {
 /** The input and outcome of one apply. */
 export interface AppliedBatch {
   readonly entries: readonly StateEntry[];
-  readonly outcome: ApplyOutcome;
+  readonly outcome: BatchResult;
   /** The configuration after it. */
   readonly confState: SeenConfiguration;
 }

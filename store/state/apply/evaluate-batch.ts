@@ -5,7 +5,7 @@ import { outcomeOf, sessionExpired, type Command, type CommandResult } from '../
 import { LATEST_SCHEMA_VERSION, type Configuration, type StagedState } from '../../mvcc';
 import type { RevisionEvents } from '../../watch';
 import { isHashKept, type StateHashes } from '../integrity/state-hashes';
-import type { ApplyOutcome, StateEntry } from './apply-outcome';
+import type { BatchResult, StateEntry } from './batch-result';
 import { evaluateConfChange, type Evaluate } from './evaluate';
 
 /** How to evaluate a batch. */
@@ -23,7 +23,7 @@ export function evaluateBatch(
   staged: StagedState,
   entries: readonly StateEntry[],
   { configuration, hashes, evaluate, bytesMax }: BatchEvaluation,
-): Pick<ApplyOutcome, 'results' | 'changes'> {
+): Pick<BatchResult, 'results' | 'changes'> {
   const changes: RevisionEvents[] = [];
   const results: (CommandResult | undefined)[] = [];
   let previous = (entries[0] as StateEntry).index - 1;

@@ -15,7 +15,7 @@ import {
 } from '../../mvcc';
 import { iterateCurrent, readCurrent } from '../read/current-column';
 import type { RangeReader } from '../read/range-reader';
-import type { BatchLimits } from './apply-outcome';
+import type { BatchLimits } from './batch-result';
 import { attachedKeyChunks } from './attached-keys';
 import { needsOfCommand } from './evaluate';
 

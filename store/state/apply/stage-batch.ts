@@ -10,7 +10,7 @@ import {
 } from '../../mvcc';
 import type { StateHashes } from '../integrity/state-hashes';
 import { putPosition, type StoredPosition } from '../sweep/sweeper';
-import type { ApplyOutcome, StateEntry } from './apply-outcome';
+import type { BatchResult, StateEntry } from './batch-result';
 import { evaluateCommand } from './evaluate';
 import { evaluateBatch } from './evaluate-batch';
 import { fetchReadSet, type FetchSource } from './fetch-read-set';
@@ -29,7 +29,7 @@ export interface StagedBatch {
   readonly staged: StagedState;
   readonly position: StoredPosition;
   /** Its results tell how many entries the batch has. */
-  readonly outcome: ApplyOutcome;
+  readonly outcome: BatchResult;
 }
 
 /** Stages at least one entry. Undefined if the ranges of several exceed the limits. */

@@ -18,7 +18,7 @@ import {
   type RevisionLogRecord,
 } from '../../mvcc';
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
-import type { BatchLimits } from '../apply/apply-outcome';
+import type { BatchLimits } from '../apply/batch-result';
 import type { Sweeper } from '../sweep/sweeper';
 import { eventSize, EventValues } from './event-values';
 import type { ReadView, ReadViews } from './read-view';

@@ -27,7 +27,7 @@ import {
   type AppliedRecord,
   type PeerAddress,
 } from '../../mvcc';
-import type { AppliedPosition } from '../apply/apply-outcome';
+import type { AppliedPosition } from '../apply/batch-result';
 import { BulkWriter } from './bulk-writer';
 import { SnapshotCheck } from './snapshot-check';
 

@@ -31,7 +31,7 @@ import {
   type Sweep,
   type SweepCursor,
 } from '../../mvcc';
-import type { BatchLimits } from '../apply/apply-outcome';
+import type { BatchLimits } from '../apply/batch-result';
 import { readCurrent } from '../read/current-column';
 
 /** What a slice changes beside the records. */

@@ -13,7 +13,7 @@ import type { CommandBody } from '../../command';
 import { MemoryEngine, readAll } from '../../engine';
 import type { Compare, KeyRange, Operation, Revision, Txn, WatchEvent } from '../../kv';
 import { decodeMetaCounter, META_KEYS, NAMESPACE } from '../../mvcc';
-import type { StateEntry } from '../apply/apply-outcome';
+import type { StateEntry } from '../apply/batch-result';
 import { evaluateTxnAt } from '../read/read-txn';
 import type { StateStore } from '../state-store';
 import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';

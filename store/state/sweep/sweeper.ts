@@ -27,7 +27,7 @@ import {
   type RecordSink,
   type Sweep,
 } from '../../mvcc';
-import type { BatchLimits } from '../apply/apply-outcome';
+import type { BatchLimits } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
 import { PIECE_BYTES, type Reclaimer } from '../reclaimer';

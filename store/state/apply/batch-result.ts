@@ -32,7 +32,7 @@ export interface BatchLimits {
 }
 
 /** What one batch of entries did. */
-export interface ApplyOutcome {
+export interface BatchResult {
   /** One for each entry, in order; undefined for entries without a command. */
   readonly results: readonly (CommandResult | undefined)[];
   readonly changes: readonly RevisionEvents[];
