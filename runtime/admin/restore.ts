@@ -41,6 +41,7 @@ import {
   type BootstrapFlags,
   type EtcdIdentity,
 } from '../etcd/member/identity';
+import { etcdDigestOf } from '../etcd/member/other-data';
 import {
   withKeelsonSnapshot,
   type ConvertOptions,
@@ -107,6 +108,7 @@ export async function restoreMember(
   const { dataDir, directory } = etcdIdentityOf(options);
   const { initialClusterToken: token = DEFAULT_TOKEN } = options;
   const isNew = !existsSync(dataDir);
+  const etcdDigest = await etcdDigestOf(dataDir);
   try {
     return await restoreInto(
       directory,
@@ -116,7 +118,7 @@ export async function restoreMember(
         const identity = etcdIdentityOf({ ...options, initialClusterToken });
         const state = await writeMember({ ...identity, directory: root }, plan, 'now', onProgress);
         const { clusterId, memberId, name, members } = identity;
-        writeMemberFile(root, { clusterId, memberId, name, members });
+        writeMemberFile(root, { clusterId, memberId, name, members, etcdDigest });
         return { ...state, identity };
       },
     );

@@ -16,6 +16,8 @@ export interface MemberFile {
   readonly members?: readonly MemberAddress[] | undefined;
   /** With `members`: the cluster existed before this member. */
   readonly joins?: boolean | undefined;
+  /** With `members`: identifies etcd's database beside the directory, as it was at the restore. */
+  readonly etcdDigest?: string | undefined;
 }
 
 /** Reads the file of a member's directory. */
@@ -28,7 +30,7 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
     throw error;
   }
   try {
-    const { clusterId, memberId, name, members, joins } = JSON.parse(text) as Record<
+    const { clusterId, memberId, name, members, joins, etcdDigest } = JSON.parse(text) as Record<
       string,
       unknown
     >;
@@ -36,7 +38,12 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
     const identity = { clusterId, memberId, name: String(name) };
     if (members === undefined) return identity;
     if (!Array.isArray(members) || !members.every(isMember)) return 'damaged';
-    return { ...identity, members, joins: joins === true };
+    return {
+      ...identity,
+      members,
+      joins: joins === true,
+      ...(typeof etcdDigest === 'string' && { etcdDigest }),
+    };
   } catch {
     // Not JSON: the caller says so with the path.
     return 'damaged';

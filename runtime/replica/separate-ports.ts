@@ -31,7 +31,7 @@ interface Port extends PortUrl {
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
-  /** Both are absent if it only dials. */
+  /** Both are absent before a member's first start. */
   readonly web?: WebHandler;
   readonly clusterId?: string;
 }

@@ -20,6 +20,8 @@ const TLS_KEYS = [
 
 const CLIENT = 'client-transport-security';
 const PEER = 'peer-transport-security';
+const DISCOVERY = 'discovery-config';
+const SECTIONS = [CLIENT, PEER, DISCOVERY];
 
 const FLAG_OF_TLS_KEY: ReadonlyMap<string, string> = new Map<string, string>([
   ...TLS_KEYS.map(([key, client]) => [`${CLIENT}.${key}`, client] as const),
@@ -51,14 +53,16 @@ export function readConfigFile(file: string): ConfigFile {
   });
 }
 
-/** The entries that have a value. Those of the TLS sections get keys such as `section.key`. */
+/** The entries that have a value. Those of the sections get keys such as `section.key`. */
 function settingsOf(section: unknown, parent?: string): readonly (readonly [string, unknown])[] {
   if (section === null) return [];
   if (typeof section !== 'object' || Array.isArray(section)) {
     throw new Error(`${parent ?? 'it'} must consist of lines "key: value".`);
   }
-  return Object.entries(section).flatMap(([key, value]: [string, unknown]) => {
-    if (parent === undefined && (key === CLIENT || key === PEER)) return settingsOf(value, key);
+  return Object.entries(section).flatMap(([spelling, value]: [string, unknown]) => {
+    // Go matches keys in any case.
+    const key = spelling.toLowerCase();
+    if (parent === undefined && SECTIONS.includes(key)) return settingsOf(value, key);
     const isEmpty = value === null || value === '' || (Array.isArray(value) && value.length === 0);
     return isEmpty ? [] : [[parent === undefined ? key : `${parent}.${key}`, value] as const];
   });
@@ -66,6 +70,7 @@ function settingsOf(section: unknown, parent?: string): readonly (readonly [stri
 
 /** As in etcd, a TLS setting counts only inside its section. */
 function flagOf(key: string): string | undefined {
+  if (key.startsWith(`${DISCOVERY}.discovery-`)) return flagOf(key.slice(DISCOVERY.length + 1));
   const isExcluded = [...FLAG_OF_TLS_KEY.values(), 'config-file', 'help', 'version'].includes(key);
   const isFlag = !isExcluded && typeOfFlag(MEMBER_FLAGS, key) !== undefined;
   return isFlag ? key : FLAG_OF_TLS_KEY.get(key);

@@ -49,6 +49,7 @@ export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): T
       initialAdvertisePeerUrls: flags.text('initial-advertise-peer-urls'),
       isExisting: choiceOf(flags, 'initial-cluster-state', { new: false, existing: true }),
       discovery,
+      walDir: flags.text('wal-dir'),
     },
     ports,
     tuning: { raft: raftOf(flags), limits, tokenTtlMs: tokenTtlMsOf(flags) },

@@ -31,6 +31,14 @@ export function portsOf(flags: GoFlags): ReplicaPorts {
   const peerUrls = listenUrlsOf(flags, 'listen-peer-urls');
   const clientUrls = listenUrlsOf(flags, 'listen-client-urls', 'listen-client-http-urls');
   const metricsUrls = listenUrlsOf(flags, 'listen-metrics-urls');
+  // The listen URLs decide whether a member dials with TLS. In etcd, the advertised ones do.
+  const advertised = flags.text('initial-advertise-peer-urls') ?? '';
+  if (advertised.includes('https:') && !peerUrls.some((url) => url.startsWith('https:'))) {
+    throw new CommandError(
+      '--initial-advertise-peer-urls has an https URL, so --listen-peer-urls needs one too. ' +
+        'Without it, this member would dial its peers without TLS.',
+    );
+  }
   const skip = 'peer-skip-client-san-verification';
   return {
     peer: {

@@ -118,6 +118,11 @@ peer-transport-security:
   });
   t.same(unused, ['--cert-file', '--name', 'ETCD_NAME', 'client-cert-auth']);
   t.same(translate('', { ETCD_CONFIG_FILE: file }).options, options);
+  const discovery = fileWith('discovery-config: {discovery-token: t}\nwal-dir: wal');
+  t.has(translate(`--config-file ${discovery}`).options.bootstrap, {
+    discovery: ['--discovery-token'],
+    walDir: 'wal',
+  });
   const cases = {
     '- name': /etcd.yml: it must consist of lines/,
     'name: [': /Cannot load the configuration file/,
@@ -125,6 +130,7 @@ peer-transport-security:
     'election-timeout: soon': /invalid argument "soon" for election-timeout/,
     'client-transport-security: {allowed-cn: [a]}': /allowed-cn is not supported/,
     'peer-transport-security: {auto-tls: true}': /cannot honour --peer-auto-tls/,
+    'Peer-Transport-Security: {Auto-TLS: true}': /cannot honour --peer-auto-tls/,
   };
   for (const [text, error] of Object.entries(cases)) {
     t.throws(() => translate(`--config-file ${fileWith(text)}`), error, text);
@@ -140,6 +146,7 @@ t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t
     '--listen-peer-urls=unix://socket:1': /--listen-peer-urls must have URLs/,
     '--listen-peer-urls=https://127.0.0.1:1': /requires --peer-cert-file and --peer-key-file/,
     [`${KUBEADM} --trusted-ca-file=`]: /--client-cert-auth requires --trusted-ca-file/,
+    [`${KUBEADM} --listen-peer-urls=http://10.0.0.1:2380`]: /would dial its peers without TLS/,
     '--election-timeout=499': /--election-timeout must be from 500/,
     '--election-timeout=50001': /to 50000/,
     '--heartbeat-interval=0': /--heartbeat-interval must be above 0/,

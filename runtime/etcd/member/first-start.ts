@@ -1,15 +1,16 @@
 /** Decides who a member is: from its directory if that has data, else from its settings. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
-import { buildingPath } from '../../data-dir/build-directory';
+import type { Network } from '../../../base/ports/network';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import { checkMemberFile, readMemberFile, type MemberFile } from '../../data-dir/member-file';
+import { CertificateReloader } from '../../pki/certificate-reloader';
 import type { ReplicaPorts } from '../../replica/ports';
+import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';
-import { DEFAULT_NAME, etcdIdentityOf, etcdPaths, type BootstrapFlags } from './identity';
-import { joinedIdentity } from './join';
+import { etcdIdentityOf, etcdPaths, type BootstrapFlags } from './identity';
+import { foundingIdentity, joinedIdentity } from './join';
+import { rejectNewerData, rejectOtherData } from './other-data';
 
 /** The settings that count only at a member's first start, besides its directory. */
 export interface Bootstrap extends BootstrapFlags {
@@ -17,6 +18,8 @@ export interface Bootstrap extends BootstrapFlags {
   readonly isExisting: boolean;
   /** The discovery flags that are set. */
   readonly discovery: readonly string[];
+  /** Only searched for etcd's WAL. */
+  readonly walDir?: string | undefined;
 }
 
 /** Returns the content of `member.json`, which it writes at the first start. */
@@ -25,7 +28,7 @@ export async function establishIdentity(
   ports: ReplicaPorts,
   context: ServiceContext,
 ): Promise<MemberFile> {
-  const { dataDir, directory } = etcdPaths(bootstrap);
+  const { directory } = etcdPaths(bootstrap);
   const stored = readMemberFile(directory);
   if (stored === 'damaged') {
     throw new CommandError(
@@ -33,59 +36,33 @@ export async function establishIdentity(
     );
   }
   if (stored !== 'missing') {
+    await rejectNewerData(bootstrap, stored);
     context.logger.info('found data, so the initial-* settings are ignored', { directory });
     return stored;
   }
-  rejectOtherData(dataDir, bootstrap);
+  // First, so that a trial start beside a running etcd also checks the certificates.
+  const network = networkOf(ports, context);
+  rejectOtherData(bootstrap, bootstrap.walDir);
   if (bootstrap.discovery.length > 0) {
     throw new CommandError(
       `A member cannot honour ${bootstrap.discovery.join(', ')}. List the members in --initial-cluster.`,
     );
   }
   const listed = etcdIdentityOf(bootstrap);
-  const { clusterId, memberId, name, members } = listed;
-  const identity = bootstrap.isExisting
-    ? await joinedIdentity(listed, ports, context)
-    : { clusterId, memberId, name, members };
+  // A start that cannot listen must leave no data, which would override corrected settings.
+  await (await network.listen('', () => undefined)).close();
+  const identityOf = bootstrap.isExisting ? joinedIdentity : foundingIdentity;
+  const identity = await identityOf(listed, network, context);
   makePrivateDirectory(directory);
   checkMemberFile(directory, identity, false);
   return identity;
 }
 
-/** To clients, an empty store in place of the old one would look as if all keys were deleted. */
-function rejectOtherData(dataDir: string, bootstrap: Bootstrap): void {
-  const restoring = buildingPath(etcdPaths(bootstrap).directory, 'restore');
-  if (existsSync(restoring)) {
-    throw new CommandError(
-      `${restoring} exists, so a restore is running or was interrupted. Wait for it, or delete ` +
-        'that directory and restore again.',
-    );
+function networkOf(ports: ReplicaPorts, context: ServiceContext): Network {
+  const certificates = new CertificateReloader(context);
+  try {
+    return new SeparatePorts(ports, { ...context, certificates }).network;
+  } finally {
+    certificates.close();
   }
-  if (existsSync(join(dataDir, 'member'))) {
-    throw new CommandError(
-      `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +
-        'cluster, restore all members from one snapshot file, as docs/replacing-etcd.md describes. ' +
-        `To convert this directory, run \`${restoreCommand(dataDir, bootstrap)}\`.`,
-    );
-  }
-  if (['cluster.json', 'member.json'].some((file) => existsSync(join(dataDir, file)))) {
-    throw new CommandError(
-      `${dataDir} belongs to keelson up, serve or replica. Use that command, or another --data-dir.`,
-    );
-  }
-}
-
-function restoreCommand(dataDir: string, bootstrap: Bootstrap): string {
-  const flags = {
-    'data-dir': dataDir,
-    name: bootstrap.name ?? DEFAULT_NAME,
-    'initial-cluster': bootstrap.initialCluster,
-    'initial-cluster-token': bootstrap.initialClusterToken,
-    'initial-advertise-peer-urls': bootstrap.initialAdvertisePeerUrls,
-  };
-  const given = Object.entries(flags).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}`, value],
-  );
-  const words = ['keelson', 'snapshot', 'restore', dataDir, '--skip-hash-check', ...given];
-  return words.map(quoteForShell).join(' ');
 }

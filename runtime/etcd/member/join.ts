@@ -1,29 +1,63 @@
-/** Asks a running cluster, at its peer ports, for the ids that it has given an added member. */
+/** Asks the other members, at their peer ports, what they know of a member without data. */
 import { CommandError } from '../../../base/failure';
+import type { Network } from '../../../base/ports/network';
 import { isStoreError } from '../../../store';
 import type { MemberInfo } from '../../../store/membership';
-import { createKvClient, withLogin } from '../../../store/wire';
+import { createKvClient, withLogin, type KvClient } from '../../../store/wire';
 import type { MemberFile } from '../../data-dir/member-file';
-import { CertificateReloader } from '../../pki/certificate-reloader';
-import type { ReplicaPorts } from '../../replica/ports';
-import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';
 import type { EtcdIdentity } from './identity';
 
-/** `listed` supplies only addresses: the cluster has chosen its ids itself. */
-export async function joinedIdentity(
+/** Of one of the first members. Throws if a member that already runs contradicts `listed`. */
+export async function foundingIdentity(
   listed: EtcdIdentity,
-  ports: ReplicaPorts,
+  network: Network,
   context: ServiceContext,
 ): Promise<MemberFile> {
-  const addresses = (isOwn: boolean): string[] =>
-    listed.members.filter(({ name }) => (name === listed.name) === isOwn).map((it) => it.address);
-  const [address] = addresses(true);
-  const { clusterId, members } = await askCluster(addresses(false), ports, context);
+  const { clusterId, memberId, name, members } = listed;
+  const others = addressesOf(listed, 'others');
+  if (others.length === 0) return { clusterId, memberId, name, members };
+  const client = connect(others, network, context);
+  const lists = await Promise.all(others.map((address) => client.memberListAt(address)));
+  client.close();
+  for (const list of lists) {
+    if (list === undefined || list.members.length === 0) continue;
+    if (unstartedEntry(listed, list.members).memberId === memberId) continue;
+    throw new CommandError(
+      'The running members belong to a cluster with another --initial-cluster or ' +
+        '--initial-cluster-token. To join it, set --initial-cluster-state=existing.',
+    );
+  }
+  return { clusterId, memberId, name, members };
+}
+
+/** Of an added member. `listed` supplies only addresses: the cluster has chosen its ids itself. */
+export async function joinedIdentity(
+  listed: EtcdIdentity,
+  network: Network,
+  context: ServiceContext,
+): Promise<MemberFile> {
+  const { clusterId, members } = await askCluster(addressesOf(listed, 'others'), network, context);
+  const own = unstartedEntry(listed, members);
+  return {
+    clusterId,
+    memberId: own.memberId,
+    name: own.name,
+    members: members.map(({ memberId, name, address }) => ({ memberId, name, address })),
+    joins: true,
+  };
+}
+
+function addressesOf({ members, name }: EtcdIdentity, whose: 'own' | 'others'): string[] {
+  return members.filter((it) => (it.name === name) === (whose === 'own')).map((it) => it.address);
+}
+
+function unstartedEntry(listed: EtcdIdentity, members: readonly MemberInfo[]): MemberInfo {
+  const [address] = addressesOf(listed, 'own');
   const own = members.find((each) => each.address === address);
   if (own === undefined) {
     throw new CommandError(
-      `Cluster ${clusterId} has no member with the peer address ${address}. Run etcdctl member add first.`,
+      `The running cluster has no member with the peer address ${address}. Run etcdctl member add first.`,
     );
   }
   if (own.logId !== undefined) {
@@ -33,22 +67,25 @@ export async function joinedIdentity(
         'etcdctl member add.',
     );
   }
-  return {
-    clusterId,
-    memberId: own.memberId,
-    name: own.name,
-    members: members.map((each) => ({
-      memberId: each.memberId,
-      name: each.name,
-      address: each.address,
-    })),
-    joins: true,
-  };
+  return own;
+}
+
+function connect(
+  endpoints: readonly string[],
+  network: Network,
+  { clock, random }: ServiceContext,
+): KvClient {
+  return createKvClient({
+    network: withLogin(network, { isMember: true }),
+    endpoints,
+    clock,
+    random,
+  });
 }
 
 async function askCluster(
   endpoints: readonly string[],
-  ports: ReplicaPorts,
+  network: Network,
   context: ServiceContext,
 ): Promise<{ readonly clusterId: string; readonly members: readonly MemberInfo[] }> {
   if (endpoints.length === 0) {
@@ -56,12 +93,7 @@ async function askCluster(
       '--initial-cluster-state=existing needs the other members in --initial-cluster.',
     );
   }
-  const { clock, random } = context;
-  const certificates = new CertificateReloader(context);
-  const dialler = new SeparatePorts(ports, { ...context, certificates });
-  const network = withLogin(dialler.network, { isMember: true });
-  certificates.close();
-  const client = createKvClient({ network, endpoints, clock, random });
+  const client = connect(endpoints, network, context);
   try {
     // The member that responds may not have applied the addition yet.
     await client.currentRevision();

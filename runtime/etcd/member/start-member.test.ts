@@ -1,5 +1,5 @@
 /** Members that start from etcd's settings, in this process and on real ports. */
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { RealClock, systemRandom } from '../../../base/node';
@@ -80,10 +80,47 @@ t.test('one of the first members may start late, in the state existing', async (
   t.same(await late.roles(), ['voter', 'voter', 'voter']);
 });
 
+t.test('in the state new, a member that the running ones contradict does not start', async (t) => {
+  const urls = await planUrls(4);
+  const first = urls.slice(0, 3);
+  const [, wiped] = await Promise.all([start(t, first, 0), start(t, first, 1)]);
+  await wiped.serving;
+  await t.rejects(start(t, first, 2, { initialClusterToken: 'other' }), /state=existing/);
+  await t.rejects(start(t, urls, 3), /Run etcdctl member add first/);
+  const late = await start(t, first, 2);
+  t.same(await late.roles(), ['voter', 'voter', 'voter'], 'a rejected start leaves no data');
+  await wiped.member.close();
+  rmSync(wiped.dataDir, { recursive: true });
+  await t.rejects(start(t, first, 1), /has already started once/);
+});
+
+t.test('a first start that cannot listen leaves no data', async (t) => {
+  const urls = await planUrls(1);
+  await start(t, urls, 0);
+  const dataDir = join(root, 'second');
+  await t.rejects(start(t, urls, 0, { dataDir }), /in use/);
+  t.notOk(existsSync(dataDir));
+});
+
+t.test('a member does not hide what etcd has written since its first start', async (t) => {
+  const urls = await planUrls(1);
+  const { member, dataDir } = await start(t, urls, 0);
+  await member.close();
+  mkdirSync(join(dataDir, 'member/snap'), { recursive: true });
+  writeFileSync(join(dataDir, 'member/snap/db'), 'pages');
+  await t.rejects(start(t, urls, 0), /etcd has run in/);
+  rmSync(join(dataDir, 'member'), { recursive: true });
+  await t.resolves(start(t, urls, 0));
+});
+
 t.test("a member never starts empty over etcd's data, or without its discovery", async (t) => {
   const urls = await planUrls(1);
   const dataDir = join(root, 'old etcd');
   await t.rejects(start(t, urls, 0, { dataDir, discovery: ['--discovery-srv'] }), /discovery-srv/);
+  const walDir = join(root, 'wal');
+  mkdirSync(walDir);
+  writeFileSync(join(walDir, '0000000000000000-0000000000000000.wal'), '');
+  await t.rejects(start(t, urls, 0, { dataDir, walDir }), /holds etcd's WAL/);
   mkdirSync(join(dataDir, 'member'), { recursive: true });
   await t.rejects(start(t, urls, 0, { dataDir }), {
     message:

@@ -25,7 +25,9 @@ import { Tokens } from '../../../store/etcd/tokens';
 import { buildSnapshot, SnapshotCheck, StateStore } from '../../../store/state';
 import { withStoppedMember } from '../../admin/offline-member';
 import { restoreCluster, restoreMember } from '../../admin/restore';
+import { requireMemberFile } from '../../data-dir/member-file';
 import { openEtcd } from '../client';
+import { rejectNewerData } from '../member/other-data';
 import { Bbolt } from './bbolt';
 import { readEtcdState } from './etcd-state';
 
@@ -312,6 +314,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     const { root, warnings } = await restoreMember(etcdDirectory, options);
     t.match(warnings.join(), /has no checksum.*after this one stopped\.$/);
     t.same(readdirSync(etcdDirectory).sort(), ['keelson', 'member']);
+    await t.resolves(rejectNewerData(options, requireMemberFile(root)), 'a member may start there');
     const { keyValues } = await withState(root, (state) => state.ranges.list(ALL));
     t.equal(digest(keyValues), digest(expected.keyValues));
   });

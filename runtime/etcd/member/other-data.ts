@@ -1,0 +1,92 @@
+/**
+ * Keeps a member from hiding the data of etcd, or of another command. To clients, an empty or older
+ * store in its place would look as if their writes were undone.
+ */
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync, readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { quoteForShell } from '../../../base/encoding/shell';
+import { CommandError } from '../../../base/failure';
+import { systemCode } from '../../../base/node';
+import { buildingPath } from '../../data-dir/build-directory';
+import type { MemberFile } from '../../data-dir/member-file';
+import { DEFAULT_NAME, etcdPaths, type BootstrapFlags } from './identity';
+
+/** Covers bbolt's two meta pages at the largest page size. Every commit rewrites one of them. */
+const DIGESTED_BYTES = 128 * 1024;
+
+/** Changes whenever etcd runs in `dataDir`. Undefined without a readable database of etcd. */
+export async function etcdDigestOf(dataDir: string): Promise<string | undefined> {
+  const hash = createHash('sha256');
+  try {
+    const path = join(dataDir, 'member', 'snap', 'db');
+    for await (const chunk of createReadStream(path, { end: DIGESTED_BYTES - 1 })) {
+      hash.update(chunk as Buffer);
+    }
+  } catch (error) {
+    if (systemCode(error) === undefined) throw error;
+    return undefined;
+  }
+  return hash.digest('hex');
+}
+
+/** Throws if etcd has run in the data directory since the member was created there. */
+export async function rejectNewerData(flags: BootstrapFlags, stored: MemberFile): Promise<void> {
+  const { dataDir, directory } = etcdPaths(flags);
+  const digest = await etcdDigestOf(dataDir);
+  if (digest === undefined || digest === stored.etcdDigest) return;
+  throw new CommandError(
+    `etcd has run in ${dataDir} since ${directory} was created, so either may lack writes of the ` +
+      `other. To keep keelson's data, move ${join(dataDir, 'member')} away. To keep etcd's, move ` +
+      `${directory} away and convert again.`,
+  );
+}
+
+/** Throws unless a member may start empty. */
+export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefined): void {
+  const { dataDir, directory } = etcdPaths(flags);
+  const restoring = buildingPath(directory, 'restore');
+  if (existsSync(restoring)) {
+    throw new CommandError(
+      `${restoring} exists, so a restore is running or was interrupted. Wait for it, or delete ` +
+        'that directory and restore again.',
+    );
+  }
+  if (existsSync(join(dataDir, 'member'))) {
+    throw new CommandError(
+      `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +
+        'cluster, restore all members from one snapshot file, as docs/replacing-etcd.md describes. ' +
+        `To convert this directory, run \`${restoreCommand(dataDir, flags)}\`.`,
+    );
+  }
+  if (walDir !== undefined && hasEtcdWal(walDir)) {
+    throw new CommandError(
+      `${resolve(walDir)} holds etcd's WAL, but ${dataDir} has no data, and keelson does not start ` +
+        'empty over it. Check --data-dir, or move that WAL away.',
+    );
+  }
+  if (['cluster.json', 'member.json'].some((file) => existsSync(join(dataDir, file)))) {
+    throw new CommandError(
+      `${dataDir} belongs to keelson up, serve or replica. Use that command, or another --data-dir.`,
+    );
+  }
+}
+
+function hasEtcdWal(walDir: string): boolean {
+  return existsSync(walDir) && readdirSync(walDir).some((name) => name.endsWith('.wal'));
+}
+
+function restoreCommand(dataDir: string, bootstrap: BootstrapFlags): string {
+  const flags = {
+    'data-dir': dataDir,
+    name: bootstrap.name ?? DEFAULT_NAME,
+    'initial-cluster': bootstrap.initialCluster,
+    'initial-cluster-token': bootstrap.initialClusterToken,
+    'initial-advertise-peer-urls': bootstrap.initialAdvertisePeerUrls,
+  };
+  const given = Object.entries(flags).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}`, value],
+  );
+  const words = ['keelson', 'snapshot', 'restore', dataDir, '--skip-hash-check', ...given];
+  return words.map(quoteForShell).join(' ');
+}
