@@ -252,13 +252,12 @@ export class WsNetwork implements Network {
 }
 
 /**
- * Browsers send `Origin`, and members do not. Without this check, any web page could act as a peer
- * on a plaintext loopback port.
+ * Browsers send `Origin`, and members and clients do not. Without this check, any web page could
+ * act as either on a plaintext loopback port.
  */
 function chooseProtocol(offered: Set<string>, { headers }: IncomingMessage): string | false {
-  const isAllowed = (name: string): boolean =>
-    headers.origin === undefined ? PROTOCOLS.has(name) : name === SUBPROTOCOLS.kv;
-  return [...offered].find(isAllowed) ?? false;
+  if (headers.origin !== undefined) return false;
+  return [...offered].find((name) => PROTOCOLS.has(name)) ?? false;
 }
 
 /** Aborts a dial whose TCP connect times out, since TCP retries slowly after a partition. */

@@ -153,16 +153,18 @@ t.test('propose takes a signal, and ignores any other second argument', async (t
   t.equal(await node.count(), 6);
 });
 
-t.test('a web page cannot connect as a peer', async (t) => {
+t.test('a web page cannot connect as a peer or as a client', async (t) => {
   const listener = await createNetwork().listen('127.0.0.1:0', () => ({
     onFrame: () => undefined,
     onClose: () => undefined,
   }));
   t.teardown(() => listener.close());
-  const open = (options: object) =>
-    once(new WebSocket(`ws://${listener.address}`, 'keelson-raft.v1', options), 'open');
-  await t.resolves(open({}));
-  await t.rejects(open({ origin: 'https://page.invalid' }), /no subprotocol/);
+  for (const protocol of ['keelson-raft.v1', 'keelson-kv.v1']) {
+    const open = (options: object) =>
+      once(new WebSocket(`ws://${listener.address}`, protocol, options), 'open');
+    await t.resolves(open({}));
+    await t.rejects(open({ origin: 'https://page.invalid' }), /no subprotocol/);
+  }
 });
 
 t.test('a wrong option or argument is a TypeError that names it', async (t) => {
