@@ -64,6 +64,17 @@ t.test('duplicate fields are reported by path, the last one wins (K50, T27)', (t
   t.end();
 });
 
+t.test('the listing of duplicate fields stops when their paths get too long', (t) => {
+  const name = 'n'.repeat(100_000);
+  const result = parseJsonText(`{"${name}":{${'"a":1,'.repeat(20)}"a":2},"b":1,"b":2}`);
+  t.strictSame(result, {
+    kind: 'parsed',
+    value: { [name]: { a: 2 }, b: 2 },
+    duplicateFields: [`${name}.a`],
+  });
+  t.end();
+});
+
 t.test('int64 survives with all its digits (K32, T18)', (t) => {
   const value = parsed('{"n":9007199254740993,"m":-9223372036854775808,"s":1}');
   t.strictSame(value, {

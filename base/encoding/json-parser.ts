@@ -11,6 +11,9 @@ export const jsonDepthMax = 1000;
 /** k8s: strict errors beyond the hundredth are not listed. */
 const duplicatesMax = 100;
 
+/** Bounds the work on duplicates, because a text can repeat a field that has a very long path. */
+const duplicatePathsLengthMax = 1_000_000;
+
 /** A syntax error. Internal: `parseJson` returns it as a value. */
 export class JsonSyntaxError extends Error {
   override readonly name = 'JsonSyntaxError';
@@ -36,6 +39,7 @@ export class JsonParser {
   readonly #options: JsonParseOptions;
   readonly #path: (string | number)[] = [];
   #at = 0;
+  #duplicatePathsLength = 0;
   readonly duplicateFields: string[] = [];
 
   constructor(text: string, options: JsonParseOptions = {}) {
@@ -234,7 +238,9 @@ export class JsonParser {
 
   #addDuplicate(): void {
     if (this.duplicateFields.length >= duplicatesMax) return;
+    if (this.#duplicatePathsLength > duplicatePathsLengthMax) return;
     const path = fieldPath(this.#path);
+    this.#duplicatePathsLength += path.length + this.#path.length;
     if (!this.duplicateFields.includes(path)) this.duplicateFields.push(path);
   }
 
