@@ -11,6 +11,7 @@ t.test('an alarm can be raised, for any member ID', async (t) => {
   for (const [alarm, memberId, details] of [
     [ALARM_TYPES.NOSPACE, SERVED.memberId, /database space exceeded/],
     [ALARM_TYPES.NOSPACE, NO_ID, /database space exceeded/],
+    [ALARM_TYPES.NOSPACE, 'ffffffffffffffff', /database space exceeded/],
     [ALARM_TYPES.CORRUPT, idOf(123), /corrupt cluster/],
   ] as const) {
     const change = async (action: number): Promise<unknown> =>

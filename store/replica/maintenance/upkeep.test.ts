@@ -105,7 +105,8 @@ t.test('a manual alarm lasts until it is cleared, and costs no history (S27)', a
     await cluster.start(leader);
     await simulator.runFor(20_000);
     for (const { alarms } of await cluster.statuses()) t.same(alarms, [alarm]);
-    t.match(await put(3), { code: kind === 'noSpace' ? 'STORE_NO_SPACE' : 'STORE_CORRUPT' });
+    const full = { code: 'STORE_NO_SPACE', message: `alarm on ${alarm.memberId}` };
+    t.match(await put(3), kind === 'noSpace' ? full : { code: 'STORE_CORRUPT' });
     t.equal(leader.replica!.figures().compactRevision, 0);
     await simulator.runUntilSettled(leader.replica!.kv.setAlarm(alarm, false));
   }

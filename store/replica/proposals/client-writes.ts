@@ -1,5 +1,5 @@
 /** Takes the commands of clients into the log, or rejects those that apply would reject anyway. */
-import { hasAlarm } from '../../alarm';
+import { hasAlarm, shownAlarms, type Alarms } from '../../alarm';
 import type { Caller } from '../../auth';
 import {
   quotaExceeded,
@@ -48,7 +48,7 @@ export class ClientWrites {
     if (writeId !== undefined && state.sessionCount() === 0)
       return this.#submitLater(body, attempt);
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
-    const refusal = overload() ?? refusedByAlarms(isRepeat === true ? [] : state.alarms(), body);
+    const refusal = overload() ?? refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body);
     if (refusal !== undefined) return Promise.reject(refusal);
     if (writeId === undefined) return proposals.submit(body, caller && { caller });
     return proposals
@@ -93,7 +93,13 @@ export class ClientWrites {
     if (!this.#isFull()) return this.submit(body, attempt);
     if (reason === undefined) return this.submit({ ...body, isQuotaExempt: true }, attempt);
     if (attempt.isRepeat === true) return this.submit(body, attempt);
-    throw quotaExceeded(this.#options.state.alarms(), reason);
+    throw quotaExceeded(this.#alarms(), reason);
+  }
+
+  /** The alarms under the IDs that an error should name. */
+  #alarms(): Alarms {
+    const { state } = this.#options;
+    return shownAlarms(state.alarms(), state.members().members);
   }
 
   /** Under a `corrupt` alarm no write is accepted, so none may move the format. */
