@@ -9,10 +9,12 @@ const OPENING_BRACE = 0x7b;
 const CLOSING_BRACE = 0x7d;
 const OPENING_BRACKET = 0x5b;
 const CLOSING_BRACKET = 0x5d;
+const NO_BYTES = Buffer.alloc(0);
 
 /** Reassembles messages from the pieces of a body. */
 export class JsonSplitter {
-  #pieces: Buffer[] = [];
+  /** One buffer, because a list of tiny pieces would take a hundred times their size. */
+  #buffer = NO_BYTES;
   #bytes = 0;
   #depth = 0;
   #place: 'outside' | 'string' | 'escape' = 'outside';
@@ -26,21 +28,30 @@ export class JsonSplitter {
   *push(piece: Buffer): Generator<string> {
     let start = 0;
     for (let end = this.#endIn(piece, 0); end !== undefined; end = this.#endIn(piece, end)) {
-      this.#pieces.push(piece.subarray(start, end));
+      this.#append(piece.subarray(start, end));
       start = end;
       yield this.rest();
     }
-    // Copy a remainder, so that it does not retain the whole piece (R94).
-    this.#pieces.push(start === 0 ? piece : Buffer.from(piece.subarray(start)));
-    this.#bytes += piece.length - start;
+    this.#append(piece.subarray(start));
   }
 
   /** Removes and returns the text after the last complete message. */
   rest(): string {
-    const text = Buffer.concat(this.#pieces).toString();
-    this.#pieces = [];
+    const text = this.#buffer.toString('utf8', 0, this.#bytes);
+    this.#buffer = NO_BYTES;
     this.#bytes = 0;
     return text;
+  }
+
+  /** Copies the bytes, so that they do not retain the buffer they arrived in (R94). */
+  #append(bytes: Buffer): void {
+    const length = this.#bytes + bytes.length;
+    if (length > this.#buffer.length) {
+      const larger = Buffer.allocUnsafe(Math.max(length, 2 * this.#buffer.length));
+      this.#buffer.copy(larger, 0, 0, this.#bytes);
+      this.#buffer = larger;
+    }
+    this.#bytes += bytes.copy(this.#buffer, this.#bytes);
   }
 
   /** The offset after the brace that closes the current message. */

@@ -140,11 +140,12 @@ function numberText(value: unknown): string {
 
 /** Reads `7`, `7.0` or `7e0`. The digits are bounded, because a million would take seconds. */
 function exactInteger(text: string): bigint | undefined {
-  const found = /^(-?\d{1,20})(?:\.(\d{1,20}))?(?:e\+?(\d{1,2}))?$/i.exec(text);
+  const found = /^(-?\d{1,20})(?:\.(\d{1,20}))?(?:e([+-]?\d{1,3}))?$/i.exec(text);
   if (found === null) return undefined;
   const [, whole = '', fraction = '', exponent = '0'] = found;
-  const scaled = BigInt(whole + fraction) * 10n ** BigInt(exponent);
-  const divisor = 10n ** BigInt(fraction.length);
+  const shift = Number(exponent) - fraction.length;
+  const scaled = BigInt(whole + fraction) * 10n ** BigInt(Math.max(0, shift));
+  const divisor = 10n ** BigInt(Math.max(0, -shift));
   return scaled % divisor === 0n ? scaled / divisor : undefined;
 }
 
