@@ -1,5 +1,5 @@
 /** Streams and connections of the etcd API: watches, bad input, memory limits and plain HTTP. */
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Stream } from 'node:http2';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import t from 'tap';
@@ -7,9 +7,10 @@ import { utf8 } from '../../base/encoding/bytes';
 import { pureCrc32, useNativeCrc32 } from '../../base/encoding/crc32';
 import { installNativeCrc32 } from '../../base/node';
 import { isLongRun } from '../../base/test-support/run-size';
+import { EMPTY_AUTH_TABLE } from '../auth';
 import type { Revision } from '../kv';
 import { ALL_KEYS, EtcdCaller, idOf, withEtcd } from '../test-support/etcd-member';
-import type { LeaderHealth } from '../wire';
+import type { LeaderHealth, ServedStore } from '../wire';
 import { frameMessage, MessageReader } from './grpc';
 import {
   Cluster,
@@ -128,16 +129,16 @@ t.test('a paused reader blocks no other client, and misses no event', async (t) 
 t.test(
   'a call that requires a leader is rejected without one, and a stream ends when it is lost',
   async (t) => {
-    let knowsLeader = false;
+    let isLed = false;
     const listeners = new Set<(hasLeader: boolean) => void>();
     const health: LeaderHealth = {
-      hasLeader: () => true,
+      hasLeader: () => isLed,
       onChange: (listener) => {
         listeners.add(listener);
         return () => listeners.delete(listener);
       },
     };
-    const { caller } = await withEtcd(t, { health, knowsLeader: () => knowsLeader });
+    const { caller } = await withEtcd(t, { health, knowsLeader: () => false });
     const wanted = { hasleader: 'true' };
     const noLeader = { code: 14, details: 'etcdserver: no leader' };
     for (const service of [KV, Lease, Cluster, Maintenance, Lock, Election, Watch]) {
@@ -147,7 +148,9 @@ t.test(
     }
     t.equal(listeners.size, 0, 'nothing is left of them');
     await caller.ask(KV.put, { key: utf8('office/1') });
-    knowsLeader = true;
+    // From here on, an election is in progress.
+    isLed = true;
+    await t.resolves(caller.ask(KV.put, { key: utf8('a') }, wanted));
     const ordinary = caller.open(Lease.keepAlive);
     const required = caller.open(Lease.keepAlive, wanted);
     const streams = [
@@ -165,6 +168,46 @@ t.test(
     t.match(await once(ordinary, 'data'), [{ leaseId: idOf(2) }], 'other streams go on');
   },
 );
+
+t.test('a unary call that requires a leader waits for the result of an election', async (t) => {
+  const listeners = new Set<(hasLeader: boolean) => void>();
+  const health: LeaderHealth = {
+    hasLeader: () => true,
+    onChange: (listener) => {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
+    },
+  };
+  const reads = new EventEmitter();
+  let compactions = 0;
+  const store: object = {
+    as: () => store,
+    auth: () => EMPTY_AUTH_TABLE,
+    currentRevision: () => new Promise((resolve, reject) => reads.emit('read', resolve, reject)),
+    compact: () => Promise.resolve({ revision: ++compactions }),
+  };
+  const { caller } = await withEtcd(t, {
+    health,
+    store: store as ServedStore,
+    knowsLeader: () => false,
+  });
+  const ask = async (decide: (confirm: () => void, fail: () => void) => void): Promise<unknown> => {
+    reads.once('read', decide);
+    return caller.ask(KV.compact, {}, { hasleader: 'true' });
+  };
+  const loseLeader = (confirm: () => void): void => {
+    for (const listener of listeners) listener(false);
+    confirm();
+  };
+  await t.rejects(ask(loseLeader), /no leader/);
+  await t.rejects(
+    ask((_, fail) => fail()),
+    /no leader/,
+  );
+  await t.resolves(ask((confirm) => confirm()));
+  t.equal(compactions, 1, 'a rejected call has no effect');
+  t.equal(listeners.size, 0);
+});
 
 t.test('bad input gets a specific status, and the server survives', async (t) => {
   const { caller, address } = await withEtcd(t);

@@ -90,6 +90,7 @@ t.test('a 64-bit number keeps all its digits', async (t) => {
     post('/v3/kv/txn', `{"compare":[{"key":"YQ==","target":"LEASE","lease":${id}}]}`);
   t.equal(await hasLease(odd), '200 {"succeeded":true}');
   t.equal(await hasLease('9.007199254740993e15'), '200 {"succeeded":true}');
+  t.equal(await hasLease(`${odd}0E-001`), '200 {"succeeded":true}');
   t.equal(await hasLease(even), '200 {}');
   t.match(await post('/v3/lease/keepalive', `{"ID":${odd}}`), `{"ID":"${odd}","TTL":"60"}`);
   await post('/v3/lease/revoke', `{"ID":${odd}}`);
@@ -102,6 +103,7 @@ t.test('a 64-bit number keeps all its digits', async (t) => {
     '"18446744073709551623"',
     '-1e19',
     '7.5',
+    '75e-1',
     `${even}.5`,
   ]) {
     t.match(await post('/v3/lease/revoke', `{"ID":${id}}`), /^400 .*cannot unmarshal/, id);
@@ -141,6 +143,15 @@ t.test('the messages of a stream need no separator', async (t) => {
   }
 });
 
+t.test('an incomplete message retains none of its pieces', (t) => {
+  const splitter = new JsonSplitter();
+  const message = `{"key":"${'a'.repeat(100)}"}`;
+  const reused = Buffer.alloc(1);
+  const found = [...Buffer.from(message)].flatMap((byte) => [...splitter.push(reused.fill(byte))]);
+  t.same(found, [message]);
+  t.end();
+});
+
 t.test('a stream is served while its request is open, beyond the memory limit', async (t) => {
   const { address } = await withEtcd(t, {}, 256 * 1024);
   const session = connectHttp2(`http://${address}`);
@@ -156,7 +167,8 @@ t.test('a stream is served while its request is open, beyond the memory limit', 
 });
 
 t.test('headers carry gRPC metadata and a timeout', async (t) => {
-  const post = await withGateway(t, { knowsLeader: () => false });
+  const health = { hasLeader: () => false, onChange: () => () => undefined };
+  const post = await withGateway(t, { health });
   for (const path of ['/v3/lease/grant', '/v3/lease/keepalive', '/v3/watch']) {
     const response = await post(path, '{}', { 'Grpc-Metadata-hasleader': 'true' });
     t.match(response, /^503 .*etcdserver: no leader/, path);
