@@ -22,7 +22,8 @@ export interface TlsSource<Files extends TlsSet = TlsSet> {
   readonly hasSharedCa?: boolean;
 }
 
-const USAGE_OIDS = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+/** The extended key usages. */
+export const USAGE_OIDS = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 
 /** Returns the contents of the files under the same keys. */
 export function readTlsFiles<Files extends TlsSet>(files: Files): Files {

@@ -6,6 +6,7 @@ import type { PeerCertificate } from 'node:tls';
 import { CommandError } from '../../base/failure';
 import type { ServerTls, TlsIdentity, TlsRules } from '../../base/node';
 import type { CertificateLoader } from '../pki/certificate-reloader';
+import { USAGE_OIDS } from '../pki/tls-files';
 import type { PortTls } from './ports';
 
 /** As in Go, a host name is never matched against the common name. */
@@ -24,10 +25,11 @@ export class ReloadedTls implements ServerTls {
     if (ca === undefined && (isChecking || tls.clientCertAuth === true)) {
       throw new CommandError(`Checking ${side} certificates requires a trusted ${side} CA file.`);
     }
-    const checkCertificate = (certificate: X509Certificate): string | undefined =>
-      checkAllowed(certificate, allowedCommonNames, allowedHostnames);
-    this.rules = { ...rules, minVersion, checkCertificate };
     const isMutual = side === 'peer' && ca !== undefined;
+    const checkCertificate = (certificate: X509Certificate): string | undefined =>
+      checkAllowed(certificate, allowedCommonNames, allowedHostnames) ??
+      (isMutual ? checkCanServe(certificate) : undefined);
+    this.rules = { ...rules, minVersion, checkCertificate };
     this.identity = loader.load(
       {
         files: { certificate: cert, key, ...(ca !== undefined && { authority: ca }) },
@@ -63,9 +65,19 @@ function checkAllowed(
   return undefined;
 }
 
+/** Keeps out clients of the same CA: a member serves with the certificate that it dials with. */
+function checkCanServe({ keyUsage, subjectAltName = '' }: X509Certificate): string | undefined {
+  // Undefined without the extension, which permits every usage.
+  if ((keyUsage as readonly string[] | undefined)?.includes(USAGE_OIDS.server) === false) {
+    return "the certificate is not a member's: it does not permit server use";
+  }
+  if (/(^|, )(DNS|IP Address):/.test(subjectAltName)) return undefined;
+  return "the certificate is not a member's: it names no host";
+}
+
 /**
  * A peer must connect from an address that its certificate names: as an IP address, or as a DNS
- * name that resolves to it. A certificate without such names may come from anywhere.
+ * name that resolves to it.
  */
 export async function checkPeerSource(
   certificate: X509Certificate,
@@ -73,7 +85,6 @@ export async function checkPeerSource(
 ): Promise<string | undefined> {
   const ip = source.replace(/^::ffff:(?=.*\.)|%.*$/g, '');
   const names = (certificate.subjectAltName ?? '').split(', ');
-  if (!names.some((name) => /^(DNS|IP Address):/.test(name))) return undefined;
   if (isValidFor(certificate, ip)) return undefined;
   const hosts = names.filter((name) => name.startsWith('DNS:')).map((name) => name.slice(4));
   for (const host of hosts.filter((each) => !each.startsWith('*.'))) {

@@ -121,7 +121,7 @@ t.test('certificates are checked as etcd checks them, and reloaded', async (t) =
     [await issue('other'), false],
     [await issue('peer', { ipAddresses: ['127.0.0.9'] }), false],
     [await issue('peer', { ipAddresses: [], ...LOCAL }), true],
-    [await issue('peer', { ipAddresses: [] }), true],
+    [await issue('peer', { ipAddresses: [] }), false],
     [{ ca: own.ca }, false],
   ] as const;
   for (const [files, expected] of peers) t.equal(await isServed(address, 'raft', files), expected);
@@ -140,6 +140,28 @@ t.test('certificates are checked as etcd checks them, and reloaded', async (t) =
   member.renewCertificates();
   t.ok(await isServed(address, 'raft', renewed));
   for (const url of pages) t.equal(await statusOf(url, nextApp), 200);
+});
+
+t.test("with one CA for both sides, a client's certificate is no peer's", async (t) => {
+  const issue = await newAuthority(directory, 'both');
+  const [tls, members] = [await issue('peer'), await planMembers(1)];
+  const address = members[0]?.address ?? '';
+  const warnings: string[] = [];
+  const ports: ReplicaPorts = {
+    peer: { listenUrls: [`https://${address}`], tls, skipClientSanVerification: true },
+    client: { listenUrls: ['https://127.0.0.1:0'], tls: { ...tls, clientCertAuth: true } },
+  };
+  const options = { name: 'm0', dataDir: join(directory, 'both'), members, ports };
+  await startMember(t, options, { ...nullLogger, warn: (message) => warnings.push(message) });
+  t.match(warnings.join(), /the same CA.*--peer-cert-allowed-cn/);
+  const clients = [
+    await issue('eve', { usages: ['client'] }),
+    await issue('eve', { ipAddresses: [] }),
+  ];
+  for (const protocol of ['raft', 'snapshot', 'kv'] as const) {
+    t.ok(await isServed(address, protocol, tls));
+    for (const files of clients) t.notOk(await isServed(address, protocol, files), protocol);
+  }
 });
 
 t.test('unusable ports are rejected, and leave nothing open', async (t) => {

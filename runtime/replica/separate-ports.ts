@@ -9,6 +9,7 @@ import {
   type WebHandler,
 } from '../../base/node';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
+import { certificatesIn } from '../../base/tls';
 import type { CertificateRule, LinkOrigin } from '../../store/wire';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import type { ServiceContext } from '../service';
@@ -57,6 +58,13 @@ export class SeparatePorts implements MemberNetwork {
     const source = peer.skipClientSanVerification === true ? {} : { checkSource: checkPeerSource };
     const peerTls = loadTls('peer', peers, peer.tls, { ...parts, rules: source });
     this.#clientTls = loadTls('client', [...clients, ...this.#metrics], client.tls, parts);
+    // Only for a member that serves, so that a join does not say it twice.
+    if (parts.web && admitsClients(peer.tls, peerTls, this.#clientTls)) {
+      parts.logger.warn(
+        'peers and clients have the same CA, so a client whose certificate permits server use ' +
+          'can act as a member: set --peer-cert-allowed-cn or --peer-cert-allowed-hostname',
+      );
+    }
     const peerPorts = peers.map((url) => portOf('peer', url, peerTls));
     const dialler = peerPorts.find(({ scheme }) => scheme === 'https') ?? peerPorts[0];
     if (dialler === undefined || clients.length === 0) {
@@ -114,6 +122,17 @@ export class SeparatePorts implements MemberNetwork {
     }
     return { address: bound.peer[0]?.address ?? '', close };
   }
+}
+
+/** Whether the peer side trusts a CA of the client side, and does not list its members' names. */
+function admitsClients(given?: PortTls, peer?: ReloadedTls, client?: ReloadedTls): boolean {
+  if ((given?.allowedCommonNames?.length ?? 0) + (given?.allowedHostnames?.length ?? 0) > 0) {
+    return false;
+  }
+  const [peers = [], clients = []] = [peer, client].map((tls) =>
+    certificatesIn(tls?.identity.authority ?? '').map(({ fingerprint256 }) => fingerprint256),
+  );
+  return peers.some((each) => clients.includes(each));
 }
 
 function portOf(
