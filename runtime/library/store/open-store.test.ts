@@ -6,8 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Worker } from 'node:worker_threads';
 import t from 'tap';
+import { RealClock } from '../../../base/node';
 import { builtPath, packageRoot } from '../../../base/node/package-info';
 import { nullLogger } from '../../../base/ports/logger';
+import { storeError } from '../../../store/errors';
 import { kvConformance } from '../../../store/kv-conformance';
 import {
   connectStore,
@@ -16,6 +18,7 @@ import {
   type OpenedStore,
   type Revision,
 } from '../../store-entry';
+import { join as joinCluster } from './member/join';
 import { freeMembers, memberOptions } from './test-support';
 
 const run = promisify(execFile);
@@ -235,4 +238,18 @@ t.test('a program exits after close, as CommonJS or as a module', async (t) => {
     const { stdout } = await run(process.execPath, args, { cwd: packageRoot() });
     t.equal(stdout, 'closed\nclosed\n');
   }
+});
+
+t.test('a join outlasts a leader that has not heard from the learner lately', async (t) => {
+  const reasons = ['notCaughtUp', 'quorumUnreachable', 'tooManyVoters'];
+  const store = {
+    memberList: () => ({ members: [] }),
+    memberAdd: () => undefined,
+    ready: () => undefined,
+    memberPromote: () => {
+      throw storeError('STORE_MEMBER_REFUSED', 'no', { details: { reason: reasons.shift() } });
+    },
+  };
+  const joined = joinCluster(store as never, {} as never, new RealClock(), undefined);
+  await t.rejects(joined, { code: 'STORE_MEMBER_REFUSED', details: { reason: 'tooManyVoters' } });
 });

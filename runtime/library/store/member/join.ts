@@ -8,6 +8,8 @@ import type { DurableOptions } from '../open-options';
 import type { OpenedStore } from '../opened-store';
 
 const RETRY_MS = 100;
+/** The leader also rejects the promotion of a learner that has caught up and was then silent. */
+const PASSING: readonly unknown[] = ['notCaughtUp', 'quorumUnreachable'];
 
 /** Waits until one of the other members answers. */
 export async function askClusterId(
@@ -51,7 +53,7 @@ export async function join(
     } catch (error) {
       signal?.throwIfAborted();
       if (!isStoreError(error)) throw error;
-      if (!error.retriable && error.details['reason'] !== 'notCaughtUp') throw error;
+      if (!error.retriable && !PASSING.includes(error.details['reason'])) throw error;
     }
     await delay(clock, RETRY_MS);
   }
