@@ -32,7 +32,9 @@ export function openStoreAccess(
     options.endpoints === undefined
       ? accessByDirectory(options, certificates)
       : accessByEndpoints(options, options.endpoints, certificates);
-  return login === undefined ? access : { ...access, network: withLogin(access.network, login) };
+  // Without TLS, an empty login tells this client from a member of an older release.
+  if (login === undefined && access.tls !== undefined) return access;
+  return { ...access, network: withLogin(access.network, login ?? {}) };
 }
 
 /** As with etcdctl, the password may follow the name after a colon. */

@@ -9,7 +9,7 @@ import {
 } from '../../base/node';
 import type { Network } from '../../base/ports/network';
 import type { ReplicaConfig } from '../../store/replica';
-import type { CertificateRule, OriginOf } from '../../store/wire';
+import { ANY_ORIGIN, sharedTlsOrigin, type CertificateRule, type OriginOf } from '../../store/wire';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import { peerNameOf, type CertificatePaths } from '../pki/pki';
 import { SHARED_PORT_RULE } from './certificate-rule';
@@ -47,8 +47,7 @@ export function sharedPort(port: SharedPort, certificates: CertificateLoader): M
   const { config, tls, redirects, isCertificateOptional, ...listener } = port;
   if (tls === undefined) {
     const network = new WsNetwork({ ...listener, security: { kind: 'plaintext' } });
-    const origin = { mayBePeer: true, mayBeClient: true, scheme: 'http' } as const;
-    return { network, scheme: 'http', originOf: () => origin, traffic: () => network.traffic };
+    return { network, scheme: 'http', originOf: () => ANY_ORIGIN, traffic: () => network.traffic };
   }
   const peerName = peerNameOf(config.clusterId);
   const identity: TlsIdentity = certificates.load(
@@ -67,12 +66,7 @@ export function sharedPort(port: SharedPort, certificates: CertificateLoader): M
     network,
     scheme: 'https',
     holderOf: SHARED_PORT_RULE,
-    originOf: ({ peerNames, commonName }) => ({
-      holder: SHARED_PORT_RULE({ commonName, dnsNames: peerNames }),
-      mayBePeer: peerNames.some((name) => name.toLowerCase() === peerName),
-      mayBeClient: true,
-      scheme: 'https',
-    }),
+    originOf: (link) => sharedTlsOrigin(link, peerName, SHARED_PORT_RULE),
     traffic: () => network.traffic,
   };
 }

@@ -9,8 +9,8 @@ import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
 import { EtcdCaller, SERVED, startEtcdMember, withEtcd } from '../test-support/etcd-member';
-import { double } from '../test-support/wire-world';
-import { Auth, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from './proto';
+import { double, lagging } from '../test-support/wire-world';
+import { Auth, Cluster, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from './proto';
 
 type Events = AsyncIterator<Of<typeof Watch.watch.response>>;
 
@@ -166,6 +166,27 @@ t.test('lease and maintenance calls are authorized', async (t) => {
   await t.rejects(caller.ask(KV.compact, { revision: 2 as never }, eve), denied);
   t.match(await caller.ask(Maintenance.status, {}, eve), { errors: { length: 0 } });
   await caller.ask(Lease.revoke, { leaseId }, root);
+});
+
+t.test('a member that has yet to learn of authentication does not act for anyone', async (t) => {
+  const [engine, random] = [new MemoryEngine(), new SeededRandom('lagging')];
+  const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
+  t.teardown(() => local.close());
+  await addUsers((await withEtcd(t, { store: local.kv })).caller);
+  const { memberId } = SERVED;
+  const peerUrls = ['http://127.0.0.1:1'];
+  const calls: Record<string, (caller: EtcdCaller) => Promise<unknown>> = {
+    snapshot: (caller) => once(caller.open(Maintenance.snapshot).end({}), 'data'),
+    list: (caller) => caller.ask(Cluster.memberList, { linearizable: true }),
+    add: (caller) => caller.ask(Cluster.memberAdd, { peerUrls }),
+    remove: (caller) => caller.ask(Cluster.memberRemove, { memberId }),
+    update: (caller) => caller.ask(Cluster.memberUpdate, { memberId, peerUrls }),
+    promote: (caller) => caller.ask(Cluster.memberPromote, { memberId }),
+  };
+  for (const [name, call] of Object.entries(calls)) {
+    const { caller } = await withEtcd(t, { store: lagging(local.kv) });
+    await t.rejects(call(caller), /user name is empty/, name);
+  }
 });
 
 t.test(

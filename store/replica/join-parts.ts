@@ -12,7 +12,7 @@ import {
   type Wal,
 } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
-import { SCHEMA_VERSION } from '../mvcc';
+import { SCHEMA_VERSION, SESSION_SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type Elections } from '../wire';
 import { Applier } from './applier';
 import {
@@ -132,7 +132,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const memberPeers = makeMemberPeers({ opened, transport, proposer, assembled, onChange }, config);
   const upkeep = makeUpkeep({ options, state, proposer, transport, assembled, fail });
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
-  const server = makeServer({ options, assembled, health, proposer, electionTimeoutMs });
+  const server = makeServer({ options, assembled, health, proposer, transport, electionTimeoutMs });
   const { memberId, quotaBytes = QUOTA_BYTES } = config;
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
   const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
@@ -175,9 +175,10 @@ function makeServer(parts: {
   readonly assembled: AssembledStore;
   readonly health: ProposerHealth;
   readonly proposer: RaftProposer;
+  readonly transport: PeerTransport;
   readonly electionTimeoutMs: number;
 }): KvServer {
-  const { options, assembled, health, proposer, electionTimeoutMs } = parts;
+  const { options, assembled, health, proposer, transport, electionTimeoutMs } = parts;
   const { config, credentials, logger = nullLogger } = options;
   const elections: Elections = {
     timeoutMs: electionTimeoutMs,
@@ -192,6 +193,13 @@ function makeServer(parts: {
     health,
     elections,
     credentials,
+    hasOldMember: () =>
+      transport
+        .peers()
+        .some(
+          ({ id, isConnected }) =>
+            isConnected && (transport.storeSchemaMaxOf(id) ?? 0) <= SESSION_SCHEMA_VERSION,
+        ),
     logger,
   });
 }

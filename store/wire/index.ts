@@ -16,7 +16,7 @@ export {
 } from './client/kv-client';
 export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';
-export { ANY_ORIGIN, type LinkOrigin, type OriginOf } from './server/link-origin';
+export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';
 export { openRemoteSnapshot } from './client/remote-snapshot';
 export { RequestCounts, type RequestCount } from './server/request-counts';
 export type { SnapshotReading, SnapshotRequest } from './server/served-snapshot';

@@ -13,10 +13,10 @@ export type LeaseBody = Extract<
 
 /** Serves a lease request on the replica. */
 export function callLease(
-  store: LeaseClocks & { readonly atLeader?: LeaseClocks },
+  store: LeaseClocks & { readonly atLeader: LeaseClocks },
   body: LeaseBody,
 ): Promise<ServerBody> {
-  const clocks = body.atLeader ? (store.atLeader ?? store) : store;
+  const clocks = body.atLeader ? store.atLeader : store;
   switch (body.kind) {
     case 'keepAliveLease': {
       const { leaseId } = body;

@@ -32,9 +32,8 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
     header: headerOf(member, 0 as Revision),
     members: members.map(toMember),
   });
+  /** After `confirmRoot`, this knows what was just changed through another endpoint. */
   const find = async (memberId: string): Promise<MemberInfo> => {
-    // The member may just have been added or promoted through another endpoint.
-    await store.currentRevision();
     const { members } = await membership.memberList();
     const found = members.find((each) => each.memberId === memberId);
     if (found === undefined) throw refusal('memberNotFound');
@@ -42,12 +41,12 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
   };
   return [
     onUnary(Cluster.memberList, async ({ linearizable }, call) => {
-      await access.storeOf(call).requireUser();
       if (linearizable) await store.currentRevision();
+      await access.storeOf(call).requireUser();
       return answer(await membership.memberList());
     }),
     onUnary(Cluster.memberAdd, async ({ peerUrls, isLearner }, call) => {
-      await access.storeOf(call).requireRoot();
+      await access.storeOf(call).confirmRoot();
       const address = addressOf(peerUrls);
       const memberId = newMemberId(random, isLearner ? 'learner' : 'voter');
       // Every member starts as a learner, whatever was requested, and the response shows it (R58).
@@ -57,18 +56,18 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
       return { header, member: members.find((each) => each.memberId === memberId), members };
     }),
     onUnary(Cluster.memberRemove, async ({ memberId }, call) => {
-      await access.storeOf(call).requireRoot();
+      await access.storeOf(call).confirmRoot();
       await find(memberId);
       return answer(await refusedAs('notEnoughStarted', membership.memberRemove(memberId)));
     }),
     onUnary(Cluster.memberUpdate, async ({ memberId, peerUrls }, call) => {
-      await access.storeOf(call).requireRoot();
+      await access.storeOf(call).confirmRoot();
       const address = addressOf(peerUrls);
       await find(memberId);
       return answer(await refusedAs('peerUrlExists', membership.memberMove(memberId, address)));
     }),
     onUnary(Cluster.memberPromote, async ({ memberId }, call) => {
-      await access.storeOf(call).requireRoot();
+      await access.storeOf(call).confirmRoot();
       const { role } = await find(memberId);
       if (role !== 'learner') throw refusal('notLearner');
       return answer(await refusedAs('learnerNotReady', membership.memberPromote(memberId)));

@@ -131,7 +131,7 @@ async function* snapshot(
   member: ServedMember,
   store: UserStore,
 ): AsyncGenerator<Partial<SnapshotPart>> {
-  await store.requireRoot();
+  await store.confirmRoot();
   const { databaseBytes } = await member.store.status();
   const header = headerOf(member);
   let sent = 0;

@@ -6,12 +6,16 @@ import { realCredentials, RealClock, WsNetwork } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import type { Test } from 'tap';
-import type { AuthChange } from '../../auth';
+import { ANONYMOUS, type AuthChange } from '../../auth';
 import { MemoryEngine } from '../../engine';
+import { storeError } from '../../errors';
 import { openLocalStore } from '../../replica';
-import { SERVED } from '../../test-support/etcd-member';
+import { idOf, SERVED } from '../../test-support/etcd-member';
+import { lagging } from '../../test-support/wire-world';
 import type { WriteAttempt } from '../../write-id';
 import { ClientConnection } from '../client/client-connection';
+import { Passwords } from './passwords';
+import { UserStore } from './user-store';
 import { createKvClient, KvServer, withLogin, type ServedStore } from '..';
 import type { ClientBody, ServerBody } from '../messages';
 
@@ -23,8 +27,8 @@ const PUT = {
   failure: [],
 } as const;
 
-/** Eve and Adam may use the key `a`. `beforeTxn` runs between authorization and proposal. */
-async function serve(t: Test) {
+/** Eve and Adam may use the key `a`. `overtaking` changes apply between authorization and proposal. */
+async function serve(t: Test, hasOldMember = false) {
   const random = new SeededRandom('access');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random, ...SERVED });
   const { kv } = local;
@@ -52,7 +56,14 @@ async function serve(t: Test) {
     return store;
   };
   const health = { hasLeader: () => true, onChange: () => () => undefined };
-  const server = new KvServer({ store: kv, ...SERVED, health, credentials, logger: nullLogger });
+  const server = new KvServer({
+    store: kv,
+    ...SERVED,
+    health,
+    credentials,
+    hasOldMember: () => hasOldMember,
+    logger: nullLogger,
+  });
   const plain = new WsNetwork({ security: { kind: 'plaintext' } });
   const listener = await plain.listen('127.0.0.1:0', (link) => server.accept(link));
   t.teardown(async () => {
@@ -60,14 +71,15 @@ async function serve(t: Test) {
     await listener.close();
     await local.close();
   });
-  const networkOf = (user: string) => withLogin(plain, { user, password: 'pw' });
+  const networkOf = (user?: string) =>
+    user === undefined ? plain : withLogin(plain, { user, password: 'pw' });
   return { kv, random, overtaking, networkOf, address: listener.address };
 }
 
 /** Sends one request on a new connection. Resolves with its response, or with why that closed. */
 function send(
   { networkOf, address }: Awaited<ReturnType<typeof serve>>,
-  user: string,
+  user: string | undefined,
   body: ClientBody,
   attempt?: WriteAttempt,
 ): Promise<ServerBody | string> {
@@ -109,4 +121,42 @@ t.test('a session belongs to the user that opened it', async (t) => {
 t.test('a connection cannot change its user', async (t) => {
   const login = { kind: 'logIn', user: 'root', password: 'pw', isMember: false } as const;
   t.equal(await send(await serve(t), 'eve', login), 'a login must be the first message');
+});
+
+t.test('equal logins share a check, and only different ones fill the queue', async (t) => {
+  const passwords = new Passwords(realCredentials(4));
+  const hash = await passwords.hash('pw', '');
+  const check = (passwordOf: (index: number) => string): Promise<boolean[]> =>
+    Promise.all(Array.from({ length: 100 }, (_, i) => passwords.isRight(passwordOf(i), hash)));
+  const verdicts = await check((i) => (i === 50 ? 'guess' : 'pw'));
+  t.same([verdicts.indexOf(false), verdicts.lastIndexOf(false)], [50, 50]);
+  await t.rejects(check(String), { code: 'STORE_OVERLOADED' });
+});
+
+t.test('without TLS, a member of an older release forwards changes without a login', async (t) => {
+  const remove = { kind: 'memberRemove', memberId: idOf(99) } as const;
+  const isDenied = async (...given: Parameters<typeof send>): Promise<boolean> =>
+    JSON.stringify(await send(...given)).includes('STORE_AUTH_REFUSED');
+  const [mixed, upgraded] = [await serve(t, true), await serve(t)];
+  t.notOk(await isDenied(mixed, undefined, remove));
+  t.ok(await isDenied(mixed, '', remove), 'an anonymous client of this release');
+  t.ok(await isDenied(mixed, undefined, { kind: 'txn', txn: PUT }));
+  t.ok(await isDenied(upgraded, undefined, remove));
+});
+
+t.test('a member that lags shows no keys of a lease, and moves no member', async (t) => {
+  const { kv } = await serve(t);
+  const { leaseId } = await kv.grantLease(60);
+  await kv.txn({ ...PUT, success: [{ ...PUT.success[0], leaseId }] });
+  const anonymous = (): UserStore =>
+    new UserStore(lagging(kv), { unnamed: kv.as(ANONYMOUS), identify: () => ANONYMOUS });
+  await t.rejects(anonymous().leaseTimeToLive(leaseId, { withKeys: true }), /user name is empty/);
+  await t.rejects(anonymous().membership.memberMove(SERVED.memberId, 'a:1'), /user name is empty/);
+});
+
+t.test("a user's lease call for the leader is not forwarded", async (t) => {
+  const served = await serve(t);
+  served.kv.atLeader.leaseList = () => Promise.reject(storeError('RAFT_NOT_LEADER', 'a follower'));
+  const answer = await send(served, 'eve', { kind: 'leaseList', atLeader: true });
+  t.match(answer, { failure: { code: 'RAFT_NOT_LEADER' } });
 });

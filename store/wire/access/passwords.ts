@@ -15,6 +15,8 @@ export class Passwords {
   readonly #credentials: Credentials;
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
+  /** The checks in the queue, by hash and password. */
+  readonly #checks = new Map<string, Promise<boolean>>();
 
   constructor(credentials: Credentials) {
     this.#credentials = credentials;
@@ -30,9 +32,19 @@ export class Passwords {
     return hash;
   }
 
-  /** Whether the password matches `hash`. */
+  /**
+   * Whether the password matches `hash`. Equal checks share one turn, or the clients of one user
+   * would overflow the queue when they fail over together.
+   */
   isRight(password: string, hash: string): Promise<boolean> {
-    return this.#inTurn(() => this.#credentials.isPassword(password, hash));
+    const key = `${hash} ${password}`;
+    const check =
+      this.#checks.get(key) ??
+      this.#inTurn(() => this.#credentials.isPassword(password, hash)).finally(() => {
+        this.#checks.delete(key);
+      });
+    this.#checks.set(key, check);
+    return check;
   }
 
   async #inTurn<T>(work: () => Promise<T>): Promise<T> {

@@ -23,6 +23,7 @@ import type {
   CountResult,
   GetResult,
   KeyRange,
+  LeaseClocks,
   LeaseGrant,
   LeaseList,
   LeaseRenewal,
@@ -72,7 +73,7 @@ export class UserStore {
       memberAdd: (member) => this.requireRoot().then(() => membership.memberAdd(member)),
       memberPromote: (id) => this.requireRoot().then(() => membership.memberPromote(id)),
       memberRemove: (id) => this.requireRoot().then(() => membership.memberRemove(id)),
-      memberMove: (id, to) => this.requireRoot().then(() => membership.memberMove(id, to)),
+      memberMove: (id, to) => this.confirmRoot().then(() => membership.memberMove(id, to)),
     };
   }
 
@@ -156,23 +157,37 @@ export class UserStore {
     return this.#command(anyUser, (store) => store.revokeLease(leaseId, attempt), attempt);
   }
 
-  async keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
+  /** The lease calls that fail on a follower, instead of being forwarded. */
+  get atLeader(): LeaseClocks {
+    const { atLeader } = this.#store;
+    return {
+      keepAliveLease: (leaseId) => this.keepAliveLease(leaseId, atLeader),
+      leaseTimeToLive: (leaseId, options) => this.leaseTimeToLive(leaseId, options, atLeader),
+      leaseList: () => this.leaseList(atLeader),
+    };
+  }
+
+  async keepAliveLease(leaseId: string, clocks: LeaseClocks = this.#store): Promise<LeaseRenewal> {
     await this.#requireLease(leaseId);
-    return this.#store.keepAliveLease(leaseId);
+    return clocks.keepAliveLease(leaseId);
   }
 
   async leaseTimeToLive(
     leaseId: string,
     options?: { readonly withKeys?: boolean },
+    clocks: LeaseClocks = this.#store,
   ): Promise<LeaseTimeToLive> {
-    const lease = await this.#read(anyUser, () => this.#store.leaseTimeToLive(leaseId, options));
+    const lease = await this.#read(anyUser, () => clocks.leaseTimeToLive(leaseId, options));
+    // The keys come from the leader, and may be newer than this member's users and roles.
+    const isAhead = lease.keys.length > 0 && lease.revision > this.#store.localRevision();
+    if (isAhead) await this.#store.currentRevision();
     await this.#admit(readingAll(lease.keys));
     return lease;
   }
 
   /** Requires read access to all keys attached to any lease. */
-  async leaseList(): Promise<LeaseList> {
-    const list = await this.#read(anyUser, () => this.#store.leaseList());
+  async leaseList(clocks: LeaseClocks = this.#store): Promise<LeaseList> {
+    const list = await this.#read(anyUser, () => clocks.leaseList());
     if (this.#refusedTo(rootAlone) === undefined) return list;
     for (const leaseId of list.leaseIds) await this.leaseTimeToLive(leaseId, { withKeys: true });
     return list;
@@ -217,7 +232,15 @@ export class UserStore {
     return this.auth(anyCaller);
   }
 
-  /** Rejects every caller but root. For operations that do not go through the store. */
+  /**
+   * Rejects every caller but root, by the cluster's current table. For what apply does not check:
+   * a member that lags or joins would take authentication for disabled, and act as a trusted peer.
+   */
+  async confirmRoot(): Promise<void> {
+    await this.auth();
+  }
+
+  /** Rejects every caller but root, as far as this member knows. For what stays on this member. */
   requireRoot(): Promise<void> {
     return this.#admit(rootAlone);
   }

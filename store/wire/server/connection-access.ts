@@ -6,7 +6,6 @@
 import type { Credentials } from '../../../base/ports/credentials';
 import { authRefused } from '../../auth';
 import type { StoreError } from '../../errors';
-import type { LeaseClocks } from '../../kv';
 import type { WriteAttempt } from '../../write-id';
 import { byCertificate, type CertificateRule, type Identified } from '../access/identity';
 import { PasswordLogin } from '../access/password-login';
@@ -22,14 +21,16 @@ export type RequestStore = Pick<
   | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'openSnapshot')
   | ('optimisticPut' | 'optimisticDelete' | 'txn' | 'compact' | 'openSession')
   | ('grantLease' | 'revokeLease' | 'keepAliveLease' | 'leaseTimeToLive' | 'leaseList')
-  | ('transferLeadership' | 'membership')
-> & { readonly atLeader?: LeaseClocks };
+  | ('transferLeadership' | 'membership' | 'atLeader')
+>;
 
 /** What a server needs to authenticate its clients. */
 export interface Authentication {
   readonly credentials: Credentials;
   readonly passwords: Passwords;
   readonly unnamed: ServedStore;
+  /** Whether a connected member may be of a release that sends no login. */
+  readonly hasOldMember: (() => boolean) | undefined;
 }
 
 /** The identity of one connection. */
@@ -41,7 +42,8 @@ export class ConnectionAccess {
   readonly #user: UserStore | undefined;
   #login: PasswordLogin | undefined;
   #name: string | undefined;
-  #saysMember = false;
+  /** Undefined without a login. */
+  #saysMember: boolean | undefined;
   #mask = { secret: '', bits: 0 };
 
   /** Without `authentication`, every client is trusted. */
@@ -119,10 +121,12 @@ export class ConnectionAccess {
   #isFromPeer(body: ClientBody): boolean {
     const { mayBePeer, mayBeClient, scheme } = this.#origin;
     if (!mayBePeer) return false;
-    const isMember = this.#saysMember || !mayBeClient || scheme === 'https';
     // The rebuild of an older release may not ask for the sessions.
-    if (isMember) return isPeerCall(body) || body.kind === 'openSnapshot';
-    // Older releases do not say what they are, but only members make these calls.
-    return isPeerCall(body) && ('atLeader' in body || body.kind === 'openSnapshot');
+    if (!isPeerCall(body) && body.kind !== 'openSnapshot') return false;
+    if (!mayBeClient || scheme === 'https') return true;
+    if (this.#saysMember !== undefined) return this.#saysMember;
+    // Older releases and rebuilding members send no login, but only members make these calls.
+    if (isPeerCall(body) && ('atLeader' in body || body.kind === 'openSnapshot')) return true;
+    return this.#authentication?.hasOldMember?.() === true;
   }
 }

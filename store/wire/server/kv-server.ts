@@ -36,6 +36,7 @@ export interface KvServerOptions {
   readonly elections?: Elections;
   /** Checks passwords. Absent for a store whose every client is trusted. */
   readonly credentials?: Credentials | undefined;
+  readonly hasOldMember?: Authentication['hasOldMember'];
   readonly logger: Logger;
 }
 
@@ -52,9 +53,10 @@ export class KvServer {
 
   constructor(options: KvServerOptions) {
     this.#options = options;
-    const { store, credentials } = options;
+    const { store, credentials, hasOldMember } = options;
     this.#authentication = credentials && {
       credentials,
+      hasOldMember,
       passwords: new Passwords(credentials),
       unnamed: store.as(ANONYMOUS),
     };

@@ -19,6 +19,13 @@ export type OriginOf = (link: Link) => LinkOrigin;
 /** For a network without TLS or separate ports. */
 export const ANY_ORIGIN: LinkOrigin = { mayBePeer: true, mayBeClient: true, scheme: 'http' };
 
+/** For a TLS port that peers and clients share. Only members' certificates have `peerName`. */
+export function sharedTlsOrigin(link: Link, peerName: string, rule: CertificateRule): LinkOrigin {
+  const { commonName, peerNames: dnsNames } = link;
+  const mayBePeer = dnsNames.some((name) => name.toLowerCase() === peerName);
+  return { holder: rule({ commonName, dnsNames }), mayBePeer, mayBeClient: true, scheme: 'https' };
+}
+
 /** Puts the client URLs first that this client can dial: it uses TLS for all members or none. */
 export function forScheme(list: MemberList, { scheme }: LinkOrigin): MemberList {
   const rank = (url: string): number => (url.startsWith(`${scheme}:`) ? 0 : 1);

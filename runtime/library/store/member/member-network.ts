@@ -14,7 +14,7 @@ import type {
   Protocol,
 } from '../../../../base/ports/network';
 import { CLOSE_CODES } from '../../../../raft/transport/hello';
-import { ANY_ORIGIN, BY_COMMON_NAME, type OriginOf } from '../../../../store/wire';
+import { ANY_ORIGIN, BY_COMMON_NAME, sharedTlsOrigin, type OriginOf } from '../../../../store/wire';
 import { peerNetworkOf, type MemberPlan } from './plan';
 
 const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, CLOSE_CODES.oldIncarnation];
@@ -44,10 +44,7 @@ export class MemberNetwork implements Network {
   readonly originOf: OriginOf = (link) => {
     if (this.#ownLinks.has(link)) return { ...ANY_ORIGIN, holder: 'trusted' };
     if (this.#peerName === undefined) return ANY_ORIGIN;
-    const { commonName, peerNames: dnsNames } = link;
-    const holder = BY_COMMON_NAME({ commonName, dnsNames });
-    const mayBePeer = dnsNames.some((name) => name.toLowerCase() === this.#peerName);
-    return { holder, mayBePeer, mayBeClient: true, scheme: 'https' };
+    return sharedTlsOrigin(link, this.#peerName, BY_COMMON_NAME);
   };
 
   listen(address: string, accept: Acceptor): Promise<Listener> {
