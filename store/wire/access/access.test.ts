@@ -156,7 +156,8 @@ t.test('a member that lags shows no keys of a lease, and moves no member', async
 
 t.test("a user's lease call for the leader is not forwarded", async (t) => {
   const served = await serve(t);
-  served.kv.atLeader.leaseList = () => Promise.reject(storeError('RAFT_NOT_LEADER', 'a follower'));
-  const answer = await send(served, 'eve', { kind: 'leaseList', atLeader: true });
-  t.match(answer, { failure: { code: 'RAFT_NOT_LEADER' } });
+  served.kv.leaseList = () => Promise.reject(storeError('RAFT_NO_LEADER', 'forwarded'));
+  const ask = (atLeader: boolean) => send(served, 'eve', { kind: 'leaseList', atLeader });
+  t.match(await ask(true), { kind: 'leaseList' });
+  t.match(await ask(false), { failure: { message: 'forwarded' } });
 });
