@@ -285,7 +285,12 @@ export class RaftLog {
 
   /** Whether there are entries to apply and the apply backlog is below `bytesMax`. */
   hasAppliable(bytesMax: number): boolean {
-    return this.#applyingIndex < this.#appliableIndex && this.#applyingBytes < bytesMax;
+    return this.#applyingIndex < this.#appliableIndex && !this.isApplyBacklogFull(bytesMax);
+  }
+
+  /** Whether the entries that are handed out but not applied have reached `bytesMax`. */
+  isApplyBacklogFull(bytesMax: number): boolean {
+    return this.#applyingBytes >= bytesMax;
   }
 
   /**

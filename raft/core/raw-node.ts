@@ -211,9 +211,13 @@ export class RawNode {
     return ticksUntilDue(this.#state);
   }
 
-  /** Whether this member follows a leader and has no clients: applying can wait (R16). */
+  /**
+   * Whether applying can wait (R16): this member follows a leader and has no clients. A full
+   * backlog cannot wait, or the member would apply only that much on each tick.
+   */
   get isPassive(): boolean {
-    const { role, leaderId, isPassive } = this.#state;
+    const { role, leaderId, isPassive, log, config } = this.#state;
+    if (log.isApplyBacklogFull(config.maxCommittedBytesPerReady)) return false;
     return role === 'follower' && leaderId !== undefined && isPassive();
   }
 

@@ -6,8 +6,8 @@ import type { Revision } from '../kv';
 import { SimReplicas } from '../test-support/sim-replicas';
 import type { KvClient } from '../wire';
 
-async function start() {
-  const cluster = new SimReplicas('commit path', 3);
+async function start(raft = RAFT_UP) {
+  const cluster = new SimReplicas('commit path', 3, { raft });
   cluster.hasDirectClients = false;
   await cluster.startAll();
   const leader = await cluster.leader();
@@ -66,6 +66,16 @@ t.test('a follower applies in batches until it has a client (R16)', async (t) =>
     await simulator.runFor(5);
     t.equal(applied(), revision);
   }
+});
+
+t.test('a follower without clients keeps up although its backlog is small (R16)', async (t) => {
+  const tiny = { ...RAFT_UP, maxCommittedBytesPerReady: 1 };
+  const { cluster, simulator, leader, follower, put } = await start(tiny);
+  const writer = cluster.client([leader.address]).kv;
+  let revision = 0;
+  for (let i = 0; i < 100; i++) revision = await put(writer);
+  await simulator.runFor(100);
+  t.equal(follower.replica!.kv.localRevision(), revision);
 });
 
 t.test('only sustained writes move a client to the leader, with its watches', async (t) => {
