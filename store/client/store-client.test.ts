@@ -128,8 +128,8 @@ withStore('a transaction needs no filler fields', async (t, store) => {
   });
   t.ok(succeeded);
   t.same(results[2], { kind: 'deleteRange', deleted: 2, previous: [] });
-  t.same(shown([results[1]?.kind === 'put' ? results[1].previous : undefined]), ['a=A']);
-  const read = results[3]?.kind === 'txn' ? results[3].result.results[0] : undefined;
+  t.same(shown([results[1].kind === 'put' ? results[1].previous : undefined]), ['a=A']);
+  const read = results[3].kind === 'txn' ? results[3].result.results[0] : undefined;
   t.same(read?.kind === 'range' && shown(read.keyValues), ['a=A', 'b=ü']);
 
   for (const field of [{ value: 'B' }, { version: 1 }, { modRevision: 2 }, { createRevision: 0 }]) {

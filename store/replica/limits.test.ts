@@ -235,6 +235,7 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
     formatGate: () => obstacle,
     limits: requestLimitsOf(),
     state: {
+      members: () => ({ members: new Map() }),
       ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0 },
       ranges: {
         count: () => Promise.resolve({ revision: NONE, count }),
