@@ -1,4 +1,5 @@
 /** `keelson/store`: the store's contract, and a client of a cluster or of a store of its own. */
+import type { StoreClient } from '../store/client';
 import type * as Connect from './library/store/connect-store';
 
 export { NO_ID } from '../base/encoding/hex-id';
@@ -32,5 +33,6 @@ export { openStore } from './library/store/open-store';
 export type { OpenedStore } from './library/store/opened-store';
 
 /** A client of a cluster's replicas. Its network code loads at the first call. */
-export const connectStore: typeof Connect.connectStore = (options) =>
-  (require('./library/store/connect-store') as typeof Connect).connectStore(options);
+export function connectStore(options?: Connect.ConnectStoreOptions): StoreClient {
+  return (require('./library/store/connect-store') as typeof Connect).connectStore(options);
+}

@@ -153,8 +153,7 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
   };
 
   await t.rejects(follow(world, 1), {
-    message:
-      /without effect .*=--snapshot-count\n.*holds etcd's data.*keelson snapshot restore/s,
+    message: /without effect .*=--snapshot-count\n.*holds etcd's data.*keelson snapshot restore/s,
   });
   await follow(world, 2);
   const rows = await status();
