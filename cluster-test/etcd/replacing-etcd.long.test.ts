@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { packageRoot } from '../../base/node/package-info';
-import { newAuthority } from '../../runtime/test-support/real-members';
+import { newAuthority } from '../../runtime/replica/test-support/real-members';
 import { freePorts, waitFor } from '../harness/processes';
 import { Workspace } from '../launch/workspace';
 import { missingPrograms } from '../upstream/programs';

@@ -31,7 +31,7 @@ import {
   newAuthority,
   planMembers,
   startMember,
-} from '../test-support/real-members';
+} from './test-support/real-members';
 
 const directory = t.testdir();
 const OWN = { key: utf8('own/'), rangeEnd: utf8('own0') };

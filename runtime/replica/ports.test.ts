@@ -15,7 +15,7 @@ import {
   planMembers,
   startMember,
   type Files,
-} from '../test-support/real-members';
+} from './test-support/real-members';
 import type { ReplicaPorts } from './ports';
 
 const directory = t.testdir();

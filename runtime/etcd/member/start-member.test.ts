@@ -6,7 +6,7 @@ import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { RAFT_PROFILES } from '../../../raft';
 import { Auth, Cluster } from '../../../store/etcd/proto';
-import { etcdCaller, newAuthority, planMembers } from '../../test-support/real-members';
+import { etcdCaller, newAuthority, planMembers } from '../../replica/test-support/real-members';
 import type { Bootstrap } from './first-start';
 import { startEtcdMember } from './start-member';
 

@@ -9,13 +9,13 @@ import {
   RealClock,
   systemRandom,
   type CertificateRequest,
-} from '../../base/node';
-import { nullLogger, type Logger } from '../../base/ports/logger';
-import { EtcdCaller } from '../../store/test-support/etcd-member';
-import { freeAddress } from '../data-dir/data-directory';
-import type { NamedMember } from '../options';
-import { startReplica, type StartReplicaOptions } from '../replica/start-replica';
-import type { RunningService } from '../service';
+} from '../../../base/node';
+import { nullLogger, type Logger } from '../../../base/ports/logger';
+import { EtcdCaller } from '../../../store/test-support/etcd-member';
+import { freeAddress } from '../../data-dir/data-directory';
+import type { NamedMember } from '../../options';
+import { startReplica, type StartReplicaOptions } from '../start-replica';
+import type { RunningService } from '../../service';
 
 /** The ID of every test cluster. */
 export const CLUSTER_ID = '0123456789abcdef';
