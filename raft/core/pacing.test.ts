@@ -180,6 +180,6 @@ t.test('with leases a restarted member keeps its promise not to vote (R84)', (t)
   for (const id of memberIds(3)) network.restart(id);
   const before = network.sent.length;
   for (const id of memberIds(3)) network.tick(id, RAFT_UP.electionTimeoutTicks - 1);
-  t.equal(network.sent.length, before, 'nobody stands, as its own vote would break it');
+  t.equal(network.sent.length, before, 'no campaign, as its own vote would break it');
   t.end();
 });

@@ -80,7 +80,7 @@ t.test('members with slow links elect a stable leader and serve reads (R8)', asy
   const follower = [...cluster.lives.values()].find((life) => life !== leader)!;
   t.type(await cluster.simulator.runUntilSettled(follower.node.readIndex()), 'number');
   await cluster.simulator.runFor(30_000);
-  t.equal(leader.node.leadership().term, term, 'nobody else stood in half a minute');
+  t.equal(leader.node.leadership().term, term, 'no other campaign in half a minute');
   // The backoff decays once the delay is gone: the next election takes the usual time.
   Object.assign(conditions, { delayMinMs: 0.2, delayMaxMs: 1 });
   await cluster.simulator.runFor(30_000);

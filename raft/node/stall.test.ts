@@ -196,7 +196,7 @@ t.test('waiting reads use the lease, or else start a round (R84)', async (t) => 
     throw new Error('Cannot be asked as there is a lease: received a question');
   });
   t.equal(await first, 1);
-  t.same(pending.leaseUse, { answers: 1, holds: true }, 'whoever has an answer looks again');
+  t.same(pending.leaseUse, { answers: 1, holds: true }, 'a read with a result checks again');
   clock.stall(ELECTION_MS);
   t.same(pending.leaseUse, { answers: 1, holds: false });
   const second = pending.add(undefined);

@@ -245,7 +245,7 @@ t.test('the first log ID is kept, and the incarnation only increases (R66)', asy
   await command(bench, { ...seen, incarnation: 3 });
   t.match(of(B), { incarnation: 3 });
   await command(bench, { ...seen, memberId: D });
-  t.equal(of(D), undefined, 'nobody joins by being seen');
+  t.equal(of(D), undefined, 'being seen adds no member');
   await bench.store.close();
   const again = await open(bench.engine.fork());
   t.match(again.store.members().members.get(B), { logId: LOG, incarnation: 3 });
