@@ -1,0 +1,71 @@
+/** What the kubelet needs to run containers as local processes. */
+import type { Duplex } from 'node:stream';
+
+/** Runs the containers whose image the user mapped to a command. */
+export interface PodRuntime {
+  /** With `isolated`, mounts are at their true paths and each Pod has its own ports. */
+  readonly level: 'isolated' | 'shared';
+  /** Whether a container with this image runs as a process. */
+  runs(image: string): boolean;
+  /** Prepares the folder and the network of a Pod. */
+  openPod(pod: PodIdentity): Promise<PodSandbox>;
+}
+
+/** Names a Pod. */
+export interface PodIdentity {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+}
+
+/** What the containers of one Pod share. */
+export interface PodSandbox {
+  /** Creates a volume, or replaces its files atomically. Without `files` it is an `emptyDir`. */
+  writeVolume(name: string, files?: readonly VolumeFile[]): Promise<void>;
+  /** Rejects with a message for an Event if the container cannot work at this level. */
+  start(launch: ContainerLaunch): Promise<ContainerProcess>;
+  /** Connects to a TCP port of the Pod. */
+  connect(port: number): Promise<Duplex>;
+  /** Kills the Pod's processes and removes its files. */
+  close(): Promise<void>;
+}
+
+/** A file of a ConfigMap, Secret, downward API or projected volume. */
+export interface VolumeFile {
+  readonly path: string;
+  readonly content: Uint8Array;
+  readonly mode: number;
+}
+
+/** A container, with all references of its spec resolved. */
+export interface ContainerLaunch {
+  readonly name: string;
+  readonly image: string;
+  /** The entry point that the Pod names. The image's command takes the place of its program. */
+  readonly command: readonly string[];
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly workingDir: string | undefined;
+  readonly mounts: readonly ContainerMount[];
+  /** The TCP ports that the container declares or is probed on. */
+  readonly ports: readonly number[];
+  /** Receives standard output and standard error. */
+  readonly onOutput: (chunk: Uint8Array) => void;
+}
+
+/** A mount of a volume that {@link PodSandbox.writeVolume} created. */
+export interface ContainerMount {
+  readonly volume: string;
+  readonly mountPath: string;
+  readonly subPath: string | undefined;
+  readonly isReadOnly: boolean;
+}
+
+/** A container that was started. */
+export interface ContainerProcess {
+  /** What may not work at this level, and what to do about it. Each becomes an Event. */
+  readonly warnings: readonly string[];
+  /** The exit code, or 128 plus the signal's number, once all output was delivered. */
+  readonly exited: Promise<number>;
+  signal(name: 'SIGTERM' | 'SIGKILL'): void;
+}
