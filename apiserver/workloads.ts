@@ -1,4 +1,5 @@
 /** What the API server needs of simulated workloads. `workloads/` implements it. */
+import type { Duplex } from 'node:stream';
 import type { Clock } from '../base/ports/clock';
 import type { ControlRoute } from './control';
 import type { ControllerFactory } from './controllers';
@@ -20,4 +21,14 @@ export interface Workloads {
   /** The routes for Pod rules and Node failures. */
   routes(loopback: Loopback): readonly ControlRoute[];
   podLogs(loopback: Loopback, clock: Clock): PodLogSource;
+  /** Undefined unless some containers run as local processes. */
+  readonly network?: PodNetwork | undefined;
+}
+
+/** Reaches the Pods that have a local process. */
+export interface PodNetwork {
+  /** Whether a process of the Pod with this address is running. A Ready Pod may have none. */
+  hasProcess(podIp: string): boolean;
+  /** Connects to a TCP port of the Pod. Rejects unless it has a process that listens there. */
+  connect(podIp: string, port: number): Promise<Duplex>;
 }

@@ -2,12 +2,15 @@
 import type { Controller, ControllerContext } from '../apiserver/controllers';
 import type { WorkloadHost } from '../apiserver/workloads';
 import type { NodeOptions } from './node-options';
+import type { PodRuntime } from './pod-runtime';
 
 /** The settings of the simulation. */
 export interface WorkloadOptions {
   /** The simulated controllers to run; all by default. */
   readonly controllers?: readonly string[] | undefined;
   readonly nodes?: NodeOptions | undefined;
+  /** Runs some containers as local processes. Without it, all are simulated. */
+  readonly runtime?: PodRuntime | undefined;
 }
 
 /** The dependencies of a simulated controller. */
