@@ -27,6 +27,10 @@ t.test('a broken scenario names file and line', (t) => {
     'steps: [{ run: a }]\nworkload: true': ':2: unknown field "workload"',
     'steps: [{ run: a }]\nworkloads:\n  - job\n  - jb': ':4: workloads[1]: Workloads have no part',
     'steps: [{ run: a }]\ncontrollers: [gc]': ':2: controllers[0]: ',
+    'steps: [{ run: a }]\nimages: [a]': ':2: images: expected a map',
+    'steps: [{ run: a }]\nimages:\n  b: c\n  a.io/op:v1: []': ':4: images.a.io/op:v1: expected a',
+    'steps: [{ run: a }]\nimages: { a: b }\nworkloads: false': ':3: workloads: "images" needs',
+    'steps: [{ run: a }]\nwebhooks:\n  port: web': ':3: webhooks.port: expected',
     [`steps: []\n---${'\n'.repeat(60)}`]: ':1: steps: at least one step',
     'steps: [{ run: a }]\n---\nsteps: []': ':2: a scenario is a single YAML document',
   };
@@ -35,6 +39,21 @@ t.test('a broken scenario names file and line', (t) => {
     const file = join(folder, String(index));
     t.throws(() => readScenario(file), { message: `Invalid scenario ${file}${message}` });
   }
+  t.end();
+});
+
+t.test('a scenario says how the operator runs', (t) => {
+  const folder = t.testdir({
+    'op.mjs': '',
+    a: 'steps: [{ run: a }]\nimages: { a: ./bin/op -v, b: [node, op.mjs, a] }\nready: nc -z a 1',
+    b: 'steps: [{ run: a }]\nwebhooks: { port: 9443 }\nready: http://localhost:8081/readyz',
+  });
+  const [a, b] = ['a', 'b'].map((name) => readScenario(join(folder, name)));
+  const images = { a: [join(folder, 'bin/op'), '-v'], b: ['node', join(folder, 'op.mjs'), 'a'] };
+  t.same([a?.images, a?.workloads, a?.webhooks], [images, true, undefined]);
+  t.same([b?.images, b?.workloads, b?.webhooks], [{}, false, { port: 9443 }]);
+  t.same(a?.ready, { kind: 'command', script: 'nc -z a 1' });
+  t.same(b?.ready, { kind: 'url', url: 'http://localhost:8081/readyz' });
   t.end();
 });
 

@@ -13,11 +13,16 @@ import { lineOfField } from '../../runtime/memory/manifests/documents';
 import type { Locate, Manifest } from '../../runtime/memory/manifests/manifest';
 import { readManifests } from '../../runtime/memory/manifests/read-manifests';
 import type { Scenario, Step, StepAction, StepTarget, WaitCondition } from './model/scenario';
+import { imagesOf, readinessOf, serviceAccountOf, webhooksOf } from './read/operator';
+import { oneOrMore, reject } from './read/values';
 
 const FIELDS = [
   'manifests',
   'workloads',
   'controllers',
+  'images',
+  'webhooks',
+  'ready',
   'serviceAccount',
   'ignore',
   'quiet',
@@ -74,18 +79,20 @@ function invalid(location: string, problem: string): CommandError {
   return new CommandError(`Invalid scenario ${location}: ${problem}`);
 }
 
-function reject({ path }: ConfigField, problem: string): never {
-  throw new ConfigError(`${path}: ${problem}`, path);
-}
-
 function scenarioOf(root: ConfigField, source: Source): Scenario {
   const { manifests, workloads, controllers, steps, ...rest } = root.fields(...FIELDS);
   if (steps.items().length === 0) reject(steps, 'at least one step is required');
+  const images = imagesOf(rest.images, dirname(source.file));
+  const hasImages = Object.keys(images).length > 0;
+  if (hasImages && workloads.value === false) reject(workloads, '"images" needs workloads');
   return {
     file: source.file,
     manifests: manifestsOf(manifests, source),
-    workloads: selectionOf('workloads', workloads) ?? false,
+    workloads: selectionOf('workloads', workloads) ?? hasImages,
     controllers: selectionOf('controllers', controllers) ?? true,
+    images,
+    webhooks: webhooksOf(rest.webhooks),
+    ready: readinessOf(rest.ready),
     serviceAccount: serviceAccountOf(rest.serviceAccount),
     ignore: new Set(oneOrMore(rest.ignore).map(ignoredOf)),
     timing: {
@@ -96,10 +103,6 @@ function scenarioOf(root: ConfigField, source: Source): Scenario {
     },
     steps: steps.items().map((step, index) => stepOf(step, index + 1, source)),
   };
-}
-
-function oneOrMore(field: ConfigField): readonly ConfigField[] {
-  return field.value === undefined || isJsonArray(field.value) ? field.items() : [field];
 }
 
 function selectionOf(
@@ -116,13 +119,6 @@ function selectionOf(
     }
   }
   return field.texts();
-}
-
-function serviceAccountOf(field: ConfigField): Scenario['serviceAccount'] {
-  if (field.value === undefined) return undefined;
-  const [, namespace, name] = /^([^\s/:]+)\/([^\s/:]+)$/.exec(field.text()) ?? [];
-  if (namespace === undefined || name === undefined) reject(field, 'expected NAMESPACE/NAME');
-  return { namespace, name };
 }
 
 function ignoredOf(field: ConfigField): string {

@@ -45,12 +45,22 @@ export interface Timing {
   readonly timeoutMs: number;
 }
 
+/** How to tell that the operator has started: a URL that answers, or a script for `sh -e`. */
+export type Readiness =
+  | { readonly kind: 'url'; readonly url: string }
+  | { readonly kind: 'command'; readonly script: string };
+
 /** A validated scenario. */
 export interface Scenario {
   readonly file: string;
   readonly manifests: readonly Manifest[];
   readonly workloads: boolean | readonly string[];
   readonly controllers: boolean | readonly string[];
+  /** By image: a program and its arguments, with absolute paths. Empty if none is mapped. */
+  readonly images: Readonly<Record<string, readonly string[]>>;
+  /** Where the operator serves the webhooks of the manifests; undefined if it does not. */
+  readonly webhooks: { readonly host?: string; readonly port?: number } | undefined;
+  readonly ready: Readiness | undefined;
   /** The operator's identity. Without one, it has all permissions. */
   readonly serviceAccount: { readonly namespace: string; readonly name: string } | undefined;
   /** Kinds and fields, such as `Pod` and `Site.status.lastSync`. */
