@@ -1,6 +1,6 @@
 /** Wires admission, resources, endpoints and filters into the request handler. */
 import { assembleAdmission } from './api-server-admission';
-import { Aggregator } from './aggregation';
+import { Aggregator, podProxy } from './aggregation';
 import { builtinReviews } from './auth';
 import type { ApiServerOptions, ApiServerParts } from './api-server-options';
 import { ComponentStatuses } from './component-statuses';
@@ -24,6 +24,7 @@ import {
   statuszEndpoint,
   versionEndpoint,
   type ApiMetrics,
+  type HandlerParts,
   type NonResourceEndpoint,
   type PipelineParts,
 } from './http';
@@ -100,6 +101,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     watches: assembly.watches,
     isOwn: (request: ApiRequest) => assembly.loopback.isOwn(request),
     podLogs: options.workloads?.podLogs(assembly.loopback, clock),
+    podProxy: podProxyOf(options, parts),
     reviews: builtinReviews({
       authenticators,
       authorizer,
@@ -122,6 +124,13 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     ),
   );
   return (request) => shutdown.during(() => run(request));
+}
+
+function podProxyOf(
+  { https }: ApiServerOptions,
+  { processPods: pods, storageOf, random }: ApiServerParts,
+): HandlerParts['podProxy'] {
+  return https && pods && podProxy({ https, pods, storageOf, random: random.fork('proxy') });
 }
 
 function pipelineParts(

@@ -17,7 +17,7 @@ import type { ApiServerLimits } from './limits';
 import type { GroupResource } from './machinery/object';
 import type { Authorities } from './registry';
 import type { Encryption, Storage } from './storage';
-import type { ServiceResolver, WebhookClient } from './webhook';
+import type { ProcessPods, ServiceResolver, WebhookClient } from './webhook';
 import type { Workloads } from './workloads';
 
 /** The server's facilities that injected parts (RBAC, admission plugins) may use. */
@@ -32,6 +32,8 @@ export interface ApiServerParts {
   /** Runs a loop from when the storages are ready until the server closes. */
   readonly runBeside: (loop: Loop) => void;
   readonly services: ServiceResolver;
+  /** Undefined unless some containers run as local processes. */
+  readonly processPods: ProcessPods | undefined;
   readonly webhooks: WebhookClient;
 }
 

@@ -172,11 +172,13 @@ function createParts(
 ): ApiServerParts {
   const storageOf: ApiServerParts['storageOf'] = (resource) => server.storages.of(resource);
   const addresses = parseServiceAddresses(serviceAddress);
+  const processPods = processPodsOf(workloads);
   const services = new ServiceResolver({
     addresses,
     storageOf,
     random: random.fork('services'),
     hasWorkloads: Boolean(workloads),
+    pods: processPods,
   });
   return {
     clock,
@@ -186,7 +188,18 @@ function createParts(
     storageOf,
     runBeside: (loop) => server.loops.push(loop),
     services,
+    processPods,
     webhooks: new WebhookClient({ https, services, clock }),
+  };
+}
+
+function processPodsOf(workloads: ApiServerOptions['workloads']): ApiServerParts['processPods'] {
+  const network = workloads?.network;
+  if (network === undefined) return undefined;
+  return {
+    runsImage: (image) => workloads?.runsImage?.(image) === true,
+    hasProcess: (podIp) => network.hasProcess(podIp),
+    connect: (podIp, port) => network.connect(podIp, port),
   };
 }
 

@@ -23,6 +23,8 @@ export interface Workloads {
   podLogs(loopback: Loopback, clock: Clock): PodLogSource;
   /** Undefined unless some containers run as local processes. */
   readonly network?: PodNetwork | undefined;
+  /** Whether containers with this image run as local processes. */
+  readonly runsImage?: ((image: string) => boolean) | undefined;
 }
 
 /** Reaches the Pods that have a local process. */

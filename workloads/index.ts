@@ -62,6 +62,7 @@ export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
   checkNodeOptions(options.nodes ?? {});
   return {
     controllers: (host) => loadControllers(options, host),
+    runsImage: (image) => options.runtime?.runs(image) === true,
     routes: (loopback) => (require('./rules') as typeof import('./rules')).ruleRoutes(loopback),
     podLogs: (loopback, clock) => kubelet().simulatedLogs(loopback, clock),
   };

@@ -91,7 +91,7 @@ async function checkService(
   });
   const slices = items.map(({ object }) => object).filter((each) => serviceNameOf(each) === name);
   const problem = serviceProblem(reference, service?.object, slices);
-  if (problem === undefined) return undefined;
+  if (problem === undefined || (await services.leadsToProcesses(reference, signal))) return problem;
   const flag = `--service-address ${namespace}/${name}=HOST:PORT`;
   const message = `${problem.message} (to say where it runs, start keelson with ${flag})`;
   return { ...problem, message };

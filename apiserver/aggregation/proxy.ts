@@ -1,29 +1,18 @@
 /** Forwards an authorized request to an aggregated API server and streams the response back. */
-import { childSignal, type ChildSignal } from '../../base/async/child-signal';
-import type { Clock } from '../../base/ports/clock';
 import { HttpsError, type HttpsResponse } from '../../base/ports/https-client';
-import {
-  isLongRunning,
-  observedBody,
-  textResponse,
-  type OpenWatches,
-  type RequestContext,
-} from '../http';
-import type { ApiServerLimits } from '../limits';
+import { textResponse, type RequestContext } from '../http';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
-import { badRequest, notImplemented, timeout } from '../machinery/status';
+import { badRequest, timeout } from '../machinery/status';
 import { serviceHostName, type ServiceResolver, type SlowCalls } from '../webhook';
 import type { Backend } from './api-service';
 import { authorityOf, type BackendClient, type FrontProxy } from './backend-client';
-import { forwardedHeaders, returnedHeaders } from './headers';
+import { forwardedHeaders } from './headers';
+import { lifetimeOf, rejectUpgrade, relayed, type RelayOptions } from './relay';
 
-export interface BackendProxyOptions {
+export interface BackendProxyOptions extends RelayOptions {
   readonly services: ServiceResolver;
   readonly webhooks: { readonly slowCalls: SlowCalls };
   readonly frontProxy: FrontProxy | undefined;
-  readonly watches: OpenWatches;
-  readonly limits: ApiServerLimits;
-  readonly clock: Clock;
 }
 
 const REDIRECTED = 'the backend attempted to redirect this request, which is not permitted';
@@ -38,28 +27,19 @@ export class BackendProxy {
   }
 
   async serve(backend: Backend, context: RequestContext): Promise<ApiResponse> {
-    if (/^(websocket|spdy)/i.test(context.request.headers['upgrade'] ?? '')) {
-      throw notImplemented('keelson does not proxy protocol upgrades to aggregated API servers');
-    }
+    rejectUpgrade(context, 'aggregated API servers');
     // A backend that hangs must leave the flow-control seats to the rest of the API.
     const { slowCalls } = this.#options.webhooks;
     const responded = slowCalls.begin(serviceHostName(backend.service), context.signal);
-    const { signal, end } = this.#lifetime(context);
+    const { signal, end } = lifetimeOf(context, this.#options);
     try {
       const response = await this.#send(backend, context, signal);
-      const { status } = response;
-      const headers = returnedHeaders(response);
+      const { status, headers } = response;
       if (status >= 300 && status < 400 && 'location' in headers) {
         end();
         return textResponse(502, REDIRECTED);
       }
-      const chunks = relay(response, context);
-      return {
-        status,
-        headers,
-        isProxied: true,
-        body: observedBody(chunks, { onChunk: () => undefined, onEnd: end }),
-      };
+      return relayed(response, context, end);
     } catch (error) {
       const isLate = signal.aborted;
       end();
@@ -92,18 +72,6 @@ export class BackendProxy {
       signal,
     });
   }
-
-  /** The pipeline's deadline ends with the response headers; this covers the body too. */
-  #lifetime({ info, signal }: RequestContext): ChildSignal {
-    const { watches, clock, limits } = this.#options;
-    const lifetime = childSignal(signal);
-    if (lifetime.signal.aborted) return lifetime;
-    const release = isLongRunning(info)
-      ? watches.add(lifetime.end)
-      : clock.after(limits.requestTimeoutMs, lifetime.end);
-    lifetime.signal.addEventListener('abort', release, { once: true });
-    return lifetime;
-  }
 }
 
 /** Rejects a path that the backend could read as another one than was authorized. */
@@ -114,16 +82,4 @@ function forwardedUrl({ path, query }: ApiRequest): string {
   const sorted = new URLSearchParams(query);
   sorted.sort();
   return path.replace(/\/+/g, '/') + (sorted.size === 0 ? '' : `?${sorted.toString()}`);
-}
-
-async function* relay(
-  response: HttpsResponse,
-  { info, request }: RequestContext,
-): AsyncGenerator<Uint8Array> {
-  try {
-    yield* response.body;
-  } catch (error) {
-    // A watch may end at any time. Any other truncated body must not look complete.
-    if (info.verb !== 'watch' && !request.signal.aborted) throw error;
-  }
 }

@@ -22,11 +22,13 @@ export type {
   Interceptor,
   OpenContext,
   RequestContext,
+  ResourceRequestContext,
   WatchTap,
 } from './request-context';
 export { CONTROL_PREFIX, isControlPath, isLongRunning, requestInfoOf } from './request-info';
 export { Router, type NonResourceEndpoint, type RoutedResource } from './router';
-export type { PodLogRequest, PodLogSource, ServedResource } from './served-resource';
+export { admitConnect } from './handlers/admit-connect';
+export type { HandlerParts, PodLogRequest, PodLogSource, ServedResource } from './served-resource';
 export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server/server';
 export { DEFAULT_PRINTER } from './encoding/default-printer';
 export { observedBody } from './filters/observed-body';

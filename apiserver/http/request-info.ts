@@ -66,7 +66,7 @@ export function requestInfoOf(request: Pick<ApiRequest, 'method' | 'path' | 'que
   if (isBelowNamespace) rest = rest.slice(2);
   const [resource = '', pathName = '', subresource = ''] = rest;
   const isNamed = pathName !== '';
-  const verb = isDeprecatedWatch ? 'watch' : verbOf(request, isNamed);
+  const verb = isDeprecatedWatch ? 'watch' : verbOf(request, isNamed, subresource);
   const isCollection = verb === 'list' || verb === 'watch' || verb === 'deletecollection';
   const selected = isCollection && !isNamed ? selectedName(request.query) : '';
   return {
@@ -115,13 +115,18 @@ function decodedSegments(path: string): readonly string[] {
   }
 }
 
-function verbOf(request: Pick<ApiRequest, 'method' | 'query'>, isNamed: boolean): string {
+function verbOf(
+  request: Pick<ApiRequest, 'method' | 'query'>,
+  isNamed: boolean,
+  subresource: string,
+): string {
   switch (request.method) {
     case 'POST':
       return 'create';
     case 'GET':
     case 'HEAD':
-      if (isWatchQuery(request.query)) return 'watch';
+      // The query of a proxied request is the Pod's business.
+      if (isWatchQuery(request.query) && subresource !== 'proxy') return 'watch';
       return isNamed ? 'get' : 'list';
     case 'PUT':
       return 'update';

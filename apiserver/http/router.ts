@@ -204,7 +204,7 @@ function checkPlace({ isNamespaced }: ResourceDefinition, info: ResourceRequestI
 function handlerOf(
   definition: ResourceDefinition,
   info: ResourceRequestInfo,
-  { podLogs }: HandlerParts,
+  { podLogs, podProxy }: HandlerParts,
 ): VerbHandler {
   const { verb, subresource } = info;
   if (subresource === '') {
@@ -218,6 +218,9 @@ function handlerOf(
   const view = definition.subresources.find(({ name }) => name === subresource);
   if (view === undefined) throw resourceNotServed();
   if (subresource === 'log') return handlePodLog;
+  if (subresource === 'proxy' && definition.resource !== 'nodes' && podProxy !== undefined) {
+    return (context, _, parts) => podProxy(context, parts);
+  }
   if (NODE_VIEWS.has(subresource)) {
     const why = podLogs ? 'simulates Pods and runs no containers' : 'has no kubelet behind it';
     throw notImplemented(`${definition.resource}/${subresource} is not supported: keelson ${why}`);

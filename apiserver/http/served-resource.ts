@@ -14,6 +14,7 @@ import type { SelectableField } from '../storage';
 import type { BodyType } from './encoding/body';
 import type { OpenWatches } from './filters/open-watches';
 import type { ApiMetrics } from './filters/metrics';
+import type { ResourceRequestContext } from './request-context';
 
 /** A valid request for the log of a bound Pod's container. */
 export interface PodLogRequest {
@@ -41,6 +42,9 @@ export interface HandlerParts {
   /** By `group/resource` and `group/resource/subresource` (K70). */
   readonly reviews: ReadonlyMap<string, Review>;
   readonly podLogs?: PodLogSource | undefined;
+  /** Serves `pods/proxy` and `services/proxy`, if some containers run as local processes. */
+  readonly podProxy?:
+    ((context: ResourceRequestContext, parts: HandlerParts) => Promise<ApiResponse>) | undefined;
 }
 
 /** A resource as its handlers see it. */

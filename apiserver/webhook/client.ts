@@ -99,6 +99,8 @@ export class WebhookClient {
       return undefined;
     } catch (error) {
       if (error instanceof NoProcessError) return error.message;
+      // The call reports it, under the webhook's failure policy.
+      if (isApiError(error, 'ServiceUnavailable')) return undefined;
       throw error;
     }
   }
@@ -164,11 +166,10 @@ export class WebhookClient {
     const { serverName, trust } = target;
     let hasResponse = false;
     try {
-      const { host, port } = await this.#locate(target, signal);
+      const endpoint = await this.#locate(target, signal);
       const response = await https.request({
         method: body === undefined ? 'GET' : 'POST',
-        host,
-        port,
+        ...endpoint,
         serverName,
         trust,
         path,

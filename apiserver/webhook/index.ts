@@ -1,5 +1,6 @@
 /** Calls from the API server to webhooks and Services (layer 5). */
 export { WebhookClient } from './client';
+export { podEndpoint, runsProcess, type ProcessPods } from './process-pods';
 export { goJsonType, WebhookError } from './response';
 export { parseServiceAddresses, type Endpoint } from './service-addresses';
 export {

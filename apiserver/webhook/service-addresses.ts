@@ -1,4 +1,5 @@
 /** The values of `--service-address`. */
+import type { HttpsRequest } from '../../base/ports/https-client';
 import { isIpv6 } from '../machinery/addresses';
 import { dnsLabelProblems } from '../machinery/name-validation';
 import { quoted } from '../machinery/status';
@@ -7,6 +8,8 @@ import { quoted } from '../machinery/status';
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
+  /** Set for a Pod with a local process, whose address must not be dialed. */
+  readonly connect?: HttpsRequest['connect'];
 }
 
 const ENTRY = /^([^/=]+)\/([^/=]+)=(?:\[(.+)\]|([\w.-]+)):(\d{1,5})$/;

@@ -1,14 +1,16 @@
 /**
  * Finds the address behind a Service. In order of precedence: `--service-address`, an ExternalName,
  * a ready endpoint. A cluster with simulated workloads has no network, so there neither a cluster
- * IP nor the address of a Pod, Node or load balancer is ever dialed.
+ * IP nor the address of a Pod, Node or load balancer is ever dialed. A Pod with a local process is
+ * reached through its kubelet.
  */
 import type { Random } from '../../base/ports/random';
 import { numberAt, objectsAt, textAt, textsAt, valueAt } from '../machinery/fields';
 import type { Freshness } from '../machinery/list-options';
 import type { GroupResource, JsonObject, KubernetesObject } from '../machinery/object';
-import { ApiError, quoted } from '../machinery/status';
+import { ApiError, quoted, serviceUnavailable } from '../machinery/status';
 import { everything, type Storage } from '../storage';
+import { podEndpoint, selectsProcesses, type ProcessPods } from './process-pods';
 import type { Endpoint } from './service-addresses';
 import { canonicalAddress, SIMULATED_LABEL, simulatedHolder } from './simulated-addresses';
 
@@ -47,6 +49,7 @@ interface Dependencies {
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get' | 'list'>;
   readonly random: Random;
   readonly hasWorkloads: boolean;
+  readonly pods?: ProcessPods | undefined;
 }
 
 const NODES = { group: '', resource: 'nodes' };
@@ -68,15 +71,36 @@ export class ServiceResolver {
     return this.#dependencies.addresses.get(`${namespace}/${name}`);
   }
 
-  /** Rejects at once with a {@link NoProcessError} that names the flag if there is no address. */
+  /** Whether the Service's Pods are local processes, although none may be running or Ready. */
+  async leadsToProcesses(
+    { namespace, name }: ServiceReference,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    const { pods, storageOf } = this.#dependencies;
+    if (pods === undefined) return false;
+    const freshness = { kind: 'consistent' } as const;
+    const service = await storageOf(SERVICES).get(`${namespace}/${name}`, freshness, signal);
+    return selectsProcesses(pods, service?.object, (resource) =>
+      this.#list(resource, namespace, freshness, signal),
+    );
+  }
+
+  /**
+   * Rejects at once with a 503 if there is no address. Unless the Service leads to processes, it is
+   * a {@link NoProcessError} that names the flag.
+   */
   async resolve(service: ServiceReference, signal?: AbortSignal): Promise<Endpoint> {
     let found =
       this.configuredAddress(service) ?? (await this.#find(service, { kind: 'any' }, signal));
     // The cache may lag behind a write that was just acknowledged.
     if ('problem' in found) found = await this.#find(service, { kind: 'consistent' }, signal);
     if (!('problem' in found)) return found;
+    if (await this.leadsToProcesses(service, signal)) {
+      throw serviceUnavailable(found.isSimulated ? noEndpoints(service.name) : found.problem);
+    }
     const flag = `--service-address ${service.namespace}/${service.name}=HOST:PORT`;
-    const problem = `${found.problem} (to say where it runs, start keelson with ${flag})`;
+    const image = found.isSimulated === true ? '; to run its Pods, with --image' : '';
+    const problem = `${found.problem} (to say where it runs, start keelson with ${flag}${image})`;
     throw new NoProcessError({ ...found, problem });
   }
 
@@ -146,7 +170,7 @@ export class ServiceResolver {
     freshness: Freshness,
     signal: AbortSignal | undefined,
   ): Promise<Endpoint | Problem> {
-    const { storageOf } = this.#dependencies;
+    const { storageOf, pods, random } = this.#dependencies;
     const stored = await storageOf(SERVICES).get(`${namespace}/${name}`, freshness, signal);
     if (stored === undefined) return { problem: `service ${quoted(name)} not found` };
     const { spec } = stored.object;
@@ -162,16 +186,20 @@ export class ServiceResolver {
     );
     const [family] = textsAt(spec, 'ipFamilies');
     const preferred = slices.filter((slice) => slice['addressType'] === family);
-    let found: Endpoint | Problem = {
-      problem: `no endpoints available for service ${quoted(name)}`,
-    };
+    let found: Endpoint | Problem = { problem: noEndpoints(name) };
     for (const candidates of [preferred, slices]) {
       const ready = candidates.flatMap((each) => readyEndpoints(each, textAt(servicePort, 'name')));
+      const running = ready.filter(({ host }) => pods?.hasProcess(host));
+      if (pods && running.length > 0) return podEndpoint(pods, random.pick(running));
       if (ready.length > 0) found = await this.#pickReal(name, ready, signal);
       if (!('problem' in found)) break;
     }
     return found;
   }
+}
+
+function noEndpoints(name: string): string {
+  return `no endpoints available for service ${quoted(name)}`;
 }
 
 function isLoopback(address: string): boolean {

@@ -1,7 +1,7 @@
 /** The outbound HTTPS port on `node:https`: HTTP/1.1, with a connection pool per trust setting. */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
-import { Agent } from 'node:https';
+import { Agent, type AgentOptions } from 'node:https';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import {
@@ -11,10 +11,12 @@ import {
   type HttpsResponse,
   type HttpsTrust,
 } from '../ports/https-client';
+import { formatAddress } from './address';
 import { systemCode } from './errors';
-import { closeIdle, sendRequest } from './http-request';
+import { closeIdle, sendRequest, type SendOptions } from './http-request';
 import { isCertificateError, serverNameError, transportError } from './https-errors';
 import { fetchSelfIssued } from './self-issued';
+import { openTunnel, TunnelAgent } from './tunnels';
 
 const POOLS_MAX = 200;
 const IDLE_CONNECTIONS_MAX = 64;
@@ -29,7 +31,7 @@ export class NodeHttpsClient implements HttpsClient {
 
   async request(request: HttpsRequest): Promise<HttpsResponse> {
     try {
-      const message = await this.#send(request);
+      const message = await (request.isPlain === true ? sendPlain(request) : this.#send(request));
       return {
         status: message.statusCode ?? 0,
         headers: message.headersDistinct,
@@ -70,10 +72,12 @@ export class NodeHttpsClient implements HttpsClient {
     }
   }
 
-  #poolFor({ trust, host, serverName = host }: HttpsRequest): Agent {
+  #poolFor({ trust, host, serverName = host, connect }: HttpsRequest): Agent {
     const { insecureSkipVerify, caBundle, clientCertificate } = trust;
-    const key = [serverName, insecureSkipVerify, clientCertificate?.certificate, caBundle].join();
-    const pool = this.#pools.get(key) ?? createPool(trust, serverName);
+    const kind = connect === undefined ? Agent : TunnelAgent;
+    const identity = clientCertificate?.certificate;
+    const key = [kind.name, serverName, insecureSkipVerify, identity, caBundle].join();
+    const pool = this.#pools.get(key) ?? new kind(poolOptions(trust, serverName));
     this.#pools.delete(key);
     this.#pools.set(key, pool);
     for (const [oldestKey, oldest] of this.#pools) {
@@ -87,8 +91,8 @@ export class NodeHttpsClient implements HttpsClient {
   }
 }
 
-function createPool(trust: HttpsTrust, serverName: string): Agent {
-  return new Agent({
+function poolOptions(trust: HttpsTrust, serverName: string): AgentOptions {
+  return {
     keepAlive: true,
     maxFreeSockets: IDLE_CONNECTIONS_MAX,
     timeout: IDLE_TIMEOUT_MS,
@@ -98,7 +102,7 @@ function createPool(trust: HttpsTrust, serverName: string): Agent {
     rejectUnauthorized: trust.insecureSkipVerify !== true,
     servername: isIP(serverName) === 0 ? serverName : '',
     checkServerIdentity: (_host, certificate) => serverNameError(certificate.raw, serverName),
-  });
+  };
 }
 
 function secureContextOf({ caBundle = '', clientCertificate }: HttpsTrust): SecureContext {
@@ -129,10 +133,27 @@ function certificatesOf(bundle: string): string[] {
 }
 
 function send(request: HttpsRequest, agent: Agent): Promise<IncomingMessage> {
+  const options = { ...sendOptions(request), agent, tunnel: () => openTunnel(request) };
+  return sendRequest(options);
+}
+
+async function sendPlain(request: HttpsRequest): Promise<IncomingMessage> {
+  const tunnel = await openTunnel(request);
+  const connection = tunnel === undefined ? { agent: false } : { createConnection: () => tunnel };
+  const url = `http://${formatAddress(request)}`;
+  try {
+    return await sendRequest({ ...sendOptions(request), url, ...connection });
+  } catch (error) {
+    tunnel?.destroy();
+    throw error;
+  }
+}
+
+function sendOptions(request: HttpsRequest): SendOptions {
   const { method, host, port, path, body, signal, isIdempotent } = request;
   const length = body && { 'content-length': body.length };
   const headers = { ...request.headers, ...length } as OutgoingHttpHeaders;
-  return sendRequest({ agent, method, host, port, path, headers, body, signal, isIdempotent });
+  return { method, host, port, path, headers, body, signal, isIdempotent };
 }
 
 function failureOf(error: unknown, request: HttpsRequest): HttpsError {

@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import type { HttpsRequest } from '../ports/https-client';
+import { openTunnel } from './tunnels';
 
 /** The DER of OID 2.5.29.30. The constraints are not evaluated here, so such a CA is not used. */
 const NAME_CONSTRAINTS = Buffer.from('0603551d1e', 'hex');
@@ -17,11 +18,13 @@ const NAME_CONSTRAINTS = Buffer.from('0603551d1e', 'hex');
  * connection: the caller opens a verified one, which checks the name, validity and key usage.
  */
 export async function fetchSelfIssued(
-  { host, port, serverName = host, signal }: HttpsRequest,
+  request: HttpsRequest,
   cas: readonly string[],
 ): Promise<string | undefined> {
+  const { host, port, serverName = host, signal } = request;
+  const tunnel = await openTunnel(request);
   const servername = isIP(serverName) === 0 ? serverName : '';
-  const socket = connect({ host, port, servername, rejectUnauthorized: false });
+  const socket = connect({ host, port, socket: tunnel, servername, rejectUnauthorized: false });
   try {
     await once(socket, 'secureConnect', { signal });
     const leaf = socket.getPeerX509Certificate();

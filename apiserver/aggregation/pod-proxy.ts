@@ -1,0 +1,92 @@
+/** The `proxy` subresource of Pods and Services. It reaches only Pods with a local process. */
+import { HttpsError, type HttpsClient, type HttpsRequest } from '../../base/ports/https-client';
+import { utf8HeaderValue } from '../../base/http';
+import { admitConnect, type HandlerParts, type ResourceRequestContext } from '../http';
+import type { ApiResponse } from '../machinery/api-handler';
+import { textAt } from '../machinery/fields';
+import { badRequest, resourceNotServed, serviceUnavailable } from '../machinery/status';
+import type { Endpoint } from '../webhook';
+import { authorityOf } from './backend-client';
+import { forwardedHeaders } from './headers';
+import { proxyTarget, type ProxyTargetOptions } from './proxy-target';
+import { lifetimeOf, rejectUpgrade, relayed } from './relay';
+
+const PROXY_PATH = /^(\/api\/v1\/namespaces\/[^/]+\/[^/]+\/[^/]+\/proxy)(\/.*)?$/;
+
+/** Returns the handler of both subresources. */
+export function podProxy(
+  options: ProxyTargetOptions & { readonly https: HttpsClient },
+): NonNullable<HandlerParts['podProxy']> {
+  return async (context, parts) => {
+    const { request, info } = context;
+    const [, prefix, asked = ''] = PROXY_PATH.exec(request.path) ?? [];
+    if (prefix === undefined) throw resourceNotServed();
+    rejectUpgrade(context, 'Pods');
+    const path = await admittedPath(context, asked, parts);
+    const { endpoint, isPlain } = await proxyTarget(options, info, context.signal);
+    const query = request.query.size === 0 ? '' : `?${request.query.toString()}`;
+    if (path === '' && ['GET', 'HEAD'].includes(request.method)) {
+      // Without the slash, a page's relative links would lead out of the proxy.
+      return { status: 301, headers: { location: `${prefix}/${query}` }, body: new Uint8Array() };
+    }
+    const body = await request.readBody(parts.limits.requestBodyBytesMax);
+    const { signal, end } = lifetimeOf(context, parts);
+    try {
+      const response = await options.https.request({
+        ...endpoint,
+        isPlain,
+        // k8s: the API server does not verify a Pod's certificate.
+        trust: { insecureSkipVerify: true },
+        method: request.method,
+        path: (path || '/') + query,
+        headers: headersFor(context),
+        body: body.length === 0 ? undefined : body,
+        isIdempotent: request.method === 'GET',
+        signal,
+      });
+      return withLocationBelow(prefix, endpoint, relayed(response, context, end));
+    } catch (error) {
+      end();
+      if (!(error instanceof HttpsError)) throw error;
+      throw serviceUnavailable(`error trying to reach service: ${error.message}`);
+    }
+  };
+}
+
+/** The path after admission, which sees it decoded and may replace it. */
+async function admittedPath(
+  context: ResourceRequestContext,
+  encoded: string,
+  parts: HandlerParts,
+): Promise<string> {
+  const path = decodedPath(encoded);
+  const kind = context.info.resource === 'pods' ? 'PodProxyOptions' : 'ServiceProxyOptions';
+  const options = await admitConnect(context, { kind, ...(path === '' ? {} : { path }) }, parts);
+  const admitted = textAt(options, 'path');
+  if (admitted === path) return encoded;
+  return `/${admitted.replace(/^\//, '').split('/').map(encodeURIComponent).join('/')}`;
+}
+
+function decodedPath(encoded: string): string {
+  try {
+    return decodeURIComponent(encoded);
+  } catch {
+    throw badRequest('invalid URL escape in the path');
+  }
+}
+
+function headersFor({ request, auditId }: ResourceRequestContext): HttpsRequest['headers'] {
+  const headers = Object.entries({ ...forwardedHeaders(request, undefined), 'audit-id': auditId });
+  return Object.fromEntries(headers.map(([name, value]) => [name, utf8HeaderValue(value)]));
+}
+
+/** Makes a redirect within the Pod lead through the proxy. */
+function withLocationBelow(prefix: string, pod: Endpoint, response: ApiResponse): ApiResponse {
+  const { location } = response.headers;
+  if (typeof location !== 'string') return response;
+  const [, host = authorityOf(pod), path] =
+    /^(?:(?:https?:)?\/\/([^/]+))?(.*)$/.exec(location) ?? [];
+  if (host !== authorityOf(pod) || path?.startsWith('/') !== true) return response;
+  const below = path.startsWith(prefix) ? path : prefix + path;
+  return { ...response, headers: { ...response.headers, location: below } };
+}
