@@ -220,7 +220,8 @@ export function routedResources(
   });
   const repair = new ClaimRepair(store, logger);
   options.runBeside((signal) => repair.run(signal));
-  const claims = { store, repair, clusterIpRanges, random };
+  const endpoints = storages.of({ group: '', resource: 'endpoints' });
+  const claims = { store, repair, endpoints, clusterIpRanges, random };
   const beginClaims: BeginClaims = (write) => new ServiceClaims(claims, write);
   return definitions.map((definition): RoutedResource => {
     if (!definition.strategy.isStored) {

@@ -74,7 +74,7 @@ t.test('endpoints follow readiness, named ports and deletion', async (t) => {
   t.has(placeholder, { endpoints: null, ports: null, metadata: { labels: { tier: 'a' } } });
   const first = await addPod('web', 1);
   await addPod('web', 2, { ready: 'False' });
-  t.same(await subsetsOf('web'), ['8080,90: 1 (2)']);
+  t.same(await subsetsOf('web'), ['90,8080: 1 (2)']);
   const hints = { forZones: [{ name: 'zone-a' }] };
   const endpoints = [
     { addresses: ['198.18.0.1'], conditions: { ready: true }, zone: 'zone-a', hints },
@@ -123,6 +123,19 @@ t.test("a user's Endpoints are kept and mirrored", async (t) => {
   await sim.client.patch(ENDPOINTS, named('manual'), { subsets: null });
   await sim.idle();
   t.same(await slicesOf('manual'), []);
+  await sim.client.delete(SERVICES, named('manual'));
+  t.equal(await sim.client.get(ENDPOINTS, 'default/manual'), undefined, 'gone with the Service');
+});
+
+t.test('ports have the order that kube-controller-manager gives them', async (t) => {
+  await addPod('many', 5);
+  const ports = ['a', 'b', 'c', 'd', 'e'].map((name, index) => ({ name, port: 80 + index }));
+  await addService('many', { selector: { app: 'many' }, ports });
+  const { subsets } = (await sim.client.get(ENDPOINTS, 'default/many')) ?? {};
+  const orders = [subsets?.[0], ...(await slicesOf('many'))].map((each) =>
+    each?.ports?.map(({ name }) => name).join(''),
+  );
+  t.same(orders, ['baedc', 'baced']);
 });
 
 t.test('an endpoint stays in its slice, and new ones fill the gaps', (t) => {

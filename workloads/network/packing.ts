@@ -3,6 +3,7 @@
  * ones fill the slices that have room, and an emptied slice is reused before one is created.
  */
 import { sameStatus, type Endpoint, type EndpointSlice } from '../../apiserver/controllers';
+import { inSliceOrder } from './port-order';
 
 /** What one slice holds, or with any number of endpoints, what several are to hold. */
 export interface SliceContent {
@@ -63,7 +64,11 @@ function merge(entries: readonly SliceContent[]): SliceContent[] {
   const groups = new Map<string, SliceContent & { endpoints: Endpoint[] }>();
   for (const entry of entries) {
     const shape = shapeOf(entry);
-    const group = groups.get(shape) ?? { ...entry, endpoints: [] as Endpoint[] };
+    const group = groups.get(shape) ?? {
+      ...entry,
+      ports: inSliceOrder(entry.ports),
+      endpoints: [] as Endpoint[],
+    };
     groups.set(shape, group);
     group.endpoints.push(...entry.endpoints);
   }

@@ -7,6 +7,7 @@ import {
   type Service,
 } from '../../apiserver/controllers';
 import { backendsOf, type Backend, type BackendPort } from './backends';
+import { inSubsetOrder } from './port-order';
 
 /** Kubernetes' limit for one Endpoints object. EndpointSlices have all addresses. */
 const ADDRESSES_MAX = 1000;
@@ -29,7 +30,7 @@ export function subsetsOf(
   const subsets = groups.map(({ ports, members }) => ({
     addresses: members.filter(isReady).map(addressOf),
     notReadyAddresses: members.filter((each) => !isReady(each)).map(addressOf),
-    ports,
+    ports: inSubsetOrder(ports),
   }));
   return { subsets, isTruncated: all.length > ADDRESSES_MAX };
 }

@@ -7,7 +7,7 @@ import type { Random } from '../../../../../base/ports/random';
 import { invalidField } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { internalError, invalid, isApiError } from '../../../../machinery/status';
-import type { StoredObject } from '../../../../storage';
+import type { Storage, StoredObject } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { listAt, numberAt, objectAt } from '../../fields';
 import type { ClaimRepair } from './claim-repair';
@@ -20,12 +20,14 @@ import { ipFields } from './validation';
 export interface ServiceClaimsParts {
   readonly store: ClaimStore;
   readonly repair: ClaimRepair;
+  readonly endpoints: Storage;
   readonly clusterIpRanges: ClusterIpRanges;
   readonly random: Random;
 }
 
 const none = { uid: undefined, resourceVersion: undefined };
 const taken = new Error('the claim is that of another service');
+const held = new Error('a finalizer holds the Endpoints');
 
 /** The claims of one write of a service. */
 export class ServiceClaims implements Claims {
@@ -62,10 +64,24 @@ export class ServiceClaims implements Claims {
 
   async settle(stored: KubernetesObject | undefined, old?: KubernetesObject): Promise<void> {
     if (this.#write.isDryRun) return;
+    if (stored === undefined && old !== undefined) await this.#deleteEndpoints(old);
     const kept = new Set(heldBy(stored));
     const owner = stored ?? old;
     for (const name of new Set([...this.#claimed, ...heldBy(old)])) {
       if (!kept.has(name)) await this.#free(name, owner);
+    }
+  }
+
+  /** Even those that a user wrote, or a new Service of this name would inherit them. */
+  async #deleteEndpoints({
+    metadata: { namespace = '', name = '' },
+  }: KubernetesObject): Promise<void> {
+    try {
+      await this.#parts.endpoints.delete(`${namespace}/${name}`, none, ({ object }) =>
+        (object.metadata.finalizers ?? []).length > 0 ? Promise.reject(held) : Promise.resolve(),
+      );
+    } catch (error) {
+      if (error !== held && !isApiError(error)) throw error;
     }
   }
 
