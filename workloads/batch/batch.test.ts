@@ -136,6 +136,7 @@ t.test('suspending is no failure, and resuming restarts the deadline', async (t)
   await j.change({ suspend: true });
   await sim.advance(5 * MINUTE);
   t.same([await j.conditions(), await j.pods()], [['Suspended JobSuspended'], []]);
+  t.equal((await j.status())?.startTime, undefined);
   await j.change({ suspend: false });
   await sim.advance(MINUTE - 1000);
   t.has(await j.status(), { active: 1, failed: undefined });

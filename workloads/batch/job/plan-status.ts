@@ -48,6 +48,7 @@ export function planStatus(progress: Progress, nowMs: number): StatusPlan {
     ready: active.filter(isPodReady).length,
     terminating: terminating.length,
     ...(startMs === undefined ? {} : { startTime: formatTime(startMs) }),
+    ...(transition?.condition.reason === 'JobSuspended' && { startTime: undefined }),
     ...(transition && { conditions: withCondition(job, transition.condition, now) }),
     ...(transition?.condition.type === 'Complete' && { completionTime: now }),
   };
