@@ -9,7 +9,6 @@
  */
 import {
   conditionOf,
-  isPodActive,
   isPodReady,
   isPodTerminal,
   keyOf,
@@ -34,11 +33,15 @@ import { nodeIp } from './addresses';
 import { HEALTHY_CONDITIONS, withNodeConditions } from './node-objects';
 import { NODE_DEFAULTS } from '../node-options';
 import { currentTaints, evictionMs } from './node-taints';
+import { REPLICA_LIFE_MS_MIN } from './simulated-container';
 
 const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
 
 /** Lets a deletion in progress finish. Its timestamp is cut to whole seconds. */
 const REMOVAL_DELAY_MS = 2_000;
+
+/** How long a Pod's Node may be missing, since it may be about to register. */
+const QUARANTINE_MS = 40_000;
 
 const UNKNOWN_CONDITIONS = HEALTHY_CONDITIONS.map(({ type }) => ({
   type,
@@ -68,7 +71,7 @@ export function nodeLifecycleController(context: SimulationContext): Controller 
     for: NODES,
     watches: [
       watch(PODS, (pod) =>
-        pod.spec.nodeName !== undefined || awaitsRemoval(pod) ? [keyOf(pod)] : [],
+        (pod.spec.nodeName ?? pod.metadata.deletionTimestamp) === undefined ? [] : [keyOf(pod)],
       ),
       watch(NODES, ({ metadata }) => pods.onNode(metadata.name).map(keyOf)),
     ],
@@ -84,7 +87,22 @@ function awaitsRemoval({ metadata }: Pod): boolean {
   return metadata.deletionGracePeriodSeconds === 0 && (metadata.finalizers ?? []).length === 0;
 }
 
+function isOutOfService(node: Node): boolean {
+  const isTainted = node.spec.taints?.some(({ key }) => key === OUT_OF_SERVICE) === true;
+  return isTainted && conditionOf(node, 'Ready')?.status !== 'True';
+}
+
+/** The timers of a Pod that has a Node. As in Kubernetes, they start again after a restart. */
+interface Timers {
+  readonly uid: string;
+  /** The earliest eviction. Set when the Pod is first seen on its Node. */
+  evictableMs?: number;
+  evictionMs?: number;
+  orphanedMs?: number;
+}
+
 class NodeLifecycle {
+  readonly #timers = new Map<string, Timers>();
   readonly #context: SimulationContext;
   readonly #nodes: Lister<Node>;
   readonly #pods: Lister<Pod>;
@@ -115,41 +133,58 @@ class NodeLifecycle {
 
   async syncPod(key: string): Promise<Requeue | undefined> {
     const pod = this.#pods.get(key);
-    if (pod !== undefined && awaitsRemoval(pod)) return this.#finishRemoval(pod);
-    const name = pod?.spec.nodeName;
-    if (pod === undefined || name === undefined) return undefined;
-    const node = this.#nodes.get(name);
-    if (node === undefined) {
-      const { count = NODE_DEFAULTS.count } = this.#context.workloads.nodes ?? {};
-      const registersAgain = (nodeNumber(name) ?? Infinity) <= count;
-      // Only the address shows that the Node was a simulated one.
-      if (!registersAgain && pod.status.hostIP === nodeIp(name))
-        await this.#remove(pod, [ORPHANED]);
-      return undefined;
-    }
-    return isSimulated(node) ? this.#syncOnNode(pod, node) : undefined;
-  }
-
-  async #syncOnNode(pod: Pod, node: Node): Promise<Requeue | undefined> {
-    if (hasFailed(node) && isPodReady(pod)) {
+    if (pod?.metadata.uid !== this.#timers.get(key)?.uid) this.#timers.delete(key);
+    if (pod === undefined) return undefined;
+    if (awaitsRemoval(pod)) return this.#finishRemoval(pod);
+    const isDeleted = pod.metadata.deletionTimestamp !== undefined;
+    if (pod.spec.nodeName === undefined) return isDeleted ? this.#remove(pod, []) : undefined;
+    const timers = this.#timers.get(key) ?? { uid: pod.metadata.uid };
+    this.#timers.set(key, timers);
+    const node = this.#nodes.get(pod.spec.nodeName);
+    if (node === undefined) return this.#collectOrphan(pod, pod.spec.nodeName, timers);
+    delete timers.orphanedMs;
+    if (isSimulated(node) && hasFailed(node) && isPodReady(pod)) {
       await this.#setConditions(pod, [{ type: 'Ready', status: 'False' }]);
       this.#events.warning(pod, 'NodeNotReady', 'Node is not ready');
       return undefined;
     }
-    if (pod.metadata.deletionTimestamp !== undefined) {
-      const isOutOfService = node.spec.taints?.some(({ key }) => key === OUT_OF_SERVICE) === true;
-      if (hasFailed(node) && isOutOfService) await this.#remove(pod, []);
+    if (isDeleted && isOutOfService(node)) return this.#remove(pod, []);
+    return isSimulated(node) ? this.#evict(pod, node, timers) : undefined;
+  }
+
+  async #collectOrphan(pod: Pod, name: string, timers: Timers): Promise<Requeue | undefined> {
+    const { count = NODE_DEFAULTS.count } = this.#context.workloads.nodes ?? {};
+    const registersAgain = (nodeNumber(name) ?? Infinity) <= count;
+    // Only the address shows that the Node was a simulated one.
+    const isGone = !registersAgain && pod.status.hostIP === nodeIp(name);
+    const nowMs = this.#context.clock.wallMs();
+    const leftMs = (timers.orphanedMs ??= nowMs) + QUARANTINE_MS - nowMs;
+    return isGone || leftMs <= 0 ? this.#remove(pod, [ORPHANED]) : { requeueAfterMs: leftMs };
+  }
+
+  async #evict(pod: Pod, node: Node, timers: Timers): Promise<Requeue | undefined> {
+    const nowMs = this.#context.clock.wallMs();
+    const dueMs = evictionMs(pod, node, nowMs);
+    const announce = (action: string): void => {
+      this.#evictionEvents.normal(pod, 'TaintManagerEviction', `${action} Pod ${keyOf(pod)}`);
+    };
+    // The successor of a Pod that came despite the taint will come too.
+    timers.evictableMs ??= dueMs === Infinity ? 0 : nowMs + REPLICA_LIFE_MS_MIN;
+    const isDeleted = pod.metadata.deletionTimestamp !== undefined;
+    if (dueMs === Infinity) {
+      if (timers.evictionMs !== undefined && !isDeleted) announce('Cancelling deletion of');
+      delete timers.evictionMs;
       return undefined;
     }
-    const leftMs = evictionMs(pod, node) - this.#context.clock.wallMs();
-    if (leftMs > 0) return leftMs === Infinity ? undefined : { requeueAfterMs: leftMs };
-    if (isPodActive(pod)) await this.#setConditions(pod, [EVICTED]);
-    await this.#context.client.delete(PODS, pod);
-    this.#evictionEvents.normal(
-      pod,
-      'TaintManagerEviction',
-      `Marking for deletion Pod ${keyOf(pod)}`,
-    );
+    // k8s: only a taint that is not tolerated at all moves an eviction that has been scheduled.
+    if (timers.evictionMs === undefined || dueMs === -Infinity) timers.evictionMs = dueMs;
+    const leftMs = Math.max(timers.evictionMs, timers.evictableMs) - nowMs;
+    if (leftMs > 0) return { requeueAfterMs: leftMs };
+    const isMarked = conditionOf(pod, EVICTED.type)?.status === 'True';
+    if (isMarked && isDeleted) return undefined;
+    await this.#setConditions(pod, [EVICTED]);
+    if (!isDeleted) await this.#context.client.delete(PODS, pod);
+    announce('Marking for deletion');
     return undefined;
   }
 
@@ -163,7 +198,7 @@ class NodeLifecycle {
   }
 
   /** Ends and removes a Pod that no kubelet will. */
-  async #remove(pod: Pod, conditions: readonly PodCondition[]): Promise<void> {
+  async #remove(pod: Pod, conditions: readonly PodCondition[]): Promise<undefined> {
     if (!isPodTerminal(pod)) await this.#setConditions(pod, conditions, 'Failed');
     if (pod.metadata.deletionGracePeriodSeconds === 0) return;
     await this.#context.client.delete(PODS, pod, { gracePeriodSeconds: 0 });

@@ -2,17 +2,32 @@
 import { conditionOf, type Node, type Pod, type Taint } from '../../apiserver/controllers';
 import { parseTime } from '../../apiserver/machinery/time';
 import { tolerates, UNSCHEDULABLE_TAINT } from '../scheduler';
-import { REPLICA_LIFE_MS_MIN } from './simulated-container';
 
 const UNREACHABLE = 'node.kubernetes.io/unreachable';
 const NOT_READY = 'node.kubernetes.io/not-ready';
-const MANAGED_KEYS = [UNREACHABLE, NOT_READY, UNSCHEDULABLE_TAINT.key];
+/** By the condition that causes them when it is True. */
+const CONDITION_KEYS = {
+  MemoryPressure: 'node.kubernetes.io/memory-pressure',
+  DiskPressure: 'node.kubernetes.io/disk-pressure',
+  PIDPressure: 'node.kubernetes.io/pid-pressure',
+  NetworkUnavailable: 'node.kubernetes.io/network-unavailable',
+};
+const MANAGED_KEYS: Readonly<Record<string, readonly string[]>> = {
+  NoSchedule: [UNREACHABLE, NOT_READY, UNSCHEDULABLE_TAINT.key, ...Object.values(CONDITION_KEYS)],
+  NoExecute: [UNREACHABLE, NOT_READY],
+};
 
-/** The Node's taints, with those for its readiness and for a cordon brought up to date. */
+/**
+ * The Node's taints, with those for its conditions and for a cordon brought up to date. The others
+ * stay untouched: the list is atomic, so an edit would make their writer's next apply conflict.
+ */
 export function currentTaints(node: Node, now: string): readonly Taint[] {
   const { taints = [], unschedulable } = node.spec;
   const ready = conditionOf(node, 'Ready')?.status;
-  const wanted: Taint[] = unschedulable === true ? [UNSCHEDULABLE_TAINT] : [];
+  const wanted: Taint[] = Object.entries(CONDITION_KEYS)
+    .filter(([type]) => conditionOf(node, type)?.status === 'True')
+    .map(([, key]) => ({ key, effect: 'NoSchedule' }));
+  if (unschedulable === true) wanted.push(UNSCHEDULABLE_TAINT);
   if (ready === 'Unknown') {
     wanted.push(
       { key: UNREACHABLE, effect: 'NoSchedule' },
@@ -23,31 +38,31 @@ export function currentTaints(node: Node, now: string): readonly Taint[] {
   }
   const isIn = (list: readonly Taint[], { key, effect }: Taint): boolean =>
     list.some((each) => each.key === key && each.effect === effect);
-  const kept = taints.filter((taint) => !MANAGED_KEYS.includes(taint.key) || isIn(wanted, taint));
+  const kept = taints.filter((taint) => !isManaged(taint) || isIn(wanted, taint));
   const added = wanted.filter((taint) => !isIn(taints, taint));
-  return [
-    // The time is stored, so that tolerations count from it after a restart too.
-    ...kept.map((taint) =>
-      taint.effect === 'NoExecute' ? { ...taint, timeAdded: taint.timeAdded ?? now } : taint,
-    ),
-    ...added.map((taint) => ({ ...taint, timeAdded: now })),
-  ];
+  return [...kept, ...added.map((taint) => ({ ...taint, timeAdded: now }))];
 }
 
-/** When the Node's `NoExecute` taints evict the Pod; `Infinity` if never. */
-export function evictionMs(pod: Pod, { spec: { taints = [] } }: Node): number {
+/**
+ * When the Node's `NoExecute` taints evict the Pod; `Infinity` if never. A toleration counts from
+ * now, because a user's `timeAdded` has no effect in Kubernetes. For a failed Node it counts from
+ * the failure, so that a restart or a fork does not prolong it.
+ */
+export function evictionMs(pod: Pod, { spec: { taints = [] } }: Node, nowMs: number): number {
   const arrived = conditionOf(pod, 'PodScheduled')?.lastTransitionTime;
   const arrivedMs = parseTime(arrived ?? pod.metadata.creationTimestamp) ?? 0;
   const times = taints
     .filter(({ effect }) => effect === 'NoExecute')
     .map((taint) => {
-      const addedMs = parseTime(taint.timeAdded ?? '') ?? Infinity;
-      // The successor of a Pod that came despite the taint will come too.
-      const earliestMs = arrivedMs > addedMs ? arrivedMs + REPLICA_LIFE_MS_MIN : 0;
       const toleration = pod.spec.tolerations?.find((each) => tolerates(each, taint));
-      if (toleration === undefined) return earliestMs;
-      const toleratedMs = (toleration.tolerationSeconds ?? Infinity) * 1000;
-      return Math.max(Math.max(addedMs, arrivedMs) + toleratedMs, earliestMs);
+      if (toleration === undefined) return -Infinity;
+      const addedMs = isManaged(taint) ? parseTime(taint.timeAdded ?? '') : undefined;
+      const startMs = addedMs === undefined ? nowMs : Math.max(addedMs, arrivedMs);
+      return startMs + (toleration.tolerationSeconds ?? Infinity) * 1000;
     });
   return Math.min(...times);
+}
+
+function isManaged({ key, effect }: Taint): boolean {
+  return MANAGED_KEYS[effect]?.includes(key) === true;
 }

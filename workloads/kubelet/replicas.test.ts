@@ -12,6 +12,7 @@ import {
   conditionOf,
   type Pod,
   type PodSpec,
+  type Taint,
 } from '../../apiserver/controllers';
 import { SIMULATED_CONTROLLER_NAMES } from '..';
 import { APP, startPodSimulation, type PodSimulation } from '../test-support/pods';
@@ -163,4 +164,49 @@ t.test('a Pod that waits for a finalizer is not deleted again', async (t) => {
   const deletions = t.capture(Client.prototype, 'delete', () => Promise.resolve(true));
   await sim.advance(10_000);
   t.equal(deletions().length, 0);
+});
+
+t.test("a user's taint stays as written, and tolerations count from when it is seen", async (t) => {
+  const sim = await startPodSimulation(t);
+  const nodeName = 'keelson-node-1';
+  const taint = (taints: Taint[] | null) =>
+    sim.client.patch(NODES, { metadata: { name: nodeName } }, { spec: { taints } });
+  const tolerations = [{ operator: 'Exists' as const, effect: 'NoExecute' as const }];
+  await sim.run('web', {
+    nodeName,
+    tolerations: tolerations.map((each) => ({ ...each, tolerationSeconds: 60 })),
+  });
+  await sim.advance(100_000);
+  const taints: Taint[] = [
+    { key: 'new', effect: 'NoExecute' },
+    { key: 'old', effect: 'NoExecute', timeAdded: '2001-01-01T00:00:00Z' },
+  ];
+  await taint([...taints, { key: 'node.kubernetes.io/disk-pressure', effect: 'NoSchedule' }]);
+  await sim.advance(30_000);
+  t.strictSame((await sim.client.get(NODES, nodeName))?.spec.taints, taints);
+  await taint(null);
+  t.ok((await sim.story('web')).some((line) => line.includes('Cancelling deletion of Pod')));
+  await taint(taints);
+  await sim.advance(59_000);
+  t.ok(await sim.exists('web'));
+  await sim.advance(1000);
+  t.notOk(await sim.exists('web'));
+});
+
+t.test('Pods that no kubelet will end are collected', async (t) => {
+  const sim = await startPodSimulation(t);
+  const held = { finalizers: ['example.com/hold'] };
+  await sim.client.delete(PODS, await sim.run('unscheduled', { nodeSelector: { a: 'b' } }, held));
+  t.equal((await sim.pod('unscheduled')).status.phase, 'Failed');
+  await sim.run('lost', { nodeName: 'absent' }, held);
+  await sim.run('early', { nodeName: 'late' });
+  await sim.advance(39_000);
+  t.equal((await sim.pod('lost')).status.phase, 'Pending');
+  await sim.client.create(NODES, { metadata: { name: 'late' } });
+  await sim.advance(1000);
+  t.match(await sim.pod('lost'), {
+    metadata: { deletionGracePeriodSeconds: 0 },
+    status: { phase: 'Failed', conditions: [{ reason: 'DeletionByPodGC' }] },
+  });
+  t.ok(await sim.exists('early'));
 });
