@@ -312,7 +312,7 @@ rules: [{level: None, users: [system:apiserver]}, {level: Request}]`);
   }
 });
 
-t.test('each request is logged with its id; failures are warnings (K38)', async (t) => {
+t.test('each request is logged with its id; a 501 is no warning (K38)', async (t) => {
   const lines: [string, LogFields | undefined][] = [];
   const logger: Logger = {
     ...nullLogger,
@@ -329,7 +329,7 @@ t.test('each request is logged with its id; failures are warnings (K38)', async 
       'request completed',
       { auditId: headers['audit-id'], verb: 'get', path: `${CM}/a`, status: 404, user: 'admin' },
     ],
-    ['a request failed', { status: 501 }],
+    ['request completed', { status: 501 }],
   ]);
 });
 

@@ -10,7 +10,7 @@ import { checkNodeOptions } from './node-options';
 import { podLimitedClient } from './pod-limit';
 
 export type { WorkloadOptions } from './context';
-export type { PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
+export type { AddedPodRule, PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
 
 const kubelet = (): typeof import('./kubelet') =>
   require('./kubelet') as typeof import('./kubelet');

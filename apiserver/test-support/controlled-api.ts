@@ -23,7 +23,7 @@ export interface ControlledApi {
   /** An ordinary user with all permissions. */
   readonly client: Client;
   readonly clock: ManualClock;
-  /** What the server has logged as a warning, such as a failed reconcile. */
+  /** What the server has logged as a warning, and each failed reconcile. */
   readonly warnings: string[];
   /** Resolves when the controllers have done everything that does not wait for a timer. */
   readonly idle: () => Promise<void>;
@@ -49,9 +49,12 @@ export async function startControlledApi(
 ): Promise<ControlledApi> {
   const clock = new YieldingClock();
   const warnings: string[] = [];
+  const warn: Logger['warn'] = (message, fields) =>
+    warnings.push(`${message} ${JSON.stringify(fields)}`);
   const logger: Logger = {
     ...nullLogger,
-    warn: (message, fields) => warnings.push(`${message} ${JSON.stringify(fields)}`),
+    warn,
+    debug: (message, fields) => message.startsWith('reconcile failed') && warn(message, fields),
   };
   const api = await startTestApi(t, {
     clock,

@@ -1,11 +1,11 @@
 /** `k.pods` and `k.nodes`: failures of simulated Pods and Nodes, through `/keelson/v1/`. */
-import type { PodRuleSpec, PodRuleStatus } from '../../workloads';
+import type { AddedPodRule, PodRuleSpec, PodRuleStatus } from '../../workloads';
 import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
 import { ControlError } from '../../runtime/client/control/client';
 import type { ClientFor } from './wait-for';
 
 /** An installed rule. */
-export interface PodRule extends PodRuleStatus {
+export interface PodRule extends AddedPodRule {
   /** Ends the rule. Containers that it made fail start again at once. */
   remove(): Promise<void>;
 }
@@ -55,7 +55,7 @@ export function podsOf(clientFor: ClientFor): Pods {
       checkArgument('pods.add', 'match', body.match, MATCH);
       checkArgument('pods.add', 'match.labels', body.match?.labels, LABELS);
       const rule = await clientFor('pods.add')
-        .call<PodRuleStatus>('POST', 'pod-rules', { body })
+        .call<AddedPodRule>('POST', 'pod-rules', { body })
         .catch(rejectSpec);
       let isRemoved = false;
       const remove = async (): Promise<void> => {

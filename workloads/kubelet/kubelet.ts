@@ -24,6 +24,7 @@ import type { PodRules } from '../rules';
 import { hasFailed, isSimulated } from '../simulated-node';
 import { nodeIp, PodIps } from './addresses';
 import { LOGS_ANNOTATION, logsAnnotation } from './log-annotation';
+import { ignoringMissing } from './missing-references';
 import { stepPod, type PodStep } from './pod-step';
 import { ReferencedObjects } from './referenced-objects';
 import type { Referenced } from './references';
@@ -100,7 +101,7 @@ class Kubelet {
   }
 
   #step(pod: Pod, rules: PodRules, objects: Referenced): PodStep | undefined {
-    return stepPod(pod, {
+    return ignoringMissing(stepPod, pod, {
       rules,
       objects,
       nowMs: this.#context.clock.wallMs(),

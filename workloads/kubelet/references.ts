@@ -18,7 +18,7 @@ export interface Referenced {
 }
 
 /** A Secret or ConfigMap that must exist and have these keys. */
-interface Need {
+export interface Need {
   readonly kind: 'Secret' | 'ConfigMap';
   readonly name: string;
   readonly keys: readonly string[];
@@ -40,12 +40,30 @@ const ROOT_CA = 'kube-root-ca.crt';
 
 /** The objects whose absence would block the Pod. */
 export function referencesOf(pod: Pod): readonly { kind: keyof Referenced; name: string }[] {
-  const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
   return [
-    ...[...initContainers, ...containers, ...ephemeralContainers].flatMap(environmentNeeds),
-    ...usedVolumes(pod).flatMap(volumeNeeds),
+    ...podNeeds(pod),
     ...claimsOf(pod).map(({ name }) => ({ kind: 'PersistentVolumeClaim' as const, name })),
   ];
+}
+
+/** Each Secret and ConfigMap that is missing or incomplete, with the keys that it lacks. */
+export function unmetNeeds(pod: Pod, objects: Pick<Referenced, Need['kind']>): readonly Need[] {
+  const unmet = new Map<string, Need>();
+  for (const need of podNeeds(pod)) {
+    const { kind, name } = need;
+    const object = objects[kind](name);
+    const keys = object === undefined ? need.keys : missingKeys(need, object);
+    if (object !== undefined && keys.length === 0) continue;
+    const known = unmet.get(`${kind} ${name}`)?.keys ?? [];
+    unmet.set(`${kind} ${name}`, { kind, name, keys: [...new Set([...known, ...keys])] });
+  }
+  return [...unmet.values()];
+}
+
+/** `Secret tls`, or `Secret tls (keys a, b)`. */
+export function describeNeed({ kind, name, keys }: Need): string {
+  const noun = keys.length === 1 ? 'key' : 'keys';
+  return `${kind} ${name}${keys.length === 0 ? '' : ` (${noun} ${keys.join(', ')})`}`;
 }
 
 /** Why a container's environment cannot be built. */
@@ -107,12 +125,24 @@ function firstProblem(
   for (const need of needs) {
     const object = objects[need.kind](need.name);
     if (object === undefined) return `${need.kind.toLowerCase()} "${need.name}" not found`;
-    const binaryData = need.isFile === true && 'binaryData' in object ? object.binaryData : {};
-    const data = { ...object.data, ...binaryData };
-    const key = need.keys.find((each) => !Object.hasOwn(data, each));
+    const [key] = missingKeys(need, object);
     if (key !== undefined) return missingKey(need, key);
   }
   return undefined;
+}
+
+function missingKeys(need: Need, object: Secret | ConfigMap): readonly string[] {
+  const binaryData = need.isFile === true && 'binaryData' in object ? object.binaryData : {};
+  const data = { ...object.data, ...binaryData };
+  return need.keys.filter((each) => !Object.hasOwn(data, each));
+}
+
+function podNeeds(pod: Pod): readonly Need[] {
+  const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
+  return [
+    ...[...initContainers, ...containers, ...ephemeralContainers].flatMap(environmentNeeds),
+    ...usedVolumes(pod).flatMap(volumeNeeds),
+  ];
 }
 
 /** k8s: a volume that no container uses is not mounted. */

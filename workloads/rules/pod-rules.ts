@@ -17,6 +17,9 @@ interface CompiledRule {
 /** The actions that are a property of the image, and so affect init containers too. */
 const IMAGE_FAULTS: readonly PodRuleSpec['action'][] = ['crash', 'out-of-memory', 'pull-error'];
 
+/** The actions that leave a container's run to the other rules. */
+const COMBINING: readonly PodRuleSpec['action'][] = ['slow-stop', 'ignore-missing'];
+
 /** A set of valid rules. Where several match, the newest applies. */
 export class PodRules {
   readonly #newestFirst: readonly CompiledRule[];
@@ -31,8 +34,20 @@ export class PodRules {
   /** The rule for a container until its Pod is deleted. */
   forContainer(pod: Pod, container: Named): PodRuleSpec | undefined {
     return this.#newestFirst.find(
-      (rule) => rule.spec.action !== 'slow-stop' && applies(rule, pod, container),
+      (rule) => !COMBINING.includes(rule.spec.action) && applies(rule, pod, container),
     )?.spec;
+  }
+
+  /** Whether the Pod starts although a Secret, ConfigMap or key is missing. */
+  ignoresMissing(pod: Pod): boolean {
+    return this.#newestFirst.some(
+      (rule) => rule.spec.action === 'ignore-missing' && appliesToPod(rule, pod),
+    );
+  }
+
+  /** Whether any rule matches a container of the Pod. */
+  matches(pod: Pod): boolean {
+    return this.#newestFirst.some((rule) => appliesToPod(rule, pod));
   }
 
   /** How long a container takes to exit when its Pod is deleted. */
@@ -42,6 +57,12 @@ export class PodRules {
     }
     return 0;
   }
+}
+
+function appliesToPod(rule: CompiledRule, pod: Pod): boolean {
+  const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
+  const all = [...initContainers, ...containers, ...ephemeralContainers];
+  return all.some((container) => applies(rule, pod, container));
 }
 
 function applies({ spec, requirements }: CompiledRule, pod: Pod, container: Named): boolean {

@@ -1,10 +1,19 @@
 /** The routes under `/keelson/v1/pod-rules` and `/keelson/v1/nodes`. */
 import { controlNotFound, type ControlRequest, type ControlRoute } from '../../apiserver/control';
-import { Client, CONFIG_MAPS, keyOf, NODES, type ConfigMap } from '../../apiserver/controllers';
+import {
+  Client,
+  CONFIG_MAPS,
+  isPodTerminal,
+  keyOf,
+  NODES,
+  PODS,
+  type ConfigMap,
+} from '../../apiserver/controllers';
 import type { Loopback } from '../../apiserver/loopback';
 import { badRequest, isApiError, quoted } from '../../apiserver/machinery/status';
 import { FAILED_ANNOTATION, isSimulated, SIMULATED_LABEL } from '../simulated-node';
-import { parsePodRule, type PodRuleSpec, type PodRuleStatus } from './spec';
+import { PodRules } from './pod-rules';
+import { parsePodRule, type AddedPodRule, type PodRuleSpec, type PodRuleStatus } from './spec';
 import { decodeRules, RULES_CONFIG_MAP } from './stored-rules';
 
 /** Every container is compared with every rule. */
@@ -30,7 +39,12 @@ export function ruleRoutes(loopback: Loopback): readonly ControlRoute[] {
       method: 'POST',
       path: 'pod-rules',
       status: 201,
-      handle: (request) => store.add(clientOf(request), parsePodRule(request.body)),
+      handle: async (request): Promise<AddedPodRule> => {
+        const spec = parsePodRule(request.body);
+        const [rule, pods] = [new PodRules([spec]), await clientOf(request).list(PODS)];
+        const matchedPods = pods.filter((pod) => !isPodTerminal(pod) && rule.matches(pod)).length;
+        return { ...(await store.add(clientOf(request), spec)), matchedPods };
+      },
     },
     {
       method: 'GET',

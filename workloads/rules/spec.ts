@@ -57,13 +57,19 @@ export type PodRuleSpec = { readonly match?: PodMatch } & (
   | ({ readonly action: 'slow-start'; readonly ms: number } & Output)
   | { readonly action: 'slow-stop'; readonly ms: number }
   | { readonly action: 'pull-error'; readonly message?: string }
-  | { readonly action: 'manual' }
+  | { readonly action: 'manual' | 'ignore-missing' }
 );
 
 /** An installed rule. */
 export interface PodRuleStatus {
   readonly id: string;
   readonly spec: PodRuleSpec;
+}
+
+/** A rule that was just installed. */
+export interface AddedPodRule extends PodRuleStatus {
+  /** How many Pods, not counting ended ones, it matched when it was added. */
+  readonly matchedPods: number;
 }
 
 /** The logs are copied into an annotation of each matching Pod. */
@@ -96,6 +102,7 @@ const ACTIONS: Readonly<Record<PodRuleSpec['action'], ActionOptions<keyof typeof
   succeed: { options: ['ms', 'logs', 'message'] },
   run: { options: ['logs'] },
   manual: { options: [] },
+  'ignore-missing': { options: [] },
 };
 
 const MATCH_FIELDS = ['image', 'namespace', 'name', 'container', 'labels'] as const;

@@ -1,4 +1,5 @@
 /** One invocation of a webhook: its verdict, warnings, annotations, failure policy and metrics. */
+import { API_SERVER_USER } from '../../auth';
 import { objectAt } from '../../machinery/fields';
 import { labelKeyProblems } from '../../machinery/name-validation';
 import { ApiError, badRequest, internalError, quoted, timeout } from '../../machinery/status';
@@ -47,7 +48,9 @@ export async function invoke(request: AdmissionRequest, invocation: Invocation):
     }
     const isIgnored = spec['failurePolicy'] === 'Ignore';
     observe(error.statusCode ?? 503, isIgnored ? undefined : 'calling_webhook_error');
-    parts.logger?.warn('admission webhook failed', {
+    // A controller retries, and warns if the failure lasts.
+    const level = !isIgnored && attributes.user === API_SERVER_USER ? 'debug' : 'warn';
+    parts.logger?.[level]('admission webhook failed', {
       webhook: name,
       ignored: isIgnored,
       cause: error.message,

@@ -42,6 +42,8 @@ export interface WorkLimits {
 
 const RETRY_MS_MIN = 5;
 const RETRY_MS_MAX = 5_000;
+/** A rejection often heals, as when a ServiceAccount is applied after its Deployment. */
+const QUIET_MS = 10_000;
 const RACE_REASONS: readonly string[] = ['Conflict', 'NotFound', 'AlreadyExists'];
 
 /** A queue and its workers. */
@@ -55,7 +57,7 @@ export class WorkQueue {
   #lanes: Lanes;
   #workers: number;
   #retry: { readonly clock: Clock; readonly msMax: number };
-  readonly #failures = new Map<string, number>();
+  readonly #failures = new Map<string, { readonly count: number; readonly sinceMs: number }>();
   readonly #later = new Map<string, { readonly dueMs: number; readonly cancel: Cancel }>();
   /** What each key's last run has asked for: a retry or a requeue. */
   readonly #next = new Map<string, Cancel>();
@@ -148,15 +150,18 @@ export class WorkQueue {
       this.#runAgain(key, outcome ? outcome.requeueAfterMs : Infinity, clock);
     } catch (error) {
       if (signal.aborted) return;
-      const failures = (this.#failures.get(key) ?? 0) + 1;
-      this.#failures.set(key, failures);
+      const nowMs = this.#retry.clock.monotonicMs();
+      const { count = 0, sinceMs = nowMs } = this.#failures.get(key) ?? {};
+      const failures = count + 1;
+      this.#failures.set(key, { count: failures, sinceMs });
       // Losing a race with another writer is normal: the retry sees the new state.
       const isRace = RACE_REASONS.some((reason) => isApiError(error, reason));
       const backoffMs = Math.min(RETRY_MS_MIN * 2 ** (failures - 1), this.#retry.msMax);
       this.#runAgain(key, isRace && failures === 1 ? 0 : backoffMs, this.#retry.clock);
       if (isRace) return;
       const cause = error instanceof Error ? error.message : String(error);
-      logger.warn('reconcile failed; retrying', { name, key, failures, cause });
+      const level = isApiError(error) && nowMs - sinceMs < QUIET_MS ? 'debug' : 'warn';
+      logger[level]('reconcile failed; retrying', { name, key, failures, cause });
     }
   }
 

@@ -4,6 +4,7 @@
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { CounterSeries, HistogramSeries } from '../../../base/metrics';
+import { API_SERVER_USER } from '../../auth';
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { ApiMetrics } from './metrics';
 import { observedBody } from './observed-body';
@@ -107,7 +108,10 @@ function withSize(response: ApiResponse, tell: (bytes: number) => void): ApiResp
   return { ...response, body: observedBody(body, { onChunk, onEnd: () => tell(bytes) }) };
 }
 
-/** Logs one line per request, with its `Audit-Id`. A 5xx response is logged as a warning. */
+/**
+ * Logs one line per request, with its `Audit-Id`. A 5xx response is a warning, except for a 501,
+ * which explains itself to the client, and one to a controller, which warns if the failure lasts.
+ */
 function logRequest(
   { logger }: MeasureParts,
   { request, info, auditId, record }: RequestContext,
@@ -123,7 +127,8 @@ function logRequest(
     client: request.remoteAddress,
     userAgent: request.headers['user-agent'],
   };
-  if (status >= 500) logger.warn('a request failed', fields);
+  const isNews = status >= 500 && status !== 501 && record.user !== API_SERVER_USER;
+  if (isNews) logger.warn('a request failed', fields);
   else logger.debug('request completed', fields);
 }
 

@@ -16,6 +16,7 @@ Actions:
   succeed        exit with 0 after --ms
   run            keep running, even in a Job
   manual         leave the Pod's status to you
+  ignore-missing start although a Secret, ConfigMap or key is missing
 
 Examples:
   keelson pod-rule add crash --image 'shop/web:2.*' --logs 'panic: no database'
@@ -39,7 +40,7 @@ export function registerPodRule(program: Command): void {
     for (const option of controlOptions()) command.addOption(option);
     return command;
   };
-  withRuleFlags(add('add', 'Add a rule and print its ID.'))
+  withRuleFlags(add('add', 'Add a rule and print its ID, and how many Pods it matches.'))
     .argument('<action>', 'one of the actions below')
     .addHelpText('after', ACTIONS_HELP)
     .action(async (action: string, flags: ControlFlags) => commands().runRuleAdd(action, flags));

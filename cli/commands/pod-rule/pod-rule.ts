@@ -1,5 +1,5 @@
 /** `keelson pod-rule …`: calls the routes of Pod rules and prints the results. */
-import type { PodRuleStatus } from '../../../workloads';
+import type { AddedPodRule, PodRuleStatus } from '../../../workloads';
 import { ControlClient } from '../../../runtime/client/control/client';
 import { findControlTarget } from '../../../runtime/client/control/target';
 import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
@@ -13,8 +13,14 @@ interface RuleList {
 export async function runRuleAdd(action: string, flags: ControlFlags): Promise<void> {
   const match = pick(flags, ['image', 'namespace', 'name', 'container', 'labels']);
   const body = { action, match, ...pick(flags, ['exitCode', 'ms', 'times', 'logs', 'message']) };
-  const rule = await connect(flags).call<PodRuleStatus>('POST', 'pod-rules', { body });
+  // An older server does not count the Pods.
+  type Added = PodRuleStatus & Partial<AddedPodRule>;
+  const rule = await connect(flags).call<Added>('POST', 'pod-rules', { body });
   report(flags, rule, rule.id);
+  if (flags.output === 'json' || rule.matchedPods === undefined) return;
+  // Scripts read the ID from standard output.
+  const pods = rule.matchedPods === 0 ? 'no Pod' : plural(rule.matchedPods, 'Pod');
+  process.stderr.write(`Rule ${rule.id} matches ${pods} now. It also applies to later ones.\n`);
 }
 
 /** `keelson pod-rule list`. */
