@@ -22,7 +22,10 @@ export interface PodIdentity {
 export interface PodSandbox {
   /** Creates a volume, or replaces its files atomically. Without `files` it is an `emptyDir`. */
   writeVolume(name: string, files?: readonly VolumeFile[]): Promise<void>;
-  /** Rejects with a message for an Event if the container cannot work at this level. */
+  /**
+   * Rejects with a message for an Event if the container cannot work at this level, and with a
+   * {@link ReplicaRunningError} if only another replica is in its way.
+   */
   start(launch: ContainerLaunch): Promise<ContainerProcess>;
   /** Connects to a TCP port of the Pod. */
   connect(port: number): Promise<Duplex>;
@@ -63,9 +66,21 @@ export interface ContainerMount {
 
 /** A container that was started. */
 export interface ContainerProcess {
+  readonly pid?: number | undefined;
   /** What may not work at this level, and what to do about it. Each becomes an Event. */
   readonly warnings: readonly string[];
   /** The exit code, or 128 plus the signal's number, once all output was delivered. */
   readonly exited: Promise<number>;
   signal(name: 'SIGTERM' | 'SIGKILL'): void;
+}
+
+/** At the `shared` level, another Pod already runs this container. */
+export class ReplicaRunningError extends Error {
+  /** The Pod that has the process. */
+  readonly holder: PodIdentity;
+
+  constructor(message: string, holder: PodIdentity) {
+    super(message);
+    this.holder = holder;
+  }
 }
