@@ -16,7 +16,20 @@ export interface PodIdentity {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
+  /** `spec.hostname`, if it is set. */
+  readonly hostname?: string | undefined;
+  /**
+   * The same for all replicas, also across a rolling update, such as `Deployment/web`. Undefined
+   * for a Pod that must run itself, as a Job's does.
+   */
+  readonly replicaOf: string | undefined;
 }
+
+/**
+ * The `code` of the error with which `start` rejects at the `shared` level while another replica
+ * runs the container. A later `start` succeeds once that process has exited.
+ */
+export const REPLICA_RUNS = 'REPLICA_RUNS';
 
 /** What the containers of one Pod share. */
 export interface PodSandbox {
