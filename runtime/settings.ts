@@ -111,6 +111,11 @@ export const WORKLOAD_SETTINGS = {
     max: 1_000_000,
     ...OF_WORKLOADS,
   },
+  certManager: {
+    kind: 'switch',
+    help: 'stand in for cert-manager: self-signed and CA issuers, Certificates, CA injection',
+    ...OF_WORKLOADS,
+  },
   skipSimulatedWebhooks: {
     kind: 'switch',
     help: 'skip admission webhooks that have no process behind them, with a warning',

@@ -99,3 +99,21 @@ t.test('a reset returns to the rules and the moment of a snapshot, and rests', a
   t.equal(await revisionOf(k), revision, 'nothing is left to write');
   t.same(await restarts(), []);
 });
+
+t.test('manifests can use the stand-in for cert-manager, which errors name', async (t) => {
+  const object = (kind: string, spec: object) => ({
+    apiVersion: 'cert-manager.io/v1',
+    kind,
+    metadata: { name: 'a' },
+    spec,
+  });
+  const manifests = [
+    object('Certificate', { secretName: 'tls', commonName: 'a', issuerRef: { name: 'a' } }),
+    object('Issuer', { selfSigned: {} }),
+  ];
+  await t.rejects(startKeelson({ manifests }), /is its CRD missing.*--cert-manager/);
+  const k = await startKeelson({ workloads: true, certManager: true, manifests });
+  t.teardown(() => k.stop());
+  await k.reset();
+  t.match(await k.list({ resource: 'secrets' }), [{ type: 'kubernetes.io/tls' }]);
+});

@@ -86,5 +86,10 @@ function loadControllers(
       ...create({ ...context, ...host, workloads, client: podLimitedClient(context) }),
     }));
   }
+  const { certManager: pki } = workloads;
+  if (pki !== undefined) {
+    const { certManager } = require('./cert-manager') as typeof import('./cert-manager');
+    factories.set('cert-manager', (context) => certManager(context, pki));
+  }
   return factories;
 }

@@ -8,5 +8,5 @@ export {
 } from './controllers';
 export * from './framework';
 export { keepObject } from './kept-objects';
-export { collectionPath, ResourceTable } from './resource-table';
+export { collectionPath, objectPath, ResourceTable } from './resource-table';
 export { selectControllers } from './selection';

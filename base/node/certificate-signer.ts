@@ -13,13 +13,19 @@ import {
 } from 'node:crypto';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+import type { CertificateSpec } from '../ports/certificate-issuer';
 import type { AuthorityRequest, CertificateRequest, CertifiedKey } from './certificate-request';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 /** Clocks of other machines may be behind. */
 const BACKDATE_MS = 60 * 60 * 1000;
 
-const ECDSA_WITH_SHA256 = new x509.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' });
+/** By the type of the signing key. */
+const SIGNATURES: Readonly<Record<string, Partial<x509.AlgorithmIdentifier>>> = {
+  ec: { algorithm: '1.2.840.10045.4.3.2' },
+  rsa: { algorithm: '1.2.840.113549.1.1.11', parameters: null },
+  ed25519: { algorithm: '1.3.101.112' },
+};
 const COMMON_NAME = '2.5.4.3';
 const ORGANIZATION = '2.5.4.10';
 const USAGES = { server: x509.id_kp_serverAuth, client: x509.id_kp_clientAuth };
@@ -52,8 +58,7 @@ export function signLeaf(
   request: CertificateRequest,
   publicKey: KeyObject,
 ): string {
-  const caBytes = new X509Certificate(ca.certificate).raw;
-  const issuer = AsnConvert.parse(caBytes, x509.Certificate).tbsCertificate;
+  const issuer = contentOf(ca);
   const keyIdentifier = keyIdOf(issuer.subjectPublicKeyInfo);
   const keyInfo = keyInfoOf(publicKey);
   const usage = new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature);
@@ -81,21 +86,63 @@ export function signLeaf(
   });
 }
 
+/** Returns a certificate for `keys`, as PEM. Without a CA it is self-signed. */
+export function signSpec(
+  spec: CertificateSpec,
+  keys: { readonly publicKey: KeyObject; readonly privateKey: KeyObject },
+  ca: CertifiedKey | undefined,
+): string {
+  const { digitalSignature, keyEncipherment, keyCertSign } = x509.KeyUsageFlags;
+  const subject = nameOf(spec.commonName, spec.organizations);
+  const keyInfo = keyInfoOf(keys.publicKey);
+  const usage = new x509.KeyUsage(
+    digitalSignature | keyEncipherment | (spec.isCa ? keyCertSign : 0),
+  );
+  const constraints = new x509.BasicConstraints({ cA: spec.isCa });
+  const purposes = new x509.ExtendedKeyUsage(spec.usages.map((each) => USAGES[each]));
+  const names = new x509.SubjectAlternativeName([
+    ...spec.dnsNames.map((dNSName) => new x509.GeneralName({ dNSName })),
+    ...spec.ipAddresses.map((iPAddress) => new x509.GeneralName({ iPAddress })),
+    ...spec.uris.map((uri) => new x509.GeneralName({ uniformResourceIdentifier: uri })),
+    ...spec.emailAddresses.map((rfc822Name) => new x509.GeneralName({ rfc822Name })),
+  ]);
+  return signed(ca === undefined ? keys.privateKey : createPrivateKey(ca.key), {
+    subject,
+    issuer: ca === undefined ? subject : contentOf(ca).subject,
+    validity: validityOf(spec),
+    subjectPublicKeyInfo: keyInfo,
+    extensions: new x509.Extensions([
+      extension(x509.id_ce_basicConstraints, constraints, { critical: true }),
+      extension(x509.id_ce_keyUsage, usage, { critical: true }),
+      extension(x509.id_ce_subjectKeyIdentifier, keyIdOf(keyInfo)),
+      ...(purposes.length === 0 ? [] : [extension(x509.id_ce_extKeyUsage, purposes)]),
+      ...(names.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, names)]),
+    ]),
+  });
+}
+
+function contentOf({ certificate }: CertifiedKey): x509.TBSCertificate {
+  return AsnConvert.parse(new X509Certificate(certificate).raw, x509.Certificate).tbsCertificate;
+}
+
 function signed(key: KeyObject, content: Partial<x509.TBSCertificate>): string {
-  if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1') {
-    throw new Error('Cannot sign a certificate: the CA key is not an EC P-256 key');
+  const { asymmetricKeyType: keyType = '' } = key;
+  if (!(keyType in SIGNATURES)) {
+    throw new Error('Cannot sign a certificate: the CA key is not an EC, RSA or Ed25519 key');
   }
+  const algorithm = new x509.AlgorithmIdentifier(SIGNATURES[keyType]);
   const tbsCertificate = new x509.TBSCertificate({
     ...content,
     version: x509.Version.v3,
     // The first byte makes it a positive integer in its shortest form.
     serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
-    signature: ECDSA_WITH_SHA256,
+    signature: algorithm,
   });
-  const signature = sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), key);
+  const digest = keyType === 'ed25519' ? null : 'sha256';
+  const signature = sign(digest, Buffer.from(AsnConvert.serialize(tbsCertificate)), key);
   const certificate = new x509.Certificate({
     tbsCertificate,
-    signatureAlgorithm: ECDSA_WITH_SHA256,
+    signatureAlgorithm: algorithm,
     signatureValue: Uint8Array.from(signature).buffer,
   });
   return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString();

@@ -87,7 +87,8 @@ export function certificateFault(
   }
 }
 
-function signer(): typeof import('./certificate-signer') {
+/** Loads the library that builds certificates. */
+export function signer(): typeof import('./certificate-signer') {
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- most processes sign nothing
   return require('./certificate-signer') as typeof import('./certificate-signer');
 }

@@ -4,6 +4,7 @@
  */
 export { formatAddress, isLoopback, listenError, parseAddress, type HostPort } from './address';
 export { readApiFile } from './api-files';
+export { certificateIssuer } from './certificate-issuer';
 export { isCertificate, requestedOrganizations } from './certificate-reader';
 export {
   certificateEndMs,

@@ -2,6 +2,7 @@
 import { selectControllers, type ControllerName } from '../../apiserver/controllers';
 import type { Workloads } from '../../apiserver/workloads';
 import { termsOf } from '../../base/arguments/settings';
+import { certificateIssuer } from '../../base/node';
 import { SIMULATED_CONTROLLER_NAMES, simulatedWorkloads } from '../../workloads';
 import type { ApiFeatureOptions, WorkloadSettings } from '../options';
 
@@ -23,7 +24,8 @@ export function workloadsOf(options: WorkloadSettings): Workloads | undefined {
   } = options;
   if (workloads === false) return undefined;
   const controllers = selectParts(termsOf(workloads));
-  return simulatedWorkloads({ controllers, nodes: { count, cpu, memory, pods } });
+  const certManager = options.certManager === true ? certificateIssuer : undefined;
+  return simulatedWorkloads({ controllers, certManager, nodes: { count, cpu, memory, pods } });
 }
 
 /** As for controllers, except that terms which only remove start from all. */

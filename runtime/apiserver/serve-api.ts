@@ -48,7 +48,7 @@ import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
 import { controllersOf, workloadsOf } from './selected-controllers';
 import { shownFlags } from './shown-flags';
-import { workloadsHint } from './workloads-hint';
+import { certManagerHint, workloadsHint } from './workloads-hint';
 
 /** The options of an API server that do not depend on its store. */
 export interface ServeApiOptions
@@ -111,7 +111,11 @@ export async function serveApi(
   const hints = hint === undefined || shared.workloads !== undefined ? [] : [workloadsHint(hint)];
   const api = createApiServer({
     ...shared,
-    admissionPlugins: (parts) => [...wrapAdmission(shared.admissionPlugins(parts)), ...hints],
+    admissionPlugins: (parts) => [
+      ...wrapAdmission(shared.admissionPlugins(parts)),
+      ...hints,
+      ...(shared.workloads === undefined ? [] : [certManagerHint(parts)]),
+    ],
     ...backend.overrides,
     control: { ...shared.control, ...backend.overrides?.control },
   });

@@ -5,6 +5,7 @@ import { objectsAt, textAt, withoutFields } from '../../../apiserver/machinery/f
 import { apiVersionOf, type Json } from '../../../apiserver/machinery/object';
 import { isApiError, type ApiError } from '../../../apiserver/machinery/status';
 import type { ResourceDefinition } from '../../../apiserver/registry';
+import { CERT_MANAGER_ADVICE } from '../../apiserver/workloads-hint';
 import { installRank } from './install-order';
 import { manifestError, type Manifest } from './manifest';
 
@@ -59,7 +60,10 @@ function resourceOf({ resources }: Server, { object, locate }: Manifest): Resour
   const found = versions.find((each) => apiVersionOf(each) === apiVersion);
   if (found !== undefined) return found;
   const problem = `no matches for kind "${kind}" in version "${apiVersion}"`;
-  if (versions.length === 0) throw manifestError(locate, 'kind', `${problem}: is its CRD missing?`);
+  if (versions.length === 0) {
+    const option = apiVersion.startsWith('cert-manager.io/') ? ` ${CERT_MANAGER_ADVICE}` : '';
+    throw manifestError(locate, 'kind', `${problem}: is its CRD missing?${option}`);
+  }
   const served = versions.map(apiVersionOf).join(', ');
   throw manifestError(locate, 'apiVersion', `${problem}: it is served in ${served}`);
 }

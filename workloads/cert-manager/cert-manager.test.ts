@@ -1,0 +1,175 @@
+import { X509Certificate } from 'node:crypto';
+import t from 'tap';
+import { SECRETS } from '../../apiserver/controllers';
+import { widgetDefinition } from '../../apiserver/crd/schema/test-support/definitions';
+import { objectAt, objectsAt, textAt } from '../../apiserver/machinery/fields';
+import type { JsonObject } from '../../apiserver/machinery/object';
+import {
+  ADMISSION_API,
+  ruleFor,
+  webhookSpec,
+} from '../../apiserver/test-support/admission-webhooks';
+import { certificateIssuer } from '../../base/node';
+import { startSimulation } from '../test-support';
+import { secretText } from './step';
+
+const GROUP = '/apis/cert-manager.io/v1';
+const HERE = `${GROUP}/namespaces/default`;
+const CERTIFICATES = `${HERE}/certificates`;
+const SECRET_PATH = '/api/v1/namespaces/default/secrets';
+
+t.test('the stand-in for cert-manager', async (t) => {
+  const { client, idle, warnings } = await startSimulation(t, {
+    controllers: [],
+    workloads: { certManager: certificateIssuer },
+  });
+  const send = async (method: string, path: string, body?: JsonObject) => {
+    await client.send({ method, path, ...(body && { body }) });
+    await idle();
+  };
+  const create = (path: string, kind: string, name: string, spec: JsonObject) =>
+    send('POST', path, { apiVersion: 'cert-manager.io/v1', kind, metadata: { name }, spec });
+  const addIssuer = (name: string, spec: JsonObject) =>
+    create(`${HERE}/issuers`, 'Issuer', name, spec);
+  const addCertificate = (name: string, spec: JsonObject = {}, path = CERTIFICATES) =>
+    create(path, 'Certificate', name, {
+      secretName: name,
+      dnsNames: [`${name}.default.svc`],
+      issuerRef: { name: 'self' },
+      privateKey: { algorithm: 'ECDSA' },
+      ...spec,
+    });
+  const ready = async (path: string) =>
+    objectsAt(await client.find(path), 'status', 'conditions')[0];
+  const file = async (name: string, key = 'tls.crt') =>
+    secretText(await client.find(`${SECRET_PATH}/${name}`), key);
+  const parsed = async (name: string, key?: string) => new X509Certificate(await file(name, key));
+
+  await t.test('issues once the issuer exists, and again only when needed', async (t) => {
+    await addCertificate('web', { privateKey: {}, secretTemplate: { labels: { a: 'b' } } });
+    t.match(await ready(`${CERTIFICATES}/web`), {
+      status: 'False',
+      message: /"self" does not exist/,
+    });
+    await addIssuer('self', { selfSigned: {} });
+    t.match(await ready(`${CERTIFICATES}/web`), { status: 'True', observedGeneration: 1 });
+    const secret = await client.get(SECRETS, 'default/web');
+    t.match(secret, { type: 'kubernetes.io/tls', metadata: { labels: { a: 'b' } } });
+    t.match(await file('web', 'tls.key'), /BEGIN RSA PRIVATE KEY/);
+    const first = await parsed('web');
+    t.ok(first.verify((await parsed('web', 'ca.crt')).publicKey));
+    t.equal(first.subjectAltName, 'DNS:web.default.svc');
+    await send('PATCH', `${CERTIFICATES}/web`, { metadata: { labels: { c: 'd' } } });
+    t.equal((await parsed('web')).serialNumber, first.serialNumber);
+    const spec = { ipAddresses: ['10.0.0.1'], privateKey: { algorithm: 'Ed25519' } };
+    await send('PATCH', `${CERTIFICATES}/web`, { spec });
+    const second = await parsed('web');
+    t.equal(second.checkIP('10.0.0.1'), '10.0.0.1');
+    t.ok(second.verify(second.publicKey));
+    await send('DELETE', `${SECRET_PATH}/web`);
+    t.not((await parsed('web')).serialNumber, second.serialNumber);
+  });
+
+  await t.test('CA issuers build a chain', async (t) => {
+    const issuerRef = { kind: 'ClusterIssuer', name: 'root' };
+    await create(`${GROUP}/clusterissuers`, 'ClusterIssuer', 'root', {
+      ca: { secretName: 'root' },
+    });
+    await create(`${GROUP}/clusterissuers`, 'ClusterIssuer', 'self', { selfSigned: {} });
+    t.match(await ready(`${GROUP}/clusterissuers/root`), { reason: 'ErrGetKeyPair' });
+    await addCertificate('middle', { isCA: true, issuerRef });
+    await addIssuer('middle', { ca: { secretName: 'middle' } });
+    await addCertificate('leaf', { issuerRef: { name: 'middle' }, usages: ['server auth'] });
+    const root = { isCA: true, issuerRef: { ...issuerRef, name: 'self' } };
+    await addCertificate('root', root, `${GROUP}/namespaces/cert-manager/certificates`);
+    t.match(await ready(`${GROUP}/clusterissuers/root`), { status: 'True' });
+    const [leaf, middle] = [await parsed('leaf'), await parsed('middle')];
+    t.ok(leaf.checkIssued(middle) && leaf.verify(middle.publicKey));
+    t.ok(middle.verify((await parsed('leaf', 'ca.crt')).publicKey));
+    t.ok((await file('leaf')).endsWith(await file('middle')));
+    t.same(leaf.keyUsage, ['1.3.6.1.5.5.7.3.1']);
+  });
+
+  await t.test('what it cannot do is not Ready, and says why', async (t) => {
+    await addIssuer('acme', { acme: { server: 'https://acme.example.com' } });
+    await addIssuer('no-ca', { ca: { secretName: 'web' } });
+    t.match(await ready(`${HERE}/issuers/acme`), { status: 'False', reason: 'Unsupported' });
+    const cases: [JsonObject, RegExp][] = [
+      [{ issuerRef: { name: 'acme' } }, /only selfSigned and ca/],
+      [{ issuerRef: { name: 'no-ca' } }, /holds no CA/],
+      [{ issuerRef: { name: 'self', group: 'example.com' } }, /is unknown/],
+      [{ issuerRef: { name: '../issuers/self' } }, /does not exist/],
+      [{ secretName: 'web' }, /belongs to Certificate "web"/],
+      [{ secretName: 'A/b' }, /spec.secretName/],
+      [{ keystores: {} }, /does not support spec.keystores/],
+      [{ dnsNames: [] }, /needs one of/],
+      [{ ipAddresses: ['x'] }, /no IP address/],
+      [{ duration: '90d' }, /spec.duration/],
+      [{ privateKey: { size: 12 } }, /must be one of 2048/],
+    ];
+    for (const [index, [spec, message]] of cases.entries()) {
+      await addCertificate(`bad-${index}`, spec);
+      t.match(await ready(`${CERTIFICATES}/bad-${index}`), { status: 'False', message });
+      t.equal(await file(`bad-${index}`), '');
+    }
+  });
+
+  await t.test('injects the CA, and follows its changes', async (t) => {
+    const annotations = { 'cert-manager.io/inject-ca-from': 'default/hook' };
+    const service = { namespace: 'default', name: 'hook' };
+    const clientConfig = { service };
+    const webhooks = ['a', 'b'].map((n) =>
+      webhookSpec(n, { clientConfig, rules: [ruleFor('none')] }),
+    );
+    const crd = widgetDefinition([{}]);
+    const conversion = {
+      strategy: 'Webhook',
+      webhook: { clientConfig, conversionReviewVersions: ['v1'] },
+    };
+    const backend = {
+      group: 'a.io',
+      version: 'v1',
+      groupPriorityMinimum: 1,
+      versionPriority: 1,
+      service,
+    };
+    const targets: [string, string, JsonObject][] = [
+      [`${ADMISSION_API}/mutatingwebhookconfigurations`, 'm', { webhooks }],
+      [`${ADMISSION_API}/validatingwebhookconfigurations`, 'v', { webhooks }],
+      ['/apis/apiregistration.k8s.io/v1/apiservices', 'v1.a.io', { spec: backend }],
+      [
+        '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
+        textAt(crd, 'metadata', 'name'),
+        { spec: { ...objectAt(crd, 'spec'), conversion } },
+      ],
+    ];
+    const direct = { 'cert-manager.io/inject-ca-from-secret': 'default/hook' };
+    for (const [path, name, body] of targets) {
+      const metadata = { name, annotations: name === 'v' ? direct : annotations };
+      await send('POST', path, { ...body, metadata });
+    }
+    const counts = async () => {
+      const bundle = `"caBundle":"${btoa(await file('hook', 'ca.crt'))}"`;
+      const objects = await Promise.all(
+        targets.map(([path, name]) => client.find(`${path}/${name}`)),
+      );
+      return objects.map((object) => JSON.stringify(object).split(bundle).length - 1);
+    };
+    await addCertificate('hook');
+    t.same(await counts(), [2, 0, 1, 1], 'a Secret must allow direct injection');
+    const secretTemplate = { annotations: { 'cert-manager.io/allow-direct-injection': 'true' } };
+    await send('PATCH', `${CERTIFICATES}/hook`, { spec: { secretTemplate } });
+    t.same(await counts(), [2, 2, 1, 1]);
+  });
+
+  await t.test('pauses while the real cert-manager has its Lease', async (t) => {
+    const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases';
+    t.same(warnings, []);
+    await send('POST', leases, { metadata: { name: 'cert-manager-controller' } });
+    await addCertificate('late');
+    t.equal(await file('late'), '');
+    t.match(warnings, [/stand-in pauses/]);
+    await send('DELETE', `${leases}/cert-manager-controller`);
+    t.match(await ready(`${CERTIFICATES}/late`), { status: 'True' });
+  });
+});

@@ -1,0 +1,79 @@
+/** The kinds of cert-manager that the stand-in serves. Their schemas cover what it reads. */
+import { kindOf, type Kind } from '../../apiserver/controllers';
+import type { JsonObject, KubernetesObject } from '../../apiserver/machinery/object';
+
+const GROUP = 'cert-manager.io';
+
+export const CERTIFICATES = kindOf(`${GROUP}/v1`, 'Certificate', 'certificates');
+export const ISSUERS = kindOf(`${GROUP}/v1`, 'Issuer', 'issuers');
+export const CLUSTER_ISSUERS = kindOf(`${GROUP}/v1`, 'ClusterIssuer', 'clusterissuers');
+
+/** Holds the Secrets of ClusterIssuers. */
+export const CLUSTER_NAMESPACE = 'cert-manager';
+
+const TEXT = { type: 'string' };
+const TEXTS = { type: 'array', items: TEXT };
+const TEXT_MAP = { type: 'object', additionalProperties: TEXT };
+
+const ISSUER_SPEC = open({ selfSigned: open({}), ca: open({ secretName: TEXT }, ['secretName']) });
+
+const CERTIFICATE_SPEC = open(
+  {
+    secretName: TEXT,
+    issuerRef: open({ name: TEXT, kind: TEXT, group: TEXT }, ['name']),
+    commonName: TEXT,
+    subject: open({ organizations: TEXTS }),
+    dnsNames: TEXTS,
+    ipAddresses: TEXTS,
+    uris: TEXTS,
+    emailAddresses: TEXTS,
+    usages: TEXTS,
+    duration: TEXT,
+    isCA: { type: 'boolean' },
+    privateKey: open({
+      algorithm: { ...TEXT, enum: ['RSA', 'ECDSA', 'Ed25519'] },
+      encoding: { ...TEXT, enum: ['PKCS1', 'PKCS8'] },
+      size: { type: 'integer' },
+    }),
+    secretTemplate: open({ labels: TEXT_MAP, annotations: TEXT_MAP }),
+  },
+  ['secretName', 'issuerRef'],
+);
+
+/** The CRDs. */
+export const DEFINITIONS: readonly KubernetesObject[] = [
+  definitionOf(CERTIFICATES, CERTIFICATE_SPEC, ['cert', 'certs']),
+  definitionOf(ISSUERS, ISSUER_SPEC, ['iss']),
+  definitionOf(CLUSTER_ISSUERS, ISSUER_SPEC, ['ciss']),
+];
+
+/** An object that may have other fields too. */
+function open(properties: JsonObject, required?: readonly string[]): JsonObject {
+  return { type: 'object', 'x-kubernetes-preserve-unknown-fields': true, properties, required };
+}
+
+function definitionOf(served: Kind, spec: JsonObject, shortNames: string[]): KubernetesObject {
+  const { kind, resource: plural } = served;
+  const ready = '.status.conditions[?(@.type=="Ready")]';
+  const version = {
+    name: 'v1',
+    served: true,
+    storage: true,
+    subresources: { status: {} },
+    schema: { openAPIV3Schema: { type: 'object', properties: { spec, status: open({}) } } },
+    additionalPrinterColumns: [
+      { name: 'Ready', type: 'string', jsonPath: `${ready}.status` },
+      { name: 'Status', type: 'string', jsonPath: `${ready}.message` },
+      { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' },
+    ],
+  };
+  return {
+    metadata: { name: `${plural}.${GROUP}` },
+    spec: {
+      group: GROUP,
+      scope: served === CLUSTER_ISSUERS ? 'Cluster' : 'Namespaced',
+      names: { kind, plural, shortNames, categories: ['cert-manager'] },
+      versions: [version],
+    },
+  };
+}
