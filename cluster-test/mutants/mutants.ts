@@ -4,6 +4,7 @@ import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
+import { JUDGE_MUTANTS } from './judge-mutants';
 import { LOG_MUTANTS } from './log-mutants';
 import type { Mutant } from './mutant';
 import { PACING_MUTANTS } from './pacing-mutants';
@@ -32,6 +33,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROGRESS_MUTANTS,
   ...SESSION_MUTANTS,
   ...FORMAT_MUTANTS,
+  ...JUDGE_MUTANTS,
 ];
 
 /** The mutants that a minute of `keelson cluster-test` must kill on its own. */

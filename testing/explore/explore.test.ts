@@ -41,7 +41,10 @@ t.test('the correct operator passes the same plans', async (t) => {
   const report = await explore({ scenario, command: siteOperator(), env, plans, jobs: 2 });
   const statuses = report.plans.map(({ status }) => status);
   t.same(statuses, Array(plans.length).fill('passed'), formatReport(report));
-  t.same(report.baseline, { runs: 3, varying: ['Secret.data.token'], unstable: [] });
+  const object = 'Secret default/a-token-* of Site a';
+  const notCompared = [{ kind: 'Secret', object, fields: ['data.token'], reason: 'varies' }];
+  t.same(report.baseline, { runs: 3, varying: ['Secret.data.token'], unstable: [], notCompared });
+  t.match(formatReport(report), `Not compared:\n  ${object}: data.token (differs between clean`);
 });
 
 t.test('an operator that does not start ends in a message', async (t) => {

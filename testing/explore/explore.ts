@@ -10,6 +10,7 @@ import { DISTURBANCES, makePlans, type Plan } from './model/plans';
 import type { Recording } from './model/recording';
 import type { Scenario } from './model/scenario';
 import { readScenario } from './read-scenario';
+import { baselineSummary } from './report/not-compared';
 import type { ExploreReport, PlanResult } from './report/report';
 import { symptomLines } from './report/text';
 import type { Process } from './run/process';
@@ -124,12 +125,11 @@ class Exploration {
       // After an interrupt, the plans so far are still worth a report.
       if (!hooks.signal.aborted) throw error;
     });
-    const { runs, varying, unstable } = trials.baseline;
     return {
       scenario: scenario.file,
       findings: trials.findings(plans, (plan) => replayCommand(options, plan)),
       plans: plans.map((plan) => trials.resultOf(plan)),
-      baseline: { runs: runs.length, varying, unstable: [...unstable.values()] },
+      baseline: baselineSummary(trials.baseline),
       warnings: this.#warnings(plans, total - done),
       durationMs: elapsedMs(),
     };

@@ -57,7 +57,12 @@ t.test('a scenario says how the operator runs', (t) => {
   t.end();
 });
 
-const SCENARIO = { steps: [{ number: 1 }], ignore: new Set() } as unknown as Scenario;
+const SCENARIO = {
+  steps: [{ number: 1 }],
+  ignore: new Set(),
+  manifests: [],
+  images: {},
+} as unknown as Scenario;
 
 let lastId = 0;
 const uid = () => `00000000-0000-0000-0000-${String(++lastId).padStart(12, '0')}`;

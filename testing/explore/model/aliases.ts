@@ -1,10 +1,12 @@
 /**
  * Replaces the values that differ in every run with aliases that do not: generated names, uids,
- * allocated addresses and times. A reference to a deleted object keeps a distinct alias.
+ * allocated addresses and ports, Nodes, container IDs and times. They are recognized wherever an
+ * operator copies them. A reference to a deleted object keeps a distinct alias.
  */
-import { objectsAt, textAt, textsAt } from '../../../apiserver/machinery/fields';
+import { numberAt, objectsAt, textAt, textsAt } from '../../../apiserver/machinery/fields';
 import type { KubernetesObject } from '../../../apiserver/machinery/object';
 import { objectOf, type ObjectChange } from './recording';
+import type { Step } from './scenario';
 
 /** The names that the operator makes up itself, learned from clean runs. */
 export interface NameRules {
@@ -12,13 +14,20 @@ export interface NameRules {
   readonly stable: ReadonlySet<string>;
   /** By kind: any other name with one of these prefixes is generated. Longest first. */
   readonly prefixes: ReadonlyMap<string, readonly string[]>;
+  /** The Nodes and node ports that the steps name. The cluster did not choose those. */
+  readonly given: ReadonlySet<string>;
 }
 
-const NO_RULES: NameRules = { stable: new Set(), prefixes: new Map() };
+const NO_RULES: NameRules = { stable: new Set(), prefixes: new Map(), given: new Set() };
 
 const UUID = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?/g;
 const IPV4 = /\d+\.\d+\.\d+\.\d+/g;
+/** Of simulated Pods and Nodes, also as in a DNS name. They need not be among the changes. */
+const SIMULATED_ADDRESS = /(?<![\d.])198([.-])1[89]\1\d+\1\d+/g;
+const NODE = /keelson-node-\d+/g;
+const NODE_PORT = /(?<=^|:)\d{5}\b/g;
+const CONTAINER_ID = /\w+:\/\/[0-9a-f]{64}/g;
 const TOKEN_VOLUME = /(?<=kube-api-access-)\w{5}/g;
 
 /** The server cuts `generateName` to this length, and appends five characters. */
@@ -31,9 +40,13 @@ export class Aliases {
   #names: (readonly [name: string, alias: string])[] = [];
   readonly #uids = new Map<string, string>();
   readonly #addresses = new Set<string>();
+  readonly #ports = new Set<string>();
+  /** If a step names one Node, the operator may have to tell it from the others. */
+  readonly #hidesNodes: boolean;
 
   constructor(changes: readonly ObjectChange[], rules = NO_RULES) {
     this.#rules = rules;
+    this.#hidesNodes = ![...rules.given].some((each) => each.match(NODE));
     for (const change of changes) {
       const object = objectOf(change);
       const { name = '', uid = '' } = object.metadata;
@@ -41,6 +54,7 @@ export class Aliases {
       const state = change.current === undefined ? 'deleted ' : '';
       this.#uids.set(uid, `<uid of ${state}${object.kind ?? ''} ${this.name(name)}>`);
       for (const address of allocatedAddresses(object)) this.#addresses.add(address);
+      for (const port of nodePorts(object)) if (!rules.given.has(port)) this.#ports.add(port);
     }
   }
 
@@ -55,7 +69,16 @@ export class Aliases {
       .replace(UUID, (uid) => this.#uids.get(uid) ?? '<uid>')
       .replace(TIME, '<time>')
       .replace(IPV4, (address) => (this.#addresses.has(address) ? '<address>' : address))
+      .replace(SIMULATED_ADDRESS, '<address>')
+      .replace(NODE, (node) => (this.#hidesNodes ? '<node>' : node))
+      .replace(NODE_PORT, (port) => (this.#ports.has(port) ? '<node port>' : port))
+      .replace(CONTAINER_ID, '<container>')
       .replace(TOKEN_VOLUME, '*');
+  }
+
+  /** A number in a field that holds a port. */
+  port(port: number): number | string {
+    return this.#ports.has(String(port)) ? '<node port>' : port;
   }
 
   #replaceNames(text: string): string {
@@ -85,8 +108,19 @@ function allocatedAddresses(object: KubernetesObject): readonly string[] {
   return [...textsAt(object, 'spec', 'clusterIPs'), ...balancers.map((each) => textAt(each, 'ip'))];
 }
 
+function nodePorts(object: KubernetesObject): readonly string[] {
+  if (object.kind !== 'Service') return [];
+  const ports = objectsAt(object, 'spec', 'ports').map((each) => numberAt(each, 'nodePort'));
+  return [...ports, numberAt(object, 'spec', 'healthCheckNodePort')].flatMap((port) =>
+    port === undefined ? [] : [String(port)],
+  );
+}
+
 /** A name is generated if it is in one run only, and every run has such a name of that kind. */
-export function learnNames(runs: readonly (readonly ObjectChange[])[]): NameRules {
+export function learnNames(
+  runs: readonly (readonly ObjectChange[])[],
+  steps: readonly Step[],
+): NameRules {
   const namesByRun = runs.map((changes) => {
     const aliases = new Aliases(changes);
     const objects = changes.map(objectOf);
@@ -110,7 +144,9 @@ export function learnNames(runs: readonly (readonly ObjectChange[])[]): NameRule
       known.toSorted((a, b) => b.length - a.length),
     );
   }
-  return { stable, prefixes };
+  const text = JSON.stringify(steps);
+  const given = new Set([...(text.match(NODE) ?? []), ...(text.match(/\b\d{5}\b/g) ?? [])]);
+  return { stable, prefixes, given };
 }
 
 /** The prefixes that end with a separator, longest first. */

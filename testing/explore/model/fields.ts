@@ -1,13 +1,12 @@
-/** Brings objects into a form that can be compared across runs, and compares them by field. */
-import { isJsonArray, isJsonObject, sameJson } from '../../../apiserver/machinery/json';
-import { objectAt, textAt, withoutFields } from '../../../apiserver/machinery/fields';
-import type { Aliases } from './aliases';
+/** Compares normalized objects by field. */
+import { isJsonObject, sameJson } from '../../../apiserver/machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
+import { normalize, type ValueAliases } from './normalize';
 
 /** A kind, and then field names. An item of a list is `[NAME]`, `[TYPE]` or `[INDEX]`. */
 export type FieldPath = readonly string[];
 
-/** Fields that are not compared, each as {@link formatPath} writes it. */
+/** Fields that are not compared, each as {@link formatPath} writes it. `[*]` is any item. */
 export type IgnoredFields = ReadonlySet<string>;
 
 /** A field with two different values. */
@@ -17,83 +16,40 @@ export interface FieldDifference {
   readonly actual: Json | undefined;
 }
 
-type TextAliases = Pick<Aliases, 'text'>;
+/** Whether a field may differ in this way. */
+export type Tolerance = (field: FieldDifference) => boolean;
 
-const NO_ALIASES: TextAliases = { text: (text) => text };
-
-/** They identify the object, or count its writes. */
-const METADATA_DROPPED = ['name', 'generateName', 'uid', 'generation', 'managedFields'];
-
-/** At any depth. They depend on the order of writes, or the cluster is free to choose them. */
-const FIELDS_DROPPED = new Set([
-  'resourceVersion',
-  'observedGeneration',
-  'nodeName',
-  'nodePort',
-  'zone',
-  'containerID',
-  'volume.kubernetes.io/selected-node',
-  'endpoints.kubernetes.io/last-change-trigger-time',
-]);
-
-/** Replaces what varies by nature, and makes the order of lists irrelevant. */
-export function normalize(object: KubernetesObject, aliases: TextAliases): JsonObject {
-  const metadata = withoutFields(object.metadata, ...METADATA_DROPPED);
-  const normal = normalizeMap({ ...object, metadata }, aliases);
-  const observed = objectAt(object, 'status')['observedGeneration'];
-  if (observed === undefined) return normal;
-  const observedGeneration = observed === object.metadata.generation ? '<current>' : '<outdated>';
-  return { ...normal, status: { ...objectAt(normal, 'status'), observedGeneration } };
-}
-
-function normalizeValue(value: Json, aliases: TextAliases): Json {
-  if (typeof value === 'string') return aliases.text(value);
-  if (isJsonObject(value)) return normalizeMap(value, aliases);
-  if (!isJsonArray(value)) return value;
-  const items = sortedByText(value.map((item) => normalizeValue(item, aliases)));
-  if (items.length === 0 || !items.every(isJsonObject)) return items;
-  const keys = ['name', 'type']
-    .map((field) => items.map((item) => textAt(item, field)))
-    .find((each) => !each.includes('') && new Set(each).size === items.length);
-  return Object.fromEntries(items.map((item, index) => [`[${keys?.[index] ?? index}]`, item]));
-}
-
-/** Clients differ in whether they write an empty value or leave it out. */
-function normalizeMap(map: JsonObject, aliases: TextAliases): JsonObject {
-  const entries = Object.keys(map)
-    .filter((key) => !FIELDS_DROPPED.has(key))
-    .sort()
-    .map((key) => [aliases.text(key), normalizeValue(map[key] ?? null, aliases)] as const);
-  return Object.fromEntries(entries.filter(([, value]) => !isEmpty(value)));
-}
-
-function isEmpty(value: Json): boolean {
-  if (isJsonArray(value)) return value.length === 0;
-  return value === null || (isJsonObject(value) && Object.keys(value).length === 0);
-}
-
-function sortedByText(items: readonly Json[]): readonly Json[] {
-  return items
-    .map((item) => ({ item, text: JSON.stringify(item) }))
-    .sort((a, b) => Number(a.text > b.text) - Number(a.text < b.text))
-    .map(({ item }) => item);
-}
+const NO_ALIASES: ValueAliases = { text: (text) => text, port: (port) => port };
 
 /** `Site.status.conditions[Ready].reason`. */
 export function formatPath(path: FieldPath): string {
   return path.join('.').replaceAll('.[', '[');
 }
 
-/** The fields below `path` that differ. A map that one side lacks is compared as an empty one. */
+/** Whether `path` is one of the ignored fields, or lies below one. */
+export function isIgnored(path: string, ignored: IgnoredFields): boolean {
+  return [...ignored].some((each) => {
+    const escaped = each.replace(/[^\w*]/g, '\\$&').replaceAll('\\[*\\]', '\\[[^\\]]+\\]');
+    return new RegExp(`^${escaped.replaceAll('*', '\\*')}($|[.[])`).test(path);
+  });
+}
+
+/**
+ * The fields below `path` that differ. A map that one side lacks is compared field by field, since
+ * all of its fields may be tolerated.
+ */
 export function differences(
-  { path, expected, actual }: FieldDifference,
-  ignored: IgnoredFields,
+  field: FieldDifference,
+  isTolerated: Tolerance,
 ): readonly FieldDifference[] {
-  if (sameJson(expected, actual) || ignored.has(formatPath(path))) return [];
+  const { path, expected, actual } = field;
+  if (sameJson(expected, actual) || isTolerated(field)) return [];
   const [left = {}, right = {}] = [expected, actual];
-  if (!isJsonObject(left) || !isJsonObject(right)) return [{ path, expected, actual }];
-  return keysOf([left, right]).flatMap((key) =>
-    differences({ path: [...path, key], expected: left[key], actual: right[key] }, ignored),
+  if (!isJsonObject(left) || !isJsonObject(right)) return [field];
+  const keys = keysOf([left, right]);
+  if (keys.length === 0) return [field];
+  return keys.flatMap((key) =>
+    differences({ path: [...path, key], expected: left[key], actual: right[key] }, isTolerated),
   );
 }
 
@@ -101,10 +57,13 @@ export function differences(
 export function editedFields(
   previous: KubernetesObject,
   current: KubernetesObject,
-  { ignored = new Set(), aliases = NO_ALIASES }: { ignored?: IgnoredFields; aliases?: TextAliases },
+  options: { readonly ignored?: IgnoredFields; readonly aliases?: ValueAliases },
 ): readonly FieldPath[] {
+  const { ignored = new Set(), aliases = NO_ALIASES } = options;
   const [expected, actual] = [previous, current].map((each) => normalize(each, aliases));
-  const fields = differences({ path: [current.kind ?? ''], expected, actual }, ignored);
+  const fields = differences({ path: [current.kind ?? ''], expected, actual }, ({ path }) =>
+    isIgnored(formatPath(path), ignored),
+  );
   return fields.map(({ path }) => path);
 }
 
@@ -117,28 +76,41 @@ export function changesOnly(
   return ignored.size > 0 && editedFields(previous, current, { ignored }).length === 0;
 }
 
-/** The fields below `path` in which several samples of one value disagree. */
-export function varyingFields(
-  path: FieldPath,
-  samples: readonly (Json | undefined)[],
-): readonly string[] {
-  if (samples.every((each) => sameJson(each, samples[0]))) return [];
-  const maps = samples.map((each) => each ?? {});
-  if (!maps.every(isJsonObject) || hasRandomKeys(maps)) return [formatPath(path)];
-  return keysOf(maps).flatMap((key) =>
-    varyingFields(
-      [...path, key],
-      maps.map((map) => map[key]),
-    ),
-  );
+/** An expected object, and the object of another run that is most like it. */
+export interface Pair {
+  readonly expected: JsonObject;
+  readonly actual: JsonObject;
+  readonly fields: readonly FieldDifference[];
 }
 
-/** If each sample has a key of its own, the next one will too. */
-function hasRandomKeys(maps: readonly JsonObject[]): boolean {
-  const isOwn = (key: string): boolean => maps.filter((map) => key in map).length === 1;
-  return maps.every((map) => Object.keys(map).some(isOwn));
+/** Pairs two lists of one length, in the order of `expected`. Objects without a difference go first. */
+export function pairObjects(
+  kind: string,
+  objects: { readonly expected: readonly JsonObject[]; readonly actual: readonly JsonObject[] },
+  isTolerated: Tolerance,
+): readonly Pair[] {
+  const unpaired = [...objects.actual];
+  const pairOf = (expected: JsonObject, actual: JsonObject): Pair => ({
+    expected,
+    actual,
+    fields: differences({ path: [kind], expected, actual }, isTolerated),
+  });
+  const take = (pair: Pair): Pair => {
+    unpaired.splice(unpaired.indexOf(pair.actual), 1);
+    return pair;
+  };
+  const equal = objects.expected.map((expected) => {
+    const actual = unpaired.find((each) => pairOf(expected, each).fields.length === 0);
+    return actual && take({ expected, actual, fields: [] });
+  });
+  return objects.expected.map((expected, index) => {
+    if (equal[index] !== undefined) return equal[index];
+    const pairs = unpaired.map((actual) => pairOf(expected, actual));
+    return take(pairs.reduce((a, b) => (b.fields.length < a.fields.length ? b : a)));
+  });
 }
 
-function keysOf(maps: readonly JsonObject[]): readonly string[] {
+/** Every key that one of the maps has. */
+export function keysOf(maps: readonly JsonObject[]): readonly string[] {
   return [...new Set(maps.flatMap((map) => Object.keys(map)))];
 }

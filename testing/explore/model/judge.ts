@@ -1,13 +1,10 @@
 /** Compares a run with the clean runs. */
 import type { Finding } from '../../../apiserver/control';
-import { stringifyJson } from '../../../apiserver/machinery/json';
-import type { Json, JsonObject } from '../../../apiserver/machinery/object';
 import type { Baseline } from './baseline';
-import { differences, formatPath, type FieldDifference, type IgnoredFields } from './fields';
+import { describeFields } from './describe-fields';
+import { formatPath, isIgnored, pairObjects, type IgnoredFields, type Tolerance } from './fields';
 import { objectOf, type Recording, type Symptom } from './recording';
 import { alignStates, stateAfter, type Group, type Identity, type State } from './state';
-
-const VALUE_LENGTH_MAX = 60;
 
 /** What a run's state is compared with. */
 export interface Expectation {
@@ -28,7 +25,7 @@ export function judgeState(
   return aligned.flatMap(([first, ...expected]) => {
     const actual = first as Group;
     if (baseline.unstable.has(actual.identity.label)) return [];
-    const symptoms = compareObjects(actual, expected, baseline.ignored);
+    const symptoms = compareObjects(actual, expected, toleranceOf(actual.identity, baseline));
     if (symptoms.length > 0 || !counted.has(actual.identity.kind)) return symptoms;
     return compareCounts(actual, expected, maySkip);
   });
@@ -47,10 +44,16 @@ function kindsCreatedOrDeleted(
   return new Set(changes.map((change) => objectOf(change).kind));
 }
 
+function toleranceOf({ label }: Identity, { variations, scenarioIgnores }: Baseline): Tolerance {
+  const learned = variations.get(label);
+  return (field) =>
+    learned?.tolerates(field) === true || isIgnored(formatPath(field.path), scenarioIgnores);
+}
+
 function compareObjects(
   { identity, objects }: Group,
   expected: readonly Group[],
-  ignored: IgnoredFields,
+  isTolerated: Tolerance,
 ): readonly Symptom[] {
   const wanted = expected.map((group) => group.objects.length);
   if (!wanted.includes(objects.length)) {
@@ -58,30 +61,20 @@ function compareObjects(
     const signature = objects.length > count ? 'extra' : 'missing';
     return [symptomOf('objects', identity, describeCount(objects.length, count), signature)];
   }
-  const samples = expected.flatMap((group) => group.objects);
-  const fields = objects.flatMap((object) => closestMatch(identity, object, samples, ignored));
-  const byPath = new Map(fields.map((field) => [formatPath(field.path.slice(1)), field]));
-  return [...byPath].map(([path, field]) => {
-    const show = (value: Json | undefined): string => showValue(field.path, value);
-    const text = `has ${path}: ${show(field.actual)} instead of ${show(field.expected)}`;
-    return symptomOf('field', identity, text, path);
-  });
+  const [closest = []] = expected
+    .filter((group) => group.objects.length === objects.length)
+    .map((group) =>
+      pairObjects(identity.kind, { expected: group.objects, actual: objects }, isTolerated),
+    )
+    .map((pairs) => [...new Map(pairs.flatMap((pair) => [...describeFields(pair)]))])
+    .sort((a, b) => a.length - b.length);
+  return closest.map(([path, text]) => symptomOf('field', identity, text, path));
 }
 
 function describeCount(actual: number, expected: number): string {
   if (actual === 0) return 'is missing';
   if (expected === 0) return 'exists, but not in a clean run';
   return `exists ${times(actual)} instead of ${times(expected)}`;
-}
-
-function closestMatch(
-  { kind }: Identity,
-  actual: JsonObject,
-  samples: readonly JsonObject[],
-  ignored: IgnoredFields,
-): readonly FieldDifference[] {
-  const each = samples.map((expected) => differences({ path: [kind], expected, actual }, ignored));
-  return each.toSorted((a, b) => a.length - b.length)[0] ?? [];
 }
 
 function compareCounts(
@@ -118,14 +111,6 @@ function times(count: number): string {
   return ['0 times', 'once', 'twice'][count] ?? `${count} times`;
 }
 
-/** Reports end up in CI logs, so they omit what a Secret holds. */
-function showValue([kind, field]: readonly string[], value: Json | undefined): string {
-  if (value === undefined) return 'nothing';
-  if (kind === 'Secret' && field !== 'metadata') return '***';
-  const text = stringifyJson(value);
-  return text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX)}...` : text;
-}
-
 /** The server's findings as symptoms, without those of the `known` runs. */
 export function judgeFindings(
   findings: readonly Finding[],
@@ -149,8 +134,7 @@ export function isIgnoredFinding(finding: Finding, kind: string, ignore: Ignored
   if (finding.kind === 'rbac-denied') return false;
   // Findings write `[type=Ready]` and `["a.io/b"]` for `[Ready]` and `.a.io/b`.
   const field = finding.field.replace(/\[(?:name|type)=/g, '[').replace(/\["(.*?)"\]/g, '.$1');
-  const path = `${kind}.${field}.`;
-  return [...ignore].some((each) => path.startsWith(`${each}.`) || path.startsWith(`${each}[`));
+  return isIgnored(`${kind}.${field}`, ignore);
 }
 
 /** Runs with the same result are taken to have the same cause. */

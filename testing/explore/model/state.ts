@@ -2,7 +2,7 @@
 import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
 import { Aliases, type NameRules } from './aliases';
-import { normalize } from './fields';
+import { normalize } from './normalize';
 import { objectOf, type ObjectChange } from './recording';
 
 /** The same object in every run. All objects with one generated name and owner share one. */
@@ -28,6 +28,11 @@ export interface Group {
 /** By label. It has only the objects that the run has changed. */
 export type State = ReadonlyMap<string, Group>;
 
+/** How the changes of a run become a state. */
+export interface StateRules extends NameRules {
+  readonly isLeftOut: (object: KubernetesObject) => boolean;
+}
+
 /** Identifies an object by kind and name, and by its owner if the name is generated. */
 export function identityOf(object: KubernetesObject, aliases: Aliases): Identity {
   const { kind = '', metadata } = object;
@@ -41,10 +46,11 @@ export function identityOf(object: KubernetesObject, aliases: Aliases): Identity
 }
 
 /** The state after these changes. An object keeps the identity that it was first seen with. */
-export function stateAfter(changes: readonly ObjectChange[], names: NameRules): State {
-  const aliases = new Aliases(changes, names);
+export function stateAfter(changes: readonly ObjectChange[], rules: StateRules): State {
+  const aliases = new Aliases(changes, rules);
   const histories = new Map<string, ObjectChange[]>();
   for (const change of changes) {
+    if (rules.isLeftOut(objectOf(change))) continue;
     const history = histories.get(change.key) ?? [];
     histories.set(change.key, history);
     history.push(change);

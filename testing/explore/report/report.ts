@@ -44,6 +44,17 @@ export interface ExploreFinding {
   readonly replay: string | undefined;
 }
 
+/** An object or kind that was compared in part, or not at all. */
+export interface NotCompared {
+  readonly kind: string;
+  /** Such as `Secret default/a`. Absent if it is every object of the kind. */
+  readonly object?: string;
+  /** Empty if it is the whole object. */
+  readonly fields: readonly string[];
+  /** It differs between clean runs, the scenario ignores it, or it runs the operator. */
+  readonly reason: 'varies' | 'ignored' | 'operator';
+}
+
 /** What an exploration found. */
 export interface ExploreReport {
   readonly scenario: string;
@@ -51,10 +62,12 @@ export interface ExploreReport {
   readonly plans: readonly PlanResult[];
   readonly baseline: {
     readonly runs: number;
-    /** The fields that differ between clean runs, and so are not compared. */
+    /** The fields that differ between clean runs in some object of a kind. */
     readonly varying: readonly string[];
     /** The objects whose number differs between clean runs. They are not compared either. */
     readonly unstable: readonly string[];
+    /** The varying fields by object, and what else is left out. */
+    readonly notCompared: readonly NotCompared[];
   };
   readonly warnings: readonly string[];
   readonly durationMs: number;

@@ -1,6 +1,7 @@
 /** The report for a terminal. */
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import type { Symptom } from '../model/recording';
+import { notComparedLines } from './not-compared';
 import type { ExploreFinding, ExploreReport, PlanResult, PlanStatus } from './report';
 
 const SYMPTOMS_MAX = 6;
@@ -29,6 +30,7 @@ export function formatReport(report: ExploreReport): string {
       'Unstable baseline. These differ between clean runs, and were not judged:',
       baseline.unstable,
     ),
+    section('Not compared:', notComparedLines(baseline.notCompared), Infinity),
     warnings.map((warning) => `Warning: ${warning}`),
     [summaryOf(report)],
   ];

@@ -93,7 +93,12 @@ export const PLANTED_BUGS = [
   },
   { bug: 'stale', plan: 'stale-14140c', steps: CREATE, result: /a-token-\* .* instead of once/ },
   { bug: 'error', plan: 'error-16c850', steps: CREATE, result: /Step 2 .* never completes/ },
-  { bug: 'conflict', plan: 'conflict-cf1a12', steps: CREATE, result: /Ready\].status: nothing/ },
+  {
+    bug: 'conflict',
+    plan: 'conflict-cf1a12',
+    steps: CREATE,
+    result: /Ready\]: nothing instead of True/,
+  },
   { bug: 'down', plan: 'down-fc0b9e', steps: RECREATE, result: /ConfigMap default\/a exists, but/ },
   {
     bug: 'relist',

@@ -1,0 +1,69 @@
+/**
+ * Recognizes the objects that run the operator itself, if the scenario has `images`. A disturbance
+ * restarts them on purpose, so their restart counts and readiness say nothing about the operator.
+ */
+import { objectAt, objectsAt, textAt } from '../../../apiserver/machinery/fields';
+import type { JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
+import type { Pod } from '../../../apiserver/controllers';
+import { PodRules } from '../../../workloads/rules';
+import type { Scenario } from './scenario';
+
+/** The operator's part of the cluster. */
+export interface OperatorObjects {
+  /** The objects of the manifests that have a mapped image, such as `Deployment system/manager`. */
+  readonly workloads: readonly string[];
+  /** Whether it is one of those, or one of their Pods, ReplicaSets or endpoints. */
+  readonly includes: (object: KubernetesObject) => boolean;
+}
+
+/** It includes nothing if the operator is a command. */
+export function operatorObjects(scenario: Pick<Scenario, 'manifests' | 'images'>): OperatorObjects {
+  const objects = scenario.manifests.map(({ object }) => object);
+  const rules = new PodRules([{ action: 'run', match: { image: Object.keys(scenario.images) } }]);
+  const workloads = objects.filter((object) => {
+    const { spec } = podOf(object);
+    const pod = { metadata: {}, spec } as Pod;
+    const containers = objectsAt(spec, 'containers') as unknown as Pod['spec']['containers'];
+    return containers.some((container) => rules.forContainer(pod, container) !== undefined);
+  });
+  const neighboursOf = (object: KubernetesObject): readonly JsonObject[] =>
+    workloads
+      .filter((each) => namespaceOf(each) === namespaceOf(object))
+      .map((each) => objectAt(podOf(each), 'metadata', 'labels'));
+  const services = objects.filter(
+    (each) =>
+      each.kind === 'Service' &&
+      neighboursOf(each).some((labels) => selects(objectAt(each, 'spec', 'selector'), labels)),
+  );
+  const names = new Set(workloads.map((each) => nameOf(each)));
+  const serviceNames = new Set(services.map((each) => nameOf(each)));
+  const includes = (object: KubernetesObject): boolean => {
+    const labels = objectAt(object.metadata, 'labels');
+    if (names.has(nameOf(object))) return true;
+    if (object.kind === 'Endpoints') return serviceNames.has(nameOf(object, 'Service'));
+    if (object.kind === 'EndpointSlice') {
+      const service = textAt(labels, 'kubernetes.io/service-name');
+      return serviceNames.has(`Service ${namespaceOf(object)}/${service}`);
+    }
+    const isReplica = ['Pod', 'ReplicaSet', 'ControllerRevision'].includes(object.kind ?? '');
+    return isReplica && neighboursOf(object).some((wanted) => selects(wanted, labels));
+  };
+  return { workloads: [...names], includes };
+}
+
+function podOf(object: KubernetesObject): JsonObject {
+  return object.kind === 'Pod' ? object : objectAt(object, 'spec', 'template');
+}
+
+function namespaceOf({ metadata }: KubernetesObject): string {
+  return metadata.namespace || 'default';
+}
+
+function nameOf(object: KubernetesObject, kind = object.kind ?? ''): string {
+  return `${kind} ${namespaceOf(object)}/${object.metadata.name ?? ''}`;
+}
+
+function selects(selector: JsonObject, labels: JsonObject): boolean {
+  const wanted = Object.entries(selector);
+  return wanted.length > 0 && wanted.every(([key, value]) => labels[key] === value);
+}
