@@ -13,10 +13,12 @@ import type { ContainerStateTerminated, ContainerStatus } from '../../apiserver/
 import { formatTime, parseTime } from '../../apiserver/machinery/time';
 import { containerId, digestOf, startedMsOf } from './container-id';
 import type { Referenced } from './references';
+import { restartsToResize } from './resize';
 import {
   backoffMs,
   COMPLETED,
   endsReplica,
+  hasRestartRule,
   isFailing,
   isRestarted,
   KILLED_EXIT_CODE,
@@ -73,10 +75,12 @@ export function stopContainer(container: SimulatedContainer, exit: Exit, nowMs: 
 function keepRunning(container: SimulatedContainer, around: Surroundings): Step {
   const { spec, status } = container;
   const { nowMs } = around;
-  if (status.image !== spec.image) {
+  const hasNewImage = status.image !== spec.image;
+  if (hasNewImage || restartsToResize(spec, status)) {
     const stopped = terminate(container, COMPLETED, nowMs);
     const step = start(stopped, stopped.status.state?.terminated, around);
-    const message = `Container ${spec.name} definition changed, will be restarted`;
+    const cause = hasNewImage ? 'definition changed, will be restarted' : 'resize requires restart';
+    const message = `Container ${spec.name} ${cause}`;
     return { ...step, events: [normal('Killing', message), ...(step.events ?? [])] };
   }
   const exit = plannedExit(container, status.restartCount);
@@ -105,13 +109,9 @@ function probe(container: SimulatedContainer, nowMs: number): Step {
   const isServing = role === 'app' || role === 'sidecar';
   const ready = isServing && !isStarting && !exitsAtOnce && rule?.action !== 'never-ready';
   const started = !exitsAtOnce && !(isStarting && spec.startupProbe !== undefined);
-  const resources = {
-    resources: spec.resources ?? {},
-    allocatedResources: spec.resources?.requests,
-  };
   return {
     ...container,
-    status: { ...status, ...resources, ready, started },
+    status: { ...status, ready, started },
     events: rule?.action === 'never-ready' && status.ready ? [UNHEALTHY] : [],
     dueMs: Math.min(isStarting ? readyMs : Infinity, exitMs(container, exit)),
   };
@@ -121,6 +121,12 @@ const UNHEALTHY: PodEvent = {
   type: 'warning',
   reason: 'Unhealthy',
   message: 'Readiness probe failed: simulated by a never-ready rule',
+};
+
+const IGNORED: PodEvent = {
+  type: 'warning',
+  reason: 'NotSimulated',
+  message: 'keelson ignores the restart rule RestartAllContainers',
 };
 
 function terminate(container: SimulatedContainer, exit: Exit, nowMs: number): Step {
@@ -134,7 +140,12 @@ function terminate(container: SimulatedContainer, exit: Exit, nowMs: number): St
     containerID: status.containerID,
   };
   const ready = role === 'init' && exit.exitCode === 0;
-  return { ...container, status: { ...status, state: { terminated }, ready, started: false } };
+  const events = hasRestartRule(container, 'RestartAllContainers', exit.exitCode) ? [IGNORED] : [];
+  return {
+    ...container,
+    status: { ...status, state: { terminated }, ready, started: false },
+    events,
+  };
 }
 
 /** Undefined if the container may restart now. Unlike a kubelet, this knows when a fix has come. */

@@ -23,12 +23,14 @@ import type { SimulationContext } from '../context';
 import type { PodRules } from '../rules';
 import { hasFailed, isSimulated } from '../simulated-node';
 import { nodeIp, PodIps } from './addresses';
+import { Allocations } from './allocations';
 import { LOGS_ANNOTATION, logsAnnotation } from './log-annotation';
 import { ignoringMissing } from './missing-references';
 import { stepPod, type PodStep } from './pod-step';
 import { ReferencedObjects } from './referenced-objects';
 import type { Referenced } from './references';
 import { RULES_KEY, RuleSource } from './rule-source';
+import { sandboxNeeds, type SandboxNeeds } from './sandbox-needs';
 
 export function kubeletController(context: SimulationContext): Controller {
   const kubelet = new Kubelet(context);
@@ -49,6 +51,8 @@ class Kubelet {
   readonly #rules: RuleSource;
   readonly #references: ReferencedObjects;
   readonly #ips: PodIps;
+  readonly #allocations: Allocations;
+  readonly #needs: SandboxNeeds;
 
   constructor(context: SimulationContext) {
     this.#context = context;
@@ -58,7 +62,11 @@ class Kubelet {
     this.#rules = new RuleSource(context);
     this.#references = new ReferencedObjects(context);
     this.#ips = new PodIps(this.#pods);
+    this.#allocations = new Allocations(context);
+    this.#needs = sandboxNeeds(context);
     this.watches = [
+      ...this.#allocations.watches,
+      ...this.#needs.watches,
       ...this.#references.watches,
       watch(CONFIG_MAPS, (each) => (keyOf(each) === RULES_KEY ? this.#pods.all().map(keyOf) : [])),
       watchChanges(NODES, (previous, current) =>
@@ -85,6 +93,7 @@ class Kubelet {
       return step.dueMs === Infinity ? undefined : { requeueAfterMs: step.dueMs - clock.wallMs() };
     } finally {
       this.#ips.release(pod);
+      this.#allocations.release(pod);
     }
   }
 
@@ -101,13 +110,15 @@ class Kubelet {
   }
 
   #step(pod: Pod, rules: PodRules, objects: Referenced): PodStep | undefined {
-    return ignoringMissing(stepPod, pod, {
+    const around = {
       rules,
       objects,
       nowMs: this.#context.clock.wallMs(),
       hostIp: nodeIp(pod.spec.nodeName ?? ''),
       allocateIp: () => this.#ips.reserve(pod),
-    });
+      unmetNeed: () => this.#needs.unmetNeedOf(pod),
+    };
+    return this.#allocations.step(pod, (allocated) => ignoringMissing(stepPod, allocated, around));
   }
 
   async #write(pod: Pod, { status, containers, events }: PodStep): Promise<void> {

@@ -62,6 +62,8 @@ export function newNode(number: number, facts: NodeFacts): Draft<Node> {
     'beta.kubernetes.io/arch': PLATFORM.architecture,
     'topology.kubernetes.io/region': 'keelson',
     [ZONE_LABEL]: ZONES[(number - 1) % ZONES.length] as string,
+    // Without its taint, as on a cluster of one Node.
+    ...(number === 1 && { 'node-role.kubernetes.io/control-plane': '' }),
   };
   return { metadata: { name, labels }, status: healthyStatus(name, {}, facts) };
 }

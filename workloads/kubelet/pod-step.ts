@@ -8,8 +8,10 @@ import {
 import { formatTime, parseTime } from '../../apiserver/machinery/time';
 import { withConditions } from '../pod-conditions';
 import type { PodRules } from '../rules';
+import type { Refusal } from './admission';
 import { containerConditions, hasInitialized, hasRun } from './conditions';
 import { stepContainer, stopContainer, type Step, type Surroundings } from './container-steps';
+import { reportedStatus } from './normalized-status';
 import { volumeProblem } from './references';
 import {
   COMPLETED,
@@ -28,6 +30,8 @@ export interface PodSurroundings extends Surroundings {
   readonly hostIp: string;
   /** Called if the Pod needs an address. Undefined if none is free. */
   readonly allocateIp: () => string | undefined;
+  /** What the Node lacks to start the Pod. */
+  readonly unmetNeed: () => Refusal | undefined;
 }
 
 /** The result of {@link stepPod}. */
@@ -73,15 +77,18 @@ function live(
   around: PodSurroundings,
 ): ContainerProgress {
   const sandbox = conditionOf(pod, SANDBOX);
+  const hostAddresses = { podIP: around.hostIp, podIPs: [{ ip: around.hostIp }] };
   // Unlike a kubelet, this puts the cause into the condition, and so records its Event only once.
   const blocked = (reason: string, message: string): ContainerProgress => ({
     steps: containers,
-    status: { phase: 'Pending' },
+    status: { phase: 'Pending', ...(pod.spec.hostNetwork === true && hostAddresses) },
     sandbox: { status: 'False', message },
     events: sandbox?.message === message ? [] : [{ type: 'warning', reason, message }],
   });
   const problem = sandbox?.status === 'True' ? undefined : volumeProblem(pod, around.objects);
   if (problem !== undefined) return blocked('FailedMount', problem);
+  const need = sandbox?.status === 'True' ? undefined : around.unmetNeed();
+  if (need !== undefined) return blocked(need.reason, need.message);
   const ip =
     pod.status.podIP ?? (pod.spec.hostNetwork === true ? around.hostIp : around.allocateIp());
   if (ip === undefined) {
@@ -132,6 +139,19 @@ function phaseOf(steps: readonly Step[]): PodStatus['phase'] {
   return exitCodes.every((code) => code === 0) ? 'Succeeded' : 'Failed';
 }
 
+/** k8s: a container whose turn has not come stays waiting when its Pod ends. */
+function stopEach(
+  containers: readonly SimulatedContainer[],
+  stop: (container: SimulatedContainer) => Step,
+): readonly Step[] {
+  const inits = containers.filter(({ role }) => role === 'init' || role === 'sidecar');
+  const isInitialized =
+    inits.every(hasInitialized) || containers.some((each) => each.role === 'app' && hasRun(each));
+  const hasHadTurn = (each: SimulatedContainer): boolean =>
+    hasRun(each) || each === inits[0] || (each.role === 'app' && isInitialized);
+  return containers.map((each) => (hasHadTurn(each) ? stop(each) : each));
+}
+
 function expire(
   containers: readonly SimulatedContainer[],
   { nowMs }: Surroundings,
@@ -139,7 +159,7 @@ function expire(
   const reason = 'DeadlineExceeded';
   const message = 'Pod was active on the node longer than the specified deadline';
   return {
-    steps: containers.map((container) => stopContainer(container, INTERRUPTED, nowMs)),
+    steps: stopEach(containers, (container) => stopContainer(container, INTERRUPTED, nowMs)),
     status: { phase: 'Failed', reason, message },
     sandbox: { status: 'False' },
     events: [{ type: 'normal', reason, message }],
@@ -165,7 +185,7 @@ function shutDown(
       dueMs: requestedMs + waitMs,
     };
   }
-  const steps = containers.map((container) => {
+  const steps = stopEach(containers, (container) => {
     const exit = runsToCompletion(container) ? INTERRUPTED : COMPLETED;
     return stopContainer(container, stopMsOf(container) > graceMs ? KILLED : exit, nowMs);
   });
@@ -187,7 +207,7 @@ function describe(
   const { steps, sandbox, events = [], dueMs = Infinity } = outcome;
   const now = formatTime(nowMs);
   const statusesOf = (...roles: readonly Step['role'][]): PodStatus['containerStatuses'] =>
-    steps.filter(({ role }) => roles.includes(role)).map(({ status }) => status);
+    steps.filter(({ role }) => roles.includes(role)).map(reportedStatus);
   const conditions: readonly PodCondition[] = [
     { type: SANDBOX, ...sandbox },
     ...containerConditions(pod, steps, outcome.status.phase),

@@ -146,7 +146,7 @@ function podNeeds(pod: Pod): readonly Need[] {
 }
 
 /** k8s: a volume that no container uses is not mounted. */
-function usedVolumes({ spec }: Pod): readonly Volume[] {
+export function usedVolumes({ spec }: Pod): readonly Volume[] {
   const uses = [...(spec.initContainers ?? []), ...spec.containers].flatMap(
     ({ volumeMounts = [], volumeDevices = [] }) => [...volumeMounts, ...volumeDevices],
   );

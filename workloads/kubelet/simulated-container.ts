@@ -144,15 +144,22 @@ export function plannedExit(
 
 /** Whether the kubelet starts the container again after this exit. */
 export function isRestarted(container: SimulatedContainer, exitCode: number): boolean {
-  const hasRestartRule = container.spec.restartPolicyRules?.some(
-    ({ action, exitCodes }) =>
-      action === 'Restart' &&
+  const policy = restartPolicyOf(container);
+  const isByPolicy = policy === 'Always' || (policy === 'OnFailure' && exitCode !== 0);
+  return isByPolicy || hasRestartRule(container, 'Restart', exitCode);
+}
+
+/** Whether the first of the container's restart rules that matches this exit has the action. */
+export function hasRestartRule(
+  { spec }: SimulatedContainer,
+  action: string,
+  exitCode: number,
+): boolean {
+  const rule = spec.restartPolicyRules?.find(
+    ({ exitCodes }) =>
       (exitCodes?.values ?? []).includes(exitCode) === (exitCodes?.operator === 'In'),
   );
-  const policy = restartPolicyOf(container);
-  return (
-    hasRestartRule === true || policy === 'Always' || (policy === 'OnFailure' && exitCode !== 0)
-  );
+  return rule?.action === action;
 }
 
 /** The wait before a restart: none for the first, then 10 s, doubling up to 5 min. */

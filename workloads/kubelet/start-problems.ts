@@ -25,7 +25,9 @@ export function startProblem(
   const problem = imageProblem(container);
   if (problem !== undefined) return problem;
   const message =
-    environmentProblem(container.pod, container.spec, objects) ?? userProblem(container);
+    environmentProblem(container.pod, container.spec, objects) ??
+    subPathProblem(container) ??
+    userProblem(container);
   if (message === undefined) return undefined;
   return { reason: 'CreateContainerConfigError', message, events: [failed(`Error: ${message}`)] };
 }
@@ -73,6 +75,18 @@ function imageProblem({ spec, rule, status }: SimulatedContainer): StartProblem 
   const message = `Back-off pulling image ${image}`;
   const backOff: PodEvent = { type: 'normal', reason: 'BackOff', message };
   return problem('ImagePullBackOff', `${message}: ErrImagePull: ${cause}`, backOff);
+}
+
+/** With `envFrom`, the variables are not known here. */
+function subPathProblem({ spec }: SimulatedContainer): string | undefined {
+  const { env = [], envFrom = [], volumeMounts = [] } = spec;
+  if (envFrom.length > 0) return undefined;
+  const isSet = (name: string): boolean =>
+    env.some((each) => each.name === name && (each.value ?? each.valueFrom ?? '') !== '');
+  const missing = volumeMounts
+    .flatMap(({ subPathExpr = '' }) => [...subPathExpr.matchAll(/\$\$|\$\(([^)]*)\)/g)])
+    .flatMap(([, name]) => (name === undefined || isSet(name) ? [] : [name]));
+  return missing.length === 0 ? undefined : `missing value for ${missing.join(', ')}`;
 }
 
 function userProblem({ pod, spec }: SimulatedContainer): string | undefined {

@@ -98,7 +98,7 @@ function matchesAny(patterns: PodMatch['name'], texts: readonly string[]): boole
 }
 
 /** Never backtracks, unlike a regular expression with many `.*`. */
-function matchesGlob(pattern: string, text: string): boolean {
+export function matchesGlob(pattern: string, text: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
   const last = rest.pop();
   if (last === undefined) return text === first;

@@ -31,6 +31,7 @@ export type Decision =
     };
 
 const NOT_NAMED = ["node(s) didn't satisfy plugin(s) [NodeAffinity]"];
+const NO_DEVICES = 'cannot allocate all claims (keelson does not allocate devices)';
 
 /** Picks the best Node that fits, or says why none does. */
 export function chooseNode(pod: Pod, view: ClusterView): Decision {
@@ -39,6 +40,9 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   const volumes = planVolumes(pod, view);
   if (volumes.kind === 'blocked') {
     return unschedulable(`0/${nodes.length} nodes are available: ${volumes.reason}.`);
+  }
+  if (pod.spec.resourceClaims !== undefined) {
+    return unschedulable(`0/${nodes.length} nodes are available: ${NO_DEVICES}.`);
   }
   const names = namedNodes(pod.spec);
   const filters: readonly Filter[] = [
@@ -54,12 +58,20 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   const fitting = nodes.filter((_, i) => rejections[i] === undefined);
   const [best] = [volumes.cost, ...costsOf(pod, view)].reduce(cheapest, fitting);
   if (best === undefined)
-    return unschedulable(explain(rejections.filter((each) => each !== undefined)));
+    return unschedulable(
+      explain(rejections.filter((each) => each !== undefined)) + preemptionNote(pod),
+    );
   return { kind: 'chosen', node: best.metadata.name, delayedClaims: volumes.delayed };
 }
 
 function unschedulable(message: string): Decision {
   return { kind: 'unschedulable', message };
+}
+
+function preemptionNote({ spec: { priority = 0, preemptionPolicy } }: Pod): string {
+  return priority > 0 && preemptionPolicy !== 'Never'
+    ? ' preemption: not simulated by keelson.'
+    : '';
 }
 
 function firstRejection(filters: readonly Filter[], node: Node): Rejection | undefined {

@@ -1,0 +1,174 @@
+/** What a kubelet admits, resizes and reports. */
+import t from 'tap';
+import {
+  conditionOf,
+  isPodReady,
+  NODES,
+  PODS,
+  REPLICA_SETS,
+  type PodSpec,
+} from '../../apiserver/controllers';
+import type { Json } from '../../apiserver/machinery/object';
+import { SIMULATED_CONTROLLER_NAMES } from '..';
+import { APP, startPodSimulation } from '../test-support/pods';
+
+const namespace = 'default';
+
+t.test('a Pod that names its Node is rejected if it does not fit', async (t) => {
+  const sim = await startPodSimulation(t, { workloads: { nodes: { count: 2, cpu: '4' } } });
+  const nodeName = 'keelson-node-1';
+  const outcome = async (name: string, spec: Partial<PodSpec>, metadata?: object) => {
+    const { status } = await sim.run(name, { nodeName, ...spec }, metadata);
+    return status.reason ?? status.phase;
+  };
+  const large = { containers: [{ ...APP, resources: { requests: { cpu: '3' } } }] };
+  const outcomes = await Promise.all(['a', 'b'].map((name) => outcome(name, large)));
+  t.same(outcomes, ['Running', 'OutOfcpu']);
+  t.same(await sim.story('b'), [
+    "OutOfcpu: Node didn't have enough resource: cpu, requested: 3000, used: 3000, capacity: 4000",
+  ]);
+  const onPort = (hostIP: string) => ({
+    containers: [{ ...APP, ports: [{ containerPort: 80, hostPort: 80, hostIP }] }],
+  });
+  const setting = (name: string) => ({ securityContext: { sysctls: [{ name, value: '1' }] } });
+  const foreign = { containers: [{ ...APP, resources: { limits: { 'example.com/key': '1' } } }] };
+  const cases: [Partial<PodSpec>, string][] = [
+    [onPort('192.0.2.1'), 'Running'],
+    [onPort('192.0.2.2'), 'Running'],
+    [onPort('0.0.0.0'), 'NodePorts'],
+    [foreign, 'Running'],
+    [{ nodeSelector: { disk: 'ssd' } }, 'NodeAffinity'],
+    [{ nodeSelector: { 'node-role.kubernetes.io/control-plane': '' } }, 'Running'],
+    [{ os: { name: 'windows' } }, 'PodOSNotSupported'],
+    [setting('net/ipv4/tcp_syncookies'), 'Running'],
+    [setting('net.core.somaxconn'), 'SysctlForbidden'],
+  ];
+  for (const [index, [spec, expected]] of cases.entries()) {
+    t.equal(await outcome(`pod-${index}`, spec), expected, JSON.stringify(spec));
+  }
+  const metadata = { annotations: { 'keelson.dev/provides': 'gvisor, net.core.*' } };
+  const spec = { taints: [{ key: 'out', effect: 'NoExecute' }] };
+  await sim.client.patch(NODES, { metadata: { name: nodeName } }, { metadata });
+  await sim.client.patch(NODES, { metadata: { name: 'keelson-node-2' } }, { spec });
+  t.equal(await outcome('allowed', setting('net.core.somaxconn')), 'Running');
+  t.equal(await outcome('tainted', { nodeName: 'keelson-node-2' }), 'TaintToleration');
+  t.same(sim.warnings, []);
+});
+
+t.test('the rejected Pods of a ReplicaSet come ever more slowly', async (t) => {
+  const sim = await startPodSimulation(t, { controllers: SIMULATED_CONTROLLER_NAMES });
+  const labels = { app: 'a' };
+  const spec = { containers: [APP], os: { name: 'windows' as const } };
+  await sim.client.create(REPLICA_SETS, {
+    metadata: { namespace, name: 'a' },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+  });
+  await sim.advance(15_000);
+  const phases = (await sim.client.list(PODS)).map(({ status }) => status.phase).sort();
+  t.same(phases, ['Failed', 'Failed', 'Failed', 'Failed', 'Pending']);
+});
+
+t.test('a resize waits for room, and restarts a container if its policy says so', async (t) => {
+  const sim = await startPodSimulation(t, { workloads: { nodes: { count: 1, cpu: '4' } } });
+  const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' as const }];
+  const sized = (cpu: string, memory = '1Gi') => ({
+    containers: [{ ...APP, resizePolicy, resources: { requests: { cpu, memory } } }],
+  });
+  const resize = (name: string, spec: ReturnType<typeof sized>) =>
+    sim.client.patch(PODS, { metadata: { namespace, name } }, { spec }, { subresource: 'resize' });
+  const state = async (name: string) => {
+    const pod = await sim.pod(name);
+    const { allocatedResources, resources, restartCount } = pod.status.containerStatuses?.[0] ?? {};
+    t.same(resources?.requests, allocatedResources);
+    const pending = conditionOf(pod, 'PodResizePending')?.reason ?? 'done';
+    return `${Object.values(allocatedResources ?? {}).join()} ${restartCount} ${pending}`;
+  };
+  for (const name of ['a', 'b']) await sim.run(name, sized('1'));
+  await Promise.all([resize('a', sized('3')), resize('b', sized('3', '2Gi'))]);
+  t.same([await state('a'), await state('b')], ['3,1Gi 0 done', '1,1Gi 0 Deferred']);
+  await resize('a', sized('1'));
+  t.same([await state('a'), await state('b')], ['1,1Gi 0 done', '3,2Gi 1 done']);
+  t.match((await sim.story('b')).slice(4), [
+    /^ResizeDeferred: .*cpu, requested: 3000, used: 3000, capacity: 4000/,
+    /^ResizeStarted/,
+    /^ResizeCompleted/,
+    'Killing: Container app resize requires restart',
+  ]);
+  await resize('a', sized('2'));
+  t.equal(await state('a'), '1,1Gi 0 Deferred');
+  await resize('a', sized('1'));
+  t.equal(await state('a'), '1,1Gi 0 done', 'taken back');
+  await resize('a', sized('4'));
+  await sim.client.delete(PODS, await sim.pod('b'));
+  t.equal(await state('a'), '4,1Gi 0 done');
+  t.same(sim.warnings, []);
+});
+
+t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) => {
+  const sim = await startPodSimulation(t);
+  const post = (path: string, body: Json) => sim.client.send({ method: 'POST', path, body });
+  await post('/apis/node.k8s.io/v1/runtimeclasses', { metadata: { name: 'a' }, handler: 'kata' });
+  await post('/apis/scheduling.k8s.io/v1/priorityclasses', { metadata: { name: 'a' }, value: 1 });
+  const mounting = (source: object, mount: object = {}) => ({
+    containers: [{ ...APP, volumeMounts: [{ name: 'v', mountPath: '/v', ...mount }] }],
+    volumes: [{ name: 'v', ...source }],
+  });
+  const resourceClaims = [{ name: 'gpu', resourceClaimName: 'gpu' }];
+  const seccompProfile = { type: 'Localhost' as const, localhostProfile: 'audit.json' };
+  const huge = { containers: [{ ...APP, resources: { requests: { cpu: '999' } } }] };
+  const cases: Record<string, [Partial<PodSpec>, RegExp]> = {
+    handler: [{ runtimeClassName: 'a' }, /no runtime for "kata" .*keelson.dev\/provides=kata/],
+    profile: [{ securityContext: { seccompProfile } }, /security profile "audit.json"/],
+    driver: [mounting({ csi: { driver: 'keys.io' } }), /^FailedMount: .*no CSIDriver object/],
+    git: [mounting({ gitRepo: { repository: 'a' } }), /no volume plugin matched/],
+    path: [mounting({ emptyDir: {} }, { subPathExpr: '$(A)/$$(B)' }), /missing value for A$/],
+    host: [{ setHostnameAsFQDN: true, subdomain: 'a'.repeat(40) }, /FQDN .* is too long/],
+    claim: [{ resourceClaims }, /^FailedScheduling: .*does not allocate devices/],
+    placed: [{ resourceClaims, nodeName: 'keelson-node-1' }, /^FailedPrepareDynamicResources/],
+    urgent: [{ ...huge, priorityClassName: 'a' }, /preemption: not simulated/],
+  };
+  for (const [name, [spec, event]] of Object.entries(cases)) {
+    t.equal((await sim.run(name, spec)).status.phase, 'Pending', name);
+    t.match((await sim.story(name)).at(-1), event, name);
+  }
+  await post('/apis/storage.k8s.io/v1/csidrivers', {
+    metadata: { name: 'keys.io' },
+    spec: { volumeLifecycleModes: ['Ephemeral'] },
+  });
+  t.ok(isPodReady(await sim.pod('driver')));
+  const metadata = { annotations: { 'keelson.dev/provides': 'kata,audit.json' } };
+  for (const node of await sim.client.list(NODES))
+    await sim.client.patch(NODES, node, { metadata });
+  for (const name of ['handler', 'profile']) t.ok(isPodReady(await sim.pod(name)), name);
+  t.same(sim.warnings, []);
+});
+
+t.test("a Pod's status has the form of a kubelet's", async (t) => {
+  const sim = await startPodSimulation(t);
+  const named = (...names: string[]) => names.map((name) => ({ ...APP, name }));
+  const spec = { initContainers: named('z', 'setup', 'a'), containers: named('web', 'exporter') };
+  const { status } = await sim.run('web', spec);
+  const statuses = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
+  t.equal(statuses.map(({ name }) => name).join(), 'z,setup,a,exporter,web');
+  t.match(statuses[0]?.volumeMounts, [{ readOnly: true, recursiveReadOnly: 'Disabled' }]);
+  t.equal(
+    status.conditions?.map(({ type }) => type).join(),
+    'PodReadyToStartContainers,Initialized,Ready,ContainersReady,PodScheduled',
+  );
+
+  await sim.rule({ action: 'run', match: { container: 'setup' } });
+  await sim.client.delete(PODS, await sim.run('early', spec, { finalizers: ['example.com/hold'] }));
+  const waiting = { state: { waiting: { reason: 'PodInitializing' } } };
+  t.match((await sim.pod('early')).status, {
+    phase: 'Failed',
+    initContainerStatuses: [{ ready: true }, { state: { terminated: { exitCode: 143 } } }, waiting],
+    containerStatuses: [waiting, waiting],
+  });
+
+  const exitCodes = { operator: 'In' as const, values: [0] };
+  const restartPolicyRules = [{ action: 'RestartAllContainers' as const, exitCodes }];
+  const containers = [{ ...APP, restartPolicy: 'Never', restartPolicyRules }];
+  await sim.run('all', { restartPolicy: 'Never', containers });
+  t.match((await sim.story('all')).at(-1), /^NotSimulated: .*RestartAllContainers/);
+  t.same(sim.warnings, []);
+});

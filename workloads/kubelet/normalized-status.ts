@@ -1,0 +1,47 @@
+/** The form in which a kubelet reports a status (k8s: kubelet/status). Pure. */
+import {
+  sameStatus,
+  type ContainerStatus,
+  type Pod,
+  type PodCondition,
+  type PodStatus,
+} from '../../apiserver/controllers';
+import { RESIZE_PENDING } from './resize';
+import type { SimulatedContainer } from './simulated-container';
+
+/** The kubelet's conditions, which follow all others. */
+const OWN_CONDITIONS = [
+  RESIZE_PENDING,
+  'PodReadyToStartContainers',
+  'Initialized',
+  'Ready',
+  'ContainersReady',
+  'PodScheduled',
+];
+
+/** A container's status, with the fields that repeat its spec. */
+export function reportedStatus({ spec, status }: SimulatedContainer): ContainerStatus {
+  const volumeMounts = spec.volumeMounts?.map(
+    ({ name, mountPath, readOnly, recursiveReadOnly }) => {
+      const mode = (recursiveReadOnly ?? 'Disabled') === 'Disabled' ? 'Disabled' : 'Enabled';
+      return { name, mountPath, readOnly, recursiveReadOnly: readOnly ? mode : undefined } as const;
+    },
+  );
+  if (status.containerID === undefined) return { ...status, volumeMounts };
+  const { resources = {} } = spec;
+  return { ...status, volumeMounts, resources, allocatedResources: resources.requests };
+}
+
+/** Sorts containers by name, except init containers, and conditions by owner. */
+export function normalizedStatus(pod: Pod, status: PodStatus): PodStatus {
+  const byName = (a: ContainerStatus, b: ContainerStatus): number => (a.name < b.name ? -1 : 1);
+  const sorted = {
+    ...status,
+    containerStatuses: status.containerStatuses?.toSorted(byName),
+    ephemeralContainerStatuses: status.ephemeralContainerStatuses?.toSorted(byName),
+  };
+  // A condition that another writer has appended causes no write.
+  if (sameStatus(sorted, pod.status)) return sorted;
+  const rank = ({ type }: PodCondition): number => OWN_CONDITIONS.indexOf(type);
+  return { ...sorted, conditions: status.conditions?.toSorted((a, b) => rank(a) - rank(b)) };
+}

@@ -1,0 +1,110 @@
+/**
+ * In-place resize (k8s: kubelet/allocation). Pure. What a container has been granted is in its
+ * status, and a resize is granted to all containers of a Pod or to none.
+ */
+import {
+  conditionOf,
+  type Container,
+  type ContainerStatus,
+  type Pod,
+  type PodCondition,
+} from '../../apiserver/controllers';
+import { amountsAt } from '../../apiserver/machinery/amounts';
+import { requestsOf } from '../scheduler';
+import { inUnits, shortageOf, type Occupancy, type Refusal } from './admission';
+import { containerStatusOf, type PodEvent } from './simulated-container';
+
+/** The condition of a resize that has not been granted. */
+export const RESIZE_PENDING = 'PodResizePending';
+
+const RESIZABLE = ['memory', 'cpu'];
+
+/** The Pod with the resources that it has been granted; the same object if it asks for no others. */
+export function asAllocated(pod: Pod): Pod {
+  const allocated = (spec: Container): Container => {
+    const status = containerStatusOf(pod, spec.name);
+    const isResized = status !== undefined && resizedResources(spec, status).length > 0;
+    return isResized ? { ...spec, resources: status.resources } : spec;
+  };
+  const { containers, initContainers } = pod.spec;
+  if ([...containers, ...(initContainers ?? [])].every((each) => allocated(each) === each)) {
+    return pod;
+  }
+  const lists = {
+    containers: containers.map(allocated),
+    initContainers: initContainers?.map(allocated),
+  };
+  return { ...pod, spec: { ...pod.spec, ...lists } };
+}
+
+/** Whether the container's resize policy demands a restart for what has changed. */
+export function restartsToResize(spec: Container, status: ContainerStatus): boolean {
+  return (spec.resizePolicy ?? []).some(
+    ({ resourceName, restartPolicy }) =>
+      restartPolicy === 'RestartContainer' && resizedResources(spec, status).includes(resourceName),
+  );
+}
+
+/** `Infeasible` if the Node is too small for the Pod's spec, `Deferred` if it is too full. */
+export function resizeRefusal(pod: Pod, occupancy: Occupancy): Refusal | undefined {
+  const [wanted, granted] = [requestsOf(pod), requestsOf(asAllocated(pod))];
+  const grown = RESIZABLE.filter((name) => (wanted.get(name) ?? 0n) > (granted.get(name) ?? 0n));
+  if (grown.length === 0) return undefined;
+  const allocatable = amountsAt(occupancy.node.status, 'allocatable');
+  for (const name of grown) {
+    const [requested = 0n, capacity = 0n] = [wanted.get(name), allocatable.get(name)?.nanos];
+    if (requested <= capacity) continue;
+    const amounts = `requested: ${inUnits(name, requested)}, capacity: ${inUnits(name, capacity)}`;
+    return {
+      reason: 'Infeasible',
+      message: `Node didn't have enough capacity: ${name}, ${amounts}`,
+    };
+  }
+  const shortage = shortageOf(pod, occupancy);
+  return shortage && { reason: 'Deferred', message: shortage.message };
+}
+
+/** The Events about the decision on a resize, unless it is known. */
+export function resizeEvents(pod: Pod, refusal: Refusal | undefined): readonly PodEvent[] {
+  const { generation } = pod.metadata;
+  const summary = (list: readonly Container[] | undefined): object | undefined =>
+    list?.map(({ name, resources }) => ({ name, resources }));
+  const details = JSON.stringify({
+    initContainers: summary(pod.spec.initContainers),
+    containers: summary(pod.spec.containers),
+    generation,
+    error: refusal?.message,
+  });
+  if (refusal === undefined) {
+    return [
+      { type: 'normal', reason: 'ResizeStarted', message: `Pod resize started: ${details}` },
+      { type: 'normal', reason: 'ResizeCompleted', message: `Pod resize completed: ${details}` },
+    ];
+  }
+  const { reason } = refusal;
+  const known: Partial<PodCondition> = conditionOf(pod, RESIZE_PENDING) ?? {};
+  if (known.reason === reason && known.observedGeneration === generation) return [];
+  return [
+    { type: 'warning', reason: `Resize${reason}`, message: `Pod resize ${reason}: ${details}` },
+  ];
+}
+
+/** Orders pending resizes as a kubelet retries them: by priority, QoS class and age. */
+export function compareResizes(a: Pod, b: Pod): number {
+  const isGuaranteed = ({ status }: Pod): number => Number(status.qosClass === 'Guaranteed');
+  const since = (pod: Pod): string => conditionOf(pod, RESIZE_PENDING)?.lastTransitionTime ?? '';
+  return (
+    (b.spec.priority ?? 0) - (a.spec.priority ?? 0) ||
+    isGuaranteed(b) - isGuaranteed(a) ||
+    since(a).localeCompare(since(b))
+  );
+}
+
+function resizedResources(spec: Container, { resources }: ContainerStatus): readonly string[] {
+  if (resources === undefined) return [];
+  const differs = (name: string, list: 'requests' | 'limits'): boolean =>
+    spec.resources?.[list]?.[name] !== resources[list]?.[name] &&
+    amountsAt(spec.resources, list).get(name)?.nanos !==
+      amountsAt(resources, list).get(name)?.nanos;
+  return RESIZABLE.filter((name) => differs(name, 'requests') || differs(name, 'limits'));
+}
