@@ -1,10 +1,11 @@
 /** Options shared by replicas, API servers and clusters. Each field is named after its CLI flag. */
-import type { OptionsOf } from '../base/arguments/settings';
+import type { GivenOptions, OptionsOf } from '../base/arguments/settings';
 import type { LOG_SETTINGS } from './cluster-settings';
 import type {
   ACCESS_SETTINGS,
   FEATURE_SETTINGS,
   FILE_SETTINGS,
+  IMAGE_SETTINGS,
   SERVER_SETTINGS,
   WORKLOAD_SETTINGS,
 } from './settings';
@@ -42,6 +43,9 @@ export type ApiFileOptions = OptionsOf<typeof FILE_SETTINGS>;
 
 /** Whether workloads are simulated, and on which Nodes. */
 export type WorkloadSettings = OptionsOf<typeof WORKLOAD_SETTINGS>;
+
+/** Which images run as local processes, and at which level. */
+export type ImageOptions = GivenOptions<typeof IMAGE_SETTINGS>;
 
 /** Which admission plugins and controllers an API server runs, and the addresses of Services. */
 export type ApiFeatureOptions = OptionsOf<typeof FEATURE_SETTINGS> & WorkloadSettings;

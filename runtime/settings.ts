@@ -123,6 +123,25 @@ export const WORKLOAD_SETTINGS = {
   },
 } as const satisfies Settings;
 
+/** Containers that run as local processes. Only an in-memory server has these. */
+export const IMAGE_SETTINGS = {
+  /** By image, as a pod rule matches it: the command to run for it. Implies `workloads`. */
+  images: {
+    kind: 'commands',
+    flag: 'image',
+    help: 'run the containers of this image as a local command; repeatable, implies --workloads',
+    requires: 'workloads',
+  },
+  /** By default `isolated` where bubblewrap works. */
+  imageLevel: {
+    kind: 'text',
+    placeholder: '<level>',
+    help: 'whether their Pods get their own mounts and network (default: isolated, if bubblewrap works)',
+    choices: ['isolated', 'shared'],
+    requires: 'images',
+  },
+} as const satisfies Settings;
+
 /** Encryption at rest and the audit log. */
 export const FILE_SETTINGS = {
   encryptionProviderConfig: {

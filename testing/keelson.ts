@@ -28,6 +28,8 @@ export interface WebhookServing {
 export interface Keelson extends ApiAccess, ControlApi {
   /** Set if the `webhooks` option was. */
   readonly webhooks: WebhookServing | undefined;
+  /** The level at which the commands of `images` run; undefined without that option. */
+  readonly imageLevel: 'isolated' | 'shared' | undefined;
   /** Issues a client certificate. The user has no permissions until RBAC grants some. */
   addUser(user: UserOptions): Promise<ApiAccess>;
   /** Saves all objects. The snapshot is also valid in forks made later. */

@@ -19,7 +19,8 @@ import {
   type OfferedBy,
 } from '../base/arguments/settings';
 import { isManifestText } from '../runtime/memory/manifests/manifest';
-import { API_SETTINGS } from '../runtime/settings';
+import type { ImageOptions } from '../runtime/options';
+import { API_SETTINGS, IMAGE_SETTINGS } from '../runtime/settings';
 
 /** Where the test's webhook server will listen. */
 export interface WebhookOptions {
@@ -36,7 +37,7 @@ export interface ApiOptions extends GivenOptions<OfferedBy<typeof API_SETTINGS, 
 }
 
 /** Options of `startKeelson`. */
-export interface KeelsonOptions extends ApiOptions {
+export interface KeelsonOptions extends ApiOptions, ImageOptions {
   /** Files, folders, YAML or JSON text and Kubernetes objects to install. A reset keeps them. */
   readonly manifests?: readonly (string | URL | object)[];
   /** Points the manifests' webhooks at a local port, and provides a certificate for it. */
@@ -66,25 +67,32 @@ export const OPTION_RULES: Record<keyof KeelsonOptions, Rule> = {
     accepts: (value) => typeof value === 'boolean' || isRecord(value),
   },
   ...API_OPTION_RULES,
+  ...rulesOf(IMAGE_SETTINGS),
   log: FUNCTION,
 };
 
 /** Throws a `TypeError` for an option that is set without the one that it requires. */
 export function checkRequirements(caller: string, options: ApiOptions): void {
-  const unmet = unmetRequirement(API_SETTINGS, options);
+  const unmet = unmetRequirement({ ...API_SETTINGS, ...IMAGE_SETTINGS }, options);
   if (unmet === undefined) return;
   throw new TypeError(`${caller}: "${unmet.name}" requires "${unmet.requires}"`);
 }
 
 /** Validates options, and encodes them for the server's thread. Throws a `TypeError`. */
-export function encodeOptions(options: KeelsonOptions): string {
-  checkFields('startKeelson', options, OPTION_RULES);
+export function encodeOptions(given: KeelsonOptions): string {
+  checkFields('startKeelson', given, OPTION_RULES);
+  const options = given.images ? { ...given, workloads: given.workloads ?? true } : given;
   checkRequirements('startKeelson', options);
   if (typeof options.webhooks === 'object') {
     checkFields('startKeelson webhooks', options.webhooks, { host: STRING, port: PORT });
   }
   // JSON, unlike a structured clone, treats dates and undefined fields as any client would.
-  return JSON.stringify({ ...options, manifests: options.manifests?.map(pathOrObject) });
+  return JSON.stringify({
+    ...options,
+    manifests: options.manifests?.map(pathOrObject),
+    // The thread's own copy dates from its first server.
+    env: options.images && process.env,
+  });
 }
 
 /** Throws a `TypeError` for invalid options. */

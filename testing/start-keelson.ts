@@ -69,7 +69,7 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
   const control = new ControlClient({ url: info.url, tls: info.admin });
   const shutDown = async (): Promise<void> => {
     try {
-      await thread.call('stop', id);
+      for (const text of await thread.call('stop', id)) process.emitWarning(text, 'KeelsonWarning');
     } finally {
       await thread.release(id);
       await clients.close();
@@ -81,6 +81,7 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
     ...clients.add('keelson-admin', info.admin),
     ...controlApi(control, checkRunning, () => thread.call('ui', id)),
     webhooks: withCertDir(info.webhooks, clients.folder),
+    imageLevel: info.imageLevel,
     addUser: async (user) => {
       checkRunning('addUser');
       checkUser(user);

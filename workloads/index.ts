@@ -10,6 +10,17 @@ import { checkNodeOptions } from './node-options';
 import { podLimitedClient } from './pod-limit';
 
 export type { WorkloadOptions } from './context';
+export { IMAGE_PATTERN, matchesImage } from './patterns';
+export {
+  ReplicaRunningError,
+  type ContainerLaunch,
+  type ContainerMount,
+  type ContainerProcess,
+  type PodIdentity,
+  type PodRuntime,
+  type PodSandbox,
+  type VolumeFile,
+} from './pod-runtime';
 export type { AddedPodRule, PodMatch, PodRuleSpec, PodRuleStatus } from './rules';
 
 const kubelet = (): typeof import('./kubelet') =>

@@ -25,12 +25,6 @@ export interface PodIdentity {
   readonly replicaOf: string | undefined;
 }
 
-/**
- * The `code` of the error with which `start` rejects at the `shared` level while another replica
- * runs the container. A later `start` succeeds once that process has exited.
- */
-export const REPLICA_RUNS = 'REPLICA_RUNS';
-
 /** What the containers of one Pod share. */
 export interface PodSandbox {
   /** Creates a volume, or replaces its files atomically. Without `files` it is an `emptyDir`. */

@@ -3,7 +3,7 @@
  * child process, and its check for callers without a type checker.
  */
 import { resolve } from 'node:path';
-import { BOOLEAN, oneOf, STRING, STRINGS, type Rule } from './check-fields';
+import { BOOLEAN, isRecord, oneOf, STRING, STRINGS, type Rule } from './check-fields';
 
 /** What each kind of setting holds. */
 interface Values {
@@ -20,6 +20,8 @@ interface Values {
   readonly list: readonly string[];
   /** A list of `*`, `name` and `-name`. True is `['*']`, and false selects nothing. */
   readonly selection: boolean | readonly string[];
+  /** By name, a command line or its words. The flag is repeated, and takes `NAME=COMMAND`. */
+  readonly commands: Readonly<Record<string, string | readonly string[]>>;
   readonly integer: number;
   readonly bytes: number;
   /** In milliseconds. */
@@ -29,6 +31,8 @@ interface Values {
 /** One option. Its key in a table is its name; its flag is that name in kebab case. */
 export interface Setting {
   readonly kind: keyof Values;
+  /** Replaces the name in the flag, which is singular if each use adds one value. */
+  readonly flag?: string;
   /** Replaces the kind's own in the help: `<name>`, or `[name]` if the value may be left out. */
   readonly placeholder?: string;
   readonly help: string;
@@ -97,7 +101,7 @@ export function flagName(name: string): string {
 /** A setting's flag, without a value: `--token-file`, `--no-cache`. */
 export function flagOf(name: string, setting: Setting): string {
   const isNegated = setting.kind === 'switch' && setting.default === true;
-  return `--${isNegated ? 'no-' : ''}${flagName(name)}`;
+  return `--${isNegated ? 'no-' : ''}${setting.flag ?? flagName(name)}`;
 }
 
 /** The default of each setting that has one. */
@@ -117,12 +121,15 @@ export function valuesOf<Table extends Settings>(
   return Object.fromEntries(entries) as GivenOptions<Table>;
 }
 
+/** Commands are never passed on: only the process that was given them runs them. */
+type Argument = Values[Exclude<keyof Values, 'commands'>];
+
 /** The command-line arguments that give another process the same options. */
 export function argumentsOf<Table extends Settings>(
   table: Table,
   options: NoInfer<GivenOptions<Table>>,
 ): string[] {
-  const values: Readonly<Record<string, Values[keyof Values] | undefined>> = options;
+  const values = options as Readonly<Record<string, Argument | undefined>>;
   return Object.entries(table).flatMap(([name, setting]) => {
     const { kind, placeholder } = setting;
     const value = values[name];
@@ -135,7 +142,7 @@ export function argumentsOf<Table extends Settings>(
   });
 }
 
-function textOf(kind: keyof Values, value: Values[keyof Values]): string {
+function textOf(kind: keyof Values, value: Argument): string {
   if (kind === 'selection' && typeof value === 'boolean') return termsOf(value).join();
   if (kind === 'file' && value !== '-') return resolve(String(value));
   return kind === 'interval' ? `${String(value)}ms` : String(value);
@@ -180,6 +187,16 @@ function ruleOf({ kind, choices, min = 0, max = Number.MAX_SAFE_INTEGER }: Setti
       return {
         expected: 'a boolean or an array of names',
         accepts: (value) => BOOLEAN.accepts(value) || STRINGS.accepts(value),
+      };
+    case 'commands':
+      return {
+        expected: 'an object of commands, each a string or an array of strings',
+        accepts: (value) =>
+          isRecord(value) &&
+          !(Symbol.iterator in value) &&
+          Object.values(value)
+            .flat()
+            .every((word) => typeof word === 'string'),
       };
     case 'integer':
     case 'bytes':

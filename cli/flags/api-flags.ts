@@ -4,9 +4,15 @@ import {
   ACCESS_SETTINGS,
   FEATURE_SETTINGS,
   FILE_SETTINGS,
+  IMAGE_SETTINGS,
   WORKLOAD_SETTINGS,
 } from '../../runtime/settings';
 import { flagsOf } from './setting-flags';
+
+/** `--image` and `--image-level`. */
+export function imageOptions(): readonly Option[] {
+  return flagsOf(IMAGE_SETTINGS).map((option) => option.implies({ workloads: true }));
+}
 
 /** By their heading in the help. */
 export function apiOptionGroups(): Readonly<Record<string, readonly Option[]>> {

@@ -181,6 +181,19 @@ export function fileList(text: string, before: readonly string[] = []): readonly
   return [...before, text];
 }
 
+/** Adds `NAME=COMMAND` to those before. */
+export function namedCommands(
+  text: string,
+  before: Readonly<Record<string, string>> = {},
+): Readonly<Record<string, string>> {
+  const [, name, command] = /^([^=]+)=(.+)$/s.exec(text) ?? [];
+  if (name === undefined || command === undefined) {
+    throw new InvalidArgumentError('Expected NAME=COMMAND, such as example.com/op=./bin/manager.');
+  }
+  if (Object.hasOwn(before, name)) throw new InvalidArgumentError(`${name} already has a command.`);
+  return { ...before, [name]: command };
+}
+
 /** Adds the comma-separated values of one flag to those before. An empty flag adds none. */
 export function commaList(text: string, before: readonly string[] = []): readonly string[] {
   const values = text.split(',').map((value) => value.trim());

@@ -13,6 +13,7 @@ export function flagsOf(table: Readonly<Record<string, Flag>>): readonly Option[
     const option = new Option(`${flagOf(name, setting)} ${placeholder}`.trim(), help);
     const parse = format === undefined ? parser : parsers[format];
     if (parse !== undefined) option.argParser(parse as (text: string) => unknown);
+    if (setting.flag !== undefined) option.attributeName = () => name;
     if (choices !== undefined) option.choices(choices);
     if (option.optional) option.preset('*');
     return setting.default === undefined ? option : option.default(setting.default);
@@ -29,6 +30,7 @@ function syntaxOf(setting: Flag): [placeholder: string, parser?: (text: string) 
     files: ['<file>', parsers.fileList],
     list: ['<names>', parsers.commaList],
     selection: ['<names>', parsers.commaList],
+    commands: ['<name=command>', parsers.namedCommands],
     integer: ['<n>', parsers.wholeNumber(min, max)],
     bytes: ['<size>', parsers.byteSize(min)],
     interval: ['<time>', parsers.intervalMs],

@@ -3,7 +3,7 @@ import { selectControllers, type ControllerName } from '../../apiserver/controll
 import type { Workloads } from '../../apiserver/workloads';
 import { termsOf } from '../../base/arguments/settings';
 import { certificateIssuer } from '../../base/node';
-import { SIMULATED_CONTROLLER_NAMES, simulatedWorkloads } from '../../workloads';
+import { SIMULATED_CONTROLLER_NAMES, simulatedWorkloads, type PodRuntime } from '../../workloads';
 import type { ApiFeatureOptions, WorkloadSettings } from '../options';
 
 /** All by default. Throws a `RangeError` for an unknown name. */
@@ -14,7 +14,10 @@ export function controllersOf({
 }
 
 /** Undefined if workloads are off. Throws a `RangeError` for an unknown part or invalid Nodes. */
-export function workloadsOf(options: WorkloadSettings): Workloads | undefined {
+export function workloadsOf(
+  options: WorkloadSettings,
+  runtime?: PodRuntime,
+): Workloads | undefined {
   const {
     workloads = false,
     nodes: count,
@@ -25,7 +28,12 @@ export function workloadsOf(options: WorkloadSettings): Workloads | undefined {
   if (workloads === false) return undefined;
   const controllers = selectParts(termsOf(workloads));
   const certManager = options.certManager === true ? certificateIssuer : undefined;
-  return simulatedWorkloads({ controllers, certManager, nodes: { count, cpu, memory, pods } });
+  return simulatedWorkloads({
+    controllers,
+    certManager,
+    nodes: { count, cpu, memory, pods },
+    runtime,
+  });
 }
 
 /** As for controllers, except that terms which only remove start from all. */

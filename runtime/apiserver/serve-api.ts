@@ -37,6 +37,7 @@ import {
   type HostPort,
 } from '../../base/node';
 import type { Kv } from '../../store';
+import type { PodRuntime } from '../../workloads';
 import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, ServerOptions } from '../options';
 import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
@@ -86,6 +87,10 @@ export interface ApiBackend {
   readonly checkAccess?: () => Promise<void> | undefined;
   /** Settings that only this kind of backend has. Its `control` adds to that of the options. */
   readonly overrides?: Partial<ApiServerOptions>;
+  /** Runs the containers of mapped images. */
+  readonly podRuntime?: PodRuntime | undefined;
+  /** Receives the bound address before any controller starts. */
+  readonly onListening?: (address: string) => void;
   /** Adds to the admission plugins that the options select. */
   readonly wrapAdmission?: (plugins: readonly AdmissionPlugin[]) => readonly AdmissionPlugin[];
 }
@@ -128,6 +133,7 @@ export async function serveApi(
     ...backend.serving,
   });
   const address = await listen(http, options.listen);
+  backend.onListening?.(address);
   defer(() => http.close());
   defer(() => api.close());
   const advertised = await resolveAdvertised(address, options.advertise);
@@ -148,7 +154,7 @@ function explainStartFailure(error: unknown): never {
 
 function apiServerOptions(
   options: ServeApiOptions,
-  { kv, serving, tokens, frontProxy, certificates = loadOnce }: ApiBackend,
+  { kv, serving, tokens, frontProxy, podRuntime, certificates = loadOnce }: ApiBackend,
   context: ServiceContext,
   defer: Defer,
 ): ApiServerOptions {
@@ -189,7 +195,7 @@ function apiServerOptions(
         options,
       ),
     controllers: controllersOf(options),
-    workloads: workloadsOf(options),
+    workloads: workloadsOf(options, podRuntime),
     https,
     apiserverCount: options.apiserverCount,
     frontProxy: openFrontProxy(options, frontProxy, certificates),

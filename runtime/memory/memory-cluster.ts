@@ -14,10 +14,11 @@ import { checkKubeconfigPath, writeKubeconfig } from '../data-dir/kubeconfig';
 import { readManifests, type ManifestSource } from './manifests/read-manifests';
 import { startService, type RunningService, type ServiceContext } from '../service';
 import { createMemoryPki } from './credentials';
-import { startMemoryServer } from './start-memory-server';
+import { startMemoryServer, type MemoryServerOptions } from './start-memory-server';
 
 /** The options of `keelson up`. Those of replicas have no effect. */
-export interface MemoryClusterOptions extends ClusterOptions {
+export interface MemoryClusterOptions
+  extends ClusterOptions, Pick<MemoryServerOptions, 'podRuntime'> {
   /** What to install at start. */
   readonly manifests?: readonly ManifestSource[];
 }

@@ -10,7 +10,8 @@ import type { ApiServerLimits } from '../../apiserver/limits';
 import { defaultsOf } from '../../base/arguments/settings';
 import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
-import { createSigningKey, parseAddress, type HostPort } from '../../base/node';
+import { createSigningKey, isLoopback, parseAddress, type HostPort } from '../../base/node';
+import type { PodRuntime } from '../../workloads';
 import { checkApiFeatures } from '../apiserver/check-options';
 import { controllersOf } from '../apiserver/selected-controllers';
 import {
@@ -44,6 +45,9 @@ export interface MemoryServerOptions extends Partial<ServeApiOptions> {
   readonly limits?: Partial<ApiServerLimits>;
   /** Installed before the start resolves, so a reset keeps them. */
   readonly manifests?: readonly Manifest[];
+  /** Opens what runs mapped images, for the server and for each fork, which close it. */
+  readonly podRuntime?:
+    ((apiAddress: () => string) => PodRuntime & { close(): Promise<void> }) | undefined;
 }
 
 /** A running in-memory server. */
@@ -107,6 +111,11 @@ export async function startMemoryServer(
 ): Promise<MemoryServer> {
   const options = { ...DEFAULTS, ...given };
   checkApiFeatures(options);
+  if (options.podRuntime !== undefined && !isLoopback(options.listen)) {
+    throw new CommandError(
+      '--image requires a loopback --bind-address: any user who can create a Pod can run code as you.',
+    );
+  }
   const credentials = await credentialsOf(options, context.clock.wallMs());
   return startService(context.logger, (defer) =>
     assemble({ options, credentials }, context, defer),
@@ -121,6 +130,9 @@ async function assemble(
   const machinery = await openMachinery(context, parent);
   const { store, clusterClock, leader, fence } = machinery;
   defer(() => store.close());
+  let apiAddress = options.listen;
+  const podRuntime = options.podRuntime?.(() => apiAddress);
+  defer(() => podRuntime?.close());
   let controls: Controls | undefined;
   const routes = (parts: ControlParts): readonly ControlRoute[] => {
     const operations = new Operations({ ...parts, idle: (signal) => api.idle(signal) });
@@ -133,6 +145,8 @@ async function assemble(
   const backend: ApiBackend = {
     ...credentials,
     kv: store.kv,
+    podRuntime,
+    onListening: (bound) => (apiAddress = bound),
     wrapAdmission: (plugins) => fence.around(plugins),
     overrides: {
       limits: { ...LIMITS, ...options.limits },

@@ -35,11 +35,11 @@ export class ProcessTree {
   /** Sends SIGTERM to all members. Resolves with whether they exited within `graceMs`. */
   async terminate(graceMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + graceMs;
-    let members = this.#members();
+    let members = this.members();
     for (const pid of members) sendSignal(pid, 'SIGTERM');
     while (members.length > 0 && performance.now() < deadlineMs) {
       await sleep(POLL_MS);
-      members = this.#members();
+      members = this.members();
     }
     return members.length === 0;
   }
@@ -48,14 +48,15 @@ export class ProcessTree {
   async kill(): Promise<void> {
     const deadlineMs = performance.now() + KILL_TIMEOUT_MS;
     while (performance.now() < deadlineMs) {
-      const members = this.#members();
+      const members = this.members();
       if (members.length === 0) return;
       for (const pid of members) sendSignal(pid, 'SIGKILL');
       await sleep(POLL_MS);
     }
   }
 
-  #members(): readonly number[] {
+  /** The ids of its processes. */
+  members(): readonly number[] {
     const candidates = listProcesses().filter(({ startTime }) => startTime >= this.#root.startTime);
     const members = new Map(
       candidates.filter((each) => this.#isMember(each)).map((each) => [each.pid, each.startTime]),

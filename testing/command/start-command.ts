@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { resolve as resolvePath } from 'node:path';
+import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../base/failure';
 import { findProcess } from './process-table';
@@ -24,6 +25,8 @@ export interface CommandOptions {
   readonly sharesTerminal?: boolean;
   /** Removed along with the command's processes if this process is killed. */
   readonly temporaryDirectory?: string;
+  /** With `onOutput`, the number of further pipes, from descriptor 3 on. */
+  readonly pipes?: number;
 }
 
 /** How the command's first process ended. */
@@ -54,6 +57,8 @@ export class RunningCommand {
   readonly pid: number;
   /** Never rejects. */
   readonly exited: Promise<CommandExit>;
+  /** Those of {@link CommandOptions.pipes}. */
+  readonly pipes: readonly Duplex[];
   readonly #child: ChildProcess;
   readonly #isGroupLeader: boolean;
   readonly #tree: ProcessTree;
@@ -63,6 +68,7 @@ export class RunningCommand {
 
   constructor(child: ChildProcess, root: TreeRoot, watchdog: Watchdog) {
     this.pid = root.pid;
+    this.pipes = child.stdio.slice(3) as Duplex[];
     this.#child = child;
     this.#isGroupLeader = root.isGroupLeader;
     this.#tree = new ProcessTree(root);
@@ -73,6 +79,11 @@ export class RunningCommand {
         resolve(signal === null ? { code: code ?? 0 } : { code: exitCodeOf(signal), signal }),
       );
     });
+  }
+
+  /** The ids of its live processes. */
+  processIds(): readonly number[] {
+    return this.#hasEnded ? [] : this.#tree.members();
   }
 
   /** Signals the command's process group, or only the command if it shares the terminal. */
@@ -96,8 +107,7 @@ export class RunningCommand {
     this.signal('SIGKILL');
     await killed;
     await Promise.race([this.#closed, sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false })]);
-    this.#child.stdout?.destroy();
-    this.#child.stderr?.destroy();
+    for (const stream of this.#child.stdio) stream?.destroy();
     this.#watchdog.dismiss();
     // Its process id may now be given to another process.
     this.#hasEnded = true;
@@ -118,6 +128,7 @@ export async function startCommand(
     throw new CommandStartError(126, 'Running a command needs Linux or macOS.');
   }
   const { env = process.env, cwd, onOutput, sharesTerminal = false, temporaryDirectory } = options;
+  const pipes = Array.from({ length: 2 + (options.pipes ?? 0) }, () => 'pipe' as const);
   const marker = `KEELSON_COMMAND_${randomBytes(8).toString('hex')}`;
   // Until the command has a process id, only the marker identifies it.
   const ownStart = findProcess(process.pid)?.startTime ?? 0;
@@ -132,7 +143,7 @@ export async function startCommand(
       cwd,
       env: { ...env, [marker]: '1' },
       detached: !sharesTerminal,
-      stdio: onOutput === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe'],
+      stdio: onOutput === undefined ? 'inherit' : ['ignore', ...pipes],
     });
     if (child.pid === undefined) await once(child, 'spawn');
   } catch (error) {

@@ -10,7 +10,7 @@ import type { TreeRoot } from './process-tree';
 
 /** What the reaper cleans up. */
 export interface ReaperJob {
-  readonly root: TreeRoot;
+  readonly root?: TreeRoot;
   readonly temporaryDirectory: string | undefined;
 }
 

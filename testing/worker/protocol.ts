@@ -1,6 +1,6 @@
 /** The messages between a test and the thread that runs its servers. */
 import type { TlsCredentials } from '../client/api-access';
-import type { Snapshot, WebhookServing } from '../keelson';
+import type { Keelson, Snapshot, WebhookServing } from '../keelson';
 import type { UserOptions } from '../options';
 
 /** A server that is ready. */
@@ -8,6 +8,7 @@ export interface ServerInfo {
   readonly url: string;
   readonly admin: TlsCredentials;
   readonly webhooks: Omit<WebhookServing, 'certDir'> | undefined;
+  readonly imageLevel: Keelson['imageLevel'];
 }
 
 /** What the thread does on request. The caller chooses the ids of servers. */
@@ -18,5 +19,6 @@ export interface ServerCalls {
   snapshot(id: number): Promise<Snapshot>;
   reset(id: number, snapshotId: string | undefined): Promise<unknown>;
   ui(id: number): Promise<string>;
-  stop(id: number): Promise<void>;
+  /** Resolves with warnings for the test. */
+  stop(id: number): Promise<readonly string[]>;
 }

@@ -8,6 +8,7 @@ import { startMemoryServer, type MemoryServer } from '../../runtime/memory/start
 import type { ServiceContext } from '../../runtime/service';
 import type { TlsCredentials } from '../client/api-access';
 import { LazyUi } from '../control/lazy-ui';
+import type { Images } from '../images/images';
 import type { Snapshot } from '../keelson';
 import type { KeelsonOptions, UserOptions } from '../options';
 import type { ServerCalls, ServerInfo } from './protocol';
@@ -15,6 +16,8 @@ import { webhookServing } from './webhook-serving';
 
 interface DecodedOptions extends Omit<KeelsonOptions, 'manifests' | 'log'> {
   readonly manifests?: readonly (string | JsonObject)[];
+  /** The test's variables, if there are `images`. */
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 interface HostEvents {
@@ -27,6 +30,8 @@ interface Hosted {
   readonly ca: CertifiedKey;
   readonly info: ServerInfo;
   readonly ui: LazyUi;
+  /** Not set for a fork, which shares them. */
+  readonly images?: Images | undefined;
 }
 
 /** A server's fatal error is left unhandled: it ends the thread, and so reaches the test. */
@@ -42,6 +47,7 @@ export class ServerHost implements ServerCalls {
   async start(id: number, optionsJson: string): Promise<ServerInfo> {
     const options = JSON.parse(optionsJson) as DecodedOptions;
     const manifests = readManifests(options.manifests ?? []);
+    const images = await imagesOf(options);
     const nowMs = this.#clock.wallMs();
     const pki = await createMemoryPki([], nowMs);
     const webhooks = await webhookServing(options.webhooks, pki.ca, nowMs);
@@ -49,6 +55,7 @@ export class ServerHost implements ServerCalls {
       {
         ...options,
         pki,
+        podRuntime: images?.open,
         listen: `127.0.0.1:${options.port ?? 0}`,
         manifests: manifests.map(({ object, locate }) => ({
           object: webhooks === undefined ? object : withLocalWebhooks(object, webhooks),
@@ -57,8 +64,9 @@ export class ServerHost implements ServerCalls {
       },
       this.#context(id),
     );
-    const info = { url: server.url, admin: credentialsOf(pki.ca, pki.admin), webhooks };
-    this.#hosted.set(id, { server, ca: pki.ca, info, ui: new LazyUi() });
+    const admin = credentialsOf(pki.ca, pki.admin);
+    const info = { url: server.url, admin, webhooks, imageLevel: images?.level };
+    this.#hosted.set(id, { server, ca: pki.ca, info, ui: new LazyUi(), images });
     this.#events.started();
     return info;
   }
@@ -93,11 +101,12 @@ export class ServerHost implements ServerCalls {
   }
 
   /** Earlier resets and forks finish first; an advance of the clock is cut short. */
-  async stop(id: number): Promise<void> {
-    const { server, ui } = this.#find(id);
+  async stop(id: number): Promise<readonly string[]> {
+    const { server, ui, images } = this.#find(id);
     this.#hosted.delete(id);
     await ui.close();
     await server.operations.runUrgently(() => server.close());
+    return images?.unused() ?? [];
   }
 
   #find(id: number): Hosted {
@@ -116,6 +125,14 @@ export class ServerHost implements ServerCalls {
     });
     return { clock, logger, random: systemRandom().random };
   }
+}
+
+/** Without `images`, none of their code is loaded. */
+async function imagesOf(options: DecodedOptions): Promise<Images | undefined> {
+  const { images, env = {} } = options;
+  if (images === undefined) return undefined;
+  const { loadImages } = require('../images/images') as typeof import('../images/images');
+  return loadImages(options, { env });
 }
 
 function credentialsOf(ca: CertifiedKey, { certificate, key }: CertifiedKey): TlsCredentials {

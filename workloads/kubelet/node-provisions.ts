@@ -1,6 +1,6 @@
 /** What an administrator would install or allow on a Node, which no API object shows. Pure. */
 import type { Node } from '../../apiserver/controllers';
-import { matchesGlob } from '../rules';
+import { matchesGlob } from '../patterns';
 
 /** Lists sysctls, runtime handlers, security profiles and CSI drivers, separated by commas. */
 const PROVIDES = 'keelson.dev/provides';

@@ -1,5 +1,5 @@
 /** Rules that make simulated Pods and Nodes fail. See docs/workloads.md. */
-export { matchesGlob, PodRules } from './pod-rules';
+export { PodRules } from './pod-rules';
 export type { AddedPodRule, PodMatch, PodRuleSpec, PodRuleStatus } from './spec';
 export { decodeRules, RULES_CONFIG_MAP } from './stored-rules';
 export { ruleRoutes } from './routes';

@@ -5,6 +5,7 @@ import {
   parseLabelSelector,
   type LabelRequirement,
 } from '../../apiserver/machinery/label-selector';
+import { matchesAny, matchesImage } from '../patterns';
 import type { PodMatch, PodRuleSpec } from './spec';
 
 type Named = Pick<Container, 'name' | 'image'>;
@@ -75,7 +76,7 @@ function applies({ spec, requirements }: CompiledRule, pod: Pod, container: Name
     matchesAny(match.namespace, [namespace]) &&
     matchesAny(match.name, [name]) &&
     matchesAny(match.container, [container.name]) &&
-    matchesAny(match.image, imageNames(container.image ?? '')) &&
+    matchesImage(match.image, container.image ?? '') &&
     requirements.every((each) => labelsSatisfy(labels, each))
   );
 }
@@ -83,31 +84,4 @@ function applies({ spec, requirements }: CompiledRule, pod: Pod, container: Name
 function requirementsOf(labels: PodMatch['labels'] = {}): readonly LabelRequirement[] {
   if (typeof labels === 'string') return parseLabelSelector(labels);
   return Object.entries(labels).map(([key, value]) => ({ key, operator: 'in', values: [value] }));
-}
-
-/** The image as written, without its digest, and without its tag. */
-function imageNames(image: string): readonly string[] {
-  const [tagged = ''] = image.split('@');
-  const colon = tagged.lastIndexOf(':');
-  return [image, tagged, colon > tagged.lastIndexOf('/') ? tagged.slice(0, colon) : tagged];
-}
-
-function matchesAny(patterns: PodMatch['name'], texts: readonly string[]): boolean {
-  if (patterns === undefined) return true;
-  return [patterns].flat().some((pattern) => texts.some((text) => matchesGlob(pattern, text)));
-}
-
-/** Never backtracks, unlike a regular expression with many `.*`. */
-export function matchesGlob(pattern: string, text: string): boolean {
-  const [first = '', ...rest] = pattern.split('*');
-  const last = rest.pop();
-  if (last === undefined) return text === first;
-  if (!text.startsWith(first)) return false;
-  let position = first.length;
-  for (const part of rest) {
-    const found = text.indexOf(part, position);
-    if (found === -1) return false;
-    position = found + part.length;
-  }
-  return text.slice(position).endsWith(last);
 }

@@ -12,6 +12,7 @@ import { labelErrors } from '../../apiserver/machinery/label-validation';
 import { fieldErrorsText } from '../../apiserver/machinery/field-error';
 import type { Json, JsonObject } from '../../apiserver/machinery/object';
 import { badRequest, isApiError, quoted } from '../../apiserver/machinery/status';
+import { IMAGE_PATTERN } from '../patterns';
 
 type OneOrMore<T> = T | readonly T[];
 
@@ -128,7 +129,7 @@ function checkPatterns(field: string, value: Json | undefined): void {
     throw badRequest(`match.${field} must be a string or a non-empty list of strings`);
   }
   // A regular expression or a stray space would silently match nothing.
-  const allowed = field === 'image' ? /^[\w.:/@*-]+$/ : /^[a-z\d.*-]+$/;
+  const allowed = field === 'image' ? IMAGE_PATTERN : /^[a-z\d.*-]+$/;
   const wrong = texts.find((text) => !allowed.test(text));
   if (wrong === undefined) return;
   const what = field === 'image' ? 'an image' : 'a name';

@@ -1,7 +1,7 @@
 /** Flags and help of `keelson run`. */
 import { Option, type Command } from 'commander';
 import { LOG_SETTINGS, SERVING_SETTINGS } from '../../../runtime/cluster-settings';
-import { apiOptionGroups } from '../../flags/api-flags';
+import { apiOptionGroups, imageOptions } from '../../flags/api-flags';
 import { findingOptions } from '../../flags/finding-flags';
 import { manifestsOption } from '../../flags/flags';
 import { port } from '../../flags/parsers';
@@ -35,6 +35,7 @@ export function registerRun(program: Command): void {
   for (const option of flagsOf(SERVING_SETTINGS)) command.addOption(option);
   addOptionGroups(command, {
     Findings: findingOptions(),
+    Images: imageOptions(),
     ...apiOptionGroups(),
     Logging: flagsOf({ ...LOG_SETTINGS, logLevel: { ...LOG_SETTINGS.logLevel, default: 'warn' } }),
   });

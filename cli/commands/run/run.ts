@@ -16,16 +16,21 @@ import {
   type MemoryCluster,
   type MemoryClusterOptions,
 } from '../../../runtime/memory/memory-cluster';
+import type { ImageOptions } from '../../../runtime/options';
 import { DATA_DIR_VARIABLE } from '../../flags/control-flags';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { reportFailure } from '../../output/failure';
 import { fetchFindings, isFailure } from '../findings/findings';
+import { imagesLine, imagesOf } from '../up/images';
 import { loggingContext, withStandardInput } from '../up/memory';
 import { SignalRelay } from './signal-relay';
 
 /** The flags of the command. */
 export interface RunFlags
-  extends Omit<MemoryClusterOptions, 'dataDir' | 'apiservers' | 'restart'>, FindingFlags {
+  extends
+    Omit<MemoryClusterOptions, 'dataDir' | 'apiservers' | 'restart'>,
+    ImageOptions,
+    FindingFlags {
   readonly dataDir?: string;
 }
 
@@ -45,9 +50,12 @@ export async function runRun(words: readonly string[], flags: RunFlags): Promise
   let server: MemoryCluster | undefined;
   try {
     const options = { ...flags, dataDir, manifests, apiservers: 1, restart: false };
-    server = await startMemoryCluster(options, context);
+    const images = await imagesOf(options);
+    server = await startMemoryCluster({ ...options, podRuntime: images?.open }, context);
+    if (images !== undefined) process.stderr.write(`keelson: ${imagesLine(images)}\n`);
     process.exitCode =
       relay.earlyExitCode ?? (await runAgainst(server, { words, flags, dataDir, relay }));
+    for (const line of images?.unused() ?? []) process.stderr.write(`keelson: ${line}\n`);
   } catch (error) {
     if (!(error instanceof CommandStartError)) throw error;
     reportFailure(error);

@@ -8,7 +8,7 @@ import {
 } from '../../../runtime/cluster-settings';
 import { STORAGE_SETTINGS } from '../../../runtime/settings';
 import { RETENTION_SETTINGS } from '../../../runtime/store-settings';
-import { apiOptionGroups } from '../../flags/api-flags';
+import { apiOptionGroups, imageOptions } from '../../flags/api-flags';
 import { manifestsOption } from '../../flags/flags';
 import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
@@ -58,5 +58,6 @@ function memoryOptions(): readonly Option[] {
       'run one process that keeps its data in memory, for tests; enables keelson reset and fault',
     ).conflicts(['replicas', 'apiservers', 'restart', ...durable]),
     manifestsOption('with --memory: '),
+    ...imageOptions(),
   ];
 }

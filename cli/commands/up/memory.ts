@@ -10,18 +10,22 @@ import {
   startMemoryCluster,
   type MemoryClusterOptions,
 } from '../../../runtime/memory/memory-cluster';
-import type { LogOptions } from '../../../runtime/options';
+import type { ImageOptions, LogOptions } from '../../../runtime/options';
 import type { ServiceContext } from '../../../runtime/service';
 import { workloadsLine } from '../../output/workloads';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { isDetached, reportStart } from './detach';
+import { imagesLine, imagesOf } from './images';
 import { onStopRequest, stopHint, type StopFlags } from './stopping';
 
 const FLUSH_TIMEOUT_MS = 1_000;
 
 /** Prints the banner on standard output, and logs to standard error. */
-export async function serveFromMemory(flags: MemoryClusterOptions & StopFlags): Promise<void> {
+export async function serveFromMemory(
+  flags: MemoryClusterOptions & ImageOptions & StopFlags,
+): Promise<void> {
   const manifests = await withStandardInput(flags.manifests ?? []);
+  const images = await imagesOf(flags);
   const { context, flush } = loggingContext(flags);
   const out = new LineWriter({
     fd: 1,
@@ -31,12 +35,15 @@ export async function serveFromMemory(flags: MemoryClusterOptions & StopFlags): 
   const stopRequested = new Promise<void>((resolve) =>
     onStopRequest(flags, resolve, () => outlivesParent),
   );
-  const server = await startMemoryCluster({ ...flags, manifests }, context);
+  const server = await startMemoryCluster(
+    { ...flags, manifests, podRuntime: images?.open },
+    context,
+  );
   try {
     for (const line of [
       `keelson ${packageVersion()}: in memory, process ${process.pid}`,
       `Ready in ${process.uptime().toFixed(1)} s. Kubernetes API: ${server.url}`,
-      workloadsLine(flags),
+      images === undefined ? workloadsLine(flags) : imagesLine(images),
       `${stopHint(flags.dataDir)} to stop; data is not kept. For kubectl:`,
       `export KUBECONFIG=${quoteForShell(server.kubeconfig)}`,
     ]) {
@@ -48,6 +55,7 @@ export async function serveFromMemory(flags: MemoryClusterOptions & StopFlags): 
     await Promise.race([stopRequested, server.ended]);
   } finally {
     await server.close();
+    for (const line of images?.unused() ?? []) context.logger.warn(line);
     out.write('stopped');
     await Promise.all([out.flush(FLUSH_TIMEOUT_MS), flush()]);
   }

@@ -7,6 +7,7 @@ import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
 import { undecodableObjects } from '../../../runtime/client/control/undecodable';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
+import type { ImageOptions } from '../../../runtime/options';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { undecodableLines } from '../../output/undecodable';
 import { workloadsLine } from '../../output/workloads';
@@ -16,7 +17,7 @@ import { onStopRequest, stopHint, type StopFlags } from './stopping';
 const FLUSH_TIMEOUT_MS = 1_000;
 
 /** The flags of the command. */
-export interface UpFlags extends MemoryClusterOptions, StopFlags {
+export interface UpFlags extends MemoryClusterOptions, ImageOptions, StopFlags {
   readonly detach?: boolean;
   readonly memory?: boolean;
 }
@@ -26,6 +27,11 @@ export async function runUp(flags: UpFlags): Promise<void> {
   if (flags.manifests !== undefined && flags.memory !== true) {
     throw new CommandError(
       '--manifests requires --memory. Use kubectl apply on a durable cluster.',
+    );
+  }
+  if ((flags.images ?? flags.imageLevel) !== undefined && flags.memory !== true) {
+    throw new CommandError(
+      '--image requires --memory: a durable cluster runs no processes for Pods.',
     );
   }
   if (flags.exitOnStdinClose === true && flags.manifests?.includes('-') === true) {

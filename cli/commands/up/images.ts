@@ -1,0 +1,30 @@
+/** `--image`, for `keelson up --memory` and `keelson run`. */
+import { CommandError } from '../../../base/failure';
+import { dataPaths } from '../../../runtime/data-dir/data-directory';
+import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
+import type { ImageOptions } from '../../../runtime/options';
+import type { Images } from '../../../testing/images/images';
+
+type ImageFlags = ImageOptions & Pick<MemoryClusterOptions, 'dataDir' | 'kubeconfig' | 'tokenFile'>;
+
+/** Undefined without `--image`, and then none of its code is loaded. */
+export async function imagesOf(flags: ImageFlags): Promise<Images | undefined> {
+  if (flags.images === undefined) {
+    if (flags.imageLevel === undefined) return undefined;
+    throw new CommandError('--image-level requires --image.');
+  }
+  const { loadImages } =
+    require('../../../testing/images/images') as typeof import('../../../testing/images/images');
+  const { kubeconfig = dataPaths(flags.dataDir).kubeconfig, tokenFile = [] } = flags;
+  return loadImages(flags, { hidden: [kubeconfig, tokenFile].flat() });
+}
+
+/** The line of a banner that names the level. */
+export function imagesLine({ level, reason }: Images): string {
+  const why = reason === undefined ? '' : `, because ${reason}`;
+  const effect =
+    level === 'isolated'
+      ? 'Each Pod has its own mounts and ports.'
+      : "Pods use this machine's paths and ports, and one replica runs.";
+  return `Mapped images run as local processes at the level "${level}"${why}. ${effect}`;
+}

@@ -1,0 +1,69 @@
+/** What a container's process may see of the caller, and what it may not. */
+import { homedir } from 'node:os';
+import { delimiter, join, resolve } from 'node:path';
+import { statOf } from './paths';
+
+/** The process that started the server. */
+export interface Caller {
+  readonly cwd: string;
+  /** The folders of `PATH`. */
+  readonly searchPath: readonly string[];
+  /** The variables that containers inherit. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Files and folders with credentials. Some may not exist yet. */
+  readonly hidden: readonly string[];
+}
+
+/** Options of {@link describeCaller}. */
+export interface CallerOptions {
+  /** The base of relative paths. */
+  readonly cwd?: string;
+  readonly env?: NodeJS.ProcessEnv;
+  /** The server's own files with credentials. */
+  readonly hidden?: readonly string[];
+}
+
+const INHERITED = ['LANG', 'LC_ALL', 'TZ'];
+
+/** In the home folder. */
+const CREDENTIALS = [
+  ...['.kube', '.kube/config', '.minikube', '.aws', '.azure', '.oci', '.docker/config.json'],
+  ...['.ssh', '.gnupg', '.netrc', '.npmrc', '.pypirc', '.git-credentials', '.vault-token'],
+  ...['.config/gcloud', '.config/gh', '.config/helm', '.config/doctl'],
+];
+
+/** Variables that name files with credentials. */
+const CREDENTIAL_VARIABLES = [
+  'KUBECONFIG',
+  'AWS_SHARED_CREDENTIALS_FILE',
+  'AWS_WEB_IDENTITY_TOKEN_FILE',
+  'GOOGLE_APPLICATION_CREDENTIALS',
+  'SSH_AUTH_SOCK',
+];
+
+/** Describes the caller, which is this process by default. */
+export function describeCaller(options: CallerOptions): Caller {
+  const { cwd = process.cwd(), env = process.env, hidden = [] } = options;
+  const { HOME = homedir(), PATH = '/usr/local/bin:/usr/bin:/bin' } = env;
+  const named = CREDENTIAL_VARIABLES.flatMap((name) => env[name]?.split(delimiter) ?? []);
+  const usual = [...CREDENTIALS.map((path) => join(HOME, path)), ...named];
+  const inherited = Object.entries(env).filter(([name]) => INHERITED.includes(name));
+  return {
+    cwd,
+    searchPath: PATH.split(delimiter).flatMap((each) => (each === '' ? [] : resolve(cwd, each))),
+    env: Object.fromEntries(inherited) as Record<string, string>,
+    hidden: [...usual.filter(statOf), ...hidden].map((path) => resolve(cwd, path)),
+  };
+}
+
+/**
+ * A container's variables. The caller's `PATH` comes first, so that the Pod cannot choose the
+ * interpreter of a script that starts with `#!/usr/bin/env`.
+ */
+export function environmentOf(
+  caller: Caller,
+  own: Readonly<Record<string, string>>,
+): Record<string, string> {
+  const PATH = [...caller.searchPath, ...(own['PATH'] ? [own['PATH']] : [])].join(delimiter);
+  return { ...caller.env, ...own, PATH };
+}

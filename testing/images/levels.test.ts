@@ -1,0 +1,246 @@
+/** Real processes at both levels, without a kubelet. */
+import { once } from 'node:events';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import t, { type Test } from 'tap';
+import { ReplicaRunningError } from '../../workloads';
+import { findProcess } from '../command/process-table';
+import { files, LEVELS, mount, openRuntime, run, start, testAt } from './test-support';
+
+const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
+
+/** Greets each connection with its hostname variable, and prints its port. */
+const greeter = (port = 0) => ({
+  image: 'node',
+  ports: port === 0 ? [] : [port],
+  args: [
+    '-e',
+    `const s = net.createServer((c) => c.end(process.env.HOSTNAME));
+     s.listen(${port}, '127.0.0.1', () => console.log('port', s.address().port));`,
+  ],
+});
+
+function temporaryFolder(t: Test) {
+  const folder = mkdtempSync(join(tmpdir(), 'keelson-test-'));
+  t.teardown(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+async function listen(t: Test, greeting: string) {
+  const server = createServer((socket) => socket.end(greeting)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+for (const level of LEVELS) {
+  testAt(t, level, 'signals and exit codes are those of the command', async (t) => {
+    const { openPod, runtime } = await openRuntime(t, level);
+    const pod = await openPod();
+    const failing = await start(pod, { args: ['-c', 'echo out; echo err >&2; exit 1'] });
+    t.match(await failing.ended, { code: 1, output: /^(out\nerr|err\nout)$/ });
+    const script = 'trap "echo bye; exit 7" TERM; sleep 60 & echo up; wait';
+    for (const [signal, code, output] of [
+      ['SIGTERM', 7, 'up\nbye'],
+      ['SIGKILL', 137, 'up'],
+    ] as const) {
+      const container = await start(pod, { args: ['-c', script] });
+      await container.printed(/up/);
+      const pids = runtime.containers().flatMap((each) => each.processIds());
+      t.ok(pids.length >= 2 && pids.includes(container.pid!));
+      container.signal(signal);
+      t.same(await container.ended, { code, output });
+      t.same(pids.filter(findProcess), [], 'its children end with it');
+    }
+  });
+
+  testAt(t, level, 'volumes are mounted, nested, and shared by containers', async (t) => {
+    const pod = await (await openRuntime(t, level)).openPod();
+    await pod.writeVolume('config', files({ 'a.yaml': 'A', 'deep/b': 'B' }));
+    await pod.writeVolume('certs', files({ 'tls.crt': 'C' }));
+    await pod.writeVolume('scratch');
+    const mounts = [
+      mount('certs', '/tmp/k8s-webhook-server/serving-certs'),
+      mount('certs', '/etc/keelson-test/certs'),
+      mount('config', '/etc/keelson-test'),
+      mount('config', '/controller_manager_config.yaml', 'a.yaml'),
+      mount('scratch', '/tmp'),
+      mount('scratch', '/var/run/keelson-test/out', 'x/y'),
+    ];
+    const script = `cat /controller_manager_config.yaml controller_manager_config.yaml $DEEP \\
+      /etc/keelson-test/certs/tls.crt \${TMPDIR:-/tmp}/k8s-webhook-server/serving-certs/tls.crt
+      echo D >> /var/run/keelson-test/out/d`;
+    const launch = { mounts, env: { DEEP: '/etc/keelson-test/deep/b' } };
+    t.equal(await run(pod, script, launch), 'AABCC');
+    t.equal(await run(pod, script, launch), 'AABCC', 'after a restart');
+    const reader = { mounts: [mount('scratch', '/s')], workingDir: '/s/x' };
+    t.equal(await run(pod, 'cat y/d', reader), 'D\nD');
+  });
+
+  testAt(t, level, 'a watcher sees all files of a volume change at once', async (t) => {
+    const pod = await (await openRuntime(t, level)).openPod();
+    await pod.writeVolume('certs', files({ crt: '1', key: '1', old: '' }));
+    const script = `const at = process.argv[1], read = (f) => fs.readFileSync(at + f, 'utf8');
+      fs.watch(at, (_, name) => name === '..data' && console.log('saw', read('crt') + read('key')));
+      console.log('up');`;
+    const mounts = [mount('certs', '/certs')];
+    const watcher = await start(pod, { image: 'node', args: ['-e', script, '/certs/'], mounts });
+    await watcher.printed(/up/);
+    await pod.writeVolume('certs', files({ crt: '2', key: '2', added: '' }));
+    t.equal(await watcher.printed(/saw .*\n/), 'saw 22\n');
+    t.equal(await run(pod, 'echo $(ls -A /certs)', { mounts }), '..2 ..data added crt key');
+  });
+
+  testAt(t, level, 'no key, subPath or mount leads out of a volume', async (t) => {
+    const outside = temporaryFolder(t);
+    const pod = await (await openRuntime(t, level)).openPod();
+    for (const path of ['../x', 'a/../../x', `${outside}/x`, '..data', '.']) {
+      await t.rejects(pod.writeVolume('bad', files({ [path]: '' })), /relative|cannot have/);
+    }
+    await t.rejects(pod.writeVolume('../bad'), /relative/);
+    await pod.writeVolume('scratch');
+    await pod.writeVolume('other');
+    const scratch = mount('scratch', '/scratch');
+    const links = `ln -s ${outside} /scratch/out; ln -s ${outside}/x /scratch/dangling`;
+    t.equal(await run(pod, links, { mounts: [scratch] }), '');
+    for (const subPath of ['..', 'out', 'out/x', 'dangling', 'dangling/x']) {
+      const mounts = [mount('scratch', '/m', subPath)];
+      await t.rejects(run(pod, ':', { mounts }), /relative|leads out|symbolic link/, subPath);
+    }
+    const nested = [scratch, mount('other', '/scratch/out/x/y')];
+    await t.rejects(run(pod, ':', { mounts: nested }), /symbolic link/);
+    const workingDir = '/scratch/out/x';
+    await t.rejects(run(pod, ':', { mounts: [scratch], workingDir }), /symbolic link/);
+    await pod.close();
+    t.same(readdirSync(outside), []);
+    t.ok(existsSync(outside));
+  });
+
+  testAt(t, level, "the variables are the Pod's, and not the caller's", async (t) => {
+    const env = { ...process.env, AWS_SECRET_ACCESS_KEY: 'leak', KUBECONFIG: '/leak', TZ: 'UTC' };
+    const pod = await (await openRuntime(t, level, { env })).openPod();
+    const output = await run(pod, 'env; touch ~/file && echo writable', { env: { A: 'b c' } });
+    t.notMatch(output, /leak/);
+    for (const line of ['A=b c', 'TZ=UTC', 'HOSTNAME=web', 'writable']) {
+      t.ok(output.split('\n').includes(line), line);
+    }
+    t.notOk(output.split('\n').includes(`HOME=${process.env['HOME']}`));
+    const preloaded = await run(pod, ':', { env: { LD_PRELOAD: 'absent.so', NODE_OPTIONS: '-x' } });
+    t.ok(preloaded.split('absent.so').length <= 2, 'only the command loads the library');
+    await t.rejects(run(pod, ':', { env: { A: 'b\0--bind' } }), /NUL/);
+  });
+
+  testAt(
+    t,
+    level,
+    'a command in the temporary folder runs, also with a volume there',
+    async (t) => {
+      const cwd = temporaryFolder(t);
+      writeFileSync(join(cwd, 'my op'), '#!/bin/sh\n. "$1"; shift; echo "$@"');
+      writeFileSync(join(cwd, 'lib.sh'), 'echo lib');
+      chmodSync(join(cwd, 'my op'), 0o755);
+      const images = { op: "'./my op' lib.sh" };
+      const pod = await (await openRuntime(t, level, { cwd, images })).openPod();
+      await pod.writeVolume('scratch');
+      for (const mounts of [[], [mount('scratch', '/tmp')]]) {
+        const launch = { image: 'op', command: ['/manager', '--a'], args: ['--b'], mounts };
+        t.same(await (await start(pod, launch)).ended, { code: 0, output: 'lib\n--a --b' });
+      }
+    },
+  );
+
+  testAt(t, level, 'connect reaches the Pod, and close ends it', async (t) => {
+    const pod = await (await openRuntime(t, level)).openPod();
+    const server = await start(pod, greeter());
+    const port = Number(await server.printed(/\d+(?=\n)/));
+    const greetings = Array.from({ length: 10 }, async () => text(await pod.connect(port)));
+    t.same(await Promise.all(greetings), Array(10).fill('web'));
+    const foreign = await listen(t, 'another program');
+    await t.rejects(pod.connect(foreign), level === 'shared' ? /in use/ : /ECONNREFUSED/);
+    const late = start(pod, { args: ['-c', 'sleep 60'] });
+    await pod.close();
+    t.same([await server.exited, await (await late).exited], [137, 137]);
+    await t.rejects(run(pod, ':'), /stopped/);
+  });
+}
+
+testAt(t, 'isolated', 'each Pod has its own ports and hostname, and reaches the API', async (t) => {
+  const apiAddress = `127.0.0.1:${await listen(t, 'API')}`;
+  const { openPod } = await openRuntime(t, 'isolated', { apiAddress });
+  const pods = await Promise.all(['a', 'b'].map((name) => openPod(name, { replicaOf: 'web' })));
+  for (const pod of pods) await (await start(pod, greeter(9443))).printed(/port/);
+  const greetings = pods.map(async (pod) => text(await pod.connect(9443)));
+  t.same(await Promise.all(greetings), ['a', 'b']);
+  const script = `const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
+    const print = (...to) => net.connect(...to).on('data', (data) => console.log(String(data)));
+    print(port, host).on('end', () => print(9443, os.hostname()));`;
+  const client = await start(pods[1]!, { name: 'client', image: 'node', args: ['-e', script] });
+  t.same(await client.ended, { code: 0, output: 'API\nb' });
+});
+
+testAt(
+  t,
+  'isolated',
+  "the host is read-only, and the caller's credentials are hidden",
+  async (t) => {
+    const cwd = temporaryFolder(t);
+    const other = temporaryFolder(t);
+    for (const name of ['.netrc', 'config', 'plain']) writeFileSync(join(cwd, name), '');
+    const env = { ...process.env, HOME: cwd, KUBECONFIG: join(cwd, 'config') };
+    const images = { op: 'sh plain' };
+    const { openPod } = await openRuntime(t, 'isolated', { cwd, env, images, hidden: ['later'] });
+    const pod = await openPod();
+    await pod.writeVolume('token', files({ token: 'T' }));
+    writeFileSync(join(cwd, 'later'), '');
+    const launch = { mounts: [mount('token', ACCOUNT)] };
+    t.equal(
+      await run(pod, `ls -A ${cwd}; test -e ${other} || cat ${ACCOUNT}/token`, launch),
+      'plain\nT',
+    );
+    for (const path of [`${cwd}/plain`, `${ACCOUNT}/token`]) {
+      t.match(await run(pod, `echo > ${path}`, launch), /Read-only file system/);
+    }
+    const mounts = [mount('token', join(cwd, 'plain'), 'token')];
+    await t.rejects(start(pod, { image: 'op', mounts }), /would replace the image's command/);
+    const inProc = [mount('token', '/proc/absent')];
+    await t.rejects(run(pod, ':', { mounts: inProc }), /could not be started: bwrap: /);
+  },
+);
+
+testAt(t, 'shared', 'one replica runs, and a port in use is refused', async (t) => {
+  const { openPod } = await openRuntime(t, 'shared');
+  const replicaOf = 'Deployment/web';
+  const [a, b] = [await openPod('a', { replicaOf }), await openPod('b', { replicaOf })];
+  const sleeper = { args: ['-c', 'sleep 60'] };
+  const [first, second] = [start(a, sleeper), start(b, sleeper).catch((error: unknown) => error)];
+  t.type(await second, ReplicaRunningError);
+  t.match(await second, { holder: { name: 'a' } });
+  for (const name of ['job-1', 'job-2']) await start(await openPod(name), sleeper);
+  (await first).signal('SIGKILL');
+  await (
+    await first
+  ).exited;
+  const port = await listen(t, 'another program');
+  await t.rejects(start(b, { ...sleeper, ports: [port] }), /Port \d+ is in use.*bubblewrap/);
+  t.equal(await run(b, 'echo next'), 'next');
+});
+
+testAt(t, 'shared', 'only mount paths are rewritten, and others give a warning', async (t) => {
+  const pod = await (await openRuntime(t, 'shared')).openPod();
+  await pod.writeVolume('v', files({ token: 'T' }));
+  const mounts = ['/data', '/my data (1)', '/unnamed', ACCOUNT].map((path) => mount('v', path));
+  const kept = ['/database', '/data.d', '/x/data', 'http://data/data', '--leader-elect'];
+  const args = ['-c', 'echo "$@"; cat "$F"', 'sh', ...kept, '--in=/data/a,/data'];
+  const env = { F: '/my data (1)/token' };
+  const { ended, warnings } = await start(pod, { args, env, mounts });
+  const { output } = await ended;
+  t.equal(
+    output.replace(/\/[^ ,]+\/root/g, 'ROOT'),
+    `${kept.join(' ')} --in=ROOT/data/a,ROOT/data\nT`,
+  );
+  t.equal(warnings.length, 2);
+  t.match(warnings, [/mount at \/unnamed.*pass that path/, /leader election/]);
+});

@@ -1,0 +1,68 @@
+/** The Pods of one server. Their files are in one temporary folder, which ends with the server. */
+import { mkdirSync, mkdtempSync, realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { PodIdentity, PodRuntime } from '../../workloads';
+import { removeFolder } from '../command/remove-folder';
+import { startWatchdog, type Watchdog } from '../command/watchdog';
+import { Sandbox, type RunningContainer, type SandboxOptions } from './sandbox';
+
+type RuntimeOptions = Pick<SandboxOptions, 'apiAddress' | 'mappingOf' | 'openLevel'> &
+  Pick<PodRuntime, 'level'>;
+
+/** Implements {@link PodRuntime} with local processes. */
+export class ProcessRuntime implements PodRuntime {
+  readonly level: PodRuntime['level'];
+  readonly #options: RuntimeOptions;
+  readonly #sandboxes = new Set<Sandbox>();
+  #files: { readonly folder: string; readonly watchdog: Watchdog } | undefined;
+  #podCount = 0;
+  #isClosed = false;
+
+  constructor(options: RuntimeOptions) {
+    this.level = options.level;
+    this.#options = options;
+  }
+
+  runs(image: string): boolean {
+    return this.#options.mappingOf(image) !== undefined;
+  }
+
+  openPod(identity: PodIdentity): Promise<Sandbox> {
+    return new Promise((resolve) => {
+      if (this.#isClosed) throw new Error('The server has been stopped.');
+      const serverFolder = this.#folder();
+      // Not named by its uid, which recurs after a reset.
+      const folder = join(serverFolder, `pod-${++this.#podCount}`);
+      mkdirSync(folder);
+      const onClosed = (): void => void this.#sandboxes.delete(sandbox);
+      const sandbox = new Sandbox({ ...this.#options, identity, serverFolder, folder, onClosed });
+      this.#sandboxes.add(sandbox);
+      resolve(sandbox);
+    });
+  }
+
+  /** The containers that run now. */
+  containers(): readonly RunningContainer[] {
+    return [...this.#sandboxes].flatMap((each) => [...each.containers]);
+  }
+
+  /** Kills all processes and removes all files. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#sandboxes].map((each) => each.close()));
+    if (this.#files === undefined) return;
+    removeFolder(this.#files.folder);
+    this.#files.watchdog.dismiss();
+    this.#files = undefined;
+  }
+
+  #folder(): string {
+    if (this.#files === undefined) {
+      const folder = mkdtempSync(join(realpathSync(tmpdir()), 'keelson-pods-'));
+      this.#files = { folder, watchdog: startWatchdog() };
+      this.#files.watchdog.assign({ temporaryDirectory: folder });
+    }
+    return this.#files.folder;
+  }
+}

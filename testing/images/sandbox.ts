@@ -1,0 +1,158 @@
+/** The folder and the processes of one Pod, at either level. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import type {
+  ContainerLaunch,
+  ContainerProcess,
+  PodIdentity,
+  PodSandbox,
+  VolumeFile,
+} from '../../workloads';
+import { sendSignal } from '../command/process-tree';
+import { removeFolder } from '../command/remove-folder';
+import { podArguments } from './entry-point';
+import type { PodLevel, PodSetting, Started } from './level';
+import type { Mapping } from './mappings';
+import { Volumes } from './volumes';
+
+/** A container whose process runs. */
+export interface RunningContainer extends ContainerProcess {
+  readonly pod: PodIdentity;
+  readonly name: string;
+  /** Of the image's command; undefined if that exited at once. */
+  readonly pid: number | undefined;
+  /** With its descendants, and at the `isolated` level those of bubblewrap. */
+  processIds(): readonly number[];
+}
+
+/** What a Pod gets from its runtime. */
+export interface SandboxOptions extends Omit<PodSetting, 'processIds' | 'hostname'> {
+  /** Exists and is empty. */
+  readonly folder: string;
+  readonly mappingOf: (image: string) => Mapping | undefined;
+  readonly openLevel: (pod: PodSetting) => PodLevel;
+  readonly onClosed: () => void;
+}
+
+const HOSTNAME_LENGTH_MAX = 63;
+
+/** Implements {@link PodSandbox}. */
+export class Sandbox implements PodSandbox {
+  readonly containers = new Set<RunningContainer>();
+  readonly #options: SandboxOptions;
+  readonly #hostname: string;
+  readonly #level: PodLevel;
+  readonly #volumes: Volumes;
+  readonly #starting = new Set<Promise<unknown>>();
+  #startCount = 0;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: SandboxOptions) {
+    const { hostname, name } = options.identity;
+    this.#options = options;
+    this.#hostname = (hostname || name).slice(0, HOSTNAME_LENGTH_MAX).replace(/[-.]+$/, '');
+    this.#volumes = new Volumes(join(options.folder, 'volumes'));
+    this.#level = options.openLevel({
+      ...options,
+      hostname: this.#hostname,
+      processIds: () => [...this.containers].flatMap((each) => each.processIds()),
+    });
+  }
+
+  writeVolume(name: string, files?: readonly VolumeFile[]): Promise<void> {
+    return new Promise((resolve) => {
+      this.#checkOpen();
+      resolve(this.#volumes.write(name, files));
+    });
+  }
+
+  async start(launch: ContainerLaunch): Promise<RunningContainer> {
+    this.#checkOpen();
+    const starting = this.#start(launch);
+    this.#starting.add(starting);
+    return starting.finally(() => this.#starting.delete(starting));
+  }
+
+  async connect(port: number): Promise<Duplex> {
+    this.#checkOpen();
+    return this.#level.connect(port);
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #start(launch: ContainerLaunch): Promise<RunningContainer> {
+    const mapping = this.#options.mappingOf(launch.image);
+    if (mapping === undefined) throw new Error(`Image ${launch.image} has no command.`);
+    const args = podArguments(mapping, launch);
+    const env = { HOSTNAME: this.#hostname, ...launch.env };
+    checkTexts({ ...launch, args, env });
+    const mounts = launch.mounts
+      .map((mount) => this.#volumes.resolve(mount))
+      .sort((a, b) => a.target.length - b.target.length);
+    const folder = join(this.#options.folder, String(++this.#startCount));
+    mkdirSync(folder);
+    try {
+      const started = await this.#level.start({ ...launch, args, env, mapping, mounts, folder });
+      return this.#track(launch.name, started, folder);
+    } catch (error) {
+      removeFolder(folder);
+      throw error;
+    }
+  }
+
+  #track(name: string, started: Started, folder: string): RunningContainer {
+    const { command, pid, warnings, release } = started;
+    let hasExited = false;
+    const container: RunningContainer = {
+      pod: this.#options.identity,
+      name,
+      pid,
+      warnings,
+      processIds: () => command.processIds(),
+      signal: (signal) => {
+        if (hasExited) return;
+        if (pid !== undefined) sendSignal(pid, signal);
+      },
+      // A container ends with its first process.
+      exited: command.exited.then(async ({ code }) => {
+        hasExited = true;
+        await command.kill();
+        removeFolder(folder);
+        release?.();
+        this.containers.delete(container);
+        return code;
+      }),
+    };
+    this.containers.add(container);
+    return container;
+  }
+
+  async #close(): Promise<void> {
+    await Promise.allSettled(this.#starting);
+    for (const container of this.containers) container.signal('SIGKILL');
+    await Promise.all([...this.containers].map((each) => each.exited));
+    await this.#level.close();
+    removeFolder(this.#options.folder);
+    this.#options.onClosed();
+  }
+
+  #checkOpen(): void {
+    if (this.#closing !== undefined) throw new Error('The Pod has been stopped.');
+  }
+}
+
+/** NUL also separates the options of bubblewrap, so a value with one could add options. */
+function checkTexts({ args, env, workingDir = '', mounts }: ContainerLaunch): void {
+  for (const [name, value] of Object.entries(env)) {
+    if (!/^[^=\0]+$/.test(name) || value.includes('\0')) {
+      throw new Error(`The variable ${JSON.stringify(name)} has an invalid name or a NUL byte.`);
+    }
+  }
+  const texts = [...args, workingDir, ...mounts.map((each) => each.mountPath)];
+  if (texts.some((text) => text.includes('\0'))) {
+    throw new Error('An argument or a path of the container has a NUL byte.');
+  }
+}

@@ -1,0 +1,129 @@
+/** The `shared` level: a container is an ordinary process, with this machine's paths and ports. */
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { ReplicaRunningError } from '../../../workloads';
+import { startCommand } from '../../command/start-command';
+import { environmentOf, type Caller } from '../environment';
+import type { Container, PodLevel, PodSetting, Started } from '../level';
+import { createBelow } from '../paths';
+import { MountPaths } from './mount-paths';
+import { checkPortIsFree, connectToOwn, inUse } from './ports';
+
+const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
+
+/** With these, clients would look for the token at its true path. */
+const IN_CLUSTER = /^KUBERNETES_(SERVICE_|PORT)/;
+
+/** The Pods of one server. */
+export class SharedHost {
+  readonly #caller: Caller;
+  /** The Pod that holds each replicated container and each port, from before its process starts. */
+  readonly #claims = new Map<string | number, PodSetting>();
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  readonly openPod = (pod: PodSetting): PodLevel => ({
+    start: (container) => this.#start(pod, container),
+    connect: (port) => connectToOwn(port, pod.processIds),
+    close: () => Promise.resolve(),
+  });
+
+  async #start(pod: PodSetting, container: Container): Promise<Started> {
+    const { ports, release } = this.#claim(pod, container);
+    try {
+      for (const port of ports) await checkPortIsFree(port);
+      return { ...(await this.#spawn(pod, container)), release };
+    } catch (error) {
+      release();
+      throw error;
+    }
+  }
+
+  /** Returns the ports that no other container of the Pod has claimed. */
+  #claim(pod: PodSetting, container: Container): { ports: number[]; release: () => void } {
+    const { namespace, replicaOf } = pod.identity;
+    const replica = replicaOf === undefined ? [] : [`${namespace}/${replicaOf}/${container.name}`];
+    const keys = [...new Set([...replica, ...container.ports])].filter(
+      (key) => this.#claims.get(key) !== pod,
+    );
+    for (const key of keys) {
+      const holder = this.#claims.get(key)?.identity;
+      if (holder === undefined) continue;
+      if (typeof key === 'number') throw inUse(key);
+      const message = `Without bubblewrap only one replica runs, which is ${holder.name}.`;
+      throw new ReplicaRunningError(message, holder);
+    }
+    for (const key of keys) this.#claims.set(key, pod);
+    return {
+      ports: keys.filter((key) => typeof key === 'number'),
+      release: () => keys.forEach((key) => this.#claims.delete(key)),
+    };
+  }
+
+  async #spawn(pod: PodSetting, container: Container): Promise<Started> {
+    const { folder, mounts, workingDir = '' } = container;
+    const root = createBelow(folder, 'root', 'folder');
+    const paths = new MountPaths(root, mounts);
+    const hasToken = mounts.some(({ target }) => target === SERVICE_ACCOUNT);
+    const kubeconfig = join(folder, 'kubeconfig');
+    writeFileSync(
+      kubeconfig,
+      kubeconfigOf(pod, hasToken ? paths.folder(SERVICE_ACCOUNT) : undefined),
+    );
+    const own = Object.entries(container.env)
+      .filter(([name]) => !IN_CLUSTER.test(name))
+      .map(([name, value]): [string, string] => [name, paths.rewrite(value)]);
+    const env = environmentOf(this.#caller, {
+      HOME: createBelow(folder, 'home', 'folder'),
+      // controller-runtime looks for its webhook certificate below this folder.
+      TMPDIR: paths.folder('/tmp'),
+      KUBECONFIG: kubeconfig,
+      ...Object.fromEntries(own),
+    });
+    const args = container.args.map((each) => paths.rewrite(each));
+    const command = await startCommand([...container.mapping.words, ...args], {
+      env,
+      cwd: paths.folder(resolve('/', workingDir)),
+      temporaryDirectory: pod.serverFolder,
+      onOutput: (output) => container.onOutput(Buffer.from(output)),
+    });
+    return { command, pid: command.pid, warnings: warningsOf(paths, args) };
+  }
+}
+
+/** Without a token there is still a file, or clients would fall back to the caller's cluster. */
+function kubeconfigOf(pod: PodSetting, account: string | undefined): string {
+  const name = 'keelson';
+  const [authority, token] = ['ca.crt', 'token'].map((file) => account && join(account, file));
+  const server = `https://${pod.apiAddress()}`;
+  const context = { cluster: name, user: name, namespace: pod.identity.namespace };
+  return JSON.stringify({
+    apiVersion: 'v1',
+    kind: 'Config',
+    'current-context': name,
+    clusters: [{ name, cluster: { server, 'certificate-authority': authority } }],
+    contexts: [{ name, context }],
+    // The JavaScript client reads the second spelling.
+    users: [{ name, user: { tokenFile: token, 'token-file': token } }],
+  });
+}
+
+function warningsOf(paths: MountPaths, args: readonly string[]): readonly string[] {
+  const warnings = paths
+    .unreached()
+    .map(
+      (path) =>
+        `Without bubblewrap, the process cannot find the mount at ${path}. If it needs the ` +
+        'files, pass that path in an argument or a variable, where keelson rewrites it.',
+    );
+  const isElecting = args.some((each) => /^--?(enable-)?leader-elect(ion)?(=true)?$/.test(each));
+  if (isElecting && !args.some((each) => /^--?leader-elect.*namespace/.test(each))) {
+    warnings.push(
+      `Without bubblewrap, the process cannot read ${SERVICE_ACCOUNT}/namespace. If its leader ` +
+        'election fails, give it the namespace or turn it off.',
+    );
+  }
+  return warnings;
+}

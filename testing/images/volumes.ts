@@ -1,0 +1,115 @@
+/**
+ * The volumes of one Pod. Those with files have the kubelet's layout, on which programs that watch
+ * a mount rely: one rename of `..data` changes all files.
+ *
+ *     ..1/tls.crt     the current files
+ *     ..data          -> ..1
+ *     tls.crt         -> ..data/tls.crt
+ *
+ * All calls are synchronous, so that a start or a removal never sees half of an update.
+ */
+import { chmodSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { ContainerMount, VolumeFile } from '../../workloads';
+import { createBelow, isWithin, namesOf, realPathOf, statOf } from './paths';
+
+/** A mount, with the file or folder behind it. */
+export interface Mount {
+  /** Absolute and normalized. */
+  readonly target: string;
+  /** In the Pod's folder. It may lead through `..data`. */
+  readonly source: string;
+  readonly isFile: boolean;
+  readonly isReadOnly: boolean;
+}
+
+interface Volume {
+  readonly version: number;
+  /** Undefined for an `emptyDir`. */
+  readonly files: readonly VolumeFile[] | undefined;
+}
+
+const DATA = '..data';
+
+/** Writes volumes below a folder, whose path has no symbolic link. */
+export class Volumes {
+  readonly #folder: string;
+  readonly #volumes = new Map<string, Volume>();
+
+  constructor(folder: string) {
+    this.#folder = folder;
+    mkdirSync(folder);
+  }
+
+  /** Creates a volume or replaces its files. Throws for a path that would leave it. */
+  write(name: string, files: readonly VolumeFile[] | undefined): void {
+    const previous = this.#volumes.get(name);
+    if (previous !== undefined && isDeepStrictEqual(previous.files, files)) return;
+    const names = topNamesOf(files);
+    const folder = createBelow(this.#folder, name, 'folder');
+    const version = (previous?.version ?? 0) + 1;
+    if (files !== undefined) {
+      publish(folder, `..${version}`, files);
+      const oldNames = topNamesOf(previous?.files);
+      for (const each of oldNames) if (!names.has(each)) remove(join(folder, each));
+      for (const each of names) if (!oldNames.has(each)) link(join(DATA, each), join(folder, each));
+      remove(join(folder, `..${version - 1}`));
+    }
+    this.#volumes.set(name, { version, files });
+  }
+
+  /** Creates a missing `subPath` as a folder, as the kubelet does. Throws if it leads outside. */
+  resolve({ volume, mountPath, subPath = '', isReadOnly }: ContainerMount): Mount {
+    const written = this.#volumes.get(volume);
+    if (written === undefined) throw new Error(`The volume ${volume} does not exist.`);
+    const target = resolve('/', mountPath);
+    if (target === '/') throw new Error(`The volume ${volume} cannot be mounted at /.`);
+    const folder = join(this.#folder, volume);
+    const source = join(folder, ...namesOf(subPath));
+    if (!isWithin(realPathOf(source), folder)) {
+      throw new Error(`The subPath ${subPath} leads out of the volume ${volume}.`);
+    }
+    const stats = statOf(source);
+    if (stats === undefined) createBelow(folder, subPath, 'folder');
+    return {
+      target,
+      source,
+      isFile: stats?.isDirectory() === false,
+      isReadOnly: isReadOnly || written.files !== undefined,
+    };
+  }
+}
+
+function topNamesOf(files: readonly VolumeFile[] = []): ReadonlySet<string> {
+  const names = files.map(({ path }) => {
+    const [name = '..'] = namesOf(path);
+    if (name.startsWith('..')) throw new Error(`A volume cannot have the file "${path}".`);
+    return name;
+  });
+  return new Set(names);
+}
+
+function publish(folder: string, version: string, files: readonly VolumeFile[]): void {
+  remove(join(folder, version));
+  mkdirSync(join(folder, version));
+  // Of two sources of a projected volume with the same path, the last applies.
+  for (const { path, content, mode } of new Map(files.map((each) => [each.path, each])).values()) {
+    const file = join(folder, version, path);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, content);
+    // The caller owns the file, so a mode that counts on `fsGroup` would make it unreadable.
+    chmodSync(file, (mode & 0o777) | 0o400);
+  }
+  link(version, join(folder, `${DATA}_tmp`));
+  renameSync(join(folder, `${DATA}_tmp`), join(folder, DATA));
+}
+
+function link(target: string, path: string): void {
+  remove(path);
+  symlinkSync(target, path);
+}
+
+function remove(path: string): void {
+  rmSync(path, { recursive: true, force: true });
+}
