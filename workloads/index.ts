@@ -54,6 +54,8 @@ const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>>
   'storage-class': () => storage().storageClassController,
   'volume-binder': () => storage().volumeBinderController,
   'volume-provisioner': () => storage().volumeProvisionerController,
+  'attach-detach': () => storage().attachDetachController,
+  'volume-attacher': () => storage().volumeAttacherController,
   'ephemeral-volume': () => storage().ephemeralVolumeController,
 
   // Nodes and Pods.

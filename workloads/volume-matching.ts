@@ -5,6 +5,8 @@ import {
   type PersistentVolumeClaim,
 } from '../apiserver/controllers';
 import { parseQuantity } from '../apiserver/machinery/quantity';
+import { referenceTo } from './references';
+import { annotated, BOUND_BY_CONTROLLER } from './volume-annotations';
 
 /** The class of a claim or volume; undefined if it names none, not even the empty one. */
 export function classNameOf(object: PersistentVolume | PersistentVolumeClaim): string | undefined {
@@ -22,6 +24,22 @@ export function isReservedFor(volume: PersistentVolume, claim: PersistentVolumeC
   const { namespace, name, uid = claim.metadata.uid } = volume.spec.claimRef ?? {};
   const { metadata } = claim;
   return namespace === metadata.namespace && name === metadata.name && uid === metadata.uid;
+}
+
+/** The volume with a `claimRef` to the claim, uid included; undefined if it has that already. */
+export function reservedFor(
+  volume: PersistentVolume,
+  claim: PersistentVolumeClaim,
+): PersistentVolume | undefined {
+  const { claimRef } = volume.spec;
+  if (claimRef?.uid === claim.metadata.uid) return undefined;
+  const marked = annotated(volume, claimRef === undefined ? { [BOUND_BY_CONTROLLER]: 'yes' } : {});
+  return { ...marked, spec: { ...volume.spec, claimRef: referenceTo(claim) } };
+}
+
+/** Whether the access modes let several Nodes use a volume at once. */
+export function servesManyNodes({ spec }: PersistentVolume | PersistentVolumeClaim): boolean {
+  return (spec.accessModes ?? []).some((mode) => mode.endsWith('Many'));
 }
 
 /** Why a volume cannot hold a claim, whatever their classes are; undefined if it can. */

@@ -14,10 +14,10 @@ import {
   controllerOf,
   keyIn,
   keyOf,
-  kindOf,
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,
   PERSISTENT_VOLUMES as VOLUMES,
   PODS,
+  VOLUME_ATTRIBUTES_CLASSES as CLASSES,
   watchChanges,
   type Client,
   type Controller,
@@ -29,7 +29,6 @@ import {
   type Watch,
 } from './framework';
 
-const CLASSES = kindOf('storage.k8s.io/v1', 'VolumeAttributesClass', 'volumeattributesclasses');
 const PROTECTED: readonly Kind[] = [CLAIMS, VOLUMES, CLASSES];
 
 /** The `storage-protection` controller. A key is a kind, a space and the object's key. */

@@ -8,7 +8,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createTwoFilesPatch } from 'diff';
 import t, { type Test } from 'tap';
-import { NAMESPACES } from '../../apiserver/controllers';
+import { NAMESPACES, NODES } from '../../apiserver/controllers';
 import { inParallel } from '../../base/async/in-parallel';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
@@ -38,10 +38,10 @@ const QUIET_TIMEOUT_MS = 15_000;
 const UNTIL_MS_MAX = 90_000;
 
 /** What neither real program does. Garbage collection and quotas are keelson's on both sides. */
-const SHARED_PARTS = ['nodes', 'kubelet', 'storage-class', 'volume-provisioner'];
+const SHARED_PARTS = ['nodes', 'kubelet', 'storage-class', 'volume-provisioner', 'volume-attacher'];
 const REAL_CONTROLLERS = [
   ...['deployment', 'replicaset', 'statefulset', 'daemonset', 'job', 'ttl-after-finished'],
-  ...['endpoint', 'endpointslice', 'persistentvolume-binder'],
+  ...['endpoint', 'endpointslice', 'persistentvolume-binder', 'attachdetach'],
   ...(isLongRun ? ['cronjob', 'replicationcontroller'] : []),
 ];
 
@@ -69,6 +69,10 @@ async function startSide(t: Test, workloads: true | string[]): Promise<[Recorded
 
 async function startSides(t: Test): Promise<Sides> {
   const [real, { kubeconfigPath }] = await startSide(t, SHARED_PARTS);
+  for (const node of await real.client.list(NODES)) {
+    const annotations = { 'volumes.kubernetes.io/controller-managed-attach-detach': 'true' };
+    await real.client.patch(NODES, node, { metadata: { annotations } });
+  }
   runRealControllers(t, kubeconfigPath, REAL_CONTROLLERS);
   const [ours, { clock }] = await startSide(t, true);
   return { ours, real, idle: () => clock.advance(0) };

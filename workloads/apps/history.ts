@@ -71,7 +71,10 @@ function newRevision(
   };
 }
 
-/** Makes the owner's template its highest revision: a new one or, in a rollback, an old one. */
+/**
+ * Makes the owner's template its highest revision: a new one or, in a rollback, an old one. For an
+ * owner that is being deleted, a missing one is not stored: the garbage collector would delete it.
+ */
 export async function recordTemplate(
   {
     client,
@@ -95,6 +98,9 @@ export async function recordTemplate(
     const holder = revisions.get(keyIn(draft.metadata.namespace, draft.metadata.name ?? ''));
     // A holder with the same template was left by a deleted owner of the same name.
     if (holder !== undefined && !hasTemplate(holder, owner)) continue;
+    if (owner.metadata.deletionTimestamp !== undefined) {
+      return { latest: draft as ControllerRevision, old, collisionCount };
+    }
     const latest = holder ?? (await client.create(CONTROLLER_REVISIONS, draft));
     return { latest, old, collisionCount };
   }

@@ -311,6 +311,33 @@ t.test('a Pod waits for its deleted claim to disappear', async (t) => {
   t.same([await apps.members(), await apps.claims()], ['0:v1', ['data-web-0']]);
 });
 
+for (const podManagementPolicy of ['OrderedReady', 'Parallel']) {
+  t.test(`an adopted Pod that lacks a claim stops the set, ${podManagementPolicy}`, async (t) => {
+    const apps = await stateful(t, { podManagementPolicy, replicas: 2 });
+    await apps.startPods();
+    const { spec } = await apps.get(STATEFUL_SETS);
+    await apps.remove(STATEFUL_SETS, 'web', { propagationPolicy: 'Orphan' });
+    await apps.create(STATEFUL_SETS, {
+      spec: { ...spec, volumeClaimTemplates, template: templateOf('v2') },
+    });
+    t.same([await apps.members(), await apps.claims()], ['0:v1 1:v1', ['data-web-0']]);
+    t.match((await apps.messages(STATEFUL_SETS)).at(-1), /^FailedUpdate: .* may not change fields/);
+    await apps.remove(PODS, 'web-1');
+    t.equal(await apps.members(), '0:v1', 'later ordinals are not reached');
+    await apps.remove(PODS, 'web-0');
+    await apps.startPods();
+    t.equal(await apps.members(), '0:v2 1:v2');
+  });
+}
+
+t.test('a StatefulSet that is being deleted reports its Pods, and creates none', async (t) => {
+  const apps = await stateful(t, { podManagementPolicy: 'Parallel' });
+  await apps.patch(PODS, { metadata: { finalizers: ['example.com/hold'] } }, 'web-1');
+  await apps.remove(STATEFUL_SETS, 'web', { propagationPolicy: 'Foreground' });
+  t.equal((await apps.get(STATEFUL_SETS)).status.replicas, 1);
+  t.same([await apps.members(), await apps.list(CONTROLLER_REVISIONS)], ['1:v1', []]);
+});
+
 t.test('a StatefulSet of two billion replicas fails at once', async (t) => {
   const apps = await stateful(t, { replicas: 2e9, podManagementPolicy: 'Parallel' });
   t.match(await apps.messages(STATEFUL_SETS), [/^FailedCreate: .* at most 20000 Pods/]);

@@ -31,6 +31,7 @@ import { ReferencedObjects } from './referenced-objects';
 import type { Referenced } from './references';
 import { RULES_KEY, RuleSource } from './rule-source';
 import { sandboxNeeds, type SandboxNeeds } from './sandbox-needs';
+import { volumeAccess, type VolumeAccess } from './volume-access';
 
 export function kubeletController(context: SimulationContext): Controller {
   const kubelet = new Kubelet(context);
@@ -50,6 +51,7 @@ class Kubelet {
   readonly #nodes: Lister<Node>;
   readonly #rules: RuleSource;
   readonly #references: ReferencedObjects;
+  readonly #volumes: VolumeAccess;
   readonly #ips: PodIps;
   readonly #allocations: Allocations;
   readonly #needs: SandboxNeeds;
@@ -61,6 +63,7 @@ class Kubelet {
     this.#nodes = context.lister(NODES);
     this.#rules = new RuleSource(context);
     this.#references = new ReferencedObjects(context);
+    this.#volumes = volumeAccess(context);
     this.#ips = new PodIps(this.#pods);
     this.#allocations = new Allocations(context);
     this.#needs = sandboxNeeds(context);
@@ -68,6 +71,7 @@ class Kubelet {
       ...this.#allocations.watches,
       ...this.#needs.watches,
       ...this.#references.watches,
+      ...this.#volumes.watches,
       watch(CONFIG_MAPS, (each) => (keyOf(each) === RULES_KEY ? this.#pods.all().map(keyOf) : [])),
       watchChanges(NODES, (previous, current) =>
         current !== undefined && isWorking(current) && !isWorking(previous)
@@ -116,7 +120,7 @@ class Kubelet {
       nowMs: this.#context.clock.wallMs(),
       hostIp: nodeIp(pod.spec.nodeName ?? ''),
       allocateIp: () => this.#ips.reserve(pod),
-      unmetNeed: () => this.#needs.unmetNeedOf(pod),
+      unmetNeed: () => this.#volumes.problemOf(pod) ?? this.#needs.unmetNeedOf(pod),
     };
     return this.#allocations.step(pod, (allocated) => ignoringMissing(stepPod, allocated, around));
   }

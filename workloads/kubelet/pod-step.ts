@@ -23,6 +23,7 @@ import {
   type PodEvent,
   type SimulatedContainer,
 } from './simulated-container';
+import type { AccessProblem } from './volume-access';
 
 /** What {@link stepPod} depends on besides the Pod. */
 export interface PodSurroundings extends Surroundings {
@@ -31,7 +32,7 @@ export interface PodSurroundings extends Surroundings {
   /** Called if the Pod needs an address. Undefined if none is free. */
   readonly allocateIp: () => string | undefined;
   /** What the Node lacks to start the Pod. */
-  readonly unmetNeed: () => Refusal | undefined;
+  readonly unmetNeed: () => Refusal | AccessProblem | undefined;
 }
 
 /** The result of {@link stepPod}. */
@@ -79,11 +80,14 @@ function live(
   const sandbox = conditionOf(pod, SANDBOX);
   const hostAddresses = { podIP: around.hostIp, podIPs: [{ ip: around.hostIp }] };
   // Unlike a kubelet, this puts the cause into the condition, and so records its Event only once.
-  const blocked = (reason: string, message: string): ContainerProgress => ({
+  const blocked = (reason: string | undefined, message: string): ContainerProgress => ({
     steps: containers,
     status: { phase: 'Pending', ...(pod.spec.hostNetwork === true && hostAddresses) },
     sandbox: { status: 'False', message },
-    events: sandbox?.message === message ? [] : [{ type: 'warning', reason, message }],
+    events:
+      reason === undefined || sandbox?.message === message
+        ? []
+        : [{ type: 'warning', reason, message }],
   });
   const problem = sandbox?.status === 'True' ? undefined : volumeProblem(pod, around.objects);
   if (problem !== undefined) return blocked('FailedMount', problem);

@@ -217,18 +217,28 @@ void t.test('claims', (t) => {
   t.end();
 });
 
-void t.test('a Pod stays with the Node on which its local volumes are being bound', (t) => {
-  const annotations = { 'volume.kubernetes.io/selected-node': 'b' };
-  const { place } = cluster(undefined, {
-    claim: () => ({ metadata: { name: 'data', annotations }, spec: {}, status: {} }),
-    volumes: () => [{ metadata: { name: 'disk' }, spec: {}, status: { phase: 'Available' } }],
-    storageClass: () => ({
-      provisioner: 'kubernetes.io/no-provisioner',
-      volumeBindingMode: 'WaitForFirstConsumer',
-    }),
-  });
-  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
-  t.same(place(1, { volumes }), ['b']);
+void t.test("a claim's selected Node, reserved volume, named volume and zone labels", (t) => {
+  const placeWith = (metadata: object, spec: object, disk: object = {}, status = {}) => {
+    const volume = { metadata: { name: 'disk' }, spec: {}, status: {}, ...disk };
+    const { place } = cluster(undefined, {
+      claim: () => ({ metadata: { name: 'data', ...metadata }, spec, status }),
+      volume: () => volume,
+      volumes: () => [volume],
+      storageClass: () => ({ provisioner: 'a.io/b', volumeBindingMode: 'WaitForFirstConsumer' }),
+    });
+    return place(1, { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] });
+  };
+  t.same(placeWith({ annotations: { 'volume.kubernetes.io/selected-node': 'b' } }, {}), ['b']);
+  const matchExpressions = [{ key: HOST, operator: 'In', values: ['c'] }];
+  const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions }] } };
+  t.same(placeWith({}, {}, { spec: { nodeAffinity, claimRef: { name: 'data' } } }), ['c']);
+  t.same(placeWith({}, { volumeName: 'gone' }), [
+    'pod has unbound immediate PersistentVolumeClaims.',
+  ]);
+  const inZones = (zones: string) =>
+    placeWith({}, {}, { metadata: { labels: { [ZONE]: zones } } }, { phase: 'Bound' });
+  t.same(inZones('north__west'), ['c']);
+  t.same(inZones('north'), ['3 node(s) had no available volume zone.']);
   t.end();
 });
 

@@ -3,7 +3,7 @@
  * kube-scheduler's order so that the reasons match, and then each cost breaks the ties of the one
  * before. kube-scheduler instead adds weighted scores and picks among equals at random.
  */
-import type { Node, PersistentVolumeClaim, Pod } from '../../apiserver/controllers';
+import type { Node, Pod } from '../../apiserver/controllers';
 import { isSimulated, ZONE_LABEL } from '../simulated-node';
 import {
   domainCounts,
@@ -18,7 +18,7 @@ import { podAffinityCost, podAffinityFilter } from './pod-affinity';
 import { addCount } from './pod-counts';
 import { untoleratedTaint } from './taints';
 import { spreadCost, spreadFilter } from './topology-spread';
-import { planVolumes } from './volumes';
+import { planVolumes, type Reservation } from './volumes';
 
 /** The result of {@link chooseNode}. */
 export type Decision =
@@ -26,8 +26,8 @@ export type Decision =
   | {
       readonly kind: 'chosen';
       readonly node: string;
-      /** The Pod is bound after these claims are. */
-      readonly delayedClaims: readonly PersistentVolumeClaim[];
+      /** Set if the Pod must wait until its claims are bound. */
+      readonly reservation: Reservation | undefined;
     };
 
 const NOT_NAMED = ["node(s) didn't satisfy plugin(s) [NodeAffinity]"];
@@ -56,12 +56,12 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   ];
   const rejections = nodes.map((node) => firstRejection(filters, node));
   const fitting = nodes.filter((_, i) => rejections[i] === undefined);
-  const [best] = [volumes.cost, ...costsOf(pod, view)].reduce(cheapest, fitting);
+  const [best] = costsOf(pod, view).reduce(cheapest, fitting);
   if (best === undefined)
     return unschedulable(
       explain(rejections.filter((each) => each !== undefined)) + preemptionNote(pod),
     );
-  return { kind: 'chosen', node: best.metadata.name, delayedClaims: volumes.delayed };
+  return { kind: 'chosen', node: best.metadata.name, reservation: volumes.reserve(best) };
 }
 
 function unschedulable(message: string): Decision {

@@ -1,7 +1,8 @@
 /**
  * The `scheduler` controller. A decision is synchronous and enters {@link Placements} before its
- * binding is sent, so concurrent workers never claim the same capacity. A Pod that does not fit is
- * tried again only after a change that could help; there is no timer.
+ * binding is sent, and its volumes are reserved likewise, so concurrent workers never claim the
+ * same capacity. A Pod that does not fit is tried again only after a change that could help; there
+ * is no timer.
  */
 import {
   conditionOf,
@@ -13,6 +14,7 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PERSISTENT_VOLUMES,
   PODS,
+  settleAll,
   STORAGE_CLASSES,
   watch,
   watchChanges,
@@ -21,6 +23,7 @@ import {
   type EventRecorder,
   type Lister,
   type Node,
+  type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
   type Watch,
@@ -28,11 +31,12 @@ import {
 import { formatTime } from '../../apiserver/machinery/time';
 import type { SimulationContext } from '../context';
 import { withConditions } from '../pod-conditions';
+import { AssumedObjects } from './assumed-objects';
 import { chooseNode } from './choose-node';
 import type { ClusterView } from './cluster-view';
 import { claimsOf } from './demand';
 import { Placements } from './placements';
-import { SELECTED_NODE } from './volumes';
+import type { Reservation } from './volumes';
 
 const SCHEDULER_NAME = 'default-scheduler';
 
@@ -52,6 +56,8 @@ class Scheduler {
   readonly #events: EventRecorder;
   readonly #pods: Lister<Pod>;
   readonly #nodes: Lister<Node>;
+  readonly #claims: AssumedObjects<PersistentVolumeClaim>;
+  readonly #volumes: AssumedObjects<PersistentVolume>;
   readonly #lookups: Omit<ClusterView, 'nodes'>;
   readonly #placements = new Placements();
   /** The Pods that did not fit, or wait for a volume. */
@@ -65,15 +71,15 @@ class Scheduler {
     this.#pods = context.lister(PODS);
     this.#nodes = context.lister(NODES);
     const namespaces = context.lister(NAMESPACES);
-    const claims = context.lister(PERSISTENT_VOLUME_CLAIMS);
-    const volumes = context.lister(PERSISTENT_VOLUMES);
+    this.#claims = new AssumedObjects(context.client, context.lister(PERSISTENT_VOLUME_CLAIMS));
+    this.#volumes = new AssumedObjects(context.client, context.lister(PERSISTENT_VOLUMES));
     const classes = context.lister(STORAGE_CLASSES);
     this.#lookups = {
       placements: this.#placements,
       namespaceLabels: (name) => namespaces.get(name)?.metadata.labels ?? {},
-      claim: (namespace, name) => claims.get(keyIn(namespace, name)),
-      volume: (name) => volumes.get(name),
-      volumes: () => volumes.all(),
+      claim: (namespace, name) => this.#claims.get(keyIn(namespace, name)),
+      volume: (name) => this.#volumes.get(name),
+      volumes: () => this.#volumes.all(),
       storageClass: (name) => classes.get(name),
     };
     const usersOfClaim = this.#pods.index('unscheduled-by-claim', (pod) =>
@@ -113,12 +119,12 @@ class Scheduler {
     }
     // The place is held during provisioning too, or all volumes would land on one Node.
     this.#placements.set(key, pod, decision.node);
-    if (decision.delayedClaims.length === 0) {
+    if (decision.reservation === undefined) {
       await this.#bind(pod, decision.node);
       return;
     }
     this.#waiting.add(key);
-    for (const claim of decision.delayedClaims) await this.#selectNode(claim, decision.node);
+    await this.#reserve(decision.reservation);
   }
 
   #podChanged(previous: Pod | undefined, current: Pod | undefined): readonly string[] {
@@ -169,11 +175,14 @@ class Scheduler {
     this.#context.queue.add(RETRY_ATTRACTED);
   }
 
-  async #selectNode(claim: PersistentVolumeClaim, node: string): Promise<void> {
-    const { annotations, resourceVersion } = claim.metadata;
-    if (annotations?.[SELECTED_NODE] === node) return;
-    const metadata = { resourceVersion, annotations: { [SELECTED_NODE]: node } };
-    await this.#client.patch(PERSISTENT_VOLUME_CLAIMS, claim, { metadata });
+  async #reserve({ volumes, claims }: Reservation): Promise<void> {
+    try {
+      await settleAll([this.#volumes.update(volumes), this.#claims.update(claims)]);
+    } catch (error) {
+      // Other Pods may have been rejected for a volume that is still free.
+      this.#context.queue.add(RETRY_ALL);
+      throw error;
+    }
   }
 
   async #reportUnschedulable(pod: Pod, message: string): Promise<void> {

@@ -1,20 +1,41 @@
-/** How a Pod's claims restrict its scheduling. Pure. */
-import type { Node, PersistentVolumeClaim, Pod, StorageClass } from '../../apiserver/controllers';
-import { classNameOf, findVolume } from '../volume-matching';
-import { domainOf, type ClusterView, type Cost, type Filter } from './cluster-view';
+/** How a Pod's claims restrict its scheduling (k8s: VolumeBinding and VolumeZone). Pure. */
+import type {
+  Node,
+  PersistentVolume,
+  PersistentVolumeClaim,
+  Pod,
+  StorageClass,
+} from '../../apiserver/controllers';
+import { ZONE_LABEL } from '../simulated-node';
+import { annotated, annotation, BIND_COMPLETED, SELECTED_NODE } from '../volume-annotations';
+import { classNameOf, findVolume, isReservedFor, reservedFor, sizeOf } from '../volume-matching';
+import { domainOf, type ClusterView, type Filter, type Rejection } from './cluster-view';
 import { claimsOf, ownershipProblem } from './demand';
 import { matchesNodeSelector } from './node-affinity';
 
-/** Tells the provisioner of a `WaitForFirstConsumer` claim which Node needs the volume. */
-export const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
-
-const IN_USE = [
+const IN_USE =
   'node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already ' +
-    'in-use by another pod',
-];
-const NO_VOLUME = ['node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)'];
-const OTHER_NODE = ["node(s) didn't match PersistentVolume's node affinity"];
-const NOT_PROVISIONABLE = ["node(s) didn't find available persistent volumes to bind"];
+  'in-use by another pod';
+const NO_VOLUME = 'node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)';
+const OTHER_NODE = "node(s) didn't match PersistentVolume's node affinity";
+const OTHER_ZONE = 'node(s) had no available volume zone';
+const NOT_PROVISIONABLE = "node(s) didn't find available persistent volumes to bind";
+
+/** A volume's topology labels, each with the Node label that has replaced it. */
+const TOPOLOGY_LABELS = Object.entries({
+  [ZONE_LABEL]: ZONE_LABEL,
+  'topology.kubernetes.io/region': 'topology.kubernetes.io/region',
+  'failure-domain.beta.kubernetes.io/zone': ZONE_LABEL,
+  'failure-domain.beta.kubernetes.io/region': 'topology.kubernetes.io/region',
+});
+
+/** The writes that give a Pod's unbound claims their volumes on one Node. */
+export interface Reservation {
+  /** Existing volumes, each with the `claimRef` that it gets. */
+  readonly volumes: readonly PersistentVolume[];
+  /** Claims to provision, each with the annotation that names the Node. */
+  readonly claims: readonly PersistentVolumeClaim[];
+}
 
 /** The result of {@link planVolumes}. */
 export type VolumePlan =
@@ -22,96 +43,118 @@ export type VolumePlan =
   | {
       readonly kind: 'possible';
       readonly filter: Filter;
-      /** Prefers a Node that is already selected, where a volume may be half bound. */
-      readonly cost: Cost;
-      /** Claims that are bound only after a Node is selected. */
-      readonly delayed: readonly PersistentVolumeClaim[];
+      /** For a Node that passes the filter. Undefined if all claims are bound. */
+      readonly reserve: (node: Node) => Reservation | undefined;
     };
 
 /** Checks the claims before any Node is examined. */
 export function planVolumes(pod: Pod, view: ClusterView): VolumePlan {
-  const blocked = (reason: string): VolumePlan => ({ kind: 'blocked', reason });
-  const claims: PersistentVolumeClaim[] = [];
+  const claims = usableClaims(pod, view);
+  if (typeof claims === 'string') return { kind: 'blocked', reason: claims };
+  const unbound = claims.filter((claim) => !hasVolume(claim));
+  if (!unbound.every((claim) => isDelayed(claim, view))) {
+    return { kind: 'blocked', reason: 'pod has unbound immediate PersistentVolumeClaims' };
+  }
+  const isTaken = claims.some(
+    ({ metadata: { namespace = '', name }, spec }) =>
+      spec.accessModes?.includes('ReadWriteOncePod') === true &&
+      view.placements.isClaimUsed(namespace, name),
+  );
+  const bound = claims.filter(hasVolume).map(({ spec }) => view.volume(spec.volumeName ?? ''));
+  const reserve = reserver(unbound, view);
+  const filter: Filter = (node) =>
+    isTaken ? [IN_USE] : rejection(node, bound, reserve(node) !== undefined);
+  const isSettled = claims.every(({ status }) => status.phase === 'Bound');
+  return { kind: 'possible', filter, reserve: isSettled ? () => undefined : reserve };
+}
+
+/** The Pod's claims, each once, or why one of them cannot be used. */
+function usableClaims(pod: Pod, view: ClusterView): readonly PersistentVolumeClaim[] | string {
+  const claims = new Map<string, PersistentVolumeClaim>();
   for (const { name, isEphemeral } of claimsOf(pod)) {
     const claim = view.claim(pod.metadata.namespace ?? '', name);
     const subject = `persistentvolumeclaim "${name}"`;
     if (claim === undefined) {
       const waiting = `waiting for ephemeral volume controller to create the ${subject}`;
-      return blocked(isEphemeral ? waiting : `${subject} not found`);
+      return isEphemeral ? waiting : `${subject} not found`;
     }
     if (claim.status.phase === 'Lost') {
-      return blocked(
-        `${subject} bound to non-existent persistentvolume "${claim.spec.volumeName}"`,
-      );
+      return `${subject} bound to non-existent persistentvolume "${claim.spec.volumeName}"`;
     }
-    if (claim.metadata.deletionTimestamp !== undefined)
-      return blocked(`${subject} is being deleted`);
+    if (claim.metadata.deletionTimestamp !== undefined) return `${subject} is being deleted`;
     const problem = ownershipProblem(pod, { isEphemeral }, claim);
-    if (problem !== undefined) return blocked(problem);
-    claims.push(claim);
+    if (problem !== undefined) return problem;
+    claims.set(name, claim);
   }
-  const delayed = claims.filter(({ status }) => status.phase !== 'Bound');
-  if (delayed.some((claim) => classOf(claim, view)?.volumeBindingMode !== 'WaitForFirstConsumer')) {
-    return blocked('pod has unbound immediate PersistentVolumeClaims');
-  }
-  const filters = [
-    ...claims.map((claim) => claimFilter(claim, view)),
-    existingVolumesFilter(
-      delayed.filter((claim) => needsExistingVolume(claim, view)),
-      view,
-    ),
+  return [...claims.values()];
+}
+
+function hasVolume(claim: PersistentVolumeClaim): boolean {
+  return claim.status.phase === 'Bound' || annotation(claim, BIND_COMPLETED) !== undefined;
+}
+
+/** A claim that names its volume does not wait for a Node, whatever its class says. */
+function isDelayed(claim: PersistentVolumeClaim, view: ClusterView): boolean {
+  const mode = classOf(claim, view)?.volumeBindingMode;
+  return mode === 'WaitForFirstConsumer' && claim.spec.volumeName === undefined;
+}
+
+function rejection(
+  node: Node,
+  bound: readonly (PersistentVolume | undefined)[],
+  canBind: boolean,
+): Rejection | undefined {
+  const unusable = bound.findIndex((volume) => volume === undefined || !isOn(node, volume));
+  const reasons = [
+    ...(unusable < 0 ? [] : [bound[unusable] === undefined ? NO_VOLUME : OTHER_NODE]),
+    ...(canBind ? [] : [NOT_PROVISIONABLE]),
   ];
-  const filter: Filter = (node) => filters.map((each) => each(node)).find(Boolean);
-  const selected = delayed.map(({ metadata }) => metadata.annotations?.[SELECTED_NODE]);
-  const cost: Cost = ({ metadata }) => (selected.includes(metadata.name) ? 0 : 1);
-  return { kind: 'possible', filter, cost, delayed };
+  if (reasons.length > 0) return reasons;
+  return bound.every((volume) => isInZoneOf(node, volume)) ? undefined : [OTHER_ZONE];
 }
 
-function claimFilter(claim: PersistentVolumeClaim, view: ClusterView): Filter {
-  const { namespace = '', name, annotations } = claim.metadata;
-  const isExclusive = claim.spec.accessModes?.includes('ReadWriteOncePod') === true;
-  if (isExclusive && view.placements.isClaimUsed(namespace, name)) return () => IN_USE;
-  if (claim.status.phase === 'Bound') {
-    const volume = view.volume(claim.spec.volumeName ?? '');
-    if (volume === undefined) return () => NO_VOLUME;
-    const required = volume.spec.nodeAffinity?.required;
-    return (node) => (matchesNodeSelector(required, node) ? undefined : OTHER_NODE);
-  }
-  // An earlier selection does not count: another claim may have taken that Node's last volume.
-  if (needsExistingVolume(claim, view)) return () => undefined;
-  const storageClass = classOf(claim, view);
-  const selected = annotations?.[SELECTED_NODE];
-  return (node) => {
-    const isSelectable = selected === undefined || selected === node.metadata.name;
-    return isSelectable && allowsTopology(storageClass, node) ? undefined : NOT_PROVISIONABLE;
-  };
+function isOn(node: Node, { spec }: PersistentVolume): boolean {
+  return matchesNodeSelector(spec.nodeAffinity?.required, node);
 }
 
-function needsExistingVolume(claim: PersistentVolumeClaim, view: ClusterView): boolean {
-  return classOf(claim, view)?.provisioner === 'kubernetes.io/no-provisioner';
+/** A label may list several zones, joined by `__`. A Node without topology is in every zone. */
+function isInZoneOf(node: Node, volume: PersistentVolume | undefined): boolean {
+  if (TOPOLOGY_LABELS.every(([key]) => domainOf(node, key) === undefined)) return true;
+  return TOPOLOGY_LABELS.every(([key, successor]) => {
+    const domains = volume?.metadata.labels?.[key]?.split('__');
+    return domains?.includes(domainOf(node, key) ?? domainOf(node, successor) ?? '') ?? true;
+  });
 }
 
-/** Each claim needs a volume of its own, or the first would tie the Pod to a Node without more. */
-function existingVolumesFilter(
-  claims: readonly PersistentVolumeClaim[],
+/** Each claim needs a volume of its own on the Node: an existing one, or else a new one. */
+function reserver(
+  unbound: readonly PersistentVolumeClaim[],
   view: ClusterView,
-): Filter {
-  if (claims.length === 0) return () => undefined;
-  const suitable = view
-    .volumes()
-    .filter((volume) => claims.some((claim) => findVolume(claim, [volume])));
-  // Two of the Pod's volumes may name one claim.
-  const distinct = new Set(claims);
+): (node: Node) => Reservation | undefined {
+  const size = ({ spec }: PersistentVolumeClaim): bigint => sizeOf(spec.resources?.requests);
+  const wishes = unbound
+    .toSorted((a, b) => Number(size(a) - size(b)))
+    .map((claim) => {
+      const suitable = (annotation(claim, SELECTED_NODE) === undefined ? view.volumes() : [])
+        .filter((volume) => volume.spec.claimRef === undefined || isReservedFor(volume, claim))
+        .filter((volume) => findVolume(claim, [volume]));
+      return { claim, suitable, held: suitable.find((volume) => isReservedFor(volume, claim)) };
+    });
   return (node) => {
-    let left = suitable.filter(({ spec }) =>
-      matchesNodeSelector(spec.nodeAffinity?.required, node),
-    );
-    for (const claim of distinct) {
-      const taken = findVolume(claim, left);
-      if (taken === undefined) return NOT_PROVISIONABLE;
-      left = left.filter((volume) => volume !== taken);
+    const chosen = new Map<PersistentVolume, PersistentVolumeClaim>();
+    const claims: PersistentVolumeClaim[] = [];
+    for (const { claim, suitable, held } of wishes) {
+      const selected = annotation(claim, SELECTED_NODE);
+      if (selected === node.metadata.name) continue;
+      if (selected !== undefined || (held !== undefined && !isOn(node, held))) return undefined;
+      const free = suitable.filter((volume) => !chosen.has(volume) && isOn(node, volume));
+      const volume = findVolume(claim, free);
+      if (volume !== undefined) chosen.set(volume, claim);
+      else if (!canProvision(classOf(claim, view), node)) return undefined;
+      else claims.push(annotated(claim, { [SELECTED_NODE]: node.metadata.name }));
     }
-    return undefined;
+    const volumes = [...chosen].flatMap(([volume, claim]) => reservedFor(volume, claim) ?? []);
+    return { volumes, claims };
   };
 }
 
@@ -119,7 +162,8 @@ function classOf(claim: PersistentVolumeClaim, view: ClusterView): StorageClass 
   return view.storageClass(classNameOf(claim) ?? '');
 }
 
-function allowsTopology(storageClass: StorageClass | undefined, node: Node): boolean {
+function canProvision(storageClass: StorageClass | undefined, node: Node): boolean {
+  if (storageClass?.provisioner === 'kubernetes.io/no-provisioner') return false;
   const terms = storageClass?.allowedTopologies ?? [];
   return (
     terms.length === 0 ||

@@ -3,41 +3,43 @@
  * say. One queue has both: a claim's key contains a slash, and a volume's does not.
  */
 import {
+  conditionOf,
   keyIn,
   keyOf,
-  NODES,
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,
   PERSISTENT_VOLUMES as VOLUMES,
+  PODS,
   STORAGE_CLASSES,
   watch,
   type Controller,
-  type Kind,
   type PersistentVolume,
   type PersistentVolumeClaim,
+  type Pod,
 } from '../../apiserver/controllers';
+import { claimKeysOf, usersOfClaims } from '../claim-users';
 import type { SimulationContext } from '../context';
-import { announce, announceOnce } from '../notices';
-import { annotation, BIND_COMPLETED, SELECTED_NODE } from './annotations';
+import { annotation, BIND_COMPLETED } from '../volume-annotations';
 import { planClaim } from './plan-claim';
 import { planVolume } from './plan-volume';
-import type { Step } from './steps';
-
-type Subject = PersistentVolume | PersistentVolumeClaim;
+import { stepRunner, type Step } from './steps';
 
 export function volumeBinderController(context: SimulationContext): Controller {
   const { client } = context;
   const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];
-  const [classes, nodes] = [context.lister(STORAGE_CLASSES), context.lister(NODES)];
+  const classes = context.lister(STORAGE_CLASSES);
+  const usersOf = usersOfClaims(context.lister(PODS));
   const volumesFor = volumes.index('claim', (volume) => [claimKeyOf(volume)]);
   const claimsNaming = claims.index('volume', ({ spec }) => [spec.volumeName ?? '']);
-  const take = stepRunner(context);
+  const take = stepRunner(context, 'persistentvolume-controller');
 
   const claimStep = (claim: PersistentVolumeClaim): Step =>
     planClaim(claim, {
       volume: volumes.get(claim.spec.volumeName ?? ''),
       candidates: [...volumesFor(keyOf(claim)), ...volumesFor('')],
       classes: classes.all(),
-      selectedNode: nodes.get(annotation(claim, SELECTED_NODE) ?? ''),
+      unscheduled: usersOf(keyOf(claim))
+        .filter(isUnscheduled)
+        .map(({ metadata }) => metadata.name),
     });
   const volumeStep = async (volume: PersistentVolume): Promise<Step> => {
     const [key, uid] = [claimKeyOf(volume), volume.spec.claimRef?.uid];
@@ -57,6 +59,7 @@ export function volumeBinderController(context: SimulationContext): Controller {
     watches: [
       watch(CLAIMS, (claim) => volumesFor(keyOf(claim)).map(keyOf)),
       watch(VOLUMES, affectedBy),
+      watch(PODS, (pod) => (isUnscheduled(pod) ? claimKeysOf(pod) : [])),
       watch(STORAGE_CLASSES, () => claimsNaming('').map(keyOf)),
     ],
     async reconcile(key) {
@@ -73,22 +76,12 @@ export function volumeBinderController(context: SimulationContext): Controller {
   };
 }
 
+/** Kubernetes notices such a Pod at its next resync, so not one that is scheduled at once. */
+function isUnscheduled(pod: Pod): boolean {
+  return conditionOf(pod, 'PodScheduled')?.status === 'False';
+}
+
 /** Empty for a volume without a `claimRef`. */
 function claimKeyOf({ spec: { claimRef } }: PersistentVolume): string {
   return claimRef === undefined ? '' : keyIn(claimRef.namespace, claimRef.name ?? '');
-}
-
-function stepRunner(context: SimulationContext): (subject: Subject, step: Step) => Promise<void> {
-  const { client } = context;
-  const events = context.recorder('persistentvolume-controller');
-  return async (subject, step) => {
-    if (step.kind === 'none') return;
-    if (step.kind === 'wait') return announceOnce(client, events, subject, step.notice);
-    const { object, notice } = step;
-    const kind: Kind<Subject> = object.kind === VOLUMES.kind ? VOLUMES : CLAIMS;
-    const preconditions = { resourceVersion: object.metadata.resourceVersion };
-    if (step.kind === 'delete') await client.delete(kind, object, { preconditions });
-    else await client[step.kind](kind, object);
-    if (notice !== undefined) announce(events, subject, notice);
-  };
 }

@@ -1,12 +1,23 @@
 /** The default StorageClass. */
 import { DEFAULT_STORAGE_CLASS } from '../../apiserver/admission';
-import { STORAGE_CLASSES, type Controller, type StorageClass } from '../../apiserver/controllers';
+import {
+  STORAGE_CLASSES,
+  type Controller,
+  type PersistentVolume,
+  type StorageClass,
+} from '../../apiserver/controllers';
 import type { SimulationContext } from '../context';
+import { annotation, PROVISIONED_BY } from '../volume-annotations';
 
 /** The provisioner whose volumes are simulated. Users may name it in classes of their own. */
 export const PROVISIONER = 'volumes.keelson.dev';
 
 const NAME = 'standard';
+
+/** Whether a volume belongs to {@link PROVISIONER}. */
+export function isOurs(volume: PersistentVolume): boolean {
+  return (annotation(volume, PROVISIONED_BY) ?? volume.spec.csi?.driver) === PROVISIONER;
+}
 
 /** If several classes are marked as the default, the newest wins, then the first by name. */
 export function defaultClassOf(classes: readonly StorageClass[]): StorageClass | undefined {

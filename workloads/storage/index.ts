@@ -1,4 +1,6 @@
 /** The controllers of PersistentVolumes, their claims and the default StorageClass. */
+export { attachDetachController } from './attach-detach';
+export { volumeAttacherController } from './attacher';
 export { volumeBinderController } from './binder';
 export { storageClassController } from './default-class';
 export { ephemeralVolumeController } from './ephemeral-volumes';

@@ -4,15 +4,12 @@
  */
 import {
   sameStatus,
-  type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type StorageClass,
 } from '../../apiserver/controllers';
 import { normal, warning, type Notice } from '../notices';
-import { referenceTo } from '../references';
-import { matchesNodeSelector } from '../scheduler';
-import { classNameOf, findVolume, isReservedFor, unfitness } from '../volume-matching';
+import { classNameOf, findVolume, isReservedFor, reservedFor, unfitness } from '../volume-matching';
 import {
   annotated,
   annotation,
@@ -21,7 +18,7 @@ import {
   SELECTED_NODE,
   WANTED_PROVISIONER,
   WANTED_PROVISIONER_BETA,
-} from './annotations';
+} from '../volume-annotations';
 import { defaultClassOf } from './default-class';
 import { NONE, type Step } from './steps';
 
@@ -32,7 +29,8 @@ export interface ClaimView {
   /** The volumes that name this claim or none. */
   readonly candidates: readonly PersistentVolume[];
   readonly classes: readonly StorageClass[];
-  readonly selectedNode: Node | undefined;
+  /** The names of the Pods that use the claim and have no Node. */
+  readonly unscheduled: readonly string[];
 }
 
 const NO_CLASS = normal(
@@ -57,14 +55,13 @@ function wait(notice: Notice): Step {
 }
 
 function planSearch(claim: PersistentVolumeClaim, view: ClaimView): Step {
-  const { candidates, classes, selectedNode } = view;
+  const { candidates, classes, unscheduled } = view;
   const className = classNameOf(claim);
   const storageClass = classes.find(({ metadata }) => metadata.name === className);
   const isDelayed = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
+  // The scheduler chooses the volume of a delayed claim, together with the Pod's other volumes.
   const isUsable = ({ spec }: PersistentVolume): boolean =>
-    !isDelayed ||
-    spec.claimRef !== undefined ||
-    (selectedNode !== undefined && matchesNodeSelector(spec.nodeAffinity?.required, selectedNode));
+    !isDelayed || spec.claimRef !== undefined;
   const volume = findVolume(claim, candidates.filter(isUsable));
   if (volume !== undefined) return planBinding(claim, volume);
 
@@ -79,8 +76,12 @@ function planSearch(claim: PersistentVolumeClaim, view: ClaimView): Step {
       warning('ProvisioningFailed', `storageclass.storage.k8s.io "${className}" not found`),
     );
   }
-  if (isDelayed && annotation(claim, SELECTED_NODE) === undefined) return wait(NO_CONSUMER);
-  return planProvisioning(claim, storageClass);
+  if (!isDelayed || annotation(claim, SELECTED_NODE) !== undefined) {
+    return planProvisioning(claim, storageClass);
+  }
+  if (unscheduled.length === 0) return wait(NO_CONSUMER);
+  const pods = `${unscheduled.length === 1 ? 'pod' : 'pods'} ${unscheduled.join()}`;
+  return wait(normal('WaitForPodScheduled', `waiting for ${pods} to be scheduled`));
 }
 
 function planProvisioning(claim: PersistentVolumeClaim, { provisioner }: StorageClass): Step {
@@ -132,11 +133,8 @@ function planBound(claim: PersistentVolumeClaim, volume: PersistentVolume | unde
 
 function planBinding(claim: PersistentVolumeClaim, volume: PersistentVolume): Step {
   const byController = { [BOUND_BY_CONTROLLER]: 'yes' };
-  if (volume.spec.claimRef?.uid !== claim.metadata.uid) {
-    const marked = annotated(volume, volume.spec.claimRef === undefined ? byController : {});
-    const spec = { ...volume.spec, claimRef: referenceTo(claim) };
-    return { kind: 'update', object: { ...marked, spec } };
-  }
+  const reserved = reservedFor(volume, claim);
+  if (reserved !== undefined) return { kind: 'update', object: reserved };
   if (volume.status.phase !== 'Bound') {
     return { kind: 'updateStatus', object: { ...volume, status: { phase: 'Bound' } } };
   }

@@ -5,7 +5,7 @@
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apiserver/controllers';
 import { normal, warning } from '../notices';
-import { annotated, annotation, BOUND_BY_CONTROLLER, PROVISIONED_BY } from './annotations';
+import { annotated, annotation, BOUND_BY_CONTROLLER, PROVISIONED_BY } from '../volume-annotations';
 import { NONE, type Step } from './steps';
 
 /** `claim` is the one with the uid in the volume's `claimRef`, if it still exists. */

@@ -1,82 +1,154 @@
 /**
- * Creates, expands and deletes the volumes of {@link PROVISIONER}, as the sidecars of a CSI driver
+ * Creates, resizes and deletes the volumes of {@link PROVISIONER}, as the sidecars of a CSI driver
  * do. It only responds to what the binder asks for, so it works with kube-controller-manager too.
+ * One queue has claims and volumes: a claim's key contains a slash, and a volume's does not.
  */
 import {
+  conditionOf,
+  isPodTerminal,
+  keyIn,
   keyOf,
+  kindOf,
+  NODES,
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,
   PERSISTENT_VOLUMES as VOLUMES,
+  PODS,
   STORAGE_CLASSES,
+  VOLUME_ATTRIBUTES_CLASSES,
   watch,
   type Controller,
   type Draft,
+  type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type StorageClass,
 } from '../../apiserver/controllers';
+import { formatTime } from '../../apiserver/machinery/time';
+import { claimKeysOf, usersOfClaims } from '../claim-users';
 import type { SimulationContext } from '../context';
-import { announceOnce, warning } from '../notices';
+import { announceOnce } from '../notices';
 import { referenceTo } from '../references';
-import { classNameOf, sizeOf } from '../volume-matching';
-import { annotation, PROVISIONED_BY, WANTED_PROVISIONER } from './annotations';
-import { PROVISIONER } from './default-class';
+import { hasFailed } from '../simulated-node';
+import {
+  annotated,
+  annotation,
+  PROVISIONED_BY,
+  SELECTED_NODE,
+  WANTED_PROVISIONER,
+} from '../volume-annotations';
+import { classNameOf } from '../volume-matching';
+import { isOurs, PROVISIONER } from './default-class';
+import { awaitsResize, planResize } from './plan-resize';
+import { provisioningObstacle, SNAPSHOT_GROUP, sourceOf } from './provisioning-obstacle';
+import { stepRunner } from './steps';
+import { nodeAffinityFor } from './topology';
+
+const SNAPSHOTS = kindOf(`${SNAPSHOT_GROUP}/v1`, 'VolumeSnapshot', 'volumesnapshots');
 
 export function volumeProvisionerController(context: SimulationContext): Controller {
-  const { client } = context;
   const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];
-  const classes = context.lister(STORAGE_CLASSES);
-  const events = context.recorder(PROVISIONER);
-
-  const provision = async (claim: PersistentVolumeClaim): Promise<void> => {
-    const storageClass = classes.get(classNameOf(claim) ?? '');
-    if (storageClass === undefined) return;
-    if (claim.spec.selector !== undefined) {
-      const subject = `failed to provision volume with StorageClass "${storageClass.metadata.name}"`;
-      const notice = warning('ProvisioningFailed', `${subject}: claim Selector is not supported`);
-      return announceOnce(client, events, claim, notice);
-    }
-    const draft = volumeFor(claim, storageClass);
-    if (volumes.get(keyOf(draft)) !== undefined) return;
-    const starting = `External provisioner is provisioning volume for claim "${keyOf(claim)}"`;
-    events.normal(claim, 'Provisioning', starting);
-    await client.create(VOLUMES, draft);
-    events.normal(
-      claim,
-      'ProvisioningSucceeded',
-      `Successfully provisioned volume ${keyOf(draft)}`,
-    );
-  };
-
-  const expand = async (claim: PersistentVolumeClaim): Promise<void> => {
-    const volume = volumes.get(claim.spec.volumeName ?? '');
-    if (volume === undefined || !isOurs(volume)) return;
-    events.normal(claim, 'Resizing', `External resizer is resizing volume ${keyOf(volume)}`);
-    let { capacity } = volume.spec;
-    if (sizeOf(capacity) < sizeOf(claim.spec.resources?.requests)) {
-      capacity = requestedCapacity(claim);
-      await client.update(VOLUMES, { ...volume, spec: { ...volume.spec, capacity } });
-    }
-    await client.updateStatus(CLAIMS, { ...claim, status: { ...claim.status, capacity } });
-    events.normal(claim, 'VolumeResizeSuccessful', 'Resize volume succeeded');
-  };
-
+  const [provision, resize] = [provisioning(context), resizing(context)];
+  const waiting = claims.index('waiting-for-driver', (claim) => {
+    if (wantsVolume(claim)) return ['', sourceKeyOf(claim)];
+    return awaitsResize(claim) ? [''] : [];
+  });
+  const allWaiting = (): string[] => waiting('').map(keyOf);
   return {
     for: CLAIMS,
     watches: [
-      watch(VOLUMES, (volume) => (isDiscarded(volume) ? [keyOf(volume)] : [])),
-      watch(STORAGE_CLASSES, () => claims.all().filter(wantsVolume).map(keyOf)),
+      watch(VOLUMES, (volume) => {
+        const { namespace, name = '' } = volume.spec.claimRef ?? {};
+        return [isDiscarded(volume) ? keyOf(volume) : keyIn(namespace, name)];
+      }),
+      watch(CLAIMS, (claim) => waiting(keyOf(claim)).map(keyOf)),
+      watch(PODS, claimKeysOf),
+      watch(NODES, allWaiting),
+      watch(STORAGE_CLASSES, allWaiting),
+      watch(VOLUME_ATTRIBUTES_CLASSES, allWaiting),
     ],
+    observes: {
+      concerns: ({ group }) => group === SNAPSHOT_GROUP,
+      changed: (_, snapshot) =>
+        waiting(keyOf(snapshot)).forEach((claim) => context.queue.add(keyOf(claim))),
+    },
     async reconcile(key) {
       const [claim, volume] = [claims.get(key), volumes.get(key)];
       if (claim !== undefined && wantsVolume(claim)) await provision(claim);
-      else if (claim !== undefined && wantsMore(claim)) await expand(claim);
+      else if (claim !== undefined && awaitsResize(claim)) await resize(claim);
       else if (volume !== undefined && isDiscarded(volume)) {
         // The reclaim policy may just have been changed, to keep the volume.
         const preconditions = { resourceVersion: volume.metadata.resourceVersion };
-        await client.delete(VOLUMES, volume, { preconditions });
+        await context.client.delete(VOLUMES, volume, { preconditions });
       }
       return undefined;
     },
+  };
+}
+
+function provisioning(context: SimulationContext): (claim: PersistentVolumeClaim) => Promise<void> {
+  const { client } = context;
+  const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];
+  const [classes, nodes] = [context.lister(STORAGE_CLASSES), context.lister(NODES)];
+  const attributesClasses = context.lister(VOLUME_ATTRIBUTES_CLASSES);
+  const events = context.recorder(PROVISIONER);
+  return async (claim) => {
+    const storageClass = classes.get(classNameOf(claim) ?? '');
+    if (storageClass === undefined || volumes.get(volumeNameFor(claim)) !== undefined) return;
+    const selected = annotation(claim, SELECTED_NODE);
+    const node = nodes.get(selected ?? '');
+    if (selected !== undefined && node === undefined) {
+      // The scheduler then selects another Node.
+      await client.update(CLAIMS, annotated(claim, { [SELECTED_NODE]: undefined }));
+      return;
+    }
+    if (node === undefined && storageClass.volumeBindingMode === 'WaitForFirstConsumer') return;
+    const original = claims.get(sourceKeyOf(claim));
+    const isServed = context.resources.ofKind(SNAPSHOTS.apiVersion, SNAPSHOTS.kind) !== undefined;
+    const isRestore = isServed && sourceOf(claim) === 'snapshot';
+    const obstacle = provisioningObstacle(claim, {
+      storageClass,
+      attributesClass: attributesClasses.get(claim.spec.volumeAttributesClassName ?? ''),
+      snapshot: isRestore ? await client.get(SNAPSHOTS, sourceKeyOf(claim)) : undefined,
+      original,
+      originalVolume: volumes.get(original?.spec.volumeName ?? ''),
+    });
+    if (obstacle !== undefined) return announceOnce(client, events, claim, obstacle);
+    const starting = `External provisioner is provisioning volume for claim "${keyOf(claim)}"`;
+    events.normal(claim, 'Provisioning', starting);
+    const volume = await client.create(VOLUMES, volumeFor(claim, storageClass, node));
+    const message = `Successfully provisioned volume ${keyOf(volume)}`;
+    events.normal(claim, 'ProvisioningSucceeded', message);
+  };
+}
+
+function resizing(context: SimulationContext): (claim: PersistentVolumeClaim) => Promise<void> {
+  const [volumes, nodes] = [context.lister(VOLUMES), context.lister(NODES)];
+  const classes = context.lister(STORAGE_CLASSES);
+  const attributesClasses = context.lister(VOLUME_ATTRIBUTES_CLASSES);
+  const usersOf = usersOfClaims(context.lister(PODS));
+  const take = stepRunner(context, PROVISIONER);
+  const mountedOn = (claim: PersistentVolumeClaim): string | undefined =>
+    usersOf(keyOf(claim)).find((pod) => {
+      const node = nodes.get(pod.spec.nodeName ?? '');
+      const hasSandbox = conditionOf(pod, 'PodReadyToStartContainers')?.status === 'True';
+      const hasStarted = pod.status.phase === 'Running' || (hasSandbox && !isPodTerminal(pod));
+      return hasStarted && node !== undefined && !hasFailed(node);
+    })?.spec.nodeName;
+  return async (claim) => {
+    const volume = volumes.get(claim.spec.volumeName ?? '');
+    if (volume === undefined) return;
+    const steps = planResize(claim, {
+      volume,
+      attributesClass: attributesClasses.get(claim.spec.volumeAttributesClassName ?? ''),
+      mountedOn: mountedOn(claim),
+      isOffline: classes.get(classNameOf(claim) ?? '')?.parameters?.['expansion'] === 'offline',
+      now: formatTime(context.clock.wallMs()),
+    });
+    for (const step of steps) {
+      await take(claim, step);
+      // A write outdates the other step, and causes the next reconcile.
+      if ('object' in step) return;
+    }
   };
 }
 
@@ -85,12 +157,8 @@ function wantsVolume(claim: PersistentVolumeClaim): boolean {
   return isUnbound && annotation(claim, WANTED_PROVISIONER) === PROVISIONER;
 }
 
-function wantsMore({ spec, status }: PersistentVolumeClaim): boolean {
-  return status.phase === 'Bound' && sizeOf(spec.resources?.requests) > sizeOf(status.capacity);
-}
-
-function isOurs(volume: PersistentVolume): boolean {
-  return (annotation(volume, PROVISIONED_BY) ?? volume.spec.csi?.driver) === PROVISIONER;
+function sourceKeyOf({ metadata, spec }: PersistentVolumeClaim): string {
+  return keyIn(metadata.namespace, spec.dataSource?.name ?? '');
 }
 
 function isDiscarded(volume: PersistentVolume): boolean {
@@ -99,27 +167,29 @@ function isDiscarded(volume: PersistentVolume): boolean {
   return isReleased && spec.persistentVolumeReclaimPolicy === 'Delete' && isOurs(volume);
 }
 
-function requestedCapacity({ spec }: PersistentVolumeClaim): Record<string, string> {
-  return { storage: spec.resources?.requests?.['storage'] ?? '0' };
+/** The name follows from the claim, so a repeated attempt cannot create a second volume. */
+function volumeNameFor({ metadata }: PersistentVolumeClaim): string {
+  return `pvc-${metadata.uid}`;
 }
 
-/** The name follows from the claim, so a repeated attempt cannot create a second volume. */
 function volumeFor(
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
+  selected: Node | undefined,
 ): Draft<PersistentVolume> {
-  const name = `pvc-${claim.metadata.uid}`;
-  const { accessModes, volumeMode, volumeAttributesClassName } = claim.spec;
+  const name = volumeNameFor(claim);
+  const { accessModes, resources, volumeMode, volumeAttributesClassName } = claim.spec;
   return {
     metadata: { name, annotations: { [PROVISIONED_BY]: PROVISIONER } },
     spec: {
-      capacity: requestedCapacity(claim),
+      capacity: { storage: resources?.requests?.['storage'] ?? '0' },
       csi: { driver: PROVISIONER, volumeHandle: name },
       accessModes,
       claimRef: referenceTo(claim),
       persistentVolumeReclaimPolicy: storageClass.reclaimPolicy,
       storageClassName: storageClass.metadata.name,
       mountOptions: storageClass.mountOptions,
+      nodeAffinity: nodeAffinityFor(claim, storageClass, selected),
       volumeMode,
       volumeAttributesClassName:
         volumeAttributesClassName === '' ? undefined : volumeAttributesClassName,

@@ -101,3 +101,14 @@ export const STORAGE_CLASSES = kindOf<api.StorageClass>(
   'StorageClass',
   'storageclasses',
 );
+export const CSI_DRIVERS = kindOf<api.CSIDriver>('storage.k8s.io/v1', 'CSIDriver', 'csidrivers');
+export const VOLUME_ATTACHMENTS = kindOf<api.VolumeAttachment>(
+  'storage.k8s.io/v1',
+  'VolumeAttachment',
+  'volumeattachments',
+);
+export const VOLUME_ATTRIBUTES_CLASSES = kindOf<api.VolumeAttributesClass>(
+  'storage.k8s.io/v1',
+  'VolumeAttributesClass',
+  'volumeattributesclasses',
+);

@@ -6,6 +6,7 @@ import {
   type PersistentVolumeClaim,
   type Pod,
   type StatefulSet,
+  type Volume,
 } from '../../../apiserver/controllers';
 import { REVISION_LABEL, templateOf } from '../history';
 
@@ -36,15 +37,40 @@ export function claimName(template: Draft<PersistentVolumeClaim>, pod: string): 
   return `${template.metadata.name ?? ''}-${pod}`;
 }
 
-/** The labels by which a Service selects one Pod. */
+/** The label by which a Service selects one Pod. */
+export const POD_NAME_LABEL = 'statefulset.kubernetes.io/pod-name';
+
+/** The labels that name a Pod and its ordinal. */
 export function identityLabels(set: StatefulSet, ordinal: number): Record<string, string> {
   return {
-    'statefulset.kubernetes.io/pod-name': podName(set, ordinal),
+    [POD_NAME_LABEL]: podName(set, ordinal),
     'apps.kubernetes.io/pod-index': String(ordinal),
   };
 }
 
-/** Returns the Pod of an ordinal. Its claims replace volumes of the same name. */
+/** A Pod's volumes with its claims, which replace volumes of the same name. */
+export function withClaims(
+  set: StatefulSet,
+  pod: string,
+  volumes: readonly Volume[] = [],
+): readonly Volume[] {
+  const claimed = (set.spec.volumeClaimTemplates ?? []).map((claim) => ({
+    name: claim.metadata.name,
+    persistentVolumeClaim: { claimName: claimName(claim, pod) },
+  }));
+  const others = volumes.filter((volume) => claimed.every((each) => each.name !== volume.name));
+  return [...claimed, ...others];
+}
+
+/** Whether the Pod has a volume for each claim template. One adopted from an earlier set may not. */
+export function hasAllClaims(set: StatefulSet, { metadata, spec }: Pod): boolean {
+  return (set.spec.volumeClaimTemplates ?? []).every((template) => {
+    const volume = spec.volumes?.find(({ name }) => name === template.metadata.name);
+    return volume?.persistentVolumeClaim?.claimName === claimName(template, metadata.name);
+  });
+}
+
+/** Returns the Pod of an ordinal. */
 export function newPod(
   set: StatefulSet,
   ordinal: number,
@@ -53,13 +79,6 @@ export function newPod(
   const template = templateOf(revision);
   const { metadata } = podFromTemplate(set, template);
   const name = podName(set, ordinal);
-  const claimed = (set.spec.volumeClaimTemplates ?? []).map((claim) => ({
-    name: claim.metadata.name,
-    persistentVolumeClaim: { claimName: claimName(claim, name) },
-  }));
-  const others = template.spec?.volumes?.filter((volume) =>
-    claimed.every((each) => each.name !== volume.name),
-  );
   const labels = {
     ...metadata.labels,
     ...identityLabels(set, ordinal),
@@ -72,7 +91,7 @@ export function newPod(
       ...template.spec,
       hostname: name,
       subdomain: set.spec.serviceName,
-      volumes: [...claimed, ...(others ?? [])],
+      volumes: withClaims(set, name, template.spec?.volumes),
     },
   };
 }

@@ -15,7 +15,14 @@ import {
 import { isApiError } from '../../../apiserver/machinery/status';
 import { oversizeError } from '../../pod-limit';
 import { claimsOf, isDoomed, missingClaims, withRetention, type FindClaim } from './claims';
-import { identityLabels, newPod, ordinalsOf, podName } from './identity';
+import {
+  hasAllClaims,
+  identityLabels,
+  newPod,
+  POD_NAME_LABEL,
+  podName,
+  withClaims,
+} from './identity';
 
 const REASONS = { create: 'Create', update: 'Update', delete: 'Delete' } as const;
 
@@ -56,30 +63,34 @@ export class Members {
     });
   }
 
-  /** Returns the writes that restore a Pod's labels, claims and their owners; usually none. */
-  repairs(set: StatefulSet, ordinal: number, pod: Pod): (() => Promise<unknown>)[] {
-    const { name } = pod.metadata;
-    const { start, end } = ordinalsOf(set);
-    const isSurplus = ordinal < start || ordinal >= end;
-    const find = this.#finder(set);
-    const writes: (() => Promise<unknown>)[] = claimsOf(set, name, find)
-      .flatMap((claim) => withRetention(claim, { set, pod, isSurplus }) ?? [])
-      .map((claim) => () => this.#client.update(PERSISTENT_VOLUME_CLAIMS, claim));
-    if (isSurplus) return writes;
-    const labels = identityLabels(set, ordinal);
-    if (Object.entries(labels).some(([key, value]) => pod.metadata.labels?.[key] !== value)) {
-      const metadata = { labels, uid: pod.metadata.uid };
-      writes.push(() => this.#client.patch(PODS, pod, { metadata }));
-    }
-    const update = (): Promise<void> =>
-      this.#write(set, 'update', name, async () => {
-        for (const write of writes) await write();
-      });
-    const lacksClaims = pod.status.phase === 'Pending' && missingClaims(set, name, find).length > 0;
-    return [
-      ...(lacksClaims ? [() => this.#createClaims(set, name)] : []),
-      ...(writes.length > 0 ? [update] : []),
-    ];
+  /** Creates the claims that a Pending Pod lacks. */
+  async supplyClaims(set: StatefulSet, pod: Pod): Promise<void> {
+    if (pod.status.phase === 'Pending') await this.#createClaims(set, pod.metadata.name);
+  }
+
+  /**
+   * Restores a Pod's labels, its volumes and the owners of its claims; usually nothing. The API
+   * rejects a change of volumes, so such a Pod stops the set until a user deletes it.
+   */
+  async repair(set: StatefulSet, ordinal: number, pod: Pod): Promise<void> {
+    const { metadata, spec } = pod;
+    const hasLabels = metadata.labels?.[POD_NAME_LABEL] === metadata.name;
+    const hasVolumes = hasAllClaims(set, pod);
+    if (hasLabels && hasVolumes && this.#misowned(set, pod, false).length === 0) return;
+    await this.#write(set, 'update', metadata.name, async () => {
+      if (!hasVolumes) await this.#createClaims(set, metadata.name);
+      await this.#updateClaims(this.#misowned(set, pod, false));
+      if (hasLabels && hasVolumes) return;
+      const labels = { ...metadata.labels, ...(!hasLabels && identityLabels(set, ordinal)) };
+      const volumes = hasVolumes ? spec.volumes : withClaims(set, metadata.name, spec.volumes);
+      const repaired = { metadata: { ...metadata, labels }, spec: { ...spec, volumes } };
+      await this.#client.update(PODS, { ...pod, ...repaired });
+    });
+  }
+
+  /** Makes a surplus Pod the owner of its claims, if they are to be deleted with it. */
+  async handOverClaims(set: StatefulSet, pod: Pod): Promise<void> {
+    await this.#updateClaims(this.#misowned(set, pod, true));
   }
 
   /** Deletes a Pod. Its claims stay, unless it owns them. */
@@ -89,6 +100,17 @@ export class Members {
 
   #finder({ metadata }: StatefulSet): FindClaim {
     return (name) => this.#claims.get(keyIn(metadata.namespace, name));
+  }
+
+  /** The claims whose owners differ from the retention policy, as they should be. */
+  #misowned(set: StatefulSet, pod: Pod, isSurplus: boolean): PersistentVolumeClaim[] {
+    return claimsOf(set, pod.metadata.name, this.#finder(set)).flatMap(
+      (claim) => withRetention(claim, { set, pod, isSurplus }) ?? [],
+    );
+  }
+
+  async #updateClaims(claims: readonly PersistentVolumeClaim[]): Promise<void> {
+    for (const claim of claims) await this.#client.update(PERSISTENT_VOLUME_CLAIMS, claim);
   }
 
   async #createClaims(set: StatefulSet, pod: string): Promise<void> {

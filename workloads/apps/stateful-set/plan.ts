@@ -1,9 +1,9 @@
 /**
  * Decides which Pods a StatefulSet creates and deletes next, and computes its status. Pure.
  *
- * Missing Pods come first, then surplus ones go, then outdated ones are replaced from the highest
- * ordinal down. OrderedReady takes one step at a time and waits for the Pods before it. Parallel
- * scales at once, but still updates one Pod at a time.
+ * Each ordinal is visited first, then surplus Pods go, then outdated ones are replaced from the
+ * highest ordinal down. OrderedReady takes one step at a time and waits for the Pods before it.
+ * Parallel scales at once, but still updates one Pod at a time.
  */
 import {
   isPodReady,
@@ -27,13 +27,18 @@ export interface Observation {
   readonly nowMs: number;
 }
 
-/** The next step. */
+/** What is done for one ordinal. A Pod that `waits` only gets its missing claims. */
+export type Visit =
+  | { readonly action: 'create'; readonly ordinal: number }
+  | { readonly action: 'delete' | 'wait' | 'repair'; readonly ordinal: number; readonly pod: Pod };
+
+/** The next step, in order. A failure ends it. */
 export interface Plan {
-  readonly creations: readonly number[];
+  readonly visits: readonly Visit[];
+  /** These must own their claims before they are deleted. */
+  readonly surplus: readonly Pod[];
   readonly deletions: readonly Pod[];
 }
-
-const WAIT: Plan = { creations: [], deletions: [] };
 
 function revisionOf(pod: Pod): string | undefined {
   return pod.metadata.labels?.[REVISION_LABEL];
@@ -72,38 +77,37 @@ export function revisionFor(ordinal: number, observed: Observation): ControllerR
 export function planPods(observed: Observation): Plan {
   const { set, pods } = observed;
   const { start, end } = ordinalsOf(set);
+  const isOrdered = set.spec.podManagementPolicy !== 'Parallel';
+  const visits: Visit[] = [];
+  for (let ordinal = start, writes = 0; ordinal < end; ordinal++) {
+    const visit = visitOf(ordinal, observed, isOrdered);
+    visits.push(visit);
+    if (visit.action === 'create' || visit.action === 'delete') writes++;
+    const isLast = isOrdered ? visit.action !== 'repair' : writes === BURST_PODS_MAX;
+    if (isLast) return { visits, surplus: [], deletions: [] };
+  }
   const surplus = [...pods]
     .filter(([ordinal]) => ordinal < start || ordinal >= end)
     .sort(([a], [b]) => b - a)
     .map(([, pod]) => pod);
-  const isParallel = set.spec.podManagementPolicy === 'Parallel';
-  return isParallel ? parallelPlan(observed, surplus) : orderedPlan(observed, surplus);
+  const deletions = isOrdered
+    ? nextInOrder(observed, surplus)
+    : [...surplus, ...outdated(observed).filter((pod) => !isPodTerminal(pod))];
+  return { visits, surplus, deletions: deletions.filter(isLive).slice(0, BURST_PODS_MAX) };
 }
 
-function orderedPlan(observed: Observation, surplus: readonly Pod[]): Plan {
-  const { start, end } = ordinalsOf(observed.set);
-  for (let ordinal = start; ordinal < end; ordinal++) {
-    const pod = observed.pods.get(ordinal);
-    if (pod === undefined) return { ...WAIT, creations: [ordinal] };
-    if (isPodTerminal(pod) && isLive(pod)) return { ...WAIT, deletions: [pod] };
-    if (!isHealthy(pod, observed)) return WAIT;
-  }
-  const [highest, ...lower] = surplus;
-  if (highest === undefined) return { ...WAIT, deletions: outdated(observed) };
+function visitOf(ordinal: number, observed: Observation, isOrdered: boolean): Visit {
+  const pod = observed.pods.get(ordinal);
+  if (pod === undefined) return { action: 'create', ordinal };
+  if (isPodTerminal(pod)) return { action: isLive(pod) ? 'delete' : 'wait', ordinal, pod };
+  return { action: isOrdered && !isHealthy(pod, observed) ? 'wait' : 'repair', ordinal, pod };
+}
+
+function nextInOrder(observed: Observation, [highest, ...lower]: readonly Pod[]): readonly Pod[] {
+  if (highest === undefined) return outdated(observed);
   // An unhealthy Pod may go only if it is the only one: a second failure could cost the quorum.
   const mayGo = isHealthy(highest, observed) || lower.every((pod) => isHealthy(pod, observed));
-  return mayGo && isLive(highest) ? { ...WAIT, deletions: [highest] } : WAIT;
-}
-
-function parallelPlan(observed: Observation, surplus: readonly Pod[]): Plan {
-  const { start, end } = ordinalsOf(observed.set);
-  const creations: number[] = [];
-  for (let ordinal = start; ordinal < end && creations.length < BURST_PODS_MAX; ordinal++) {
-    if (!observed.pods.has(ordinal)) creations.push(ordinal);
-  }
-  const finished = [...observed.pods.values()].filter(isPodTerminal);
-  const deletions = [...new Set([...finished, ...surplus, ...outdated(observed)])].filter(isLive);
-  return { creations, deletions: deletions.slice(0, BURST_PODS_MAX) };
+  return mayGo ? [highest] : [];
 }
 
 /** The Pod that a rolling update replaces next, if those above it are healthy. */

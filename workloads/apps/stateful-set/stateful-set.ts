@@ -24,6 +24,7 @@ import {
   revisionFor,
   statefulSetStatus,
   type Observation,
+  type Visit,
 } from './plan';
 
 /** The `statefulset` controller. */
@@ -55,7 +56,7 @@ export function statefulSetController(context: ControllerContext): Controller {
     async reconcile(key) {
       await collectChanges(context.realClock, sets.get(key)?.status.replicas ?? 0);
       const set = sets.get(key);
-      if (set === undefined || set.metadata.deletionTimestamp !== undefined) return undefined;
+      if (set === undefined) return undefined;
       const history = await recordTemplate(
         { client, revisions },
         set,
@@ -64,7 +65,7 @@ export function statefulSetController(context: ControllerContext): Controller {
       const owned = await claimOwned(client, pods, set, (pod) => ordinalOf(set, pod) !== undefined);
       const observed = { set, pods: byOrdinal(set, owned), history, nowMs: clock.wallMs() };
       try {
-        await advance(members, observed);
+        if (set.metadata.deletionTimestamp === undefined) await advance(members, observed);
       } finally {
         await report(observed);
       }
@@ -89,12 +90,23 @@ function byOrdinal(set: StatefulSet, pods: readonly Pod[]): Map<number, Pod> {
   return found;
 }
 
-/** Repairs come first: a surplus Pod must own its claims before it is deleted. */
 async function advance(members: Members, observed: Observation): Promise<void> {
-  const { set, pods } = observed;
-  await runAll([...pods].flatMap(([ordinal, pod]) => members.repairs(set, ordinal, pod)));
-  const { creations, deletions } = planPods(observed);
+  const { set } = observed;
+  const { visits, surplus, deletions } = planPods(observed);
+  const creation = visits.find(({ action }) => action === 'create');
+  if (creation !== undefined && members.rejectsOversize(set, creation.ordinal)) return;
+  // As upstream, Pods that need nothing count in the batches, which decides how far a failure reaches.
+  await runAll(visits.map((each) => () => visit(members, observed, each)));
+  await runAll(surplus.map((pod) => () => members.handOverClaims(set, pod)));
   await runAll(deletions.map((pod) => () => members.delete(set, pod)));
-  if (creations[0] === undefined || members.rejectsOversize(set, creations[0])) return;
-  await runAll(creations.map((at) => () => members.create(set, at, revisionFor(at, observed))));
+}
+
+async function visit(members: Members, observed: Observation, next: Visit): Promise<void> {
+  const { set } = observed;
+  if (next.action === 'create') {
+    return members.create(set, next.ordinal, revisionFor(next.ordinal, observed));
+  }
+  if (next.action === 'delete') return members.delete(set, next.pod);
+  await members.supplyClaims(set, next.pod);
+  if (next.action === 'repair') await members.repair(set, next.ordinal, next.pod);
 }

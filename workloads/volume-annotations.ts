@@ -1,5 +1,5 @@
 /** The annotations through which binder, provisioners and scheduler cooperate. */
-import type { StoredObject } from '../../apiserver/controllers';
+import type { StoredObject } from '../apiserver/controllers';
 
 /** On a claim that has been bound. Without its volume it is then Lost, not Pending. */
 export const BIND_COMPLETED = 'pv.kubernetes.io/bind-completed';

@@ -1,0 +1,55 @@
+/** What the attach controller and the kubelet must agree on. */
+import {
+  CSI_DRIVERS,
+  PERSISTENT_VOLUME_CLAIMS,
+  PERSISTENT_VOLUMES,
+  PODS,
+  VOLUME_ATTACHMENTS,
+  keyOf,
+  type ControllerContext,
+  type PersistentVolume,
+  type Pod,
+  type VolumeAttachment,
+} from '../apiserver/controllers';
+import { claimKeysOf, usersOfClaims } from './claim-users';
+
+/** Lookups between Pods, the volumes that must be attached for them, and their attachments. */
+export interface Attachments {
+  /** The Pod's bound CSI volumes, unless their CSIDriver needs no attachment. */
+  readonly neededBy: (pod: Pod) => readonly PersistentVolume[];
+  /** The Pods that need a volume to be attached, wherever and in whatever state they are. */
+  readonly podsOf: (volume: string) => readonly Pod[];
+  readonly of: (volume: string) => readonly VolumeAttachment[];
+}
+
+/** Builds the lookups on the shared listers. */
+export function attachmentsIn({ lister }: ControllerContext): Attachments {
+  const [claims, volumes] = [lister(PERSISTENT_VOLUME_CLAIMS), lister(PERSISTENT_VOLUMES)];
+  const drivers = lister(CSI_DRIVERS);
+  const usersOf = usersOfClaims(lister(PODS));
+  const claimsNaming = claims.index('volume', ({ spec }) => [spec.volumeName ?? '']);
+  const volumeOf = (claimKey: string): readonly PersistentVolume[] => {
+    const claim = claims.get(claimKey);
+    const volume = volumes.get(claim?.spec.volumeName ?? '');
+    if (claim?.status.phase !== 'Bound' || volume?.spec.csi === undefined) return [];
+    return drivers.get(volume.spec.csi.driver)?.spec.attachRequired === false ? [] : [volume];
+  };
+  return {
+    neededBy: (pod) => claimKeysOf(pod).flatMap(volumeOf),
+    podsOf: (volume) =>
+      claimsNaming(volume)
+        .map(keyOf)
+        .flatMap((key) => (volumeOf(key).length === 0 ? [] : usersOf(key))),
+    of: lister(VOLUME_ATTACHMENTS).index('volume', (each) => [volumeNameOf(each)]),
+  };
+}
+
+/** Empty for the attachment of an inline volume. */
+export function volumeNameOf({ spec }: VolumeAttachment): string {
+  return spec.source.persistentVolumeName ?? '';
+}
+
+/** Whether a Pod on the attachment's Node can mount the volume. */
+export function isAttached({ metadata, status }: VolumeAttachment): boolean {
+  return status.attached && metadata.deletionTimestamp === undefined;
+}
