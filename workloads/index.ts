@@ -41,6 +41,7 @@ const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>>
   replicationcontroller: () => apps().replicationController,
   statefulset: () => apps().statefulSetController,
   daemonset: () => apps().daemonSetController,
+  autoscaler: () => (require('./autoscaler') as typeof import('./autoscaler')).autoscalerController,
 
   // Jobs, endpoints, addresses and storage.
   job: () => batch().jobController,

@@ -15,6 +15,7 @@ const PACKAGES: readonly string[] = [
   'rbac.v1',
   'scheduling.v1',
   'storage.v1',
+  'autoscaling.v2',
 ];
 
 /** Go types that have a JSON form of their own. */
