@@ -71,6 +71,17 @@ t.test(
   },
 );
 
+t.test(
+  'the command keeps the terminal when its output is piped',
+  { skip: skip || process.platform !== 'linux' },
+  async (t) => {
+    const line = `$KEELSON run -- sh -c ': </dev/tty && echo opened' | cat`;
+    const run = start(t.testdir(), ['script', '--quiet', '--command', line, '/dev/null']);
+    t.equal(await run.firstLine(), 'opened');
+    await run.ended;
+  },
+);
+
 t.test('a missing command and misplaced flags are clear errors', async (t) => {
   const folder = t.testdir();
   const run = (...words: string[]) => start(folder, [...KEELSON, 'run', ...words]).ended;

@@ -44,7 +44,7 @@ interface Run {
 /** Sets the exit code. */
 export async function runRun(words: readonly string[], flags: RunFlags): Promise<void> {
   const manifests = await withStandardInput(flags.manifests ?? []);
-  const relay = new SignalRelay({ sharesTerminal: isatty(0) && isatty(1) });
+  const relay = new SignalRelay({ sharesTerminal: isatty(0) });
   const dataDir = resolve(flags.dataDir ?? mkdtempSync(join(tmpdir(), 'keelson-run-')));
   const { context, flush } = loggingContext(flags);
   let server: MemoryCluster | undefined;
