@@ -134,6 +134,9 @@ t.test('an exec plugin provides the credentials', (t) => {
   t.throws(() => find({ args: ['fail'] }), /login failed: it exited with 3/);
   t.throws(() => find({ args: ['empty'] }), /returned no token/);
   t.throws(() => find({ command: './absent', installHint: 'Get it.' }), /not installed\. Get it\./);
+  const env = [{ name: 'PATH', value: directory }];
+  const byName = { command: 'env', args: ['login', 'ok'], env };
+  t.match(find(byName).token, /^ok,/, "it is found in the caller's PATH, and gets its own");
   t.throws(() => find({ interactiveMode: null }), /interactiveMode must be/);
   t.end();
 });

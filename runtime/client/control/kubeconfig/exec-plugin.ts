@@ -1,6 +1,7 @@
 /** Runs the credential plugin of a kubeconfig's `exec` user (client.authentication.k8s.io). */
 import { spawnSync } from 'node:child_process';
-import { basename, resolve } from 'node:path';
+import { accessSync, constants, statSync } from 'node:fs';
+import { basename, delimiter, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import type { JsonObject } from '../../../../apiserver/machinery/object';
 import { parseSection, type Section } from './section';
@@ -91,7 +92,9 @@ function isInteractive(exec: Section, apiVersion: string): boolean {
 }
 
 function run({ command, args, env, isInteractive, installHint }: Invocation): string {
-  const { error, status, signal, stdout } = spawnSync(command, args, {
+  // A plugin that only its own PATH has still runs, although kubectl would not find it.
+  const program = ('PATH' in env ? findProgram(command) : undefined) ?? command;
+  const { error, status, signal, stdout } = spawnSync(program, args, {
     env: { ...process.env, ...env },
     stdio: [isInteractive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
     encoding: 'utf8',
@@ -102,6 +105,22 @@ function run({ command, args, env, isInteractive, installHint }: Invocation): st
   }
   if (status !== 0) throw new Error(`it exited with ${String(status ?? signal)}`);
   return stdout;
+}
+
+/** Searches this process's PATH, as client-go does. Node.js would search the plugin's own. */
+function findProgram(command: string): string | undefined {
+  const folders = (process.env['PATH'] ?? '').split(delimiter);
+  const names = process.platform === 'win32' ? [command, `${command}.exe`] : [command];
+  return folders.flatMap((folder) => names.map((name) => resolve(folder, name))).find(isExecutable);
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
 }
 
 function readOutput(stdout: string, apiVersion: string): Issued {
