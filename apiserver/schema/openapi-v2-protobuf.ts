@@ -3,7 +3,7 @@
  * google/gnostic-models. `openapi-v2.proto` has the part of it that keelson uses.
  */
 import type { Given } from '../../base/protobuf';
-import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../machinery/fields';
+import { isTrueAt, listAt, objectAt, objectsAt, textAt, textsAt } from '../machinery/fields';
 import type { Json, JsonObject } from '../machinery/object';
 import { stringifyYaml } from '../machinery/yaml';
 import * as proto from './generated/openapi-v2';
@@ -67,15 +67,19 @@ function parameterToProto(parameter: JsonObject): Given<proto.ParametersItem> {
 }
 
 function schemaToProto(schema: JsonObject): Given<proto.Schema> {
-  const { default: initial, additionalProperties, type, items, properties } = schema;
+  const { additionalProperties, type, items, properties } = schema;
   return {
     ref: textAt(schema, '$ref'),
     format: textAt(schema, 'format'),
+    title: textAt(schema, 'title'),
     description: textAt(schema, 'description'),
-    default: initial === undefined ? undefined : anyToProto(initial),
+    pattern: textAt(schema, 'pattern'),
     required: textsAt(schema, 'required'),
-    enum: textsAt(schema, 'enum').map(anyToProto),
-    additionalProperties: optional(additionalProperties, schemaItemToProto),
+    enum: listAt(schema, 'enum').map(anyToProto),
+    additionalProperties:
+      typeof additionalProperties === 'boolean'
+        ? { boolean: additionalProperties }
+        : optional(additionalProperties, schemaItemToProto),
     type: optional(type, () => ({ value: [textAt(type)].filter((name) => name !== '') })),
     items: optional(items, (item) => ({ schema: [schemaToProto(item)] })),
     properties: optional(properties, (all) => ({

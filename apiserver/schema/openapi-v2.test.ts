@@ -81,7 +81,10 @@ t.test(
     const before = (await get(api, {})).headers['etag'];
     const spec = {
       type: 'object',
-      properties: { n: { type: 'integer', description: 'How many.' } },
+      properties: {
+        n: { type: 'integer', description: 'How many.', minimum: 1, enum: [1, 2] },
+        s: { type: 'string', pattern: '^a', maxLength: 5 },
+      },
     };
     const schema = { openAPIV3Schema: { type: 'object', properties: { spec } } };
     const created = await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
@@ -114,6 +117,11 @@ t.test(
       name: 'x-kubernetes-group-version-kind',
       value: { yaml: '- group: example.com\n  kind: Widget\n  version: v1\n' },
     });
+    const fields = kinds.get('com.example.v1.Widget')?.value.properties?.additionalProperties;
+    t.match(fields?.find(({ name }) => name === 'spec')?.value.properties?.additionalProperties, [
+      { value: { enum: [{ yaml: '1\n' }, { yaml: '2\n' }] } },
+      { value: { pattern: '^a' } },
+    ]);
     t.ok(kinds.get('io.k8s.api.core.v1.Pod'));
     t.equal(kinds.size, decoded.definitions.additionalProperties.length, 'nothing is there twice');
   },
@@ -169,9 +177,18 @@ t.test('keywords that OpenAPI v2 lacks are omitted (K61)', (t) => {
       port: { type: 'string', format: 'int-or-string' },
       maybe: { description: 'd' },
       other: { description: 'd', $ref: '#/definitions/a' },
-      free: { 'x-kubernetes-preserve-unknown-fields': true },
+      free: { additionalProperties: true, 'x-kubernetes-preserve-unknown-fields': true },
       map: { type: 'object', additionalProperties: { $ref: '#/definitions/a' } },
     },
   });
+  t.end();
+});
+
+t.test('a kind that keeps unknown fields is a plain object (K61)', (t) => {
+  const kinds = { 'x-kubernetes-group-version-kind': [{ group: 'g', version: 'v1', kind: 'A' }] };
+  const properties = { spec: { type: 'object' } };
+  const a = { type: 'object', properties, 'x-kubernetes-preserve-unknown-fields': true, ...kinds };
+  const { definitions } = openapiV2Document([{ components: { schemas: { a } } }]);
+  t.strictSame(JSON.parse(JSON.stringify(definitions)), { a: { type: 'object', ...kinds } });
   t.end();
 });

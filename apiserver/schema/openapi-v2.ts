@@ -1,6 +1,6 @@
 /**
  * Merges all OpenAPI v3 documents into one v2 document (K61). It omits alternatives and null, which
- * v2 cannot express, and value bounds, which the server checks anyway.
+ * v2 cannot express, and defaults, as Kubernetes does.
  */
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt, withoutFields } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
@@ -18,7 +18,7 @@ export function openapiV2Document(documents: readonly JsonObject[]): JsonObject 
       paths[path] = pathItem(objectAt(item));
     }
     for (const [name, schema] of Object.entries(objectAt(document, 'components', 'schemas'))) {
-      definitions[name] ??= schemaOf(objectAt(schema));
+      definitions[name] ??= definition(objectAt(schema));
     }
   }
   return { swagger: '2.0', info: objectAt(documents[0], 'info'), paths, definitions };
@@ -66,36 +66,63 @@ function parameter(item: JsonObject): JsonObject {
   return { ...withoutFields(item, 'schema'), ...objectAt(item, 'schema') };
 }
 
-const sameInBoth = ['description', 'default', 'required', 'enum', 'type', 'format'] as const;
+const SAME_IN_BOTH: ReadonlySet<string> = new Set([
+  ...['title', 'description', 'required', 'enum', 'type', 'format', 'pattern'],
+  ...['minimum', 'maximum', 'exclusiveMinimum', 'exclusiveMaximum', 'multipleOf'],
+  ...['minLength', 'maxLength', 'minItems', 'maxItems', 'minProperties', 'maxProperties'],
+]);
+
+const KINDS = 'x-kubernetes-group-version-kind';
+const IS_OPEN = 'x-kubernetes-preserve-unknown-fields';
+
+/** kubectl would reject the unknown fields of a kind that lists any properties. */
+function definition(schema: JsonObject): JsonObject {
+  if (!isTrueAt(schema, IS_OPEN) || schema[KINDS] === undefined) return schemaOf(schema);
+  const selectable = 'x-kubernetes-selectable-fields';
+  return { type: 'object', [KINDS]: schema[KINDS], [selectable]: schema[selectable] };
+}
 
 function schemaOf(schema: JsonObject): JsonObject {
   const reference = textAt(schema, '$ref') || textAt(objectsAt(schema, 'allOf')[0], '$ref');
   const result: Record<string, Json | undefined> = {};
   for (const [word, value] of Object.entries(schema)) {
-    if (word.startsWith('x-') || sameInBoth.some((each) => each === word)) result[word] = value;
+    if (word.startsWith('x-') || SAME_IN_BOTH.has(word)) result[word] = value;
   }
   if (reference !== '') {
     return { ...result, $ref: definitionsPrefix + reference.slice(componentsPrefix.length) };
   }
   // Omitting the type allows any value, including null and unknown fields.
-  const isOpen = schema['x-kubernetes-preserve-unknown-fields'] === true;
-  if (schema['nullable'] === true || isOpen) return withoutFields(result, 'type', 'format');
+  const isOpen = isTrueAt(schema, IS_OPEN) && ['object', 'array'].includes(textAt(schema, 'type'));
+  const isUntyped = isOpen || isTrueAt(schema, 'nullable');
   if (textAt(schema, 'format') === 'int-or-string') return { ...result, type: 'string' };
   const { properties, items, additionalProperties } = schema;
+  if (additionalProperties !== undefined) {
+    const isSchema = isJsonObject(additionalProperties);
+    result['additionalProperties'] = isSchema
+      ? schemaOf(additionalProperties)
+      : additionalProperties;
+    if (isTrueAt(additionalProperties, 'nullable')) result['required'] = undefined;
+  }
+  if (isOpen && isTrueAt(schema, 'x-kubernetes-embedded-resource')) {
+    result['required'] = requiredWithout(schema, ['kind', 'apiVersion']);
+  }
+  if (isUntyped) return withoutFields(result, 'type');
   if (isJsonObject(properties)) {
     const entries = Object.entries(properties);
     const maybeNull = entries.filter(([, each]) => isTrueAt(each, 'nullable'));
     if (maybeNull.length > 0) {
       const names = maybeNull.map(([name]) => name);
-      result['required'] = textsAt(schema, 'required').filter((name) => !names.includes(name));
+      result['required'] = requiredWithout(schema, names);
     }
     result['properties'] = Object.fromEntries(
       entries.map(([name, each]) => [name, schemaOf(objectAt(each))]),
     );
   }
   if (isJsonObject(items)) result['items'] = schemaOf(items);
-  if (isJsonObject(additionalProperties)) {
-    result['additionalProperties'] = schemaOf(additionalProperties);
-  }
   return result;
+}
+
+function requiredWithout(schema: JsonObject, names: readonly string[]): Json | undefined {
+  const required = textsAt(schema, 'required').filter((name) => !names.includes(name));
+  return required.length === 0 ? undefined : required;
 }

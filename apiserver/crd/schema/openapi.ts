@@ -59,14 +59,18 @@ function nameOf({ group, version }: DocumentedResource, kind: string): string {
 function kindSchema(resource: DocumentedCustomResource, builtin: JsonObject): JsonObject {
   const { group, version, kind } = resource;
   const { properties, ...schema } = shown(resource.schema, builtin);
-  const fields = resource.selectableFields.map((fieldPath) => ({ fieldPath }));
   return {
     ...schema,
     type: 'object',
     properties: { ...(isJsonObject(properties) ? properties : {}), ...headProperties(builtin) },
     'x-kubernetes-group-version-kind': [{ group, version, kind }],
-    ...(fields.length === 0 ? {} : { 'x-kubernetes-selectable-fields': fields }),
+    ...selectable(resource),
   };
+}
+
+function selectable({ selectableFields }: DocumentedCustomResource): JsonObject {
+  const fields = selectableFields.map((fieldPath) => ({ fieldPath }));
+  return fields.length === 0 ? {} : { 'x-kubernetes-selectable-fields': fields };
 }
 
 function listSchema(resource: DocumentedCustomResource, builtin: JsonObject): JsonObject {
@@ -85,6 +89,7 @@ function listSchema(resource: DocumentedCustomResource, builtin: JsonObject): Js
       metadata: { allOf: [{ $ref: `${prefix}${meta}.ListMeta` }], default: {} },
     },
     'x-kubernetes-group-version-kind': [{ group, version, kind: listKind }],
+    ...selectable(resource),
   };
 }
 
@@ -105,6 +110,7 @@ function shown(schema: StructuralSchema, builtin: JsonObject): JsonObject {
   const fields = Object.entries(properties ?? {}).map(([name, each]) => {
     return [name, shown(each, builtin)] as const;
   });
+  const { required = [] } = schema;
   const head = isResource ? headProperties(builtin) : {};
   const own = { ...Object.fromEntries(fields), ...head };
   const isOpen = typeof additionalProperties === 'object';
@@ -112,6 +118,7 @@ function shown(schema: StructuralSchema, builtin: JsonObject): JsonObject {
   const isPlain = schema['x-kubernetes-int-or-string'] === true && schema.anyOf === undefined;
   return {
     ...(rest as JsonObject),
+    ...(isResource ? { required: [...new Set([...required, 'kind', 'apiVersion'])] } : {}),
     ...(Object.keys(own).length === 0 ? {} : { properties: own }),
     ...(values === undefined ? {} : { additionalProperties: values }),
     ...(items === undefined ? {} : { items: shown(items, builtin) }),
