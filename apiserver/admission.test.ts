@@ -1,5 +1,6 @@
 /** The admission plugins of a whole server, and the exact responses that clients get (K74). */
 import t from 'tap';
+import { make, pod, refusal } from './test-support/admission';
 import { MASTERS_REQUEST, pemRequest, STAFF_REQUEST } from './test-support/certificate-requests';
 import { allPlugins } from './test-support/guarded-api';
 import { startTestApi, type TestAnswer, type TestApi } from './test-support/test-api';
@@ -9,36 +10,6 @@ const PODS = `${NS}/pods`;
 
 const start = (test: Parameters<typeof startTestApi>[0]): Promise<TestApi> =>
   startTestApi(test, { admissionPlugins: allPlugins });
-
-function pod(name: string, container: object = {}, spec: object = {}): object {
-  const containers = [{ name: 'c', image: 'i', ...container }];
-  return { metadata: { name }, spec: { containers, ...spec } };
-}
-
-/** The expected Status of a 403 about an object. */
-function refusal(kind: string, name: string, why: string, group = ''): object {
-  const about = group === '' ? kind : `${kind}.${group}`;
-  return {
-    kind: 'Status',
-    apiVersion: 'v1',
-    metadata: {},
-    status: 'Failure',
-    message: `${about} "${name}" is forbidden: ${why}`,
-    reason: 'Forbidden',
-    details: { name, kind, ...(group === '' ? {} : { group }) },
-    code: 403,
-  };
-}
-
-/** Creates an object, and throws if that fails. */
-async function make(api: TestApi, url: string, body: object): Promise<TestAnswer> {
-  const answer = await api.post(url, body);
-  if (answer.status !== 201) throw new Error(answer.text);
-  // A read at the new resourceVersion waits until the write has reached the cache.
-  const { name, resourceVersion } = answer.json.metadata;
-  await api.get(`${url}/${name}?resourceVersion=${resourceVersion}`);
-  return answer;
-}
 
 t.test('K74: pods must meet the Pod Security Standard of their namespace', async (t) => {
   const api = await start(t);
@@ -172,49 +143,6 @@ t.test('K74: a RuntimeClass sets the overhead and scheduling of its pods', async
   for (const [spec, why] of cases) {
     t.same((await api.post(PODS, pod('p', {}, spec))).json, refusal('pods', 'p', why));
   }
-});
-
-t.test('K74: writes are charged to a quota, and rejected when it is exhausted', async (t) => {
-  const api = await startTestApi(t, {
-    admissionPlugins: allPlugins,
-    controllers: ['quota-usage'],
-  });
-  const quotas = `${NS}/resourcequotas`;
-  const used = async (name: string): Promise<unknown> => {
-    const { status } = (await api.get(`${quotas}/${name}`)).json;
-    return (status as { readonly used?: unknown }).used;
-  };
-  const untilUsed = (name: string, wanted: object): Promise<void> =>
-    api.until(async () => JSON.stringify(await used(name)) === JSON.stringify(wanted));
-  await make(api, PODS, pod('first', { resources: { requests: { cpu: '500m' } } }));
-  const hard = { pods: '2', 'requests.cpu': '1', 'count/configmaps': '3' };
-  await make(api, quotas, { metadata: { name: 'q' }, spec: { hard } });
-  await untilUsed('q', { 'count/configmaps': '0', pods: '1', 'requests.cpu': '500m' });
-
-  const silent = await api.post(PODS, pod('silent'));
-  const unsaid = 'failed quota: q: must specify requests.cpu for: c';
-  t.same(silent.json, refusal('pods', 'silent', unsaid));
-  const large = pod('large', { resources: { requests: { cpu: '600m' } } });
-  const why =
-    'exceeded quota: q, requested: requests.cpu=600m, used: requests.cpu=500m, ' +
-    'limited: requests.cpu=1';
-  t.same((await api.post(PODS, large)).json, refusal('pods', 'large', why));
-  const small = { resources: { requests: { cpu: '100m' } } };
-  t.equal((await api.post(`${PODS}?dryRun=All`, pod('second', small))).status, 201);
-  t.equal((await api.post(PODS, pod('second', small))).status, 201);
-  t.match(await used('q'), { pods: '2', 'requests.cpu': '600m' }, 'charged at once');
-  const third = 'exceeded quota: q, requested: pods=1, used: pods=2, limited: pods=2';
-  t.same((await api.post(PODS, pod('third', small))).json, refusal('pods', 'third', third));
-
-  await api.delete(`${PODS}/first`);
-  await untilUsed('q', { 'count/configmaps': '0', pods: '1', 'requests.cpu': '100m' });
-  t.equal((await api.post(PODS, pod('third', small))).status, 201, 'what went makes room');
-
-  // Charged but never stored, because the name is taken.
-  const map = { metadata: { name: 'm' } };
-  await make(api, `${NS}/configmaps`, map);
-  t.equal((await api.post(`${NS}/configmaps`, map)).status, 409);
-  await untilUsed('q', { 'count/configmaps': '1', pods: '2', 'requests.cpu': '200m' });
 });
 
 t.test('K74: a certificate request must be well-formed and not for system:masters', async (t) => {

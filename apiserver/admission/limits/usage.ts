@@ -2,8 +2,15 @@
  * An object's usage of a ResourceQuota, as pure functions. Admission charges it, and a controller
  * recalculates it. k8s: pkg/quota/v1/evaluator.
  */
-import { amountsAt, amountsOfPod, pieces, type Amounts } from '../../machinery/amounts';
-import { numberAt, objectAt, objectsAt, textAt, textsAt, valueAt } from '../../machinery/fields';
+import {
+  amountsAt,
+  amountsOfPod,
+  largestOf,
+  pieces,
+  sumOf,
+  type Amounts,
+} from '../../machinery/amounts';
+import { numberAt, objectAt, objectsAt, textAt, valueAt } from '../../machinery/fields';
 import {
   groupResourceName,
   type GroupResource,
@@ -15,6 +22,10 @@ import { parseTime } from '../../machinery/time';
 
 const PIECE = pieces(1);
 const OF_CLASS = '.storageclass.storage.k8s.io/';
+const OF_DEVICE_CLASS = '.deviceclass.resource.k8s.io/devices';
+const DEVICE_CLAIMS = 'resourceclaims.resource.k8s.io';
+/** k8s: the most devices that one claim can be allocated, and so the cost of asking for all. */
+const DEVICES_MAX = 32;
 /** Resources that are counted under their own name as well as under `count/name`. */
 const NAMED: ReadonlySet<string> = new Set([
   ...['configmaps', 'persistentvolumeclaims', 'replicationcontrollers', 'resourcequotas'],
@@ -29,6 +40,7 @@ export function usageOf(resource: GroupResource, object: KubernetesObject, nowMs
   if (name === 'pods' && !isOver(object, nowMs)) counts.push(...usageOfPod(object));
   if (name === 'services') counts.push(...usageOfService(object));
   if (name === 'persistentvolumeclaims') counts.push(...usageOfClaim(object));
+  if (name === DEVICE_CLAIMS) counts.push(...usageOfDevices(object));
   return new Map(counts);
 }
 
@@ -37,6 +49,7 @@ export function usersOf(name: string): string {
   if (name.startsWith('count/')) return name.slice('count/'.length);
   if (NAMED.has(name)) return name;
   if (name.startsWith('services.')) return 'services';
+  if (name.endsWith(OF_DEVICE_CLASS)) return DEVICE_CLAIMS;
   const isStorage = name === 'requests.storage' || name.includes(OF_CLASS);
   return isStorage ? 'persistentvolumeclaims' : 'pods';
 }
@@ -86,8 +99,14 @@ function usageOfService({ spec }: KubernetesObject): readonly (readonly [string,
 }
 
 function usageOfClaim(claim: KubernetesObject): readonly (readonly [string, Quantity])[] {
-  const asked = amountsAt(claim, 'spec', 'resources', 'requests').get('storage');
-  const name = textAt(claim, 'spec', 'storageClassName');
+  // A request that was lowered after a failed expansion frees nothing.
+  const asked = largestOf([
+    amountsAt(claim, 'spec', 'resources', 'requests'),
+    amountsAt(claim, 'status', 'allocatedResources'),
+  ]).get('storage');
+  const name =
+    claim.metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ??
+    textAt(claim, 'spec', 'storageClassName');
   const storage = asked === undefined ? [] : ([['requests.storage', asked]] as const);
   if (name === '') return storage;
   const ofClass = [...storage, ['persistentvolumeclaims', PIECE] as const];
@@ -97,67 +116,20 @@ function usageOfClaim(claim: KubernetesObject): readonly (readonly [string, Quan
   ];
 }
 
-/** Whether a quota's scopes cover an object. A quota without scopes covers all. */
-export function isInScope(
-  quota: KubernetesObject,
-  resource: GroupResource,
-  object: KubernetesObject,
-): boolean {
-  const scopes = [
-    ...textsAt(quota, 'spec', 'scopes').map((scopeName) => ({ scopeName, operator: 'Exists' })),
-    ...objectsAt(quota, 'spec', 'scopeSelector', 'matchExpressions'),
-  ];
-  if (scopes.length === 0) return true;
-  return groupResourceName(resource) === 'pods' && scopes.every((scope) => isPodIn(scope, object));
-}
-
-function isPodIn(scope: JsonObject, { spec, status }: KubernetesObject): boolean {
-  const ends = (numberAt(spec, 'activeDeadlineSeconds') ?? -1) >= 0;
-  const isBestEffort = textAt(status, 'qosClass') === 'BestEffort';
-  switch (textAt(scope, 'scopeName')) {
-    case 'Terminating':
-      return ends;
-    case 'NotTerminating':
-      return !ends;
-    case 'BestEffort':
-      return isBestEffort;
-    case 'NotBestEffort':
-      return !isBestEffort;
-    case 'PriorityClass':
-      return isSelected(scope, textAt(spec, 'priorityClassName'));
-    case 'CrossNamespacePodAffinity':
-      return looksAcross(objectAt(spec, 'affinity'));
-    default:
-      return false;
-  }
-}
-
-function isSelected(scope: JsonObject, name: string): boolean {
-  const isNamed = textsAt(scope, 'values').includes(name);
-  switch (textAt(scope, 'operator')) {
-    case 'In':
-      return isNamed;
-    case 'NotIn':
-      return !isNamed;
-    case 'DoesNotExist':
-      return name === '';
-    default:
-      return name !== '';
-  }
-}
-
-function looksAcross(affinity: JsonObject): boolean {
-  return ['podAffinity', 'podAntiAffinity'].some((kind) => {
-    const preferred = 'preferredDuringSchedulingIgnoredDuringExecution';
-    const terms = [
-      ...objectsAt(affinity, kind, 'requiredDuringSchedulingIgnoredDuringExecution'),
-      ...objectsAt(affinity, kind, preferred).map((each) => objectAt(each, 'podAffinityTerm')),
-    ];
-    return terms.some(
-      (term) =>
-        textsAt(term, 'namespaces').length > 0 || valueAt(term, 'namespaceSelector') !== undefined,
-    );
-  });
+/** Of a request's alternatives, the largest counts for each class. */
+function usageOfDevices({ spec }: KubernetesObject): Amounts {
+  const amounts = (request: JsonObject): Amounts => {
+    const isAll = textAt(request, 'allocationMode') === 'All';
+    const count = pieces(isAll ? DEVICES_MAX : (numberAt(request, 'count') ?? 0));
+    return new Map([[textAt(request, 'deviceClassName') + OF_DEVICE_CLASS, count]]);
+  };
+  return sumOf(
+    objectsAt(spec, 'devices', 'requests').map((request) => {
+      const alternatives = objectsAt(request, 'firstAvailable');
+      if (alternatives.length > 0) return largestOf(alternatives.map(amounts));
+      return amounts(objectAt(request, 'exactly'));
+    }),
+  );
 }
 
 const DEMANDED = ['cpu', 'memory'].flatMap((name) => [name, `requests.${name}`, `limits.${name}`]);

@@ -24,6 +24,9 @@ export interface ResourceQuotaParts {
 /** A write with its new object. */
 type Write = AdmissionAttributes & { readonly object: KubernetesObject };
 
+/** The subresources whose writes can raise an object's usage or change its scope. */
+const CHARGED: ReadonlySet<string> = new Set(['pods/resize', 'persistentvolumeclaims/status']);
+
 /** Aborts the store's retry loop when there is nothing to write. */
 class NothingToCharge extends Error {}
 
@@ -39,8 +42,7 @@ export class ResourceQuota implements AdmissionPlugin {
   async validate(attributes: AdmissionAttributes): Promise<void> {
     const { object, namespace, resource, subresource } = attributes;
     if (object === undefined || namespace === '' || isEventResource(resource)) return;
-    const isResize = groupResourceName(resource) === 'pods' && subresource === 'resize';
-    if (subresource !== '' && !isResize) return;
+    if (subresource !== '' && !CHARGED.has(`${groupResourceName(resource)}/${subresource}`)) return;
     const all = await findAll(this.#parts.quotas, namespace);
     const quotas = all.filter((quota) => isInScope(quota, resource, object));
     // A write that a later quota rejects must not stay charged to an earlier one.
@@ -50,9 +52,10 @@ export class ResourceQuota implements AdmissionPlugin {
     for (const quota of quotas) await this.#charge(quota, { ...attributes, object });
   }
 
-  async #charge({ metadata }: KubernetesObject, write: Write): Promise<void> {
+  async #charge(quota: KubernetesObject, write: Write): Promise<void> {
+    const { metadata } = quota;
     const { quotas, clock } = this.#parts;
-    const asked = askedBy(write, clock.wallMs());
+    const asked = askedBy(write, quota, clock.wallMs());
     try {
       await quotas.guaranteedUpdate(
         `${write.namespace}/${metadata.name ?? ''}`,
@@ -70,10 +73,14 @@ export class ResourceQuota implements AdmissionPlugin {
   }
 }
 
-/** The usage that a write adds. */
-function askedBy({ resource, object, oldObject }: Write, nowMs: number): Amounts {
+/** The usage that a write adds: all of it, if the object has just entered the quota's scope. */
+function askedBy(
+  { resource, object, oldObject }: Write,
+  quota: KubernetesObject,
+  nowMs: number,
+): Amounts {
   const usage = usageOf(resource, object, nowMs);
-  if (oldObject === undefined) return usage;
+  if (oldObject === undefined || !isInScope(quota, resource, oldObject)) return usage;
   const more = differenceOf(usage, usageOf(resource, oldObject, nowMs));
   return new Map([...more].filter(([, { nanos }]) => nanos > 0n));
 }
