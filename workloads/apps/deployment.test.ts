@@ -114,6 +114,16 @@ t.test('a broken rollout times out, scales in proportion, and is undone', async 
   t.equal(await apps.progress(), 'NewReplicaSetAvailable');
 });
 
+t.test('revisions are 64-bit integers', async (t) => {
+  const apps = await deploy(t);
+  const { name } = (await apps.list(REPLICA_SETS))[0]!.metadata;
+  const annotations = { [`${PREFIX}revision`]: '9007199254740994' };
+  await apps.patch(REPLICA_SETS, { metadata: { annotations } }, name);
+  await apps.setImage('v2');
+  const { metadata } = await apps.get(DEPLOYMENTS);
+  t.equal(metadata.annotations?.[`${PREFIX}revision`], '9007199254740995');
+});
+
 t.test('a paused Deployment scales, but neither rolls out nor times out', async (t) => {
   const apps = await deploy(t);
   await apps.change({ paused: true, replicas: 2, template: templateOf('v2') });

@@ -10,7 +10,6 @@ import { sameJson } from '../../../apiserver/machinery/json';
 import { byAge } from '../order';
 import { templateHash } from '../template-hash';
 import {
-  annotatedCount,
   boundsOf,
   DESIRED_REPLICAS,
   MAX_REPLICAS,
@@ -51,12 +50,15 @@ export function rolloutOf(deployment: Deployment, owned: readonly ReplicaSet[]):
   return { deployment, current, old: sets.filter((set) => set !== current) };
 }
 
-function revisionOf(set: ReplicaSet): number {
-  return annotatedCount(set, REVISION) ?? 0;
+/** A 64-bit integer; 0 for any other text. */
+function revisionOf({ metadata }: ReplicaSet): bigint {
+  const text = metadata.annotations?.[REVISION] ?? '';
+  const revision = /^[-+]?\d+$/.test(text) ? BigInt(text) : 0n;
+  return BigInt.asIntN(64, revision) === revision ? revision : 0n;
 }
 
-function nextRevision({ old }: Rollout): number {
-  return 1 + old.reduce((highest, set) => Math.max(highest, revisionOf(set)), 0);
+function nextRevision({ old }: Rollout): bigint {
+  return 1n + old.map(revisionOf).reduce((highest, each) => (each > highest ? each : highest), 0n);
 }
 
 function inherited({ metadata }: Deployment): Annotations {
@@ -132,7 +134,7 @@ export function resized(set: ReplicaSet, replicas: number, deployment: Deploymen
 export function expiredSets({ deployment, old }: Rollout): ReplicaSet[] {
   const history = old
     .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
-    .sort((a, b) => revisionOf(a) - revisionOf(b));
+    .sort((a, b) => Number(revisionOf(a) - revisionOf(b)));
   const excess = history.length - (deployment.spec.revisionHistoryLimit ?? Infinity);
   return history
     .slice(0, Math.max(0, excess))
