@@ -252,6 +252,23 @@ t.test("a namespace reports and waits for its content's finalizers, then is remo
   await api.untilGone('/api/v1/namespaces/n');
 });
 
+t.test('the other content of a namespace stays for as long as a Pod does (K87)', async (t) => {
+  const api = await startTestApi(t, { controllers: CONTROLLER_NAMES });
+  const url = '/api/v1/namespaces/n';
+  await api.post('/api/v1/namespaces', { metadata: { name: 'n' } });
+  await api.post(`${url}/configmaps`, configMap('a'));
+  await api.post(`${url}/pods`, {
+    metadata: { name: 'p', finalizers: ['a.b/c'] },
+    spec: { containers: [{ name: 'c', image: 'i' }] },
+  });
+  await api.delete(url);
+  await api.until(async () => (await api.get(url)).text.includes('pods. has 1 resource'));
+  t.equal((await api.get(`${url}/configmaps/a`)).status, 200);
+  await api.patch(`${url}/pods/p`, 'merge', { metadata: { finalizers: null } });
+  await api.untilGone(url);
+  t.equal((await api.get(`${url}/configmaps/a`)).status, 404);
+});
+
 t.test('a new server finishes a namespace deletion that another one began', async (t) => {
   const first = await startTestApi(t, { controllers: CONTROLLER_NAMES });
   await first.post('/api/v1/namespaces', { metadata: { name: 'n' } });

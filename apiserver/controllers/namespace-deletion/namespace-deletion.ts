@@ -3,14 +3,14 @@
  *
  *   marked, phase Terminating ─► is anything left? ── no ──► /finalize without `kubernetes` ─► gone
  *                                 ▲      │ yes
- *       an object of it is gone ──┘      └─► delete the content of all resources, a few at a time;
+ *       an object of it is gone ──┘      └─► delete the Pods, and once they are gone all else;
  *                                            what stays (finalizers, grace) is reported in status
  *
  * The finalizer is removed only after a check finds nothing. That catches objects created by a
  * server that had not yet seen the namespace terminate.
  */
 import { inParallel } from '../../../base/async/in-parallel';
-import type { KubernetesObject } from '../../machinery/object';
+import { groupResourceName, type KubernetesObject } from '../../machinery/object';
 import { formatTime } from '../../machinery/time';
 import { NAMESPACE_FINALIZER, namespaceFinalizers, type ResourceDefinition } from '../../registry';
 import { deleteInPages, readMetadata } from '../collection-pages';
@@ -119,7 +119,11 @@ export class NamespaceDeletion implements Controller, Observer {
     const remaining = new RemainingContent();
     const deleteAll = (resource: ResourceDefinition): Promise<void> =>
       remaining.record(resource, this.#deleteObjects(resource, namespace));
-    const plain = found.filter((resource) => !hasConversionWebhook(resource));
+    // k8s: Pods must not outlive what restricts them, such as NetworkPolicies.
+    const pods = found.find((resource) => groupResourceName(resource) === 'pods');
+    if (pods !== undefined) await deleteAll(pods);
+    if (remaining.resources.size > 0) return remaining;
+    const plain = found.filter((resource) => resource !== pods && !hasConversionWebhook(resource));
     await inParallel(plain, RESOURCES_AT_ONCE, deleteAll);
     await this.#queue.moveToLane(namespace, laneOf(found));
     await inParallel(found.filter(hasConversionWebhook), RESOURCES_AT_ONCE, deleteAll);
