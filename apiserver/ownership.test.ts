@@ -296,6 +296,21 @@ t.test('an applied field conflicts even if conversion would undo its change (K55
   t.equal((await api.apply(`${url}/status`, 'second', changed)).status, 409);
 });
 
+t.test('the last-applied annotation is written as Go writes JSON (K55)', async (t) => {
+  const api = await startTestApi(t);
+  const key = 'kubectl.kubernetes.io/last-applied-configuration';
+  await api.post(CM, { metadata: { name: 'a', annotations: { [key]: '{}' } } });
+  const { json } = await api.apply(`${CM}/a`, 'kubectl', {
+    ...{ kind: 'ConfigMap', apiVersion: 'v1' },
+    metadata: { name: 'a', annotations: null },
+    data: { b: '<&>' },
+  });
+  t.same(json.metadata.annotations, {
+    [key]:
+      '{"apiVersion":"v1","data":{"b":"\\u003c\\u0026\\u003e"},"kind":"ConfigMap","metadata":{"name":"a"}}\n',
+  });
+});
+
 t.test('the last-applied annotation is kept for as long as it fits (K55)', async (t) => {
   const api = await startTestApi(t);
   const key = 'kubectl.kubernetes.io/last-applied-configuration';

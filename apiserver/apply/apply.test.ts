@@ -288,7 +288,7 @@ t.test('kubectl does not conflict with its own client-side apply (K55)', async (
   await story.update('kubectl-client-side-apply', { a: 1, b: 1, metadata });
   t.match(await story.apply('m', { a: 2 }), /client-side-apply/, 'others have');
   t.equal(await story.apply('kubectl', { apiVersion: 'v1', a: 2 }), undefined);
-  t.same(story.object.metadata.annotations, { [annotation]: '{"apiVersion":"v1","a":2}\n' });
+  t.same(story.object.metadata.annotations, { [annotation]: '{"a":2,"apiVersion":"v1"}\n' });
   await story.update('other', { b: 7 });
   t.match(
     await story.apply('kubectl', { a: 2, b: 1 }),

@@ -4,9 +4,10 @@
  * exists it is kept current, so that users can switch back. k8s: lastAppliedManager and -Updater.
  */
 import { utf8 } from '../../base/encoding/bytes';
-import { textAt } from '../machinery/fields';
-import { isJsonObject, parseJsonText, stringifyJson } from '../machinery/json';
+import { objectAt, textAt, withoutFields } from '../machinery/fields';
+import { canonicalJson, isJsonObject, parseJsonText } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
+import { escapeLikeGo } from '../schema';
 import { compareObjects } from './compare';
 import { configurationProblem, fieldsOf } from './configuration';
 import { difference, NO_FIELDS, type FieldSet } from './field-set';
@@ -32,10 +33,17 @@ export function lastAppliedFields(type: MergeType, apiVersion: string, live: Jso
 /** Updates the last-applied annotation to this configuration, if the object has one. */
 export function withLastApplied(object: JsonObject, configuration: JsonObject): JsonObject {
   if (annotationOf(object) === undefined) return object;
-  const text = `${stringifyJson(withAnnotation(configuration, undefined))}\n`;
+  const text = `${escapeLikeGo(canonicalJson(withoutAnnotation(configuration)))}\n`;
   const updated = withAnnotation(object, text);
   const isTooLong = sizeBytes(annotationsOf(updated)) > annotationsBytesMax;
   return isTooLong ? withAnnotation(object, undefined) : updated;
+}
+
+/** Annotations that are null are left out, but empty ones stay. */
+function withoutAnnotation(configuration: JsonObject): JsonObject {
+  const metadata = objectAt(configuration, 'metadata');
+  if (metadata['annotations'] !== null) return withAnnotation(configuration, undefined);
+  return { ...configuration, metadata: withoutFields(metadata, 'annotations') };
 }
 
 /** Counts as validation does: the UTF-8 bytes of all keys and values. */
