@@ -18,7 +18,20 @@ export interface ClaimStoreOptions {
 
 const RECENT_MS = 60_000;
 const MANAGED_BY = 'ipaddress.kubernetes.io/managed-by';
+const FAMILY = 'ipaddress.kubernetes.io/ip-family';
 const ALLOCATOR = 'ipallocator.k8s.io';
+
+/** Claims are written below the registry, which would otherwise record this. */
+const OWNERSHIP = {
+  manager: 'keelson-apiserver',
+  operation: 'Update',
+  apiVersion: 'networking.k8s.io/v1',
+  fieldsType: 'FieldsV1',
+  fieldsV1: {
+    'f:metadata': { 'f:labels': { '.': {}, [`f:${FAMILY}`]: {}, [`f:${MANAGED_BY}`]: {} } },
+    'f:spec': { 'f:parentRef': { '.': {}, 'f:name': {}, 'f:namespace': {}, 'f:resource': {} } },
+  },
+};
 
 /** Claims and the Services that own them. */
 export class ClaimStore {
@@ -58,17 +71,18 @@ export class ClaimStore {
     const { name: service = '', namespace = '' } = metadata;
     const isAddress = isAddressClaim(name);
     const labels = {
-      'ipaddress.kubernetes.io/ip-family': familyOf(name),
+      [FAMILY]: familyOf(name),
       [MANAGED_BY]: ALLOCATOR,
     };
+    const time = formatTime(this.#clock.wallMs());
     return {
       kind: isAddress ? 'IPAddress' : 'NodePort',
       apiVersion: isAddress ? 'networking.k8s.io/v1' : 'v1',
       metadata: {
         name,
         uid: newUid(this.#random),
-        creationTimestamp: formatTime(this.#clock.wallMs()),
-        ...(isAddress ? { labels } : {}),
+        creationTimestamp: time,
+        ...(isAddress ? { labels, managedFields: [{ ...OWNERSHIP, time }] } : {}),
       },
       spec: { parentRef: { group: '', name: service, namespace, resource: 'services' } },
     };
