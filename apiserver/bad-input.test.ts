@@ -62,6 +62,12 @@ const ROWS: readonly Row[] = [
   ['a namespace of dots', '/api/v1/namespaces/%2e%2e/configmaps', 400, /may not be/],
   ['a label selector', `${CM}?labelSelector=a+in+(b`, 400, /unable to parse requirement/],
   ['a field selector', `${CM}?fieldSelector=x%3Dy`, 400, /^field label not supported: x$/],
+  [
+    'a field that only ReplicationControllers have',
+    '/apis/apps/v1/replicasets?fieldSelector=status.replicas%3D1',
+    400,
+    /status\.replicas/,
+  ],
   ['a revision', `${CM}?resourceVersion=-1`, 400, /strconv\.ParseUint/],
   ['a token that is none', `${CM}?continue=%00`, 400, /^invalid continue token: /],
   ['a token of revision 0', `${CM}?continue=${token('a', 0)}`, 400, /start resourceVersion/],
@@ -347,14 +353,15 @@ t.test('kubectl creates and typed clients delete with protobuf bodies (K31, T2)'
 
 t.test('unknown and duplicate fields warn, or fail when Strict (K50, T27)', async (t) => {
   const api = await startTestApi(t);
-  const body = '{"metadata":{"name":"a"},"zz":1,"data":{"a":"1"},"data":{"a":"2"}}';
+  const body =
+    '{"metadata":{"name":"a"},"zz":1,"data":{"a":"1"},"data":{"a":"2"},"zz":{"b":1,"b":2},"a":1}';
   const send = (query: string): Promise<TestAnswer> =>
     api.call('POST', `${CM}?${query}`, { body, headers: { 'content-type': 'application/json' } });
   const strict = await send('fieldValidation=Strict');
   t.match(strict.json, {
     code: 400,
     message:
-      'ConfigMap in version "v1" cannot be handled as a ConfigMap: strict decoding error: duplicate field "data", unknown field "zz"',
+      'ConfigMap in version "v1" cannot be handled as a ConfigMap: strict decoding error: unknown field "zz", duplicate field "data", unknown field "a"',
   });
   t.match((await send('fieldValidation=No')).json, {
     code: 422,
@@ -363,8 +370,9 @@ t.test('unknown and duplicate fields warn, or fail when Strict (K50, T27)', asyn
   const warned = await send('');
   t.equal(warned.status, 201);
   t.same(warned.headers['warning'], [
-    '299 - "duplicate field \\"data\\""',
     '299 - "unknown field \\"zz\\""',
+    '299 - "duplicate field \\"data\\""',
+    '299 - "unknown field \\"a\\""',
   ]);
   t.same(warned.json.data, { a: '2' });
   t.notOk('zz' in warned.json);

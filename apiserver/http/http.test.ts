@@ -82,6 +82,10 @@ t.test('the first clause of Accept that can be served wins, in any order (K29, T
     [`${table},${beta},application/json`, 'application/json table'],
     [`*/*,${table}`, 'application/json table'],
     [partial, 'application/json partial'],
+    [
+      `${partial.replace('json', 'vnd.kubernetes.protobuf')},${partial}`,
+      'application/vnd.kubernetes.protobuf partial',
+    ],
     ['application/yaml', 'application/yaml object'],
     ['application/json;q=0.5,application/yaml', 'application/yaml object'],
     ['application/json; charset="utf-8"', 'application/json object'],

@@ -31,6 +31,8 @@ export interface JsonParseOptions {
   readonly keepsNumberText?: boolean;
   /** Merges the objects of a field that occurs twice; otherwise the last one wins. */
   readonly mergesDuplicates?: boolean;
+  /** Sees the path of each field, in the order of the text. */
+  readonly onField?: (path: readonly (string | number)[], isDuplicate: boolean) => void;
 }
 
 /** One pass over one text. */
@@ -91,6 +93,7 @@ export class JsonParser {
         this.#path[depth] = name;
         const isDuplicate = Object.hasOwn(object, name);
         if (isDuplicate) this.#addDuplicate();
+        this.#options.onField?.(this.#path, isDuplicate);
         const add = isDuplicate && this.#options.mergesDuplicates === true ? mergeField : setField;
         add(object, name, this.#value());
       } while (this.#isAnother('}', 'after object key:value pair'));

@@ -25,6 +25,7 @@ import type { CustomVersion } from '../../registry';
 import { decodeTyped, parseProtobuf, PROTOBUF_TYPE, type BuiltinTypes } from '../../schema';
 import type { RequestContext } from '../request-context';
 import { decodeError, type ObjectSource } from './decode-errors';
+import { inBodyOrder } from './strict-errors';
 import type { FieldValidation } from './write-options';
 
 /** How many bytes of a bad body its error shows. */
@@ -54,6 +55,8 @@ export interface ParsedBody {
   readonly value: JsonObject;
   readonly duplicateFields: readonly string[];
   readonly duplicateErrors?: readonly string[];
+  /** The body, if it is JSON with duplicate fields and Go reads it straight into a struct. */
+  readonly structJson?: Uint8Array;
 }
 
 /** The message of an invalid body is appended to the error that names the expected kind. */
@@ -94,7 +97,8 @@ export function decodeObject(
   const decoded =
     custom?.decode(value, { keepsNulls: source === 'apply' }) ?? decodeTyped(types, kind, value);
   if (decoded.kind === 'invalid') throw decodeError({ source, kind, value }, decoded.message);
-  const faults = [...duplicateErrorsOf(parsed), ...decoded.unknownFields];
+  const errors = [...duplicateErrorsOf(parsed), ...decoded.unknownFields];
+  const faults = parsed.structJson === undefined ? errors : inBodyOrder(errors, parsed.structJson);
   if (fieldValidation === 'Strict' && faults.length > 0) {
     throw decodeError({ source, kind, value }, `strict decoding error: ${faults.join(', ')}`);
   }
@@ -132,13 +136,20 @@ export function bodyMediaType(context: RequestContext): string {
 function parserFor(context: RequestContext, { types, kind }: ParseOptions): Parser {
   const type = bodyMediaType(context);
   const isBuiltin = types.schemaName(kind) !== undefined;
-  const intoStruct = { keepsNumberText: isBuiltin, mergesDuplicates: isBuiltin };
-  if (type === 'application/json') return (bytes) => objectOf(parseJson(bytes, intoStruct));
+  if (type === 'application/json') {
+    return isBuiltin ? parseStruct : (bytes) => objectOf(parseJson(bytes));
+  }
   if (type === 'application/yaml') return (bytes) => objectOf(parseYaml(bytes));
   // Custom resources have no protobuf encoding (K31).
   if (!isBuiltin) throw unsupportedMediaType(['application/json', 'application/yaml']);
   if (type !== PROTOBUF_TYPE) throw unsupportedMediaType();
   return (bytes) => parseProtobuf(types, kind, bytes);
+}
+
+function parseStruct(bytes: Uint8Array): ObjectParseResult {
+  const parsed = objectOf(parseJson(bytes, { keepsNumberText: true, mergesDuplicates: true }));
+  const hasDuplicates = parsed.kind === 'parsed' && parsed.duplicateFields.length > 0;
+  return hasDuplicates ? { ...parsed, structJson: bytes } : parsed;
 }
 
 function objectOf(parsed: JsonParseResult): ObjectParseResult {

@@ -2,7 +2,8 @@
  * Content negotiation (K29). `Accept` clauses are ordered by `q`, with wildcards last and otherwise
  * in the client's order; the first one that the server supports wins. Protobuf is served only if
  * nothing else is acceptable, because objects are cached as JSON, which is sent without
- * re-encoding.
+ * re-encoding. Partial metadata is the exception: it is encoded for each response anyway, and Go's
+ * metadata client returns unequal objects from List and Get unless it gets protobuf.
  */
 import { PROTOBUF_TYPE } from '../../schema';
 
@@ -24,7 +25,7 @@ export interface Servable {
   readonly partial: 'PartialObjectMetadata' | 'PartialObjectMetadataList' | undefined;
   /** Watch streams have no YAML. */
   readonly yaml: boolean;
-  /** The forms that have a protobuf encoding; none by default. */
+  /** The forms that have a protobuf encoding, besides partial metadata. */
   readonly protobuf?: readonly Form['kind'][];
 }
 
@@ -52,8 +53,9 @@ export function negotiate(
   if (accept === undefined || accept.trim() === '') return JSON_OBJECT;
   const clauses = sortedClauses(accept);
   for (const clause of clauses) {
-    const mediaType = mediaTypeOf(clause.type, servable);
-    const form = mediaType === undefined ? undefined : formOf(clause, servable);
+    const form = formOf(clause, servable);
+    const isProtobuf = clause.type === PROTOBUF_TYPE && form?.kind === 'partial';
+    const mediaType = isProtobuf ? PROTOBUF_TYPE : mediaTypeOf(clause.type, servable);
     if (mediaType !== undefined && form !== undefined) return { mediaType, form };
   }
   for (const clause of clauses) {

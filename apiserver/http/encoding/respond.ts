@@ -31,14 +31,14 @@ export function representationFor(context: RequestContext, servable: Servable): 
   return representation;
 }
 
-/** A custom resource has no protobuf encoding, but its metadata and its Scale do (K31). */
+/** A custom resource has no protobuf encoding, but its Scale does (K31). */
 function protobufForms({ info, types }: RequestContext): readonly Form['kind'][] {
   if (info.kind !== 'resource') return [];
   const isBuiltin = types.resources.some(
     ({ group, version, resource }) =>
       group === info.group && version === info.version && resource === info.resource,
   );
-  return isBuiltin || info.subresource === 'scale' ? ['object', 'partial'] : ['partial'];
+  return isBuiltin || info.subresource === 'scale' ? ['object'] : [];
 }
 
 /** Whether a client accepts a plain built-in object as protobuf and as nothing else. */

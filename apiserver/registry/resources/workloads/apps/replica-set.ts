@@ -57,7 +57,6 @@ export const replicaSetKind: BuiltinKind = {
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: replicaSetStatusErrors,
   warnings: nameAndTemplateWarnings,
-  selectableFields: [pathField('status.replicas', { absent: '0' })],
   printer: printer(replicaColumns, replicaCells, templateColumns, templateCells),
 };
 
