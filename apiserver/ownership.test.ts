@@ -305,7 +305,7 @@ t.test('the last-applied annotation is written as Go writes JSON (K55)', async (
     metadata: { name: 'a', annotations: null },
     data: { b: '<&>' },
   });
-  t.same(json.metadata.annotations, {
+  t.same((json.metadata as { annotations?: object }).annotations, {
     [key]:
       '{"apiVersion":"v1","data":{"b":"\\u003c\\u0026\\u003e"},"kind":"ConfigMap","metadata":{"name":"a"}}\n',
   });
