@@ -74,8 +74,8 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     rule: 'S54',
     patches: patch(
       'store/state/read/stream-txn.ts',
-      `ranges.get(key, revision)`,
-      `ranges.get(key)`,
+      `this.#pacedGet(key, revision)`,
+      `this.#pacedGet(key)`,
     ),
     killers: [RESULTS, sim()],
   },

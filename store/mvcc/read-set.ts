@@ -1,7 +1,7 @@
 /**
  * The ranges that a command reads. They are fetched from the engine before evaluation, so that
- * evaluation is synchronous. Single keys at the latest revision are not listed, because evaluation
- * looks them up synchronously.
+ * evaluation is synchronous. Single keys at the latest revision need not be listed, because
+ * evaluation can look them up synchronously.
  */
 import { keyAfter } from '../../base/encoding/bytes';
 import { asRange, countBelow, isEmptyRange } from '../key-range';
@@ -44,6 +44,8 @@ export class ReadSet {
   readonly #current = new Spans<CurrentRecord>(({ keyValue }) => keyValue.key);
   readonly #past = new Map<Revision, Spans<KeyValue>>();
   readonly #attached = new Map<string, readonly CurrentRecord[]>();
+  /** By `bytesId`; undefined for a key that does not exist. */
+  readonly keys = new Map<string, CurrentRecord | undefined>();
 
   addCurrent(range: KeyRange, records: readonly CurrentRecord[]): void {
     this.#current.add(range, records);

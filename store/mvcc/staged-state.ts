@@ -122,7 +122,8 @@ export class StagedState {
   current(key: Uint8Array, id = bytesId(key)): CurrentRecord | undefined {
     const staged = this.#keys.get(id);
     if (staged !== undefined) return staged.versions.at(-1)?.record;
-    const record = this.#source.current(key, id);
+    const { keys } = this.readSet;
+    const record = keys.has(id) ? keys.get(id) : this.#source.current(key, id);
     this.readBytes += record?.engineValue.length ?? 0;
     return record;
   }

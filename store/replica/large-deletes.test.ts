@@ -93,6 +93,37 @@ t.test('every kind of watch gets all events of a large delete, in order (S9, S32
   }
 });
 
+t.test('a transaction on many large keys lets the event loop take turns (S9)', async (t) => {
+  const { first, kv, run, fill } = await setUp(t, 1);
+  const value = new Uint8Array(200_000);
+  await fill(100, value);
+  const engine = first.engines.current;
+  const [getSync, getMany] = [engine.getSync.bind(engine), engine.getMany.bind(engine)];
+  let [bytes, bytesMax] = [0, 0];
+  engine.getSync = (...read) => {
+    const found = getSync(...read);
+    bytes += found?.length ?? 0;
+    bytesMax = Math.max(bytesMax, bytes);
+    return found;
+  };
+  engine.getMany = (...read) => {
+    bytes = 0;
+    return getMany(...read);
+  };
+  const keys = names(100);
+  await run(write(kv, ...keys.slice(0, 50).map((key) => put(key))));
+  const remove = (key: string): Operation => {
+    return { kind: 'deleteRange', range: { key: utf8(key) }, withPrevious: false };
+  };
+  await run(write(kv, ...keys.slice(50).map(remove)));
+  t.ok(bytesMax > 0 && bytesMax < 4e6, `at most ${bytesMax} of 20 MB are read in one turn`);
+  const { keyValues } = await run(kv.list(prefix('a')));
+  t.strictSame(
+    keyValues.map((each) => `${fromUtf8(each.key)}=${fromUtf8(each.value)}`),
+    keys.slice(0, 50).map((key) => `${key}=v`),
+  );
+});
+
 t.test('a revision beyond the window reaches a client that takes it whole (S9)', async (t) => {
   const { kv, run, fill } = await setUp(t, 1);
   await fill(40, new Uint8Array(100_000));

@@ -3,6 +3,7 @@ export type { Configuration, MemberTable } from '../mvcc';
 export type { AppliedPosition, BatchResult, BatchLimits, StateEntry } from './apply/batch-result';
 export { EventReader, type EventSlice, type SweepObstacle } from './read/event-reader';
 export type { KeyCounter } from './read/key-counter';
+export { pacedGet } from './read/paced-get';
 export { RangeReader } from './read/range-reader';
 export type { ForeignChange } from './snapshot/foreign-replay';
 export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';

@@ -10,7 +10,7 @@ import { storeError } from '../../errors';
 import type { KeyRange, Operation, Revision, Txn } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { joinRanges, LATEST_SCHEMA_VERSION, needsOfTxn } from '../../mvcc';
-import { streamTxn, type RangeReader, type TxnSource } from '../../state';
+import { pacedGet, streamTxn, type RangeReader, type TxnSource } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
 
@@ -107,7 +107,7 @@ async function excessOf(txn: Txn, state: MeasuredState): Promise<string | undefi
   let readBytes = 0;
   const metered: TxnSource['ranges'] = {
     count: (range, revision) => ranges.count(range, revision),
-    get: (key, revision) => ranges.get(key, revision),
+    get: (...read) => ranges.get(...read),
     walk: (range, revision, take) =>
       ranges.walk(range, revision, (keyValue) => {
         readBytes += pairBytes(keyValue);
@@ -124,9 +124,10 @@ async function excessOf(txn: Txn, state: MeasuredState): Promise<string | undefi
   if (readBytes > readBytesPerTxnMax) return `it reads more than ${readBytesPerTxnMax} bytes`;
   if ('failure' in streamed) return undefined;
   if (streamed.result === undefined) return `it returns more than ${heldBytesPerTxnMax} bytes`;
+  const get = pacedGet(ranges);
   let replacedBytes = 0;
   for (const change of streamed.changes) {
-    if (change.kind === 'put') replacedBytes += pairBytes((await ranges.get(change.key)).keyValue);
+    if (change.kind === 'put') replacedBytes += pairBytes(await get(change.key));
     if (replacedBytes > heldBytesPerTxnMax)
       return `it overwrites more than ${heldBytesPerTxnMax} bytes`;
   }

@@ -1,4 +1,5 @@
 /** Prefetches the ranges and lease keys that a batch reads, so that evaluation is synchronous. */
+import { bytesId } from '../../../base/encoding/bytes';
 import type { AuthTable } from '../../auth';
 import { leasesOfRights, type Command } from '../../command';
 import { chunksOf, type KvEngine } from '../../engine';
@@ -11,6 +12,7 @@ import {
   type AppliedRecord,
   type CurrentRecord,
   type RangeNeed,
+  type StateSource,
   type SweepQueue,
 } from '../../mvcc';
 import { iterateCurrent, readCurrent } from '../read/current-column';
@@ -26,6 +28,7 @@ const MEASURED_KEYS_MIN = 8;
 /** The state before a batch. It does not change while the batch is prepared. */
 export interface FetchSource {
   readonly engine: KvEngine;
+  readonly source: StateSource;
   readonly ranges: RangeReader;
   readonly applied: AppliedRecord;
   readonly sweeps: SweepQueue;
@@ -33,12 +36,17 @@ export interface FetchSource {
   readonly limits: BatchLimits;
 }
 
+interface KeyNeed {
+  readonly key: Uint8Array;
+  readonly isPut: boolean;
+}
+
 interface Needs {
   /** By the revision to read them at; 0 for the present. */
   readonly ranges: Map<Revision, KeyRange[]>;
   readonly leaseIds: Set<string>;
   /** Single keys that evaluation looks up, and that count against the limits. */
-  readonly keys: Uint8Array[];
+  readonly keys: KeyNeed[];
 }
 
 /**
@@ -81,19 +89,19 @@ function needsOf(commands: readonly (Command | undefined)[], source: FetchSource
     needsOfCommand(command, collect);
     if (command.caller !== undefined) leasesOfRights(auth, command, collect.attached);
     if (command.kind !== 'txn') continue;
-    const keys = keysWithoutPuts(command.txn, []);
+    const keys = singleKeys(command.txn, []);
     if (keys.length >= MEASURED_KEYS_MIN) needs.keys.push(...keys);
   }
   return needs;
 }
 
-/** Puts are left out: they need their old values however the transaction is applied. */
-function keysWithoutPuts({ compare, success, failure }: Txn, keys: Uint8Array[]): Uint8Array[] {
+function singleKeys({ compare, success, failure }: Txn, keys: KeyNeed[]): KeyNeed[] {
   const add = (operation: Operation): void => {
-    if (operation.kind === 'txn') keysWithoutPuts(operation.txn, keys);
-    else if (operation.kind !== 'put' && 'key' in operation.range) keys.push(operation.range.key);
+    if (operation.kind === 'txn') singleKeys(operation.txn, keys);
+    else if (operation.kind === 'put') keys.push({ key: operation.key, isPut: true });
+    else if ('key' in operation.range) keys.push({ key: operation.range.key, isPut: false });
   };
-  for (const { range } of compare) if ('key' in range) keys.push(range.key);
+  for (const { range } of compare) if ('key' in range) keys.push({ key: range.key, isPut: false });
   success.forEach(add);
   failure.forEach(add);
   return keys;
@@ -110,9 +118,13 @@ class Fetch {
     this.#source = source;
   }
 
-  measure(key: Uint8Array): boolean {
-    const record = readCurrent(this.#source.engine, this.#source.sweeps, key);
-    return record === undefined || this.#fits(record.keyValue);
+  /** Only the size of what a put overwrites counts, since the command itself holds its key. */
+  measure({ key, isPut }: KeyNeed): boolean {
+    const id = bytesId(key);
+    if (this.readSet.keys.has(id)) return true;
+    const record = this.#source.source.current(key, id);
+    this.readSet.keys.set(id, record);
+    return record === undefined || this.#fits(record.keyValue, isPut ? 0 : 1);
   }
 
   async current(range: KeyRange): Promise<boolean> {
@@ -154,9 +166,9 @@ class Fetch {
     return true;
   }
 
-  #fits({ key, value }: KeyValue): boolean {
+  #fits({ key, value }: KeyValue, keys = 1): boolean {
     const { keysMax, bytesMax } = this.#source.limits;
-    this.#keys += 1;
+    this.#keys += keys;
     this.#bytes += key.length + value.length;
     return this.#keys <= keysMax && this.#bytes <= bytesMax;
   }

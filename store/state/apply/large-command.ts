@@ -4,39 +4,38 @@
  * each member may choose either way.
  */
 import { unreachable } from '../../../base/assert';
-import { keyAfter } from '../../../base/encoding/bytes';
+import { bytesId, keyAfter } from '../../../base/encoding/bytes';
 import { rightsOf } from '../../auth';
 import { leasesOfRights, type Command, type CommandResult } from '../../command';
 import type { Revision, Txn, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { runPut, WriteTxn, type StagedState } from '../../mvcc';
-import type { RevisionEvents } from '../../watch';
+import { fetchCurrent } from '../read/current-column';
 import { streamTxn, type StreamedTxn, type TxnChange } from '../read/stream-txn';
 import { attachedKeyChunks } from './attached-keys';
 import { evaluateLeaseEnd, failed, refusalOf, type Evaluate } from './evaluate';
 import type { FetchSource } from './fetch-read-set';
 import { leasedKeys, type LeasedKeys } from './leased-keys';
 
-/** Reads what a command needs, and returns its evaluation. `lease` looks up a lease. */
+/** Reads what a command needs and stages its changes. The evaluation commits them. */
 export async function prepareLargeCommand(
   command: Command,
   source: FetchSource,
-  lease: (leaseId: string) => unknown,
+  state: StagedState,
 ): Promise<Evaluate> {
+  const { writeId } = command;
+  if (writeId !== undefined && state.sessions.lookUp(writeId) !== 'new') {
+    return () => unreachable('a repeated write is not evaluated (S54)');
+  }
   const forbidden = await forbiddenKeys(command, source);
-  const evaluate = await prepareBody(command, source, lease);
-  return (state, _command, entry, changes) => {
-    const refusal = refusalOf(state, command, (leaseId) => forbidden.get(leaseId) ?? []);
-    return refusal === undefined
-      ? evaluate(state, command, entry, changes)
-      : failed(state, refusal);
-  };
+  const refusal = refusalOf(state, command, (leaseId) => forbidden.get(leaseId) ?? []);
+  return refusal === undefined ? prepareBody(command, source, state) : () => failed(state, refusal);
 }
 
 async function prepareBody(
   command: Command,
   source: FetchSource,
-  lease: (leaseId: string) => unknown,
+  state: StagedState,
 ): Promise<Evaluate> {
   if (command.kind === 'leaseRevoke' || command.kind === 'leaseExpire') {
     return prepareLeaseEnd(command, source);
@@ -53,12 +52,13 @@ async function prepareBody(
     ranges,
     revision,
     compactRevision,
-    lease,
+    lease: (leaseId) => state.lease(leaseId),
     answerBytesMax,
   });
-  return (state, _command, _entry, changes) => {
-    if ('failure' in streamed) return failed(state, streamed.failure);
-    const committed = stage(state, streamed.changes);
+  if ('failure' in streamed) return () => failed(state, streamed.failure);
+  const write = await stage(state, streamed.changes, source);
+  return (_state, _command, _entry, changes) => {
+    const committed = write.commit();
     if (committed !== undefined) changes.push(committed);
     if (command.kind !== 'txn') return singleResult(streamed, state.revision);
     // The proposer alone then builds the result, from history.
@@ -68,13 +68,23 @@ async function prepareBody(
   };
 }
 
-function stage(state: StagedState, changes: readonly TxnChange[]): RevisionEvents | undefined {
+/** An overwritten value is read, copied and hashed, so each put gets a turn of the event loop. */
+async function stage(
+  state: StagedState,
+  changes: readonly TxnChange[],
+  { engine, sweeps }: FetchSource,
+): Promise<WriteTxn> {
   const write = new WriteTxn(state);
   for (const change of changes) {
-    if (change.kind === 'delete') write.sweepRange(change.range, change.count);
-    else runPut(state, write, change);
+    if (change.kind === 'delete') {
+      write.sweepRange(change.range, change.count);
+      continue;
+    }
+    state.readSet.keys.set(bytesId(change.key), await fetchCurrent(engine, sweeps, change.key));
+    runPut(state, write, change);
+    state.stateHash();
   }
-  return write.commit();
+  return write;
 }
 
 function singleResult(

@@ -1,13 +1,7 @@
 /** Turns leading entries into the records of one engine batch, without writing it. */
 import { mark } from '../../../base/mark';
 import type { EngineBatch } from '../../engine';
-import {
-  ReadSet,
-  StagedState,
-  type Configuration,
-  type Encoders,
-  type StateSource,
-} from '../../mvcc';
+import { ReadSet, StagedState, type Configuration, type Encoders } from '../../mvcc';
 import type { StateHashes } from '../integrity/state-hashes';
 import { putPosition, type StoredPosition } from '../sweep/sweeper';
 import type { BatchResult, StateEntry } from './batch-result';
@@ -18,7 +12,6 @@ import { prepareLargeCommand } from './large-command';
 
 /** The state before a batch, and the tools to evaluate it. */
 export interface BatchBase extends FetchSource, StoredPosition {
-  readonly source: StateSource;
   readonly encoders: Encoders;
   readonly hashes: StateHashes;
 }
@@ -41,13 +34,8 @@ export async function stageBatch(
   const { source, encoders, hashes, limits } = base;
   const commands = entries.map(({ command }) => command);
   const fetched = await fetchReadSet(commands, base);
-  let evaluate = evaluateCommand;
-  if (fetched === undefined) {
-    const [command] = commands;
-    if (command === undefined || commands.length > 1) return undefined;
-    mark('large command streamed');
-    evaluate = await prepareLargeCommand(command, base, (leaseId) => source.lease(leaseId));
-  }
+  const large = fetched === undefined && commands.length === 1 ? commands[0] : undefined;
+  if (fetched === undefined && large === undefined) return undefined;
   const records = base.engine.batch();
   const staged = new StagedState({
     base: base.applied,
@@ -58,6 +46,8 @@ export async function stageBatch(
     sink: records,
     encoders,
   });
+  if (large !== undefined) mark('large command streamed');
+  const evaluate = large ? await prepareLargeCommand(large, base, staged) : evaluateCommand;
   const configuration = configurationAfter(entries.at(-1) as StateEntry);
   // Evaluation blocks the event loop, so lookups of large values end a batch well below the limit.
   const evaluation = { configuration, hashes, evaluate, bytesMax: limits.bytesMax / 4 };

@@ -14,7 +14,7 @@ import {
   pairPicker,
   type WantedPairs,
 } from '../../mvcc';
-import { readCurrent } from './current-column';
+import { fetchCurrent, readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
 import { walkRange } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
@@ -50,13 +50,16 @@ export class RangeReader {
     return result;
   }
 
-  /** One key. */
-  async get(key: Uint8Array, revision = LATEST): Promise<GetResult> {
+  /** One key. With `yields` the read is slower, but does not block the event loop. */
+  async get(key: Uint8Array, revision = LATEST, yields = false): Promise<GetResult> {
     const view = this.#views.acquire();
     try {
       check(revision, view);
       const sweeps = view.sweeps.asOf(revision);
-      const current = readCurrent(this.#engine, sweeps, key, view.snapshot)?.keyValue;
+      const record = yields
+        ? await fetchCurrent(this.#engine, sweeps, key, view.snapshot)
+        : readCurrent(this.#engine, sweeps, key, view.snapshot);
+      const current = record?.keyValue;
       const isLatest = revision === 0 || revision === view.revision;
       if (isLatest || (current !== undefined && current.modRevision <= revision)) {
         return { revision: view.revision, keyValue: current };

@@ -19,6 +19,7 @@ import {
   pairPicker,
   type Decided,
 } from '../../mvcc';
+import { pacedGet, type PacedGet } from './paced-get';
 import type { RangeReader } from './range-reader';
 
 type Step<Kind> = Extract<Operation, { readonly kind: Kind }>;
@@ -55,6 +56,7 @@ export async function streamTxn(txn: Txn, source: TxnSource): Promise<StreamedTx
 
 class TxnStream {
   readonly #source: TxnSource;
+  readonly #pacedGet: PacedGet;
   readonly #changes: TxnChange[] = [];
   /** The keys that exist, among those of puts that keep a value or lease. */
   readonly #kept = new Set<string>();
@@ -63,6 +65,7 @@ class TxnStream {
 
   constructor(source: TxnSource) {
     this.#source = source;
+    this.#pacedGet = pacedGet(source.ranges);
     this.#bytesLeft = source.answerBytesMax;
   }
 
@@ -199,8 +202,8 @@ class TxnStream {
     };
   }
 
-  async #get(key: Uint8Array, revision = this.#source.revision): Promise<KeyValue | undefined> {
-    return (await this.#source.ranges.get(key, revision)).keyValue;
+  #get(key: Uint8Array, revision = this.#source.revision): Promise<KeyValue | undefined> {
+    return this.#pacedGet(key, revision);
   }
 
   async #count(range: RangeOrKey, revision: Revision): Promise<number> {
