@@ -23,6 +23,8 @@ export interface Workloads {
   podLogs(loopback: Loopback, clock: Clock): PodLogSource;
   /** Undefined unless some containers run as local processes. */
   readonly network?: PodNetwork | undefined;
+  /** Undefined unless some containers run as local processes. */
+  readonly processes?: ProcessControl | undefined;
   /** Whether containers with this image run as local processes. */
   readonly runsImage?: ((image: string) => boolean) | undefined;
 }
@@ -33,4 +35,38 @@ export interface PodNetwork {
   hasProcess(podIp: string): boolean;
   /** Connects to a TCP port of the Pod. Rejects unless it has a process that listens there. */
   connect(podIp: string, port: number): Promise<Duplex>;
+}
+
+/** The latest run of a container that is a local process. */
+export interface ProcessInfo {
+  readonly namespace: string;
+  readonly pod: string;
+  readonly container: string;
+  readonly image: string;
+  readonly restartCount: number;
+  /** Undefined once it has exited, and while another replica has the only process. */
+  readonly pid: number | undefined;
+  /** Whether it runs and has passed its probes. The Pod's status follows an instant later. */
+  readonly isReady: boolean;
+  readonly exitCode: number | undefined;
+  /** Whether {@link ProcessControl} ended it. */
+  readonly wasKilled: boolean;
+  /** The last lines that it wrote. */
+  output(lines: number): string;
+}
+
+/** Selects containers. */
+export type ProcessFilter = (
+  container: Pick<ProcessInfo, 'namespace' | 'pod' | 'container' | 'image'>,
+) => boolean;
+
+/** Lets a test observe and disturb the local processes. Without a filter, a call means all. */
+export interface ProcessControl {
+  list(): readonly ProcessInfo[];
+  /** Calls the listener after each start, exit and change of readiness. Returns its removal. */
+  onChange(listener: () => void): () => void;
+  /** Sends SIGKILL, and resolves after the exits. A restart that follows has no backoff. */
+  kill(filter?: ProcessFilter): Promise<void>;
+  /** Lets no matching container start, in any Pod, until the result is called. It kills none. */
+  hold(filter?: ProcessFilter): () => void;
 }

@@ -26,6 +26,8 @@ export type { AddedPodRule, PodMatch, PodRuleSpec, PodRuleStatus } from './rules
 const kubelet = (): typeof import('./kubelet') =>
   require('./kubelet') as typeof import('./kubelet');
 
+const processes = (): typeof import('./kubelet/processes') =>
+  require('./kubelet/processes') as typeof import('./kubelet/processes');
 const apps = (): typeof import('./apps') => require('./apps') as typeof import('./apps');
 const batch = (): typeof import('./batch') => require('./batch') as typeof import('./batch');
 const network = (): typeof import('./network') =>
@@ -74,15 +76,24 @@ const RETRY_MS_MAX = 30_000;
 /** Throws a `RangeError` if the options of the Nodes are invalid. */
 export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
   checkNodeOptions(options.nodes ?? {});
+  const local = options.runtime && new (processes().LocalProcesses)(options.runtime);
+  const simulated = { ...SIMULATED_CONTROLLERS };
+  if (local !== undefined) {
+    simulated['kubelet'] = () => (context) =>
+      kubelet().kubeletController(context, local.beginTerm(context));
+  }
   return {
-    controllers: (host) => loadControllers(options, host),
+    network: local,
+    processes: local,
+    controllers: (host) => loadControllers(simulated, options, host),
     runsImage: (image) => options.runtime?.runs(image) === true,
     routes: (loopback) => (require('./rules') as typeof import('./rules')).ruleRoutes(loopback),
-    podLogs: (loopback, clock) => kubelet().simulatedLogs(loopback, clock),
+    podLogs: (loopback, clock) => kubelet().simulatedLogs(loopback, clock, local?.serveLog),
   };
 }
 
 function loadControllers(
+  simulated: typeof SIMULATED_CONTROLLERS,
   workloads: WorkloadOptions,
   host: WorkloadHost,
 ): ReadonlyMap<string, ControllerFactory> {
@@ -94,7 +105,7 @@ function loadControllers(
         `Controller ${JSON.stringify(name)} is unknown. Available: ${available}.`,
       );
     }
-    const create = (SIMULATED_CONTROLLERS[name] as () => SimulatedController)();
+    const create = (simulated[name] as () => SimulatedController)();
     factories.set(name, (context) => ({
       retryMsMax: RETRY_MS_MAX,
       ...create({ ...context, ...host, workloads, client: podLimitedClient(context) }),

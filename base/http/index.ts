@@ -5,3 +5,4 @@ export { withMaskedAuthority } from './mask-authority';
 export type { Http2Stream, StreamReader } from './stream';
 export { StreamDuplex } from './stream-duplex';
 export { wrapSocket } from './wrap-socket';
+export { callOver, getOver } from './single-request';

@@ -8,10 +8,14 @@
  *
  * A step makes at most one transition, so that watchers see each state. Events belong to
  * transitions, so a step that changes nothing has none.
+ *
+ * A container that runs as a process takes the same path, but its step only orders a start or a
+ * stop. The transition follows in a later step, once the process has made it.
  */
 import type { ContainerStateTerminated, ContainerStatus } from '../../apiserver/controllers';
 import { formatTime, parseTime } from '../../apiserver/machinery/time';
 import { containerId, digestOf, startedMsOf } from './container-id';
+import { runOf, type ProcessOrder, type RunView } from './process-view';
 import type { Referenced } from './references';
 import { restartsToResize } from './resize';
 import {
@@ -37,6 +41,7 @@ export interface Step extends SimulatedContainer {
   readonly events?: readonly PodEvent[];
   /** When time alone causes the next transition. */
   readonly dueMs?: number;
+  readonly order?: ProcessOrder;
 }
 
 /** What a step depends on besides the container. */
@@ -53,6 +58,9 @@ export function stepContainer(container: SimulatedContainer, around: Surrounding
     return container;
   }
   const last = state?.terminated ?? lastState?.terminated;
+  const run = container.process?.run;
+  if (run?.restartCount === nextRestartCount(container, last))
+    return begin(container, last, run, around.nowMs);
   return (last && backOff(container, last, around.nowMs)) ?? start(container, last, around);
 }
 
@@ -61,7 +69,11 @@ export function stopContainer(container: SimulatedContainer, exit: Exit, nowMs: 
   const { status, spec } = container;
   if (status.state?.terminated !== undefined) return container;
   if (status.state?.running !== undefined) {
-    const events = [normal('Killing', `Stopping container ${spec.name}`)];
+    const message = `Stopping container ${spec.name}`;
+    const run = runOf(container);
+    if (run?.exit !== undefined) return terminate(container, run.exit, run.exit.atMs);
+    if (run !== undefined) return { ...probe(container, nowMs), order: { kind: 'stop', message } };
+    const events = [normal('Killing', message)];
     return { ...terminate(container, exit, nowMs), events };
   }
   const terminated = status.lastState?.terminated ?? {
@@ -75,16 +87,22 @@ export function stopContainer(container: SimulatedContainer, exit: Exit, nowMs: 
 function keepRunning(container: SimulatedContainer, around: Surroundings): Step {
   const { spec, status } = container;
   const { nowMs } = around;
+  const run = runOf(container);
   const hasNewImage = status.image !== spec.image;
   if (hasNewImage || restartsToResize(spec, status)) {
-    const stopped = terminate(container, COMPLETED, nowMs);
-    const step = start(stopped, stopped.status.state?.terminated, around);
     const cause = hasNewImage ? 'definition changed, will be restarted' : 'resize requires restart';
     const message = `Container ${spec.name} ${cause}`;
+    if (run !== undefined && run.exit === undefined)
+      return { ...container, order: { kind: 'stop', message } };
+    const stopped = terminate(container, run?.exit ?? COMPLETED, nowMs);
+    const step = start(stopped, stopped.status.state?.terminated, around);
+    if (run !== undefined) return step;
     return { ...step, events: [normal('Killing', message), ...(step.events ?? [])] };
   }
+  if (run?.exit !== undefined) return terminate(container, run.exit, run.exit.atMs);
   const exit = plannedExit(container, status.restartCount);
   const isOver = exit !== undefined && nowMs >= exitMs(container, exit);
+  if (isOver && run !== undefined) return { ...container, order: { kind: 'kill', exit } };
   return isOver ? terminate(container, exit, nowMs) : probe(container, nowMs);
 }
 
@@ -107,8 +125,10 @@ function probe(container: SimulatedContainer, nowMs: number): Step {
     exit?.afterMs === 0 &&
     (exit.exitCode !== 0 || isRestarted(container, 0) || endsReplica(container, exit));
   const isServing = role === 'app' || role === 'sidecar';
-  const ready = isServing && !isStarting && !exitsAtOnce && rule?.action !== 'never-ready';
-  const started = !exitsAtOnce && !(isStarting && spec.startupProbe !== undefined);
+  const { isReady = true, isStarted = true } = runOf(container) ?? {};
+  const ready =
+    isReady && isServing && !isStarting && !exitsAtOnce && rule?.action !== 'never-ready';
+  const started = isStarted && !exitsAtOnce && !(isStarting && spec.startupProbe !== undefined);
   return {
     ...container,
     status: { ...status, ready, started },
@@ -159,9 +179,10 @@ function backOff(
     last.exitCode === 0
       ? plannedExit(container, status.restartCount + 1) !== undefined
       : isFailing(container);
-  const delayMs = backoffMs(status.restartCount, last);
+  const delayMs = backoffMs(container.process?.backoffCount ?? status.restartCount, last);
   const dueMs = (parseTime(last.finishedAt ?? '') ?? 0) + delayMs;
-  if (!wouldRepeat || status.image !== spec.image || nowMs >= dueMs) return undefined;
+  const mayRepeat = wouldRepeat || container.process?.isMapped === true;
+  if (!mayRepeat || status.image !== spec.image || nowMs >= dueMs) return undefined;
   const seconds = delayMs / 1000;
   const delay = seconds < 60 ? `${seconds}s` : `${Math.floor(seconds / 60)}m${seconds % 60}s`;
   const event = `Back-off restarting failed container ${spec.name} in pod ${podLabel(pod)}`;
@@ -201,18 +222,55 @@ function start(
 ): Step {
   const problem = startProblem(container, objects);
   if (problem !== undefined) return wait(container, last, problem);
-  const { pod, spec, rule } = container;
+  if (container.process?.isMapped === true) return orderStart(container, last);
+  const restartCount = nextRestartCount(container, last);
+  const id = containerId(
+    `${container.pod.metadata.uid}/${container.spec.name}/${restartCount}`,
+    nowMs,
+  );
+  return begin(container, last, { containerId: id, restartCount, startedMs: nowMs }, nowMs);
+}
+
+function nextRestartCount(
+  { status }: SimulatedContainer,
+  last: ContainerStateTerminated | undefined,
+): number {
+  return status.restartCount + (last === undefined ? 0 : 1);
+}
+
+function orderStart(
+  container: SimulatedContainer,
+  last: ContainerStateTerminated | undefined,
+): Step {
+  const order = { kind: 'start', restartCount: nextRestartCount(container, last) } as const;
+  const message = container.process?.problem;
+  if (message !== undefined) {
+    const events = [{ type: 'warning', reason: 'Failed', message: `Error: ${message}` } as const];
+    return { ...wait(container, last, { reason: 'CreateContainerError', message, events }), order };
+  }
+  if (container.status.image === container.spec.image) return { ...container, order };
+  // Left terminated, it would end a Pod that does not restart its containers.
+  const creating = { reason: 'ContainerCreating', message: '', events: [] };
+  return { ...wait(container, last, creating), order };
+}
+
+function begin(
+  container: SimulatedContainer,
+  last: ContainerStateTerminated | undefined,
+  run: Pick<RunView, 'containerId' | 'restartCount' | 'startedMs'>,
+  nowMs: number,
+): Step {
+  const { spec, rule } = container;
   const { name, image = '' } = spec;
-  const restartCount = container.status.restartCount + (last === undefined ? 0 : 1);
   const status: ContainerStatus = {
     name,
     image,
     imageID: image.includes('@')
       ? image
       : `${image.replace(/:[^:/]*$/, '')}@sha256:${digestOf(image)}`,
-    containerID: containerId(`${pod.metadata.uid}/${name}/${restartCount}`, nowMs),
-    restartCount,
-    state: { running: { startedAt: formatTime(nowMs) } },
+    containerID: run.containerId,
+    restartCount: run.restartCount,
+    state: { running: { startedAt: formatTime(run.startedMs) } },
     lastState: { terminated: last },
     ready: false,
   };

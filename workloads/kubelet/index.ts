@@ -1,4 +1,4 @@
-/** Simulated Nodes and their kubelet. No image is pulled, and no command or probe is executed. */
+/** Simulated Nodes and their kubelet. No image is pulled; only `processes/` executes anything. */
 export { kubeletController } from './kubelet';
 export { nodeLifecycleController } from './node-lifecycle';
 export { nodesController } from './nodes';

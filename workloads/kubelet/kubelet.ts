@@ -27,19 +27,25 @@ import { Allocations } from './allocations';
 import { LOGS_ANNOTATION, logsAnnotation } from './log-annotation';
 import { ignoringMissing } from './missing-references';
 import { stepPod, type PodStep } from './pod-step';
+import type { ProcessRunner } from './processes';
 import { ReferencedObjects } from './referenced-objects';
 import type { Referenced } from './references';
 import { RULES_KEY, RuleSource } from './rule-source';
 import { sandboxNeeds, type SandboxNeeds } from './sandbox-needs';
 import { volumeAccess, type VolumeAccess } from './volume-access';
 
-export function kubeletController(context: SimulationContext): Controller {
-  const kubelet = new Kubelet(context);
+/** Without `processes`, all containers are simulated. */
+export function kubeletController(
+  context: SimulationContext,
+  processes?: ProcessRunner,
+): Controller {
+  const kubelet = new Kubelet(context, processes);
   return {
     for: PODS,
     watches: kubelet.watches,
     workers: 16,
     reconcile: (key) => kubelet.sync(key),
+    close: async () => processes?.close(),
   };
 }
 
@@ -55,8 +61,10 @@ class Kubelet {
   readonly #ips: PodIps;
   readonly #allocations: Allocations;
   readonly #needs: SandboxNeeds;
+  readonly #processes: ProcessRunner | undefined;
 
-  constructor(context: SimulationContext) {
+  constructor(context: SimulationContext, processes: ProcessRunner | undefined) {
+    this.#processes = processes;
     this.#context = context;
     this.#events = context.recorder('kubelet');
     this.#pods = context.lister(PODS);
@@ -72,6 +80,7 @@ class Kubelet {
       ...this.#needs.watches,
       ...this.#references.watches,
       ...this.#volumes.watches,
+      ...(processes?.watches ?? []),
       watch(CONFIG_MAPS, (each) => (keyOf(each) === RULES_KEY ? this.#pods.all().map(keyOf) : [])),
       watchChanges(NODES, (previous, current) =>
         current !== undefined && isWorking(current) && !isWorking(previous)
@@ -82,6 +91,7 @@ class Kubelet {
   }
 
   async sync(key: string): Promise<Requeue | undefined> {
+    if (this.#processes !== undefined) await this.#processes.prepare(key);
     const pod = this.#pods.get(key);
     if (pod === undefined || !isWorking(this.#nodes.get(pod.spec.nodeName ?? ''))) return undefined;
     const { client, clock } = this.#context;
@@ -94,6 +104,7 @@ class Kubelet {
       const step = await this.#decide(pod);
       if (step === undefined) return undefined;
       if (isChange(pod, step)) await this.#write(pod, step);
+      await this.#processes?.carryOut({ ...pod, status: step.status }, step.containers);
       return step.dueMs === Infinity ? undefined : { requeueAfterMs: step.dueMs - clock.wallMs() };
     } finally {
       this.#ips.release(pod);
@@ -121,6 +132,7 @@ class Kubelet {
       hostIp: nodeIp(pod.spec.nodeName ?? ''),
       allocateIp: () => this.#ips.reserve(pod),
       unmetNeed: () => this.#volumes.problemOf(pod) ?? this.#needs.unmetNeedOf(pod),
+      processOf: this.#processes?.viewOf,
     };
     return this.#allocations.step(pod, (allocated) => ignoringMissing(stepPod, allocated, around));
   }

@@ -19,6 +19,20 @@ export interface LogFormat {
   readonly hasTimestamps: boolean;
 }
 
+/** All options of a request for a log. */
+export interface LogOptions extends LogFormat {
+  readonly bytesMax: number;
+  readonly isFollowed: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** The output of a run; undefined unless it is a process's. */
+export type ProcessLog = (
+  pod: Pod,
+  run: Run,
+  options: LogOptions,
+) => AsyncIterable<Uint8Array> | undefined;
+
 const WAITING_FOR_IMAGE: ReadonlyMap<string | undefined, string> = new Map([
   ['ErrImagePull', "image can't be pulled"],
   ['ImagePullBackOff', 'trying and failing to pull image'],

@@ -1,4 +1,4 @@
-/** Serves `pods/log` for Pods on simulated Nodes, from the Pod alone. */
+/** Serves `pods/log` for Pods on simulated Nodes, from the Pod or from its process. */
 import { utf8 } from '../../base/encoding/bytes';
 import type { Clock } from '../../base/ports/clock';
 import { Client, NODES, type Pod } from '../../apiserver/controllers';
@@ -8,11 +8,23 @@ import { objectsAt, textAt } from '../../apiserver/machinery/fields';
 import { parseTime } from '../../apiserver/machinery/time';
 import { isSimulated } from '../simulated-node';
 import { storedLogs } from './log-annotation';
-import { continuesRun, formatLog, logOf, selectRun, type LogFormat, type Run } from './log-text';
+import {
+  continuesRun,
+  formatLog,
+  logOf,
+  selectRun,
+  type LogFormat,
+  type ProcessLog,
+  type Run,
+} from './log-text';
 import { containerStatusOf } from './simulated-container';
 
 /** Creates the source of logs for one API server. `clock` is the cluster's. */
-export function simulatedLogs(loopback: Loopback, clock: Clock): PodLogSource {
+export function simulatedLogs(
+  loopback: Loopback,
+  clock: Clock,
+  processLog?: ProcessLog,
+): PodLogSource {
   return async (request) => {
     const { query, signal } = request;
     const pod = request.pod as Pod;
@@ -26,9 +38,12 @@ export function simulatedLogs(loopback: Loopback, clock: Clock): PodLogSource {
     );
     const format = formatOf(query, clock.wallMs());
     const bytesMax = Number(query.get('limitBytes') ?? Infinity);
-    const first = utf8(formatLog(logOf(pod, request.container, run), run, format));
     const headers = { 'content-type': 'text/plain' };
-    if (!isSet(query, 'follow') || !run.isRunning || first.length >= bytesMax) {
+    const isFollowed = isSet(query, 'follow');
+    const output = processLog?.(pod, run, { ...format, bytesMax, isFollowed, signal });
+    if (output !== undefined) return { status: 200, headers, body: output, hasMessages: true };
+    const first = utf8(formatLog(logOf(pod, request.container, run), run, format));
+    if (!isFollowed || !run.isRunning || first.length >= bytesMax) {
       return { status: 200, headers, body: first.subarray(0, bytesMax) };
     }
     const later = { ...format, sinceMs: 0, tailLines: Infinity };

@@ -12,6 +12,8 @@ import type { Refusal } from './admission';
 import { containerConditions, hasInitialized, hasRun } from './conditions';
 import { stepContainer, stopContainer, type Step, type Surroundings } from './container-steps';
 import { reportedStatus } from './normalized-status';
+import { withoutLostRuns } from './lost-processes';
+import type { ProcessView } from './process-view';
 import { volumeProblem } from './references';
 import {
   COMPLETED,
@@ -33,12 +35,14 @@ export interface PodSurroundings extends Surroundings {
   readonly allocateIp: () => string | undefined;
   /** What the Node lacks to start the Pod. */
   readonly unmetNeed: () => Refusal | AccessProblem | undefined;
+  /** Undefined unless some containers run as processes. */
+  readonly processOf?: ((container: SimulatedContainer) => ProcessView | undefined) | undefined;
 }
 
 /** The result of {@link stepPod}. */
 export interface PodStep {
   readonly status: PodStatus;
-  readonly containers: readonly SimulatedContainer[];
+  readonly containers: readonly Step[];
   /** To be recorded once the status is written. */
   readonly events: readonly PodEvent[];
   /** When time alone causes the next change; `Infinity` if never. */
@@ -61,7 +65,7 @@ const INTERRUPTED: Exit = { exitCode: 143, reason: 'Error' };
 
 /** Advances a Pod that has not ended. Undefined if a rule leaves its status to the user. */
 export function stepPod(pod: Pod, around: PodSurroundings): PodStep | undefined {
-  const containers = containersOf(pod, around.rules);
+  const containers = withProcesses(containersOf(pod, around.rules), around);
   if (pod.metadata.deletionTimestamp !== undefined) {
     return describe(pod, shutDown(pod, containers, around), around);
   }
@@ -70,6 +74,22 @@ export function stepPod(pod: Pod, around: PodSurroundings): PodStep | undefined 
   const deadlineMs = startMs + (pod.spec.activeDeadlineSeconds ?? Infinity) * 1000;
   if (around.nowMs >= deadlineMs) return describe(pod, expire(containers, around), around);
   return describe(pod, { ...live(pod, containers, around), dueMs: deadlineMs }, around);
+}
+
+function withProcesses(
+  containers: readonly SimulatedContainer[],
+  { processOf }: PodSurroundings,
+): readonly SimulatedContainer[] {
+  if (processOf === undefined) return containers;
+  return withoutLostRuns(containers.map((each) => ({ ...each, process: processOf(each) })));
+}
+
+/** A Pod ends only after its processes. */
+function unlessStopping(outcome: ContainerProgress): ContainerProgress {
+  const { steps, status } = outcome;
+  const isEnding = status.phase === 'Succeeded' || status.phase === 'Failed';
+  const isStopping = isEnding && steps.some(({ order }) => order?.kind === 'stop');
+  return isStopping ? { steps, status: {}, sandbox: { status: 'True' } } : outcome;
 }
 
 function live(
@@ -205,9 +225,10 @@ function shutDown(
 
 function describe(
   pod: Pod,
-  outcome: ContainerProgress,
+  progress: ContainerProgress,
   { nowMs, hostIp }: PodSurroundings,
 ): PodStep {
+  const outcome = unlessStopping(progress);
   const { steps, sandbox, events = [], dueMs = Infinity } = outcome;
   const now = formatTime(nowMs);
   const statusesOf = (...roles: readonly Step['role'][]): PodStatus['containerStatuses'] =>

@@ -8,6 +8,7 @@ import {
 } from '../../apiserver/controllers';
 import { parseTime } from '../../apiserver/machinery/time';
 import type { PodRules, PodRuleSpec } from '../rules';
+import type { ProcessView } from './process-view';
 
 /** A sidecar is an init container with the restart policy `Always`. */
 export type Role = 'init' | 'sidecar' | 'app' | 'ephemeral';
@@ -21,6 +22,8 @@ export interface SimulatedContainer {
   /** Names the container in Events. */
   readonly fieldPath: string;
   readonly status: ContainerStatus;
+  /** Undefined for a container that is only simulated. */
+  readonly process?: ProcessView | undefined;
 }
 
 /** An Event about a Pod, or about the container at `fieldPath`. */
@@ -135,6 +138,7 @@ export function plannedExit(
         : { exitCode: KILLED_EXIT_CODE, reason: 'OOMKilled' };
     return { ...exit, message, afterMs: rule.ms ?? 0 };
   }
+  if (container.process?.isMapped === true) return undefined;
   if (rule?.action === 'succeed')
     return { ...COMPLETED, message: rule.message, afterMs: rule.ms ?? 0 };
   const isKeptRunning = rule?.action === 'run' || rule?.action === 'never-ready';

@@ -53,6 +53,8 @@ export interface Controller {
    * rejection causes a retry. It must not wait for a timer, or the controllers are never idle.
    */
   reconcile(key: string): Promise<ReconcileResult>;
+  /** Called after the last reconcile. The term ends when it resolves. */
+  close?(): Promise<void>;
 }
 
 /** Creates a controller for one term. */

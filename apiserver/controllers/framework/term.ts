@@ -101,6 +101,7 @@ function prepare(
         cached.has(groupResourceName(resource)) || observes?.concerns(resource) === true,
     );
     await queue.run(signal, { workers, retryMsMax, retryClock });
+    await controller.close?.();
   };
 }
 

@@ -1,0 +1,58 @@
+/**
+ * What the state machine knows of a container that runs as a local process, and what it orders in
+ * return. The process is the truth, and the container's status follows it.
+ */
+import type { ContainerStatus } from '../../apiserver/controllers';
+
+/** How a process ended. */
+export interface ProcessExit {
+  readonly exitCode: number;
+  readonly reason: string;
+  readonly message?: string | undefined;
+}
+
+/** One run of a container. Times are the cluster's. */
+export interface RunView {
+  readonly containerId: string;
+  readonly restartCount: number;
+  readonly startedMs: number;
+  /** Whether the startup probe has passed. */
+  readonly isStarted: boolean;
+  readonly isReady: boolean;
+  readonly exit: (ProcessExit & { readonly atMs: number }) | undefined;
+}
+
+/** A container whose image is mapped to a command, or was before the image changed. */
+export interface ProcessView {
+  /** Whether its next run is a process. */
+  readonly isMapped: boolean;
+  /** Whether its status names a process that this kubelet has not started, as after a reset. */
+  readonly isLost: boolean;
+  /** The latest. */
+  readonly run: RunView | undefined;
+  /** The number of restarts that count towards the backoff. */
+  readonly backoffCount: number;
+  /** Why the last attempt to start it failed. */
+  readonly problem: string | undefined;
+}
+
+/** To be carried out once the status is written. It is repeated until it has taken effect. */
+export type ProcessOrder =
+  | { readonly kind: 'start'; readonly restartCount: number }
+  /** SIGTERM, and SIGKILL after the grace period. */
+  | { readonly kind: 'stop'; readonly message: string }
+  /** SIGKILL, with the exit that a rule dictates. */
+  | { readonly kind: 'kill'; readonly exit: ProcessExit };
+
+/** The process behind a status that says `running`. */
+export function runOf({
+  process: view,
+  status,
+}: {
+  readonly process?: ProcessView | undefined;
+  readonly status: ContainerStatus;
+}): RunView | undefined {
+  const run = view?.run;
+  const isShown = status.state?.running !== undefined && run?.containerId === status.containerID;
+  return isShown ? run : undefined;
+}

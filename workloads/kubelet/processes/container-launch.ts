@@ -1,0 +1,99 @@
+/** Resolves a container's spec to what the runtime starts, and names what is left out. Pure. */
+import type { Container, Pod, Probe, Volume, VolumeMount } from '../../../apiserver/controllers';
+import type { ContainerLaunch, ContainerMount } from '../../pod-runtime';
+import { environmentOf, expand, type EnvironmentParts } from './environment';
+import { projectionsOf } from './volume-files';
+
+const PROBES = ['startupProbe', 'readinessProbe', 'livenessProbe'] as const;
+const HOSTNAME_LENGTH_MAX = 63;
+
+/** Throws with the kubelet's message if a `subPathExpr` is invalid. */
+export function launchOf(
+  container: Container,
+  parts: EnvironmentParts,
+): Omit<ContainerLaunch, 'onOutput'> {
+  const { pod } = parts;
+  const { name, image = '', command = [], args = [], workingDir, volumeMounts = [] } = container;
+  const variables = environmentOf(container, parts);
+  const hostname = pod.spec.hostname ?? pod.metadata.name.slice(0, HOSTNAME_LENGTH_MAX);
+  const volumes = mountedVolumes(pod, container);
+  const mounts = volumeMounts.flatMap((mount): readonly ContainerMount[] => {
+    const volume = volumes.find((each) => each.name === mount.name);
+    if (volume === undefined) return [];
+    const isReadOnly = mount.readOnly === true || projectionsOf(volume) !== undefined;
+    const subPath = subPathOf(mount, variables);
+    return [{ volume: mount.name, mountPath: mount.mountPath, subPath, isReadOnly }];
+  });
+  return {
+    name,
+    image,
+    command: command.map((word) => expand(word, variables)),
+    args: args.map((word) => expand(word, variables)),
+    env: { HOSTNAME: hostname, ...Object.fromEntries(variables) },
+    workingDir,
+    mounts,
+    ports: portsOf(container),
+  };
+}
+
+/** The volumes that a process gets. One without files of its own starts as an empty folder. */
+export function mountedVolumes(pod: Pod, container: Container): readonly Volume[] {
+  return volumesOf(pod, container).filter(({ hostPath }) => hostPath === undefined);
+}
+
+/** The TCP ports that the container declares or is probed on. */
+export function portsOf(container: Container): readonly number[] {
+  const declared = (container.ports ?? []).filter(({ protocol = 'TCP' }) => protocol === 'TCP');
+  const probed = PROBES.flatMap((field) => probedPort(container, container[field] ?? {}) ?? []);
+  return [...new Set([...declared.map(({ containerPort }) => containerPort), ...probed])];
+}
+
+/** Undefined for an exec probe, and for a name that the container does not declare. */
+export function probedPort({ ports = [] }: Container, probe: Probe): number | undefined {
+  const port = (probe.httpGet ?? probe.tcpSocket ?? probe.grpc)?.port;
+  return typeof port === 'string' ? ports.find(({ name }) => name === port)?.containerPort : port;
+}
+
+/** The parts of the spec that have no effect on the process, each as the message of an Event. */
+export function omissionsOf(pod: Pod, container: Container): readonly string[] {
+  const why = 'keelson executes only the command that the image is mapped to';
+  const probes = PROBES.filter((field) => container[field]?.exec !== undefined);
+  const hooks = (['postStart', 'preStop'] as const).filter((hook) => container.lifecycle?.[hook]);
+  const fromFiles = (container.env ?? []).filter(({ valueFrom }) => valueFrom?.fileKeyRef);
+  return [
+    ...probes.map((field) => `The exec ${field} is not run, and counts as passed: ${why}`),
+    ...hooks.map((hook) => `The ${hook} hook is not run: ${why}`),
+    ...fromFiles.map(({ name }) => `Variable ${name} is not set: fileKeyRef is not supported`),
+    ...volumesOf(pod, container).flatMap(volumeOmissions),
+  ];
+}
+
+function volumeOmissions(volume: Volume): readonly string[] {
+  const subject = `Volume "${volume.name}"`;
+  if (volume.hostPath !== undefined)
+    return [`${subject} is not mounted: a process never gets a hostPath`];
+  const sources = projectionsOf(volume);
+  if (sources?.some((each) => each.clusterTrustBundle ?? each.podCertificate) === true)
+    return [`${subject} lacks the files of its clusterTrustBundle and podCertificate sources`];
+  if ((sources ?? volume.emptyDir ?? volume.ephemeral) !== undefined) return [];
+  return [`${subject} is an empty folder that lasts as long as the Pod`];
+}
+
+function volumesOf({ spec }: Pod, { volumeMounts = [] }: Container): readonly Volume[] {
+  return (spec.volumes ?? []).filter(({ name }) => volumeMounts.some((use) => use.name === name));
+}
+
+function subPathOf(
+  { subPath, subPathExpr }: VolumeMount,
+  variables: ReadonlyMap<string, string>,
+): string | undefined {
+  if (subPathExpr === undefined) return subPath;
+  const missing = [...subPathExpr.matchAll(/\$(?:\$|\(([^)]*)\))/g)].flatMap(([, name]) =>
+    name !== undefined && (variables.get(name) ?? '') === '' ? [name] : [],
+  );
+  if (missing.length > 0) throw new Error(`missing value for ${missing.join(', ')}`);
+  const path = expand(subPathExpr, variables);
+  if (path.startsWith('/') || path.split('/').includes('..'))
+    throw new Error(`subPath "${path}" must be a relative path without '..'`);
+  return path;
+}

@@ -1,0 +1,91 @@
+/** A container's variables, and the expansion of `$(VAR)`. Pure. */
+import type {
+  Container,
+  EnvFromSource,
+  EnvVarSource,
+  Service,
+} from '../../../apiserver/controllers';
+import type { Referenced } from '../references';
+import { fieldValue, resourceValue, type Placement } from './downward-api';
+
+/** Looks up the Secrets and ConfigMaps of the Pod's namespace. */
+export type Sources = Pick<Referenced, 'Secret' | 'ConfigMap'>;
+
+/** What variables are taken from. */
+export interface EnvironmentParts extends Placement {
+  readonly sources: Sources;
+  /** Of the Pod's namespace. */
+  readonly services: readonly Service[];
+}
+
+/** Replaces `$(NAME)` if the variable exists, and `$$` by `$`. A value is not expanded again. */
+export function expand(text: string, variables: ReadonlyMap<string, string>): string {
+  return text.replace(/\$(?:\$|\(([^)]*)\))/g, (match, name: string | undefined) =>
+    name === undefined ? '$' : (variables.get(name) ?? match),
+  );
+}
+
+/** A later source overrides an earlier one: Services, then `envFrom`, then `env`. */
+export function environmentOf(
+  container: Container,
+  parts: EnvironmentParts,
+): ReadonlyMap<string, string> {
+  const { pod, sources, services } = parts;
+  const variables = new Map([
+    ...(pod.spec.enableServiceLinks === false ? [] : services.flatMap(serviceLinks)),
+    ...(container.envFrom ?? []).flatMap((source) => imported(source, sources)),
+  ]);
+  for (const { name, value = '', valueFrom } of container.env ?? []) {
+    const text =
+      valueFrom === undefined ? expand(value, variables) : valueOf(valueFrom, container, parts);
+    if (text !== undefined) variables.set(name, text);
+  }
+  return variables;
+}
+
+/** Undefined for an optional key that is missing. */
+function valueOf(
+  { fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef }: EnvVarSource,
+  container: Container,
+  parts: EnvironmentParts,
+): string | undefined {
+  if (fieldRef !== undefined) return fieldValue(parts.pod, fieldRef.fieldPath);
+  if (resourceFieldRef !== undefined) return resourceValue(parts, resourceFieldRef, container);
+  const all = imported({ configMapRef: configMapKeyRef, secretRef: secretKeyRef }, parts.sources);
+  return new Map(all).get((configMapKeyRef ?? secretKeyRef)?.key ?? '');
+}
+
+function imported(
+  { prefix = '', configMapRef, secretRef }: EnvFromSource,
+  sources: Sources,
+): readonly (readonly [string, string])[] {
+  const texts = configMapRef && sources.ConfigMap(configMapRef.name ?? '')?.data;
+  const encoded = secretRef && sources.Secret(secretRef.name ?? '')?.data;
+  return [
+    ...Object.entries(texts ?? {}).map(([key, text]) => [prefix + key, text] as const),
+    ...Object.entries(encoded ?? {}).map(
+      ([key, text]) => [prefix + key, Buffer.from(text, 'base64').toString()] as const,
+    ),
+  ];
+}
+
+/** The variables of Docker's links. The runtime sets those that lead to the API server. */
+function serviceLinks({ metadata, spec }: Service): readonly (readonly [string, string])[] {
+  const { clusterIP: ip = '', ports = [] } = spec;
+  const isApiServer = metadata.namespace === 'default' && metadata.name === 'kubernetes';
+  if (isApiServer || ip === '' || ip === 'None') return [];
+  const links = new Map([['SERVICE_HOST', ip]]);
+  for (const [index, { name = '', port, protocol = 'TCP' }] of ports.entries()) {
+    const scheme = protocol.toLowerCase();
+    const url = `${scheme}://${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+    if (index === 0) links.set('SERVICE_PORT', String(port)).set('PORT', url);
+    if (name !== '') links.set(`SERVICE_PORT_${name}`, String(port));
+    const link = `PORT_${port}_${protocol}`;
+    links.set(link, url).set(`${link}_PROTO`, scheme);
+    links.set(`${link}_PORT`, String(port)).set(`${link}_ADDR`, ip);
+  }
+  return [...links].map(([suffix, value]) => [
+    `${metadata.name}_${suffix}`.toUpperCase().replaceAll('-', '_'),
+    value,
+  ]);
+}

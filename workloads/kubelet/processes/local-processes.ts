@@ -1,0 +1,112 @@
+/**
+ * The local processes of one server, as the API server and tests see them. They belong to a term of
+ * the kubelet: a reset ends the term and with it the processes, and the next term starts new ones.
+ */
+import type { Duplex } from 'node:stream';
+import type { Container, Pod } from '../../../apiserver/controllers';
+import type {
+  PodNetwork,
+  ProcessControl,
+  ProcessFilter,
+  ProcessInfo,
+} from '../../../apiserver/workloads';
+import type { SimulationContext } from '../../context';
+import type { PodRuntime } from '../../pod-runtime';
+import type { ProcessLog } from '../log-text';
+import type { ContainerRun } from './container-run';
+import type { PodProcesses } from './pod-processes';
+import { ProcessRunner } from './process-runner';
+
+/** Leads to the processes of the current term. */
+export class LocalProcesses implements PodNetwork, ProcessControl {
+  readonly #runtime: PodRuntime;
+  readonly #holds = new Set<{ readonly filter: ProcessFilter }>();
+  readonly #listeners = new Set<() => void>();
+  #runner: ProcessRunner | undefined;
+
+  constructor(runtime: PodRuntime) {
+    this.#runtime = runtime;
+  }
+
+  beginTerm(context: SimulationContext): ProcessRunner {
+    this.#runner = new ProcessRunner(context, {
+      runtime: this.#runtime,
+      isHeld: ({ pod, spec }) => [...this.#holds].some(({ filter }) => filter(namesOf(pod, spec))),
+      onChange: () => {
+        for (const listener of this.#listeners) listener();
+      },
+    });
+    return this.#runner;
+  }
+
+  readonly serveLog: ProcessLog = (pod, { containerId }, options) =>
+    [...(this.#runner?.find(pod)?.containers.values() ?? [])]
+      .flatMap(({ runs }) => runs)
+      .find((run) => run.containerId === containerId)
+      ?.log.read(options);
+
+  hasProcess(podIp: string): boolean {
+    return this.#at(podIp) !== undefined;
+  }
+
+  async connect(podIp: string, port: number): Promise<Duplex> {
+    const found = this.#at(podIp);
+    if (found === undefined) throw new Error(`dial tcp ${podIp}:${port}: the Pod has no process`);
+    return found.connect(port);
+  }
+
+  list(): readonly ProcessInfo[] {
+    return this.#runs().map(({ pod, run }) => ({
+      ...namesOf(pod, run.spec),
+      restartCount: run.restartCount,
+      pid: run.pid,
+      isReady: run.isReady,
+      exitCode: run.exit?.exitCode,
+      wasKilled: run.wasKilled,
+      output: (lines) => run.log.tail(lines),
+    }));
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  async kill(filter: ProcessFilter = () => true): Promise<void> {
+    const doomed = this.#runs().filter(
+      ({ pod, run }) => run.hasProcess && filter(namesOf(pod, run.spec)),
+    );
+    for (const { run } of doomed) {
+      run.wasKilled = true;
+      run.kill();
+    }
+    await Promise.all(doomed.map(({ run }) => run.ended));
+  }
+
+  hold(filter: ProcessFilter = () => true): () => void {
+    const hold = { filter };
+    this.#holds.add(hold);
+    return () => {
+      this.#holds.delete(hold);
+      this.#runner?.wakeAll();
+    };
+  }
+
+  #pods(): readonly PodProcesses[] {
+    return [...(this.#runner?.pods.values() ?? [])];
+  }
+
+  #runs(): readonly { readonly pod: Pod; readonly run: ContainerRun }[] {
+    return this.#pods().flatMap(({ pod, runs }) => runs.map((run) => ({ pod, run })));
+  }
+
+  #at(podIp: string): PodProcesses | undefined {
+    return this.#pods().find(
+      ({ pod, runs }) => pod.status.podIP === podIp && runs.some(({ hasProcess }) => hasProcess),
+    );
+  }
+}
+
+function namesOf({ metadata }: Pod, { name, image = '' }: Container): Parameters<ProcessFilter>[0] {
+  return { namespace: metadata.namespace ?? '', pod: metadata.name, container: name, image };
+}

@@ -1,0 +1,217 @@
+/** The sandbox and the runs of one Pod. Only the reconcile of that Pod starts a run. */
+import type { Duplex } from 'node:stream';
+import { utf8 } from '../../../base/encoding/bytes';
+import type { Cancel } from '../../../base/ports/clock';
+import type {
+  Container,
+  EventRecorder,
+  Lister,
+  Node,
+  Pod,
+  Service,
+} from '../../../apiserver/controllers';
+import type { SimulationContext } from '../../context';
+import { normal, warning, type Notice } from '../../notices';
+import {
+  ReplicaRunningError,
+  type ContainerProcess,
+  type PodRuntime,
+  type PodSandbox,
+} from '../../pod-runtime';
+import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
+import { launchOf, mountedVolumes, omissionsOf } from './container-launch';
+import { ContainerRun } from './container-run';
+import { readSources } from './pod-sources';
+import { PodVolumes } from './pod-volumes';
+import { RunLog } from './run-log';
+
+/** What the Pods of one term share. */
+export interface PodParts {
+  readonly context: SimulationContext;
+  readonly runtime: PodRuntime;
+  readonly events: EventRecorder;
+  readonly nodes: Lister<Node>;
+  readonly services: Lister<Service>;
+  /** Called when the Pod needs a reconcile. */
+  readonly onChange: (pod: PodProcesses) => void;
+}
+
+/** The runs of one container. */
+export interface ContainerHistory {
+  /** The latest first. */
+  runs: readonly ContainerRun[];
+  /** Of the runs before the latest, those that ended without a test's doing. */
+  exitCount: number;
+  /** Why the last attempt to start failed. */
+  problem: string | undefined;
+}
+
+/** A status names two runs, and may lag behind by one. */
+const RUNS_MAX = 3;
+/** A start may fail for a cause that no watch reports, such as a port in use. */
+const RETRY_MS = 2_000;
+
+/** One Pod with at least one container that is a process. */
+export class PodProcesses {
+  /** As last seen. */
+  pod: Pod;
+  readonly containers = new Map<string, ContainerHistory>();
+  readonly #parts: PodParts;
+  #opened: { readonly sandbox: PodSandbox; readonly volumes: PodVolumes } | undefined;
+  readonly #announced = new Set<string>();
+  #cancelRetry: Cancel | undefined;
+
+  constructor(pod: Pod, parts: PodParts) {
+    this.pod = pod;
+    this.#parts = parts;
+  }
+
+  /** The latest run of each container. */
+  get runs(): readonly ContainerRun[] {
+    return [...this.containers.values()].flatMap(({ runs }) => runs.slice(0, 1));
+  }
+
+  get isOpen(): boolean {
+    return this.#opened !== undefined;
+  }
+
+  readonly connect = async (port: number): Promise<Duplex> => {
+    if (this.#opened === undefined) throw new Error('the Pod has ended');
+    return this.#opened.sandbox.connect(port);
+  };
+
+  /** Begins a run, or gives a standby its process. A failure becomes the container's problem. */
+  async start(container: SimulatedContainer, restartCount: number): Promise<void> {
+    const { context, onChange } = this.#parts;
+    const { spec } = container;
+    const history = this.containers.get(spec.name) ?? {
+      runs: [],
+      exitCount: 0,
+      problem: undefined,
+    };
+    this.containers.set(spec.name, history);
+    const [latest] = history.runs;
+    const standby = latest?.holderUid === undefined ? undefined : latest;
+    const log = standby?.log ?? new RunLog(context.clock);
+    const run = (): ContainerRun => standby ?? this.#begin(container, history, restartCount, log);
+    try {
+      const started = await this.#launch(spec, log);
+      const userAgent = `kube-probe/${context.kubernetesVersion}`;
+      run().attach(started, {
+        podIp: this.pod.status.podIP ?? '',
+        userAgent,
+        connect: this.connect,
+      });
+      for (const message of [...omissionsOf(this.pod, spec), ...started.warnings])
+        this.#recordOnce(warning('ProcessLimitation', message), container);
+    } catch (error) {
+      const { message } = error as Error;
+      if (error instanceof ReplicaRunningError && !runsToCompletion(container)) {
+        if (standby?.holderUid === error.holder.uid) return this.#retryLater();
+        run().holderUid = error.holder.uid;
+        const text = `${message.replace(/\.$/, '')}. ${STANDBY}`;
+        log.write(utf8(`keelson: ${text}\n`));
+        this.#recordOnce(normal('ProcessStandby', text), container);
+      } else {
+        standby?.kill({ exitCode: 128, reason: 'StartError', message });
+        this.#retryLater();
+        if (history.problem === message) return;
+        history.problem = message;
+      }
+    }
+    onChange(this);
+  }
+
+  /** Brings the volumes of the running containers up to date. */
+  async refreshVolumes(): Promise<void> {
+    const specs = this.runs.filter(({ hasProcess }) => hasProcess).map(({ spec }) => spec);
+    if (specs.length === 0) return;
+    for (const problem of (await this.#writeVolumes(specs)).problems)
+      this.#recordOnce(warning('FailedMount', problem));
+  }
+
+  /** Kills the processes and removes the files. The logs stay. */
+  async close(): Promise<void> {
+    const opened = this.#opened;
+    this.#opened = undefined;
+    this.#cancelRetry?.();
+    opened?.volumes.close();
+    for (const run of this.runs) run.kill();
+    await Promise.all([opened?.sandbox.close(), ...this.runs.map(({ ended }) => ended)]);
+  }
+
+  #begin(
+    container: SimulatedContainer,
+    history: ContainerHistory,
+    restartCount: number,
+    log: RunLog,
+  ): ContainerRun {
+    const { spec } = container;
+    const [latest] = history.runs;
+    const run = new ContainerRun({
+      ...this.#parts.context,
+      pod: this.pod,
+      spec,
+      restartCount,
+      log,
+      record: (notice) => this.#record(notice, container),
+      onChange: () => this.#parts.onChange(this),
+    });
+    if (latest === undefined || latest.spec.image !== spec.image) history.exitCount = 0;
+    else if (!latest.wasKilled) history.exitCount++;
+    history.runs = [run, ...history.runs].slice(0, RUNS_MAX);
+    history.problem = undefined;
+    return run;
+  }
+
+  async #launch(spec: Container, log: RunLog): Promise<ContainerProcess> {
+    const { sandbox, problems, ...parts } = await this.#writeVolumes([spec]);
+    if (problems.length > 0) throw new Error(problems[0]);
+    const services = this.#parts.services.inNamespace(this.pod.metadata.namespace);
+    const launch = launchOf(spec, { ...parts, services });
+    return sandbox.start({ ...launch, onOutput: (chunk) => log.write(chunk) });
+  }
+
+  async #writeVolumes(specs: readonly Container[]) {
+    const { context, nodes } = this.#parts;
+    const { pod } = this;
+    const { sandbox, volumes } = (this.#opened ??= await this.#open());
+    const sources = await readSources(context.client, pod, specs);
+    const parts = { pod, node: nodes.get(pod.spec.nodeName ?? ''), sources };
+    const problems: string[] = [];
+    for (const volume of new Set(specs.flatMap((spec) => mountedVolumes(pod, spec)))) {
+      const problem = await volumes.write(volume, parts);
+      if (problem !== undefined) problems.push(problem);
+    }
+    return { ...parts, sandbox, problems };
+  }
+
+  async #open(): Promise<{ readonly sandbox: PodSandbox; readonly volumes: PodVolumes }> {
+    const { context, runtime, onChange } = this.#parts;
+    const { namespace = '', name, uid } = this.pod.metadata;
+    const sandbox = await runtime.openPod({ namespace, name, uid });
+    return { sandbox, volumes: new PodVolumes(context, sandbox, () => onChange(this)) };
+  }
+
+  #retryLater(): void {
+    this.#cancelRetry?.();
+    this.#cancelRetry = this.#parts.context.realClock.after(RETRY_MS, () =>
+      this.#parts.onChange(this),
+    );
+  }
+
+  #recordOnce(notice: Notice, container?: SimulatedContainer): void {
+    const id = `${container?.fieldPath ?? ''} ${notice.message}`;
+    if (!this.#announced.has(id)) this.#record(notice, container);
+    this.#announced.add(id);
+  }
+
+  #record({ type, reason, message }: Notice, container?: SimulatedContainer): void {
+    const details = { fieldPath: container?.fieldPath, host: this.pod.spec.nodeName };
+    this.#parts.events[type](this.pod, reason, message, details);
+  }
+}
+
+const STANDBY =
+  'This container has no process: it shows the readiness of that replica, gets no requests, ' +
+  'and starts when that Pod ends';

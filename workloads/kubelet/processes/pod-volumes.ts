@@ -1,0 +1,61 @@
+/** Keeps the volumes in a Pod's sandbox equal to their sources. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Cancel } from '../../../base/ports/clock';
+import type { ControllerContext, Volume } from '../../../apiserver/controllers';
+import type { PodSandbox, VolumeFile } from '../../pod-runtime';
+import { PodTokens } from './pod-tokens';
+import { projectionsOf, volumeFiles, type VolumeParts } from './volume-files';
+
+/**
+ * The interval at which tokens are compared with the cluster's time. A timer of that clock would
+ * cost an advance one of its limited steps for each renewal.
+ */
+const TOKEN_CHECK_MS = 500;
+
+/** The volumes of one Pod. */
+export class PodVolumes {
+  readonly #context: ControllerContext;
+  readonly #sandbox: PodSandbox;
+  readonly #onTokenDue: () => void;
+  readonly #tokens: PodTokens;
+  readonly #written = new Map<string, readonly VolumeFile[] | undefined>();
+  #cancelCheck: Cancel | undefined;
+
+  constructor(context: ControllerContext, sandbox: PodSandbox, onTokenDue: () => void) {
+    this.#context = context;
+    this.#sandbox = sandbox;
+    this.#onTokenDue = onTokenDue;
+    this.#tokens = new PodTokens(context);
+  }
+
+  /** Creates or updates a volume. Resolves with the problem, if any; its files then stay. */
+  async write(volume: Volume, parts: Omit<VolumeParts, 'tokenOf'>): Promise<string | undefined> {
+    const { name } = volume;
+    try {
+      for (const { serviceAccountToken } of projectionsOf(volume) ?? []) {
+        if (serviceAccountToken) await this.#tokens.refresh(parts.pod, serviceAccountToken);
+      }
+      if (this.#tokens.renewMs < Infinity) this.#checkTokensLater();
+      const files = volumeFiles(volume, { ...parts, tokenOf: this.#tokens.tokenOf });
+      if (this.#written.has(name) && isDeepStrictEqual(this.#written.get(name), files)) return;
+      await this.#sandbox.writeVolume(name, files);
+      this.#written.set(name, files);
+      return undefined;
+    } catch (error) {
+      return `MountVolume.SetUp failed for volume "${name}" : ${(error as Error).message}`;
+    }
+  }
+
+  close(): void {
+    this.#cancelCheck?.();
+  }
+
+  #checkTokensLater(): void {
+    const { clock, realClock } = this.#context;
+    this.#cancelCheck?.();
+    this.#cancelCheck = realClock.after(TOKEN_CHECK_MS, () => {
+      if (clock.wallMs() >= this.#tokens.renewMs) this.#onTokenDue();
+      this.#checkTokensLater();
+    });
+  }
+}

@@ -1,0 +1,99 @@
+/** One attempt of an HTTP, TCP or gRPC probe. It connects only to ports of its own container. */
+import type { Duplex } from 'node:stream';
+import { abortable, onAbort } from '../../../base/async/abortable';
+import { childSignal } from '../../../base/async/child-signal';
+import { callOver, getOver } from '../../../base/http';
+import type { Clock } from '../../../base/ports/clock';
+import type { Container, HTTPGetAction, Probe } from '../../../apiserver/controllers';
+import { portsOf, probedPort } from './container-launch';
+
+/** The container that is probed. */
+export interface ProbeTarget {
+  readonly container: Container;
+  /** Appears in the `Host` header and in messages. It is never dialled. */
+  readonly podIp: string;
+  readonly userAgent: string;
+  readonly connect: (port: number) => Promise<Duplex>;
+  /** The real one: a process needs real time to answer. */
+  readonly clock: Clock;
+  /** Aborts when the run ends. */
+  readonly signal: AbortSignal;
+}
+
+const REDIRECTS_MAX = 10;
+/** The values of `grpc.health.v1.HealthCheckResponse.status`. */
+const SERVING_STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
+
+/** Resolves with the cause of the failure, or undefined for a success. An exec probe passes. */
+export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
+  const { timeoutSeconds = 1 } = probe;
+  const { signal, end } = childSignal(target.signal);
+  const cancel = target.clock.after(timeoutSeconds * 1000, end);
+  const connect = async (port: number): Promise<Duplex> => {
+    const socket = await target.connect(port);
+    // The request reports an error; without a listener, a late one would end the server.
+    socket.on('error', () => undefined);
+    onAbort(signal, () => socket.destroy());
+    return socket;
+  };
+  try {
+    return await abortable(check(probe, { ...target, connect }), signal);
+  } catch (error) {
+    return signal.aborted ? `no answer within ${timeoutSeconds}s` : (error as Error).message;
+  } finally {
+    cancel();
+    end();
+  }
+}
+
+async function check(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
+  const { httpGet, tcpSocket, grpc } = probe;
+  const action = httpGet ?? tcpSocket ?? grpc;
+  if (action === undefined) return undefined;
+  const port = probedPort(target.container, probe);
+  if (port === undefined) return `the container has no port named "${action.port}"`;
+  if (httpGet !== undefined) return checkHttp(httpGet, port, target);
+  const socket = await target.connect(port);
+  if (grpc === undefined) return undefined;
+  const url = new URL(`http://${target.podIp}:${port}/grpc.health.v1.Health/Check`);
+  // The response has one field, a small number, which is left out if it is 0.
+  const [, status = 0] = await callOver(socket, url, healthRequest(grpc.service));
+  const name = SERVING_STATUSES[status] ?? String(status);
+  return name === 'SERVING' ? undefined : `service unhealthy (responded with "${name}")`;
+}
+
+/** Field 1, a string, with its length as a varint. */
+function healthRequest(service = ''): Uint8Array {
+  const name = Buffer.from(service);
+  const head = [0x0a];
+  let rest = name.length;
+  for (; rest >= 0x80; rest >>>= 7) head.push((rest & 0x7f) | 0x80);
+  return Buffer.concat([Buffer.from([...head, rest]), name]);
+}
+
+/** k8s: a redirect that is not followed counts as a success. */
+async function checkHttp(
+  { scheme = 'HTTP', path = '/', httpHeaders = [] }: HTTPGetAction,
+  firstPort: number,
+  { container, podIp, userAgent, connect }: ProbeTarget,
+): Promise<string | undefined> {
+  const given = new Map<string, string>();
+  for (const { name, value } of httpHeaders) {
+    const known = given.get(name.toLowerCase());
+    given.set(name.toLowerCase(), known === undefined ? value : `${known}, ${value}`);
+  }
+  const headers = { 'user-agent': userAgent, accept: '*/*', ...Object.fromEntries(given) };
+  let url = new URL(`${scheme}://${podIp}:${firstPort}/${path.replace(/^\//, '')}`);
+  for (let redirects = 0; redirects < REDIRECTS_MAX; redirects++) {
+    const { status, location } = await getOver(await connect(portOf(url)), url, headers);
+    if (status < 200 || status >= 400) return `HTTP probe failed with statuscode: ${status}`;
+    if (status < 300 || location === undefined) return undefined;
+    url = new URL(location, url);
+    if (url.hostname !== podIp || !portsOf(container).includes(portOf(url))) return undefined;
+  }
+  return `stopped after ${REDIRECTS_MAX} redirects`;
+}
+
+function portOf({ port, protocol }: URL): number {
+  return Number(port || (protocol === 'https:' ? 443 : 80));
+}

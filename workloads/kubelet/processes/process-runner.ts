@@ -1,0 +1,219 @@
+/**
+ * The kubelet's processes during one term. A reconcile of a Pod has three parts:
+ *
+ *   prepare ──> the pure step, and the write of its status ──> carryOut
+ *
+ * No part waits for a process to answer or to end by itself, so the controllers become idle, and an
+ * advance of the clock finishes, whatever the processes do.
+ */
+import {
+  CONFIG_MAPS,
+  isPodTerminal,
+  keyOf,
+  NODES,
+  PODS,
+  SECRETS,
+  SERVICES,
+  watch,
+  type Lister,
+  type Pod,
+  type StoredObject,
+  type Watch,
+} from '../../../apiserver/controllers';
+import type { SimulationContext } from '../../context';
+import type { PodRuntime } from '../../pod-runtime';
+import { hasFailed } from '../../simulated-node';
+import type { Step } from '../container-steps';
+import type { ProcessView } from '../process-view';
+import type { SimulatedContainer } from '../simulated-container';
+import type { ContainerRun } from './container-run';
+import { PodProcesses, type PodParts } from './pod-processes';
+import { sourceNames, type SourceNames } from './pod-sources';
+
+/** What outlives a term. */
+export interface RunnerHost {
+  readonly runtime: PodRuntime;
+  readonly isHeld: (container: SimulatedContainer) => boolean;
+  readonly onChange: () => void;
+}
+
+/** What a container runtime reports for a container that was running when its machine stopped. */
+const NODE_LOST = { exitCode: 255, reason: 'Unknown' };
+
+/** Runs the processes of all Pods. */
+export class ProcessRunner {
+  readonly watches: readonly Watch[];
+  /** By the Pod's key. */
+  readonly pods = new Map<string, PodProcesses>();
+  readonly #host: RunnerHost;
+  readonly #lister: Lister<Pod>;
+  readonly #parts: PodParts;
+
+  constructor(context: SimulationContext, host: RunnerHost) {
+    this.#host = host;
+    this.#lister = context.lister(PODS);
+    this.#parts = {
+      context,
+      runtime: host.runtime,
+      events: context.recorder('kubelet'),
+      nodes: context.lister(NODES),
+      services: context.lister(SERVICES),
+      onChange: ({ pod }) => {
+        context.queue.add(keyOf(pod));
+        this.#wakeWaiting();
+        host.onChange();
+      },
+    };
+    this.watches = [
+      watch(SECRETS, (secret) => this.#usersOf('Secret', secret)),
+      watch(CONFIG_MAPS, (configMap) => this.#usersOf('ConfigMap', configMap)),
+      watch(NODES, ({ metadata }) =>
+        this.#keysWhere(({ pod, isOpen }) => isOpen && pod.spec.nodeName === metadata.name),
+      ),
+    ];
+  }
+
+  /** Ends the processes that have lost their Pod or their Node, and updates the others' files. */
+  async prepare(key: string): Promise<void> {
+    const known = this.pods.get(key);
+    if (known === undefined) return;
+    const pod = this.#lister.get(key);
+    if (pod?.metadata.uid !== known.pod.metadata.uid || isPodTerminal(pod)) {
+      const wasOpen = known.isOpen;
+      if (pod?.metadata.uid !== known.pod.metadata.uid) this.pods.delete(key);
+      await known.close();
+      if (wasOpen) this.#wakeWaiting();
+      return;
+    }
+    known.pod = pod;
+    if (this.#hasLostNode(pod)) {
+      for (const run of known.runs) run.kill(NODE_LOST);
+      return;
+    }
+    for (const run of known.runs) {
+      const original = this.#originalOf(run);
+      if (original !== undefined) run.report(original);
+    }
+    await known.refreshVolumes();
+  }
+
+  /** Undefined for a container that is only simulated. */
+  readonly viewOf = ({ pod, spec, status }: SimulatedContainer): ProcessView | undefined => {
+    const { runtime } = this.#host;
+    const isMapped = runtime.runs(spec.image ?? '');
+    const wasMapped = runtime.runs(status.image);
+    if (!isMapped && !wasMapped) return undefined;
+    const { runs = [], exitCount = 0, problem } = this.find(pod)?.containers.get(spec.name) ?? {};
+    const [run] = runs;
+    const isKnown = runs.some(({ containerId }) => containerId === status.containerID);
+    // After a change of its image, a container waits with the ID of its simulated run.
+    const isShown = status.state?.waiting === undefined || this.find(pod) === undefined;
+    return {
+      isMapped,
+      isLost: wasMapped && status.containerID !== undefined && isShown && !isKnown,
+      run,
+      backoffCount: run?.wasKilled === true || run?.spec.image !== spec.image ? 0 : exitCount,
+      problem,
+    };
+  };
+
+  /** Carries out the orders of a step. `pod` has the status of that step. */
+  async carryOut(pod: Pod, steps: readonly Step[]): Promise<void> {
+    if (isPodTerminal(pod) || steps.every((step) => step.process === undefined)) return;
+    const known = this.pods.get(keyOf(pod)) ?? new PodProcesses(pod, this.#parts);
+    // The Pod was replaced during this reconcile. The next one ends its predecessor's processes.
+    if (known.pod.metadata.uid !== pod.metadata.uid) return;
+    this.pods.set(keyOf(pod), known);
+    known.pod = pod;
+    this.#stop(known, steps);
+    for (const step of steps) {
+      const { order, spec } = step;
+      const run = known.containers.get(spec.name)?.runs[0];
+      if (order?.kind === 'kill') run?.kill(order.exit);
+      if (this.#host.isHeld(step)) continue;
+      if (order?.kind === 'start') {
+        // A run is alive here only if a user has overwritten the status that showed it.
+        if (run === undefined || run.exit !== undefined)
+          await known.start(step, order.restartCount);
+        else run.kill();
+      } else if (order === undefined && run?.holderUid !== undefined && !this.#originalOf(run)) {
+        await known.start(step, run.restartCount);
+      }
+    }
+  }
+
+  /** The processes of this Pod, and not of an earlier one with its name. */
+  find(pod: Pod): PodProcesses | undefined {
+    const known = this.pods.get(keyOf(pod));
+    return known?.pod.metadata.uid === pod.metadata.uid ? known : undefined;
+  }
+
+  /** Reconciles each Pod that has processes. */
+  wakeAll(): void {
+    for (const key of this.pods.keys()) this.#parts.context.queue.add(key);
+  }
+
+  /** Kills all processes. */
+  async close(): Promise<void> {
+    const all = [...this.pods.values()];
+    this.pods.clear();
+    await Promise.all(all.map((each) => each.close()));
+  }
+
+  /** k8s: sidecars stop after the other containers, in reverse order. */
+  #stop({ pod, containers }: PodProcesses, steps: readonly Step[]): void {
+    const graceSeconds =
+      pod.metadata.deletionGracePeriodSeconds ?? pod.spec.terminationGracePeriodSeconds;
+    const sidecars = steps.filter(({ role }) => role === 'sidecar').reverse();
+    const others = steps.filter(({ role }) => role !== 'sidecar');
+    const stopping: ContainerRun[] = [];
+    for (const { order, spec, role } of [...others, ...sidecars]) {
+      const run = containers.get(spec.name)?.runs[0];
+      if (order?.kind !== 'stop' || run === undefined) continue;
+      run.stop(order.message, graceSeconds, role === 'sidecar' ? [...stopping] : []);
+      stopping.push(run);
+    }
+  }
+
+  /**
+   * The run that a standby shows, for as long as its Pod may start it again. Taking over after each
+   * crash would hide a crash loop.
+   */
+  #originalOf({ holderUid, spec }: ContainerRun): ContainerRun | undefined {
+    if (holderUid === undefined) return undefined;
+    const holder = [...this.pods.values()].find(({ pod }) => pod.metadata.uid === holderUid);
+    if (holder?.isOpen !== true || this.#hasLostNode(holder.pod)) return undefined;
+    const original = holder.containers.get(spec.name)?.runs[0] ?? holder.runs.at(-1);
+    return original?.holderUid === undefined ? original : undefined;
+  }
+
+  #hasLostNode({ spec }: Pod): boolean {
+    const node = this.#parts.nodes.get(spec.nodeName ?? '');
+    return node === undefined || hasFailed(node);
+  }
+
+  /** Standbys and containers that failed to start may depend on any other process. */
+  #wakeWaiting(): void {
+    const waiting = this.#keysWhere(
+      ({ isOpen, containers }) =>
+        isOpen &&
+        [...containers.values()].some(
+          ({ runs, problem }) => (problem ?? runs[0]?.holderUid) !== undefined,
+        ),
+    );
+    for (const key of waiting) this.#parts.context.queue.add(key);
+  }
+
+  #usersOf(kind: keyof SourceNames, { metadata }: StoredObject): readonly string[] {
+    return this.#keysWhere(({ pod, isOpen }) => {
+      if (!isOpen || pod.metadata.namespace !== metadata.namespace) return false;
+      const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
+      const all = [...initContainers, ...containers, ...ephemeralContainers];
+      return sourceNames(pod, all)[kind].includes(metadata.name);
+    });
+  }
+
+  #keysWhere(isWanted: (pod: PodProcesses) => boolean): readonly string[] {
+    return [...this.pods].filter(([, each]) => isWanted(each)).map(([key]) => key);
+  }
+}
