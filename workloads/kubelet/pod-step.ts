@@ -121,7 +121,9 @@ function live(
       'Failed to create pod sandbox: no IP addresses available',
     );
   }
-  const steps = stepInOrder(containers, around);
+  // A Pod that only waits for the processes of its sidecars must not restart them.
+  const isOver = ['Succeeded', 'Failed'].includes(phaseOf(containers) ?? '');
+  const steps = isOver ? containers : stepInOrder(containers, around);
   const phase = phaseOf(steps);
   const status = { phase, podIP: ip, podIPs: pod.status.podIPs ?? [{ ip }] };
   if (phase === 'Pending' || phase === 'Running')

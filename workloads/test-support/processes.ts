@@ -1,6 +1,5 @@
 /** A simulation whose mapped containers are fake processes, which the test ends by hand. */
-import { once } from 'node:events';
-import { connect, type AddressInfo, type Server } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { Container } from '../../apiserver/controllers';
 import { YieldingClock } from '../../apiserver/test-support/controlled-api';
@@ -40,7 +39,8 @@ export class FakeRuntime implements PodRuntime {
   readonly dialled: number[] = [];
   /** Makes each start fail. */
   refusal: string | undefined;
-  readonly #servers = new Map<number, Server>();
+  /** The ports that accept connections, in every Pod. */
+  readonly open = new Set<number>();
 
   get last(): FakeProcess {
     return this.started.at(-1) as FakeProcess;
@@ -54,12 +54,6 @@ export class FakeRuntime implements PodRuntime {
     );
   }
 
-  /** Lets the server answer at this port of every Pod. It does not keep the test alive. */
-  async serve(port: number, server: Server): Promise<void> {
-    await once(server.listen(0, '127.0.0.1').unref(), 'listening');
-    this.#servers.set(port, server);
-  }
-
   runs(image: string): boolean {
     return image.startsWith('local/');
   }
@@ -71,13 +65,10 @@ export class FakeRuntime implements PodRuntime {
         return Promise.resolve();
       },
       start: (launch) => Promise.resolve().then(() => this.#start(pod, launch)),
-      connect: async (port) => {
+      connect: (port) => {
         this.dialled.push(port);
-        const address = this.#servers.get(port)?.address() as AddressInfo | undefined;
-        if (address === undefined) throw new Error('connection refused');
-        const socket = connect(address.port, '127.0.0.1');
-        await once(socket, 'connect');
-        return socket;
+        if (!this.open.has(port)) return Promise.reject(new Error('connection refused'));
+        return Promise.resolve(new PassThrough());
       },
       close: () => {
         for (const id of this.volumes.keys())
