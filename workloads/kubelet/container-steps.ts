@@ -248,8 +248,9 @@ function orderStart(
     const events = [{ type: 'warning', reason: 'Failed', message: `Error: ${message}` } as const];
     return { ...wait(container, last, { reason: 'CreateContainerError', message, events }), order };
   }
-  if (container.status.image === container.spec.image) return { ...container, order };
-  // Left terminated, it would end a Pod that does not restart its containers.
+  const exitCode = container.status.state?.terminated?.exitCode;
+  if (exitCode === undefined || isRestarted(container, exitCode)) return { ...container, order };
+  // Its spec has changed. Left terminated, it would end the Pod.
   const creating = { reason: 'ContainerCreating', message: '', events: [] };
   return { ...wait(container, last, creating), order };
 }

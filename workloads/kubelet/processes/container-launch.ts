@@ -1,11 +1,28 @@
 /** Resolves a container's spec to what the runtime starts, and names what is left out. Pure. */
-import type { Container, Pod, Probe, Volume, VolumeMount } from '../../../apiserver/controllers';
-import type { ContainerLaunch, ContainerMount } from '../../pod-runtime';
+import {
+  controllerOf,
+  type Container,
+  type Pod,
+  type Probe,
+  type Volume,
+  type VolumeMount,
+} from '../../../apiserver/controllers';
+import type { ContainerLaunch, ContainerMount, PodIdentity } from '../../pod-runtime';
 import { environmentOf, expand, type EnvironmentParts } from './environment';
 import { projectionsOf } from './volume-files';
 
 const PROBES = ['startupProbe', 'readinessProbe', 'livenessProbe'] as const;
-const HOSTNAME_LENGTH_MAX = 63;
+
+/** Names the Pod, and the workload of which it is a replica. */
+export function identityOf(pod: Pod): PodIdentity {
+  const { namespace = '', name, uid, labels } = pod.metadata;
+  const identity = { namespace, name, uid, hostname: pod.spec.hostname };
+  const owner = pod.spec.restartPolicy === 'Always' ? controllerOf(pod) : undefined;
+  const suffix = `-${labels?.['pod-template-hash'] ?? ''}`;
+  if (owner?.kind === 'ReplicaSet' && owner.name.endsWith(suffix))
+    return { ...identity, replicaOf: `Deployment/${owner.name.slice(0, -suffix.length)}` };
+  return { ...identity, replicaOf: owner && `${owner.kind}/${owner.name}` };
+}
 
 /** Throws with the kubelet's message if a `subPathExpr` is invalid. */
 export function launchOf(
@@ -15,7 +32,6 @@ export function launchOf(
   const { pod } = parts;
   const { name, image = '', command = [], args = [], workingDir, volumeMounts = [] } = container;
   const variables = environmentOf(container, parts);
-  const hostname = pod.spec.hostname ?? pod.metadata.name.slice(0, HOSTNAME_LENGTH_MAX);
   const volumes = mountedVolumes(pod, container);
   const mounts = volumeMounts.flatMap((mount): readonly ContainerMount[] => {
     const volume = volumes.find((each) => each.name === mount.name);
@@ -29,7 +45,7 @@ export function launchOf(
     image,
     command: command.map((word) => expand(word, variables)),
     args: args.map((word) => expand(word, variables)),
-    env: { HOSTNAME: hostname, ...Object.fromEntries(variables) },
+    env: Object.fromEntries(variables),
     workingDir,
     mounts,
     ports: portsOf(container),

@@ -19,7 +19,7 @@ import {
   type PodSandbox,
 } from '../../pod-runtime';
 import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
-import { launchOf, mountedVolumes, omissionsOf } from './container-launch';
+import { identityOf, launchOf, mountedVolumes, omissionsOf } from './container-launch';
 import { ContainerRun } from './container-run';
 import { readSources } from './pod-sources';
 import { PodVolumes } from './pod-volumes';
@@ -188,8 +188,7 @@ export class PodProcesses {
 
   async #open(): Promise<{ readonly sandbox: PodSandbox; readonly volumes: PodVolumes }> {
     const { context, runtime, onChange } = this.#parts;
-    const { namespace = '', name, uid } = this.pod.metadata;
-    const sandbox = await runtime.openPod({ namespace, name, uid });
+    const sandbox = await runtime.openPod(identityOf(this.pod));
     return { sandbox, volumes: new PodVolumes(context, sandbox, () => onChange(this)) };
   }
 

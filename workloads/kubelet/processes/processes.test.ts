@@ -81,12 +81,12 @@ t.test('a process gets its arguments and variables', async (t) => {
   const { command, args, env } = runtime.last.launch;
   t.same(command, ['/manager', 'map map $(LATER)']);
   t.same(args, [`--at=${pod.status.podIP!}:80`, '$(MISSING)']);
-  t.has(env, { S_key: 'sécret', LATER: 'sécret', LABEL: 'd', CPU: '1', MI: '2', HOSTNAME: 'op' });
+  t.has(env, { S_key: 'sécret', LATER: 'sécret', LABEL: 'd', CPU: '1', MI: '2' });
   t.equal(env['MY_DB_PORT_80_TCP'], `tcp://${service.spec.clusterIP!}:80`);
   t.ok(Number(env['CORES']) > 1, "a missing limit is the Node's");
   t.ok(sim.network.hasProcess(pod.status.podIP!));
   await sim.run('quiet', { containers: [OPERATOR], enableServiceLinks: false });
-  t.same(runtime.last.launch.env, { HOSTNAME: 'quiet' });
+  t.same(Object.keys(runtime.last.launch.env), []);
 });
 
 t.test('volumes follow their sources, and tokens the clock', async (t) => {
