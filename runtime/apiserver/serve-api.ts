@@ -36,6 +36,7 @@ import {
   sendMessages,
   type HostPort,
 } from '../../base/node';
+import type { ProcessControl } from '../../apiserver/workloads';
 import type { Kv } from '../../store';
 import type { PodRuntime } from '../../workloads';
 import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, ServerOptions } from '../options';
@@ -97,6 +98,7 @@ export interface ApiBackend {
 
 /** An API server that is ready. */
 export interface ServedApi {
+  readonly processes: ProcessControl | undefined;
   readonly api: ApiServer;
   readonly http: ApiHttpServer;
   /** `host:port`, with the port that was bound. */
@@ -138,7 +140,7 @@ export async function serveApi(
   defer(() => api.close());
   const advertised = await resolveAdvertised(address, options.advertise);
   await Promise.all([backend.checkAccess?.(), api.start(advertised).catch(explainStartFailure)]);
-  return { api, http, address };
+  return { api, http, address, processes: shared.workloads?.processes };
 }
 
 /** Without a watch cache, only the bootstrap notices an undecodable object. */

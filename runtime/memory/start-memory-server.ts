@@ -7,6 +7,7 @@ import { ServiceAccountTokens, type ServiceAccountTokensOptions } from '../../ap
 import type { BootstrapStep } from '../../apiserver/bootstrap';
 import type { ControlParts, ControlRoute } from '../../apiserver/control';
 import type { ApiServerLimits } from '../../apiserver/limits';
+import type { ProcessControl } from '../../apiserver/workloads';
 import { defaultsOf } from '../../base/arguments/settings';
 import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
@@ -60,6 +61,8 @@ export interface MemoryServer extends RunningService {
   readonly operations: Operations;
   /** Its store and resources, and a client that no fault affects. */
   readonly parts: ControlParts;
+  /** The containers that run as local processes; undefined without `podRuntime`. */
+  readonly processes: ProcessControl | undefined;
   readonly ended: Promise<void>;
   /** Starts an independent copy on a free port, with the same credentials. */
   fork(context: ServiceContext): Promise<MemoryServer>;
@@ -158,7 +161,7 @@ async function assemble(
       control: { faults: true, routes, onWrite: (signal) => fence.enter(signal) },
     },
   };
-  const { api, address } = await serveApi(options, backend, context, defer);
+  const { api, address, processes } = await serveApi(options, backend, context, defer);
   assert(controls !== undefined, 'an API server builds its routes when it is created');
   const { parts, operations, snapshots } = controls;
   const installer = { ...parts, settle: () => operations.settle() };
@@ -176,6 +179,7 @@ async function assemble(
     snapshots,
     operations,
     parts,
+    processes,
     fork: (own) =>
       operations.runSettled(() =>
         startService(own.logger, (later) => assemble(forked, own, later)),
