@@ -96,6 +96,13 @@ t.test('a resize waits for room, and restarts a container if its policy says so'
   ]);
   await resize('a', sized('2'));
   t.equal(await state('a'), '1,1Gi 0 Deferred');
+  await resize('a', sized('2', '1Mi'));
+  await sim.idle();
+  const late = await sim.run('late', {
+    containers: [{ ...APP, resources: { requests: { memory: '125.5Gi' } } }],
+  });
+  t.equal(late.spec.nodeName, undefined, 'the scheduler counts what is still allocated');
+  await sim.client.delete(PODS, late);
   await resize('a', sized('1'));
   t.equal(await state('a'), '1,1Gi 0 done', 'taken back');
   await resize('a', sized('4'));
@@ -122,6 +129,10 @@ t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) =>
     driver: [mounting({ csi: { driver: 'keys.io' } }), /^FailedMount: .*no CSIDriver object/],
     git: [mounting({ gitRepo: { repository: 'a' } }), /no volume plugin matched/],
     path: [mounting({ emptyDir: {} }, { subPathExpr: '$(A)/$$(B)' }), /missing value for A$/],
+    tiny: [
+      { containers: [{ ...APP, resources: { limits: { memory: '512m' } } }] },
+      /limit too low/,
+    ],
     host: [{ setHostnameAsFQDN: true, subdomain: 'a'.repeat(40) }, /FQDN .* is too long/],
     claim: [{ resourceClaims }, /^FailedScheduling: .*does not allocate devices/],
     placed: [{ resourceClaims, nodeName: 'keelson-node-1' }, /^FailedPrepareDynamicResources/],

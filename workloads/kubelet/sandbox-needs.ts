@@ -4,6 +4,7 @@
  */
 import {
   conditionOf,
+  CSI_DRIVERS,
   isPodTerminal,
   keyIn,
   keyOf,
@@ -28,7 +29,6 @@ type ResourceClaim = StoredObject & {
   readonly status?: { readonly reservedFor?: readonly { readonly uid: string }[] };
 };
 
-const CSI_DRIVERS = kindOf<CSIDriver>('storage.k8s.io/v1', 'CSIDriver', 'csidrivers');
 const RUNTIME_CLASSES = kindOf<RuntimeClass>('node.k8s.io/v1', 'RuntimeClass', 'runtimeclasses');
 const RESOURCE_CLAIMS = kindOf<ResourceClaim>(
   'resource.k8s.io/v1',

@@ -1,4 +1,5 @@
 /** Why a container cannot be created: its image or its configuration. Pure. */
+import { amountsAt, pieces } from '../../apiserver/machinery/amounts';
 import { environmentProblem, type Referenced } from './references';
 import { podLabel, type PodEvent, type SimulatedContainer } from './simulated-container';
 
@@ -28,7 +29,7 @@ export function startProblem(
     environmentProblem(container.pod, container.spec, objects) ??
     subPathProblem(container) ??
     userProblem(container);
-  if (message === undefined) return undefined;
+  if (message === undefined) return memoryProblem(container);
   return { reason: 'CreateContainerConfigError', message, events: [failed(`Error: ${message}`)] };
 }
 
@@ -75,6 +76,14 @@ function imageProblem({ spec, rule, status }: SimulatedContainer): StartProblem 
   const message = `Back-off pulling image ${image}`;
   const backOff: PodEvent = { type: 'normal', reason: 'BackOff', message };
   return problem('ImagePullBackOff', `${message}: ErrImagePull: ${cause}`, backOff);
+}
+
+/** No process starts in less than 1Mi. The usual cause is the suffix `m`, which means thousandths. */
+function memoryProblem({ spec }: SimulatedContainer): StartProblem | undefined {
+  const limit = amountsAt(spec.resources, 'limits').get('memory')?.nanos ?? 0n;
+  if (limit === 0n || limit >= pieces(2 ** 20).nanos) return undefined;
+  const message = 'container init was OOM-killed (memory limit too low?)';
+  return { reason: 'RunContainerError', message, events: [failed(`Error: ${message}`)] };
 }
 
 /** With `envFrom`, the variables are not known here. */

@@ -1,8 +1,10 @@
 /** What a Pod occupies on its Node: resources, host ports and claims. Pure. */
 import { amountsOfPod } from '../../apiserver/machinery/amounts';
 import {
+  conditionOf,
   isControlledBy,
   keyOf,
+  type Container,
   type PersistentVolumeClaim,
   type Pod,
 } from '../../apiserver/controllers';
@@ -34,6 +36,30 @@ export function requestsOf({ spec }: Pod): ReadonlyMap<string, bigint> {
     if (nanos > 0n) requests.set(name, nanos);
   }
   return requests;
+}
+
+/** Like {@link requestsOf}, but a Pod whose resize is pending keeps what it has been granted. */
+export function occupiedBy(pod: Pod): ReadonlyMap<string, bigint> {
+  const pending = conditionOf(pod, 'PodResizePending');
+  if (pending === undefined) return requestsOf(pod);
+  const { containerStatuses = [], initContainerStatuses = [] } = pod.status;
+  const granted = (container: Container): Container => {
+    const status = [...containerStatuses, ...initContainerStatuses].find(
+      ({ name }) => name === container.name,
+    );
+    return { ...container, resources: status?.resources ?? container.resources };
+  };
+  const { containers, initContainers = [] } = pod.spec;
+  const lists = {
+    containers: containers.map(granted),
+    initContainers: initContainers.map(granted),
+  };
+  const occupied = new Map(requestsOf({ ...pod, spec: { ...pod.spec, ...lists } }));
+  // The room for a deferred resize is not given to new Pods.
+  for (const [name, nanos] of pending.reason === 'Infeasible' ? [] : requestsOf(pod)) {
+    if (nanos > (occupied.get(name) ?? 0n)) occupied.set(name, nanos);
+  }
+  return occupied;
 }
 
 /** The host ports of the containers and sidecars. */

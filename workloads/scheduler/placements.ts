@@ -2,9 +2,9 @@
  * The Pods that occupy Nodes, with running totals, so that placing a Pod never scans the others.
  * It includes Pods whose binding is still in flight.
  */
-import type { Pod } from '../../apiserver/controllers';
+import { conditionOf, type Pod } from '../../apiserver/controllers';
 import { affinityTerm, type AffinityTerm } from './affinity-term';
-import { ALL_ADDRESSES, claimsOf, hostPortsOf, requestsOf, type HostPort } from './demand';
+import { ALL_ADDRESSES, claimsOf, hostPortsOf, occupiedBy, type HostPort } from './demand';
 import { addCount, PodCounts, type CountedPod, type NodeCounts } from './pod-counts';
 
 interface Placement extends CountedPod {
@@ -38,7 +38,8 @@ export class Placements {
   /** Records a Pod on a Node. Returns whether that changed anything. */
   set(key: string, pod: Pod, node: string): boolean {
     const { uid, generation, labels, deletionTimestamp } = pod.metadata;
-    const version = JSON.stringify([uid, generation, node, labels, deletionTimestamp]);
+    const resize = conditionOf(pod, 'PodResizePending')?.reason;
+    const version = JSON.stringify([uid, generation, node, labels, deletionTimestamp, resize]);
     if (this.#pods.get(key)?.version === version) return false;
     this.delete(key);
     const placement = placementOf(pod, node, version);
@@ -120,7 +121,7 @@ function placementOf(pod: Pod, node: string, version: string): Placement {
     labels,
     isTerminating: deletionTimestamp !== undefined,
     owner: ownerOf(pod),
-    requests: requestsOf(pod),
+    requests: occupiedBy(pod),
     ports: hostPortsOf(pod),
     claims: claimsOf(pod).map(({ name }) => name),
     antiAffinity: (terms ?? []).map((term) => affinityTerm(term, namespace)),
