@@ -90,7 +90,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
   const forControl = { ...parts, limits, kv, keyPrefix, storages, resources, loopback };
-  const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options));
+  const idle = (signal?: AbortSignal): Promise<void> => controllers.idle(signal);
+  const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options, idle));
   const state = { isStarted: false };
   const isReady = (): boolean =>
     state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady());
@@ -121,7 +122,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
     metrics,
     limits,
     isReady,
-    idle: (signal) => controllers.idle(signal),
+    idle,
     replaceAuthorities: (authorities) =>
       controllers.replaceKeptObjects(keptObjectsOf({ ...options, authorities }, clusterIpRanges)),
     run: () => background.run(),
@@ -144,10 +145,15 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   };
 }
 
-function controlOptions({ control = {}, workloads }: ApiServerOptions): ControlOptions {
-  if (!workloads || control.faults !== true) return control;
+function controlOptions(
+  { control = {}, workloads }: ApiServerOptions,
+  idle: ApiServer['idle'],
+): ControlOptions {
+  if (!workloads) return control;
+  const judged = { ...control, workloads: { judge: workloads.findings, idle } };
+  if (control.faults !== true) return judged;
   return {
-    ...control,
+    ...judged,
     routes: (parts) => [...(control.routes?.(parts) ?? []), ...workloads.routes(parts.loopback)],
   };
 }

@@ -1,7 +1,7 @@
 /** What the API server needs of simulated workloads. `workloads/` implements it. */
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../base/ports/clock';
-import type { ControlRoute } from './control';
+import type { ControlRoute, WorkloadJudge } from './control';
 import type { ControllerFactory } from './controllers';
 import type { PodLogSource } from './http';
 import type { Loopback } from './loopback';
@@ -20,6 +20,8 @@ export interface Workloads {
   controllers(host: WorkloadHost): ReadonlyMap<string, ControllerFactory>;
   /** The routes for Pod rules and Node failures. */
   routes(loopback: Loopback): readonly ControlRoute[];
+  /** What is not Ready, and what would fail on a cluster. */
+  readonly findings: WorkloadJudge['judge'];
   podLogs(loopback: Loopback, clock: Clock): PodLogSource;
   /** Undefined unless some containers run as local processes. */
   readonly network?: PodNetwork | undefined;

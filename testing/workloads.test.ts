@@ -117,3 +117,17 @@ t.test('manifests can use the stand-in for cert-manager, which errors name', asy
   await k.reset();
   t.match(await k.list({ resource: 'secrets' }), [{ type: 'kubernetes.io/tls' }]);
 });
+
+t.test('a wait that times out says what is not Ready; findings do if asked', async (t) => {
+  const k = await started;
+  await k.pods.add({ action: 'pull-error' });
+  await k.apply(workload('Deployment'));
+  t.match(await k.findings({ workloads: true }), [
+    { kind: 'not-ready', resource: 'deployments.apps', name: 'a', remedy: /pull-error/ },
+  ]);
+  t.same(await k.findings(), []);
+  await t.rejects(
+    k.waitFor({ resource: 'pods' }, () => false, { timeoutMs: 50 }),
+    /\n\nnot-ready: Deployment default\/a is not Ready .*ImagePullBackOff.*\n {4}The Pod rule/,
+  );
+});

@@ -15,6 +15,7 @@ import { FaultSet } from './faults/fault-set';
 import { FaultedRequest } from './faults/request-faults';
 import { faultRoutes } from './faults/routes';
 import { Findings } from './findings/findings';
+import { WorkloadFindings, type WorkloadJudge } from './findings/workload-findings';
 import { ClusterMonitor, type MemberSource } from './inspection/cluster-monitor';
 import { inspectionRoutes } from './inspection/routes';
 import { WriteAuthors } from './inspection/write-authors';
@@ -41,6 +42,8 @@ export interface ControlOptions {
   readonly faults?: boolean | undefined;
   /** Absent if the store runs in this process. */
   readonly members?: MemberSource;
+  /** Absent without simulated workloads. */
+  readonly workloads?: WorkloadJudge;
   readonly routes?: (parts: ControlParts) => readonly ControlRoute[];
   /** Called with the signal of each write, before it is queued and its body is read. */
   readonly onWrite?: (signal: AbortSignal) => void;
@@ -74,10 +77,11 @@ export class Control implements Interceptor {
     this.#writes = new WriteStats(dependencies.clock);
     this.#authors = new WriteAuthors(dependencies.clock);
     const cluster = new ClusterMonitor(dependencies.clock, this.#writes, options.members);
+    const workloads = new WorkloadFindings(dependencies, options.workloads);
     this.#routes = [
       requestsRoute({ clients: this.#log, controllers: this.#controllerLog }, dependencies),
       watchesRoute(this.#watches, dependencies),
-      followRoute(dependencies),
+      followRoute(dependencies, workloads),
       resolveRoute(dependencies),
       undecodableRoute(dependencies),
       ...inspectionRoutes({ ...dependencies, authors: this.#authors }, cluster),
@@ -87,7 +91,7 @@ export class Control implements Interceptor {
     this.#usage = new PermissionUsage();
     this.#routes.push(...faultRoutes(this.#faults, dependencies.clock), rbacRoute(this.#usage));
     this.#findings = new Findings(dependencies);
-    this.#routes.push(this.#findings.route());
+    this.#routes.push(this.#findings.route(workloads));
   }
 
   /** The router's entry for `/keelson/v1/`. */

@@ -5,7 +5,7 @@ import type { ResourceTable } from '../controllers';
 import type { ApiServerLimits } from '../limits';
 import type { Loopback } from '../loopback';
 import type { Storages } from '../served-resources';
-import type { WebhookClient } from '../webhook';
+import type { ServiceResolver, WebhookClient } from '../webhook';
 
 /** Given to `Control` by `createApiServer`. */
 export interface ControlDependencies {
@@ -15,6 +15,7 @@ export interface ControlDependencies {
   readonly keyPrefix: string;
   readonly storages: Storages;
   readonly resources: ResourceTable;
+  readonly services: ServiceResolver;
   readonly webhooks: WebhookClient;
   /** Its requests bypass faults and the request log. */
   readonly loopback: Loopback;

@@ -14,6 +14,7 @@ import { startTestApi, type TestApi } from './test-api';
 export const EMPTY_WORKLOADS: Workloads = {
   controllers: () => new Map(),
   routes: () => [],
+  findings: () => Promise.resolve([]),
   podLogs: () => () => Promise.resolve(undefined),
 };
 

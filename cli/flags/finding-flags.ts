@@ -1,11 +1,17 @@
 /** The flags that `keelson run` and `keelson findings` share. */
 import { InvalidArgumentError, Option } from 'commander';
-import { FINDING_KINDS, type FindingKind } from '../../apiserver/control/findings/finding';
+import {
+  CLIENT_KINDS,
+  WORKLOAD_KINDS,
+  type FindingKind,
+} from '../../apiserver/control/findings/finding';
 import { intervalMs } from './parsers';
+
+const KINDS = [...CLIENT_KINDS, ...WORKLOAD_KINDS];
 
 /** What {@link findingOptions} set. */
 export interface FindingFlags {
-  /** True for all kinds. */
+  /** True for the kinds about clients. */
   readonly failOnFindings?: true | readonly FindingKind[];
   /** In milliseconds. */
   readonly finalizerTimeout?: number;
@@ -16,7 +22,7 @@ export function findingOptions(): readonly Option[] {
   return [
     new Option(
       '--fail-on-findings [kinds]',
-      `exit with 1 if there are findings, or findings of these kinds: ${FINDING_KINDS.join(', ')}`,
+      `exit with 1 if there are findings about clients, or of these kinds: all, ${KINDS.join(', ')}`,
     ).argParser(findingKinds),
     new Option(
       '--finalizer-timeout <time>',
@@ -26,10 +32,11 @@ export function findingOptions(): readonly Option[] {
 }
 
 function findingKinds(text: string, earlier: FindingFlags['failOnFindings']): FindingKind[] {
-  const kinds = text.split(',').map((name) => {
-    const kind = FINDING_KINDS.find((each) => each === name.trim());
+  const kinds = text.split(',').flatMap((name) => {
+    if (name.trim() === 'all') return KINDS;
+    const kind = KINDS.find((each) => each === name.trim());
     if (kind !== undefined) return kind;
-    throw new InvalidArgumentError(`Expected one or more of ${FINDING_KINDS.join(', ')}.`);
+    throw new InvalidArgumentError(`Expected one or more of ${KINDS.join(', ')}, or all.`);
   });
   return [...(typeof earlier === 'object' ? earlier : []), ...kinds];
 }

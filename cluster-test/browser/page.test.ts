@@ -8,7 +8,7 @@ import { launchChromium, missingChromium, openPage, sees, visit } from './chromi
 t.test('the inspection page', { skip: missingChromium }, async (t) => {
   const [browser, cluster] = await Promise.all([
     launchChromium(t),
-    startCluster({ enableFaults: true }),
+    startCluster({ enableFaults: true, workloads: ['replicaset'] }),
   ]);
   t.teardown(() => cluster.stop());
   const kubectl = new Kubectl(cluster.kubeconfigPath);
@@ -200,11 +200,22 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await sees(t, having('.yaml', 'size: restored'));
   });
 
+  await t.test('every view counts what is not Ready, and its finding leads to it', async (t) => {
+    const spec = { containers: [{ name: 'c', image: 'i' }], schedulingGates: [{ name: 'quota' }] };
+    await send(cluster, 'POST', '/api/v1/namespaces/default/pods', {
+      metadata: { name: 'gated' },
+      spec,
+    });
+    await having('nav a', '1 not Ready').click();
+    await having('.finding', 'the scheduling gate quota holds it back').press('Enter');
+    await sees(t, having('.yaml', 'name: gated'));
+  });
+
   await t.test('follows dark mode, and every view fits a phone', async (t) => {
     await page.emulateMedia({ colorScheme: 'dark' });
     await page.setViewportSize({ width: 390, height: 800 });
     t.match(await page.evaluate('getComputedStyle(document.body).background'), /^rgb\(\d\d, \d\d,/);
-    for (const [index, selector] of ['.change', '.yaml', '.tabs', 'canvas'].entries()) {
+    for (const [index, selector] of ['.change', '.yaml', '.tabs', 'canvas', '.finding'].entries()) {
       await page.keyboard.press(String(index + 1));
       await sees(t, page.locator(selector));
       t.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);

@@ -93,6 +93,33 @@ t.test('a missing command and misplaced flags are clear errors', async (t) => {
   t.notMatch(readdirSync(folder).join(), 'keelson');
 });
 
+/** A Pod that lacks a Secret, and a Service that misses it. */
+const CHART = `
+{apiVersion: v1, kind: Pod, metadata: {name: web, labels: {app: web}},
+ spec: {containers: [{name: c, image: i, envFrom: [{secretRef: {name: tls}}]}]}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: wbe}, ports: [{port: 80}]}}`;
+
+const withChart = (folder: string, line: string, flag: string) =>
+  start(folder, script(line, '--workloads', `--manifests=${folder}/chart.yaml`, flag));
+
+t.test('findings about workloads fail a run only by name; a rule counts its Pods', async (t) => {
+  const folder = t.testdir({ 'chart.yaml': CHART });
+  const run = withChart(folder, '$KEELSON pod-rule add crash --image ngnix', '--fail-on-findings');
+  t.equal(await run.firstLine(), '1');
+  t.match(await run.ended, {
+    code: 0,
+    stderr: /^Rule 1 matches no Pod now.*\n\nkeelson: 1 finding\n\nservice-without-pods: /,
+  });
+});
+
+t.test('a run that fails says what is not Ready', { skip }, async (t) => {
+  const folder = t.testdir({ 'chart.yaml': CHART });
+  const stderr = /not-ready: Pod default\/web is not Ready: Secret tls is missing/;
+  t.match(await withChart(folder, 'exit 3', '--memory').ended, { code: 3, stderr });
+  t.match(await withChart(folder, 'true', '--fail-on-findings=all').ended, { code: 1, stderr });
+});
+
 t.test('other kinds of findings do not fail the run', { skip }, async (t) => {
   const run = start(t.testdir(), script(DENIED, '--fail-on-findings=hot-loop,fight'));
   t.match(await run.ended, { code: 0, stderr: '1 finding\n' });

@@ -2,6 +2,7 @@
 import type {
   FailureClass,
   Finding,
+  FindingPage,
   LoggedRequest,
   ObjectHistory,
   ObjectQuery,
@@ -53,6 +54,8 @@ export interface FindingsOptions {
   readonly acrossResets?: boolean;
   /** How long a terminating object may stay unchanged; 3000 by default. */
   readonly finalizerMs?: number;
+  /** Also, and first, the simulated workloads that are not Ready or would fail on a cluster. */
+  readonly workloads?: boolean;
 }
 
 /** See docs/faults.md. No fault affects these calls, and the request log omits them. */
@@ -102,8 +105,14 @@ export function controlApi(
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),
     findings: async (options = {}) => {
-      checkFields('findings', options, { acrossResets: BOOLEAN, finalizerMs: WHOLE_MS });
-      return items('findings', 'findings', { ...options });
+      checkFields('findings', options, {
+        acrossResets: BOOLEAN,
+        finalizerMs: WHOLE_MS,
+        workloads: BOOLEAN,
+      });
+      const query = { ...options };
+      const page = await clientFor('findings').call<FindingPage>('GET', 'findings', { query });
+      return [...(page.workloads ?? []), ...page.items];
     },
     minimalRoles: async (user, given) => {
       checkArgument('minimalRoles', 'user', user, STRING);

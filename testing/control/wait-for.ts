@@ -1,7 +1,8 @@
 /** `k.waitFor()`: checks a condition on every change. It sets no timer; the server does. */
 import { inspect } from 'node:util';
-import type { FollowEvent } from '../../apiserver/control';
+import type { Finding, FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/client/control/client';
+import { formatFindings } from '../../runtime/client/control/format-findings';
 import { isOptions } from '../../base/arguments/check-fields';
 import { readExactFields, TIMEOUT } from '../../base/arguments/read-fields';
 import {
@@ -91,7 +92,8 @@ async function waitFor(
       const failed = event.error === undefined ? '' : `\nThe last read failed: ${event.error}`;
       throw new Error(
         `Timed out after ${event.timeoutMs} ms waiting for ${awaited}.${thrown}${failed}\n` +
-          lastSeen(),
+          lastSeen() +
+          describeNotReady(event.notReady),
       );
     }
     hasRead = true;
@@ -132,6 +134,14 @@ function applyEvent(
     if (event.type === 'DELETED') objects.delete(key);
     else objects.set(key, object);
   }
+}
+
+function describeNotReady(findings: readonly Finding[] = []): string {
+  if (findings.length === 0) return '';
+  const items = findings.slice(0, OBJECTS_SHOWN_MAX);
+  const more =
+    findings.length > items.length ? '\n\nk.findings({ workloads: true }) has more.' : '';
+  return `\n\n${formatFindings({ items, truncated: [] })}${more}`;
 }
 
 function describeState(state: State): string {

@@ -2,7 +2,7 @@
 import type { ObjectRef } from '../../apiserver/control/inspection/contract';
 
 /** In the order of the navigation bar. */
-export const VIEWS = ['changes', 'objects', 'requests', 'cluster'] as const;
+export const VIEWS = ['changes', 'objects', 'requests', 'cluster', 'findings'] as const;
 
 /** One of the page's views. */
 export type View = (typeof VIEWS)[number];

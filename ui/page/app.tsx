@@ -9,6 +9,8 @@ import { ClusterView } from './cluster/cluster-view';
 import { Choice } from './components/controls';
 import { usePoll } from './data/use-live';
 import { useRoute, type RouteProps } from './data/use-route';
+import { FindingCounts, FindingsView } from './findings/findings-view';
+import { useFindings } from './findings/use-findings';
 import { ObjectsView } from './objects/objects-view';
 import { RequestsView } from './requests/requests-view';
 import { ShortcutHelp } from './shortcuts';
@@ -18,6 +20,7 @@ const TITLES: Readonly<Record<View, string>> = {
   objects: 'Objects',
   requests: 'Requests',
   cluster: 'Cluster',
+  findings: 'Findings',
 };
 
 /** The whole page. */
@@ -26,8 +29,9 @@ export function App(): VNode {
   const { url, servers = [] } = usePoll('session', {}, 10_000).value ?? {};
   // Always polled: it is the heartbeat, and the server notices elections only when asked.
   const cluster = usePoll('cluster', { server: route.server }, 1000, { runsHidden: true });
+  const findings = useFindings(route.server);
   const problem = clusterProblem(cluster.value?.members ?? []);
-  const isPerServer = route.view === 'requests' || route.view === 'cluster';
+  const isPerServer = ['requests', 'cluster', 'findings'].includes(route.view);
   const connection = cluster.error ? 'Disconnected' : cluster.value ? 'Connected' : 'Connecting';
   useEffect(() => {
     document.title = `${route.name || TITLES[route.view]} · keelson`;
@@ -37,7 +41,7 @@ export function App(): VNode {
     <>
       <header>
         <h1>keelson</h1>
-        <Navigation route={route} />
+        <Navigation route={route} counts={<FindingCounts findings={findings} />} />
         {problem && <span class="badge bad">{problem}</span>}
         <span class="spacer" />
         {isPerServer && servers.length > 0 && (
@@ -64,13 +68,14 @@ export function App(): VNode {
         {route.view === 'objects' && <ObjectsView route={route} />}
         {route.view === 'requests' && <RequestsView route={route} />}
         {route.view === 'cluster' && <ClusterView cluster={cluster} />}
+        {route.view === 'findings' && <FindingsView findings={findings} />}
       </main>
     </>
   );
 }
 
 /** Each link returns to its view as it was left. */
-function Navigation({ route }: RouteProps): VNode {
+function Navigation({ route, counts }: RouteProps & { counts: VNode }): VNode {
   const visited = useRef(new Map<View, Route>()).current;
   visited.set(route.view, route);
   return (
@@ -83,6 +88,7 @@ function Navigation({ route }: RouteProps): VNode {
           aria-keyshortcuts={String(index + 1)}
         >
           {TITLES[view]}
+          {view === 'findings' && counts}
         </a>
       ))}
     </nav>

@@ -1,15 +1,15 @@
-/** The detector of each kind of finding. They are told of an event in this order. */
+/** The detector of each kind of finding about clients. They are told of an event in this order. */
 import { ConflictStorms } from './conflict-storms';
 import { Denials } from './denials';
 import type { Detector } from './detector';
 import { Fights } from './fights';
-import type { FindingKind } from './finding';
+import type { ClientKind } from './finding';
 import { HotLoops } from './hot-loops';
 import { RelistStorms } from './relist-storms';
 import { StuckFinalizers } from './stuck-finalizers';
 
 /** Each is constructed again at every reset. */
-export const DETECTORS: Readonly<Record<FindingKind, new () => Detector>> = {
+export const DETECTORS: Readonly<Record<ClientKind, new () => Detector>> = {
   fight: Fights,
   'hot-loop': HotLoops,
   'conflict-storm': ConflictStorms,

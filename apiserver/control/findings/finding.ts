@@ -1,7 +1,7 @@
-/** A likely bug of a client, as the routes report it. docs/findings.md is the manual. */
+/** A likely bug of a client or workload, as the routes report it. See docs/findings.md. */
 
-/** What can be found. */
-export const FINDING_KINDS = [
+/** What can be found in the requests of clients. */
+export const CLIENT_KINDS = [
   'hot-loop',
   'fight',
   'conflict-storm',
@@ -10,7 +10,23 @@ export const FINDING_KINDS = [
   'rbac-denied',
 ] as const;
 
-export type FindingKind = (typeof FINDING_KINDS)[number];
+/**
+ * What can be found in the state of simulated workloads. A caller gets these only if it asks: a
+ * test may crash a Pod on purpose, and then assert that its operator has no findings.
+ */
+export const WORKLOAD_KINDS = [
+  'not-ready',
+  'missing-reference',
+  'service-without-pods',
+  'unknown-port',
+  'missing-backend',
+  'single-node-volume',
+  'blocked-drain',
+] as const;
+
+export type ClientKind = (typeof CLIENT_KINDS)[number];
+export type WorkloadKind = (typeof WORKLOAD_KINDS)[number];
+export type FindingKind = ClientKind | WorkloadKind;
 
 /** A program that sends requests. A field that is not known is empty. */
 export interface FindingClient {
@@ -28,12 +44,14 @@ export interface FindingTarget {
   readonly name: string;
 }
 
-/** One client's behaviour towards one object. */
+/** One client's behaviour towards one object, or one fault of a workload. */
 export interface Finding extends FindingTarget {
   readonly kind: FindingKind;
   /** One sentence that names the client, the object and the field. */
   readonly message: string;
-  /** Two for a fight, otherwise one. */
+  /** Of a workload: what to do about it. Empty if that is not known. */
+  readonly remedy?: string;
+  /** Two for a fight, none for a workload, otherwise one. */
   readonly clients: readonly FindingClient[];
   /** Such as `status.conditions[type=Ready].lastTransitionTime`; empty if none is involved. */
   readonly field: string;
@@ -48,6 +66,8 @@ export interface Finding extends FindingTarget {
 /** The response of `GET findings`. */
 export interface FindingPage {
   readonly items: readonly Finding[];
+  /** Only with `workloads=true`. What is not Ready comes first. */
+  readonly workloads?: readonly Finding[];
   /** The kinds of which there were more findings than the server keeps. */
   readonly truncated: readonly FindingKind[];
 }

@@ -4,7 +4,7 @@ import type { RequestContext } from '../../http';
 import type { ObservedWrite } from '../../storage';
 import type { ControlDependencies } from '../dependencies';
 import { failureOf } from '../observation/failure';
-import { booleanQuery, integerQuery } from '../query';
+import { booleanQuery, integerQuery, rangeQuery } from '../query';
 import type { ControlRoute } from '../route';
 import type { DetectorScope } from './detector';
 import { DETECTORS } from './detectors';
@@ -14,6 +14,7 @@ import { RecentCount } from './recent-count';
 import { Reverts } from './reverts';
 import { isBusyByDesign, sightingOf } from './sighting';
 import { FINALIZER_MS } from './stuck-finalizers';
+import { SETTLE_MS, type WorkloadFindings } from './workload-findings';
 import { effectOf } from './write-effects';
 
 /** All that a reset discards. */
@@ -94,19 +95,25 @@ export class Findings {
   }
 
   /** `GET findings`. */
-  route(): ControlRoute {
+  route(workloads: WorkloadFindings): ControlRoute {
     return {
       method: 'GET',
       path: 'findings',
-      query: ['acrossResets', 'finalizerMs'],
-      handle: async ({ query }): Promise<FindingPage> => {
+      query: ['acrossResets', 'finalizerMs', 'workloads', 'settleMs'],
+      handle: async ({ query, signal }): Promise<FindingPage> => {
         const acrossResets = booleanQuery(query, 'acrossResets');
         const finalizerMs = integerQuery(query, 'finalizerMs') ?? FINALIZER_MS;
+        const settleMs = rangeQuery(query, 'settleMs', { min: 0, max: 60_000 }) ?? SETTLE_MS;
+        const withWorkloads = booleanQuery(query, 'workloads');
         for (const each of this.#scope.detectors) await each.refresh?.(this.#dependencies.kv);
         const list = new FindingList();
         if (acrossResets) list.include(this.#beforeReset);
         this.#addCurrent(list, finalizerMs);
-        return list.page();
+        const { items, truncated } = list.page();
+        if (!withWorkloads) return { items, truncated };
+        // Afterwards, or its wait would count against a finalizer.
+        const judged = await workloads.read(settleMs, signal);
+        return { items, workloads: judged.items, truncated: [...judged.truncated, ...truncated] };
       },
     };
   }

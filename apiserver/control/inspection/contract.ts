@@ -1,11 +1,14 @@
 /**
- * The read-only routes behind the inspection page. This file has no imports, so that browser code
- * can share it. docs/inspect.md is the manual.
+ * The read-only routes behind the inspection page. This file imports only types, so that browser
+ * code can share it. docs/inspect.md is the manual.
  *
  * `keelson ui` prints `http://127.0.0.1:PORT/#token=TOKEN`. It serves `/`, `/app.js` and `/app.css`
  * without a token, and `GET /keelson/v1/ROUTE` with `Authorization: Bearer TOKEN`. Its CSP allows
  * same-origin scripts, styles and fetches and `data:` images; nothing inline.
  */
+import type { FindingPage } from '../findings/finding';
+
+export type { Finding, FindingPage } from '../findings/finding';
 
 /** Each route's query parameters and response. An unknown parameter is a 400. */
 export interface InspectionRoutes {
@@ -20,6 +23,8 @@ export interface InspectionRoutes {
   requests: { query: RequestsQuery; response: RequestPage };
   watches: { query: SubjectQuery; response: { readonly items: readonly WatchStatus[] } };
   cluster: { query: ServerQuery; response: ClusterReport };
+  /** A 404 on a durable server without fault injection. */
+  findings: { query: FindingsQuery; response: FindingPage };
 }
 
 /**
@@ -44,6 +49,13 @@ export interface UiTarget {
 export interface ServerQuery {
   /** Read by `keelson ui` only; the first server by default. */
   readonly server?: string;
+}
+
+/** Selects findings. */
+export interface FindingsQuery extends ServerQuery {
+  readonly workloads?: boolean;
+  /** How long to wait for idle controllers before workloads are judged. */
+  readonly settleMs?: number;
 }
 
 /** An object in the version in which it is stored, with its `managedFields`. */

@@ -33,7 +33,7 @@ const SLICE_OBJECTS = 1000;
  * name at most once. The watch cache serves it if it can, so it needs no quorum.
  */
 export async function scan(
-  context: ScanContext,
+  context: Pick<ScanContext, 'clock' | 'storages' | 'signal'>,
   { resource, namespace }: { readonly resource: KvResource; readonly namespace: string },
   visit: (object: Scanned) => void,
 ): Promise<void> {

@@ -2,6 +2,7 @@
  * The route behind `waitFor`: a list and watch that no fault can hit. The server also keeps the
  * timeout, because the client may be running under fake timers.
  */
+import { whenAborted } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
 import { delay } from '../../../base/ports/clock';
 import { collectionPath } from '../../controllers';
@@ -11,6 +12,8 @@ import type { Json, KubernetesObject } from '../../machinery/object';
 import { badRequest, isApiError } from '../../machinery/status';
 import type { ControlDependencies } from '../dependencies';
 import { WAIT_TIMEOUT_MS } from '../faults/routes';
+import type { Finding } from '../findings/finding';
+import type { WorkloadFindings } from '../findings/workload-findings';
 import { integerQuery, requiredQuery } from '../query';
 import { resolveResource } from '../resource-names';
 import type { ControlRequest, ControlRoute } from '../route';
@@ -19,16 +22,28 @@ import type { ControlRequest, ControlRoute } from '../route';
 export type FollowEvent =
   | { readonly type: 'SYNC'; readonly items: readonly KubernetesObject[] }
   | WatchEvent
-  | { readonly type: 'TIMEOUT'; readonly timeoutMs: number; readonly error?: string };
+  | {
+      readonly type: 'TIMEOUT';
+      readonly timeoutMs: number;
+      readonly error?: string;
+      /** The workloads that are not Ready, if there are any. */
+      readonly notReady?: readonly Finding[];
+    };
 
+type FollowDependencies = ControlDependencies & { readonly workloads: WorkloadFindings };
 type Selection = Required<Pick<LoopbackRequest, 'path' | 'query'>>;
 
 const RELIST_PAUSE_MS = 20;
 /** A list may outlast the timeout, so that a short wait has a state to report. */
 const LIST_TIMEOUT_MS_MIN = 1000;
 
+const EXPLAIN_MS_MAX = 1000;
+
 /** `GET follow`. */
-export function followRoute(dependencies: ControlDependencies): ControlRoute {
+export function followRoute(
+  dependencies: ControlDependencies,
+  workloads: WorkloadFindings,
+): ControlRoute {
   return {
     method: 'GET',
     path: 'follow',
@@ -36,7 +51,7 @@ export function followRoute(dependencies: ControlDependencies): ControlRoute {
     stream: async (request) => {
       const timeoutMs = integerQuery(request.query, 'timeoutMs') ?? WAIT_TIMEOUT_MS;
       const selection = await selectionOf(dependencies, request);
-      return follow(dependencies, selection, timeoutMs, request.signal);
+      return follow({ ...dependencies, workloads }, selection, timeoutMs, request.signal);
     },
   };
 }
@@ -63,11 +78,12 @@ async function selectionOf(
 
 /** Retries through an outage, such as a failover, until the timeout. */
 async function* follow(
-  { clock, loopback }: ControlDependencies,
+  dependencies: FollowDependencies,
   { path, query }: Selection,
   timeoutMs: number,
   client: AbortSignal,
 ): AsyncGenerator<FollowEvent> {
+  const { clock, loopback } = dependencies;
   const { signal, end } = childSignal(client);
   const cancelTimer = clock.after(timeoutMs, end);
   const deadlineMs = clock.monotonicMs() + timeoutMs;
@@ -93,9 +109,30 @@ async function* follow(
       }
       await delay(clock, RELIST_PAUSE_MS, signal);
     }
-    if (!client.aborted) yield { type: 'TIMEOUT', timeoutMs, ...failure };
+    if (client.aborted) return;
+    yield { type: 'TIMEOUT', timeoutMs, ...(failure ?? (await notReady(dependencies, client))) };
   } finally {
     cancelTimer();
+    end();
+  }
+}
+
+/** The timeout is reported without them if the store is slow or fails. */
+async function notReady(
+  { clock, workloads }: FollowDependencies,
+  client: AbortSignal,
+): Promise<{ readonly notReady?: readonly Finding[] }> {
+  const { signal, end } = childSignal(client);
+  const cancel = clock.after(EXPLAIN_MS_MAX, end);
+  try {
+    const page = await Promise.race([workloads.read(0, signal), whenAborted(signal)]);
+    const found = page?.items.filter(({ kind }) => kind === 'not-ready') ?? [];
+    return found.length === 0 ? {} : { notReady: found };
+  } catch (error) {
+    if (isApiError(error)) return {};
+    throw error;
+  } finally {
+    cancel();
     end();
   }
 }

@@ -10,9 +10,11 @@ export function registerFindings(program: Command): void {
   const command = program
     .command('findings')
     .description(
-      'Show likely bugs of clients.\n\n' +
+      'Show likely bugs of clients and workloads.\n\n' +
         'Hot loops, clients that revert each other, storms of conflicts or relists, finalizers ' +
-        'that are not removed, and requests that RBAC denied. Needs an in-memory server or ' +
+        'that are not removed, and requests that RBAC denied. With --workloads, also what is ' +
+        'not Ready and why, and mistakes in Services, probes, volumes and budgets. ' +
+        'Needs an in-memory server or ' +
         '--enable-faults, and cluster-admin.',
     )
     .option('--across-resets', 'include the findings from before the last reset')

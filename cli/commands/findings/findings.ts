@@ -1,6 +1,10 @@
 /** `keelson findings`: reads a server's findings and prints them. */
 import type { FindingPage } from '../../../apiserver/control';
-import { ControlClient, type ControlTarget } from '../../../runtime/client/control/client';
+import {
+  ControlClient,
+  ControlError,
+  type ControlTarget,
+} from '../../../runtime/client/control/client';
 import { formatFindings } from '../../../runtime/client/control/format-findings';
 import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
 import type { FindingFlags } from '../../flags/finding-flags';
@@ -28,13 +32,21 @@ export async function fetchFindings(
   const client = new ControlClient(target);
   try {
     const query = { acrossResets, finalizerMs: finalizerTimeout };
-    return await client.call<FindingPage>('GET', 'findings', { query });
+    const read = (more: object): Promise<FindingPage> =>
+      client.call<FindingPage>('GET', 'findings', { query: { ...query, ...more } });
+    return await read({ workloads: true }).catch((error: unknown) => {
+      // An older server rejects the parameter.
+      if (error instanceof ControlError && error.status === 400) return read({});
+      throw error;
+    });
   } finally {
     client.close();
   }
 }
 
 /** Whether `--fail-on-findings` applies to one of the findings. */
-export function isFailure({ items }: FindingPage, { failOnFindings = [] }: FindingFlags): boolean {
-  return items.some(({ kind }) => failOnFindings === true || failOnFindings.includes(kind));
+export function isFailure(page: FindingPage, { failOnFindings = [] }: FindingFlags): boolean {
+  const { items, workloads = [] } = page;
+  if (failOnFindings === true) return items.length > 0;
+  return [...items, ...workloads].some(({ kind }) => failOnFindings.includes(kind));
 }

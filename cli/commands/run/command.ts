@@ -18,7 +18,7 @@ export function registerRun(program: Command): void {
     .command('run')
     .description(
       'Run a command against a new in-memory server.\n\n' +
-        'Sets KUBECONFIG, runs the command, prints likely bugs of its clients, stops everything ' +
+        'Sets KUBECONFIG, runs the command, prints likely bugs that it saw, stops everything ' +
         "and exits with the command's exit code.",
     )
     .usage(USAGE)

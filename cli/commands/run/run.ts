@@ -85,7 +85,7 @@ async function runAgainst(server: MemoryCluster, run: Run): Promise<number> {
     await command.stop();
   }
   const { code } = await command.exited;
-  const hasFailed = await reportFindings(target, flags);
+  const hasFailed = await reportFindings(target, flags, code);
   return code === 0 && hasFailed ? 1 : code;
 }
 
@@ -101,12 +101,20 @@ function environmentOf(kubeconfig: string, dataDir: string): NodeJS.ProcessEnv {
 }
 
 /** Prints the findings of the whole run, and resolves with whether they fail it. */
-async function reportFindings(target: ControlTarget, flags: RunFlags): Promise<boolean> {
+async function reportFindings(
+  target: ControlTarget,
+  flags: RunFlags,
+  code: number,
+): Promise<boolean> {
   try {
-    const page = await fetchFindings(target, { ...flags, acrossResets: true });
-    const count = page.items.length;
+    const all = await fetchFindings(target, { ...flags, acrossResets: true });
+    const hasFailed = isFailure(all, flags);
+    // A run that passes may have left a Pod failing on purpose.
+    const isShown = (kind: string): boolean => kind !== 'not-ready' || code !== 0 || hasFailed;
+    const workloads = (all.workloads ?? []).filter(({ kind }) => isShown(kind));
+    const page = { ...all, workloads, truncated: all.truncated.filter(isShown) };
+    const count = page.items.length + workloads.length;
     if (count === 0) return false;
-    const hasFailed = isFailure(page, flags);
     const heading = `${count} ${count === 1 ? 'finding' : 'findings'}`;
     const effect = hasFailed ? ', so the run fails (--fail-on-findings)' : '';
     process.stderr.write(`\nkeelson: ${heading}${effect}\n\n${formatFindings(page)}\n`);

@@ -5,22 +5,28 @@ import { escapeControls } from '../../../base/encoding/escape-controls';
 const NAMES_LISTED = 3;
 
 /** One paragraph per cause: the same finding on further objects adds only their names. */
-export function formatFindings({ items, truncated }: FindingPage): string {
+export function formatFindings({ items, workloads = [], truncated }: FindingPage): string {
   const groups = new Map<string, [Finding, ...Finding[]]>();
-  for (const finding of items) {
+  for (const finding of [...workloads, ...items]) {
     const cause = causeOf(finding);
     if (groups.get(cause)?.push(finding) === undefined) groups.set(cause, [finding]);
   }
-  const paragraphs = [...groups.values()].map(([{ kind, message, evidence }, ...others]) => [
-    `${kind}: ${message}`,
-    ...[...evidence, ...alsoLine(others)].map((line) => `    ${line}`),
-  ]);
+  const paragraphs = [...groups.values()].map(
+    ([{ kind, message, evidence, remedy }, ...others]) => [
+      `${kind}: ${message}`,
+      ...[...evidence, ...alsoLine(others), ...(remedy ? [remedy] : [])].map(
+        (line) => `    ${line}`,
+      ),
+    ],
+  );
   for (const kind of truncated)
     paragraphs.push([`${kind}: there were more than the server keeps.`]);
   return paragraphs.map((lines) => lines.map(escapeControls).join('\n')).join('\n\n');
 }
 
-function causeOf({ kind, clients, resource, field, message }: Finding): string {
+function causeOf({ kind, clients, resource, field, message, remedy }: Finding): string {
+  // A workload's message starts with its kind and name.
+  if (remedy !== undefined) return JSON.stringify([kind, message.split(' ').slice(2), remedy]);
   // Each denial is another missing permission, and each finalizer has another controller.
   const detail = kind === 'rbac-denied' ? message : '';
   const finalizer = kind === 'stuck-finalizer' ? message.split(' of ', 1) : '';

@@ -32,6 +32,7 @@ const ROUTES: ReadonlyMap<string, Forwarding> = new Map<keyof InspectionRoutes, 
   ['requests', POLL],
   ['watches', POLL],
   ['cluster', POLL],
+  ['findings', { ...STORE_READ, isPerServer: true }],
 ]);
 
 /** Forwards a route and its query, and none of the browser's headers. */

@@ -1,0 +1,108 @@
+/** Lets the simulation judge the cluster's present state: what is not Ready, and misconfigured. */
+import { childSignal } from '../../../base/async/child-signal';
+import { asStored, type Kind, type StoredObject } from '../../controllers';
+import { namespaceOfPath, translated } from '../../storage';
+import type { ControlDependencies } from '../dependencies';
+import { Catalog } from '../inspection/catalog';
+import { scan, type Scanned } from '../inspection/scan';
+import type { Finding, FindingPage } from './finding';
+import { FindingList } from './finding-list';
+import { clipped } from './wording';
+
+/** Reads stored objects from the watch cache, so no fault, webhook or log is involved. */
+export interface ClusterReader {
+  /** `accepts` sees an object before it is parsed. */
+  list<T extends StoredObject>(
+    kind: Kind<T>,
+    accepts?: (object: Pick<Scanned, 'path' | 'includes'>) => boolean,
+  ): Promise<readonly T[]>;
+  /** The namespaces that hold a custom resource. */
+  customNamespaces(): Promise<ReadonlySet<string>>;
+  /** Whether `--service-address` names the Service. */
+  hasAddress(namespace: string, name: string): boolean;
+}
+
+/** What the simulation says of one object. */
+export type WorkloadFinding = Omit<Finding, 'clients' | 'count' | 'timeMs'>;
+
+/** The simulation of a server. */
+export interface WorkloadJudge {
+  readonly judge: (reader: ClusterReader) => Promise<readonly WorkloadFinding[]>;
+  /** See `ApiServer.idle`. */
+  readonly idle: (signal: AbortSignal) => Promise<void>;
+}
+
+/** How long the controllers get to finish by default. A webhook at a breakpoint holds them. */
+export const SETTLE_MS = 3000;
+
+const MESSAGE_LENGTH_MAX = 1024;
+
+/** Keeps nothing between reads, so a finding goes away with its cause. */
+export class WorkloadFindings {
+  readonly #dependencies: ControlDependencies;
+  readonly #simulation: WorkloadJudge | undefined;
+  readonly #catalog: Catalog;
+
+  constructor(dependencies: ControlDependencies, simulation: WorkloadJudge | undefined) {
+    this.#dependencies = dependencies;
+    this.#simulation = simulation;
+    this.#catalog = new Catalog(dependencies);
+  }
+
+  /** Empty without simulated workloads: no Pod runs then, and tests create partial objects. */
+  async read(settleMs: number, signal: AbortSignal): Promise<FindingPage> {
+    const list = new FindingList();
+    if (this.#simulation === undefined) return list.page();
+    const { clock } = this.#dependencies;
+    if (settleMs > 0) {
+      const settling = childSignal(signal);
+      const cancel = clock.after(settleMs, settling.end);
+      await this.#simulation.idle(settling.signal);
+      cancel();
+      settling.end();
+    }
+    const found = await translated(this.#simulation.judge(this.#reader(signal)));
+    for (const finding of found) {
+      const message = clipped(finding.message, MESSAGE_LENGTH_MAX);
+      const rest = { clients: [], count: 1, timeMs: clock.wallMs() };
+      list.report(message, { ...finding, message, ...rest });
+    }
+    return list.page();
+  }
+
+  #reader(signal: AbortSignal): ClusterReader {
+    const { resources, services } = this.#dependencies;
+    const visit = async (
+      keySegment: string | undefined,
+      each: (object: Scanned) => void,
+    ): Promise<void> => {
+      const resource = this.#catalog.ofSegment(keySegment);
+      const context = { ...this.#dependencies, signal };
+      if (resource !== undefined) await scan(context, { resource, namespace: '' }, each);
+    };
+    return {
+      list: async <T extends StoredObject>(
+        kind: Kind<T>,
+        accepts: (object: Scanned) => boolean = () => true,
+      ) => {
+        const objects: T[] = [];
+        await visit(resources.ofKind(kind.apiVersion, kind.kind)?.keySegment, (scanned) => {
+          const object = accepts(scanned) ? scanned.object : undefined;
+          // An undecodable one has no name.
+          if (object?.metadata.name !== undefined) objects.push(asStored(kind, object));
+        });
+        return objects;
+      },
+      customNamespaces: async () => {
+        const namespaces = new Set<string>();
+        for (const { custom, isNamespaced, keySegment } of resources.all()) {
+          if (custom === undefined || !isNamespaced) continue;
+          await visit(keySegment, ({ path }) => namespaces.add(namespaceOfPath(path)));
+        }
+        return namespaces;
+      },
+      hasAddress: (namespace, name) =>
+        services.configuredAddress({ namespace, name, port: 0 }) !== undefined,
+    };
+  }
+}

@@ -1,0 +1,24 @@
+/** Polls the findings for the whole page. */
+import type { FindingPage } from '../../../apiserver/control/inspection/contract';
+import { RouteError } from '../../model/response';
+import { get } from '../data/api';
+import { useLive, type Live } from '../data/use-live';
+
+const INTERVAL_MS = 2000;
+/** A read visits every Pod, so in a large cluster the pause grows with the time that it takes. */
+const PAUSE_FACTOR = 20;
+
+/** The value is null if the server keeps no findings. */
+export function useFindings(server: string): Live<FindingPage | null> {
+  return useLive(`findings ${server}`, INTERVAL_MS, async function* (_previous, signal) {
+    const startMs = performance.now();
+    const query = { server, workloads: true, settleMs: 0 };
+    const page = await get('findings', query, signal).catch((error: unknown) => {
+      if (error instanceof RouteError && error.code === 404) return null;
+      throw error;
+    });
+    yield page;
+    const pauseMs = PAUSE_FACTOR * (performance.now() - startMs) - INTERVAL_MS;
+    if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  });
+}

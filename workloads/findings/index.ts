@@ -1,0 +1,30 @@
+/** Findings about workloads, judged on the cluster's present state. See docs/findings.md. */
+import type { ClusterReader, WorkloadFinding, WorkloadKind } from '../../apiserver/control';
+import { blockedDrains } from './blocked-drains';
+import { readCluster, type ClusterState } from './cluster-state';
+import { missingBackends } from './missing-backends';
+import { missingReferences } from './missing-references';
+import { notReady } from './not-ready';
+import type { Observation } from './observation';
+import { servicesWithoutPods } from './services-without-pods';
+import { singleNodeVolumes } from './single-node-volumes';
+import { unknownPorts } from './unknown-ports';
+
+/** In the order of the report. Each is a pure function. */
+const CHECKS: Readonly<Record<WorkloadKind, (state: ClusterState) => readonly Observation[]>> = {
+  'not-ready': notReady,
+  'missing-reference': missingReferences,
+  'service-without-pods': servicesWithoutPods,
+  'unknown-port': unknownPorts,
+  'missing-backend': missingBackends,
+  'single-node-volume': singleNodeVolumes,
+  'blocked-drain': blockedDrains,
+};
+
+/** Reads the cluster, and runs every check. */
+export async function judgeWorkloads(reader: ClusterReader): Promise<readonly WorkloadFinding[]> {
+  const state = await readCluster(reader);
+  return Object.entries(CHECKS).flatMap(([kind, check]) =>
+    check(state).map((observation) => ({ kind: kind as WorkloadKind, ...observation })),
+  );
+}

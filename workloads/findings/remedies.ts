@@ -1,0 +1,105 @@
+/** What a user can do about a cause. A cause that is not known here is reported without one. */
+import type { Pod } from '../../apiserver/controllers';
+import { PodRules } from '../rules';
+import type { ClusterState } from './cluster-state';
+import { listed, type Cause } from './observation';
+import { containersIn } from './workloads';
+
+/** The first match applies. */
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    /failed calling webhook/,
+    'Run the webhook and name it with --service-address, or pass --skip-simulated-webhooks.',
+  ],
+  [/serviceaccount ".*" not found/, 'Create the ServiceAccount, or correct serviceAccountName.'],
+  [/exceeded quota/, "Raise the ResourceQuota, or lower the Pod's resources."],
+  [/failed quota/, 'Set the resources that the ResourceQuota demands, or add a LimitRange.'],
+  [
+    /violates PodSecurity/,
+    "Change the Pod's securityContext, or the namespace's Pod Security label.",
+  ],
+  [
+    /no (Priority|Runtime)Class|RuntimeClass ".*" not found/,
+    'Create the class, or remove its name from the Pod.',
+  ],
+  [
+    /is forbidden|denied (the )?request|is invalid/,
+    'Change the Pod template, or the policy that rejects it.',
+  ],
+  [
+    /storageclass.* not found/,
+    'Create the StorageClass with `provisioner: volumes.keelson.dev`, or use the default class.',
+  ],
+  [
+    /external provisioner|no volume plugin|no persistent volumes/,
+    'Use a class with `provisioner: volumes.keelson.dev`, or create a matching PersistentVolume.',
+  ],
+  [/persistentvolume(claims?)? ".*" not found/, 'Create it, or correct its name.'],
+  [
+    /Multi-Attach|ReadWriteOncePod/,
+    'Give each Pod its own claim, use ReadWriteMany, or for one replica the strategy Recreate.',
+  ],
+  [
+    /Insufficient|Too many pods|OutOf/,
+    "Lower the Pod's requests, or raise --nodes, --node-cpu, --node-memory or --node-pods.",
+  ],
+  [/anti-affinity|topology spread|free ports/, 'Raise --nodes, or run fewer replicas.'],
+  [
+    /node affinity\/selector|NodeAffinity/,
+    "Label a Node with `kubectl label node`, or correct the Pod's selector.",
+  ],
+  [/untolerated taint|were unschedulable/, 'Add a toleration, or remove the taint or cordon.'],
+  [/InvalidImageName/, 'Correct the image. An unset Helm value often leaves a part of it empty.'],
+  [/non-root policy/, 'Set runAsUser to another user than 0, or remove runAsNonRoot.'],
+  [/readiness gate/, 'Run the controller that sets the condition, or set it in your test.'],
+];
+
+/** A controller's message, with its remedy. */
+export function causeFrom(message: string): Cause {
+  const text = message
+    .replace(/^(\(combined from similar events\): )?(Error creating: )?/, '')
+    .replace(/ (no new claims to deallocate, )?preemption: .*/, '');
+  return { text, remedy: REMEDIES.find(([pattern]) => pattern.test(text))?.[1] ?? '' };
+}
+
+/** Names the newest rule that matches the Pod. */
+export function ruleRemedy(pod: Pod, { rules }: ClusterState): string | undefined {
+  const rule = rules.findLast(
+    ({ spec }) => spec.action !== 'ignore-missing' && new PodRules([spec]).matches(pod),
+  );
+  if (rule === undefined) return undefined;
+  const { id, spec } = rule;
+  return `The Pod rule ${id} (${spec.action}) applies; \`keelson pod-rule remove ${id}\` ends it.`;
+}
+
+/** For missing Secrets and ConfigMaps. */
+export function referenceRemedy(
+  namespace: string | undefined,
+  missing: readonly { readonly name: string }[],
+  state: ClusterState,
+): string {
+  const mentioning = state.workloadsIn(namespace).filter(({ object, template }) => {
+    const inputs = containersIn(template.spec).flatMap(({ command = [], args = [], env = [] }) => [
+      ...command,
+      ...args,
+      ...env.map(({ value = '' }) => value),
+    ]);
+    const isMentioned = missing.some(({ name }) => inputs.some((text) => text.includes(name)));
+    return object.kind === 'Job' && isMentioned;
+  });
+  // Helm deletes most hook Jobs, but their Events remain.
+  const completed = state.events
+    .in(namespace)
+    .filter(
+      ({ involvedObject, reason }) => involvedObject.kind === 'Job' && reason === 'Completed',
+    );
+  const jobs =
+    mentioning.length > 0
+      ? mentioning.map(({ object }) => object.metadata.name)
+      : completed.map(({ involvedObject }) => involvedObject.name ?? '');
+  const creator = jobs.length === 0 ? 'a Job or an operator' : `a Job (${listed(jobs, 3)})`;
+  return (
+    `Create it. If ${creator} is meant to, a simulated container cannot: ` +
+    '`keelson pod-rule add ignore-missing` lets Pods start without it.'
+  );
+}
