@@ -59,6 +59,7 @@ export interface MemoryServer extends RunningService {
   readonly pki: MemoryPki | undefined;
   readonly snapshots: Snapshots;
   readonly operations: Operations;
+  readonly clusterClock: ClusterClock;
   /** Its store and resources, and a client that no fault affects. */
   readonly parts: ControlParts;
   /** The containers that run as local processes; undefined without `podRuntime`. */
@@ -178,6 +179,7 @@ async function assemble(
     pki: credentials.pki,
     snapshots,
     operations,
+    clusterClock,
     parts,
     processes,
     fork: (own) =>

@@ -1,22 +1,26 @@
 /** `keelson explore`: records clean runs of a scenario, then disturbs the operator once per run. */
+import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
 import { quoteForShell } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
+import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import type { ServiceContext } from '../../runtime/service';
-import { learnBaseline, type Baseline } from './model/baseline';
-import { DISTURBANCES, makePlans, type Plan } from './model/plans';
+import { CleanRuns } from './clean-runs';
+import { judgeFindings } from './model/judge';
+import { makePlans, type Plan } from './model/plans';
 import type { Recording } from './model/recording';
 import type { Scenario } from './model/scenario';
+import { checkSelection, selectPlans, type Selection } from './model/selection';
 import { readScenario } from './read-scenario';
+import { CLEAN_RUNS, recordBaseline } from './record-baseline';
+import { explainInstability, isMostlyUnstable } from './report/instability';
 import { baselineSummary } from './report/not-compared';
-import type { ExploreReport, PlanResult } from './report/report';
-import { symptomLines } from './report/text';
-import type { Process } from './run/process';
-import { runScenario } from './run/run';
-import { Testbed } from './run/testbed';
-import { Trials, type RunScenario } from './trials';
+import type { ExploreFinding, ExploreReport, PlanResult } from './report/report';
+import { Jobs } from './run/jobs';
+import { RunPool, type PoolOptions } from './run/pool';
+import { startOrigin } from './run/testbed';
+import { Trials } from './trials';
 
 /** What to explore, and how far. */
 export interface ExploreOptions {
@@ -30,7 +34,9 @@ export interface ExploreOptions {
   readonly cwd?: string | undefined;
   /** Names of disturbances and ids of plans; all plans by default. */
   readonly plans?: readonly string[] | undefined;
-  /** How many runs at once; 1 by default. */
+  /** The numbers of the steps to disturb, with 0 for the start; all by default. */
+  readonly steps?: readonly number[] | undefined;
+  /** How many runs at once. By default, runs overlap while they wait. */
   readonly jobs?: number | undefined;
   /** No plan starts after this time. */
   readonly budgetMs?: number | undefined;
@@ -56,11 +62,8 @@ export interface ExploreHooks {
   readonly hold?: ((report: ExploreReport, kubeconfig: string) => Promise<void>) | undefined;
 }
 
-/** With two, a value that is random among few would too often look constant. */
-const CLEAN_RUNS = 3;
-
-/** However patient the scenario is, Ctrl-C must not take longer. */
-const STOP_GRACE_MS_MAX = 5000;
+/** All servers share one thread, which more active runs would only queue for. */
+const DEFAULT_JOBS = { size: 10, activeMax: Math.min(availableParallelism(), 4) };
 
 /** Rejects with a `CommandError` if it cannot run. It leaves no process, port or file. */
 export async function explore(
@@ -68,196 +71,155 @@ export async function explore(
   hooks: ExploreHooks = { signal: new AbortController().signal },
 ): Promise<ExploreReport> {
   const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
-  checkSelection(options.plans ?? []);
+  const { command, cwd, env, plans = [], steps = [] } = options;
   const scenario = readScenario(options.scenario);
-  const testbeds = [await Testbed.start(scenario, context)];
+  const selection = { plans, steps };
+  checkSelection(selection, scenario);
+  const limits = jobLimits(scenario, hooks.hold === undefined ? options.jobs : 1);
+  const ended = new AbortController();
+  const signal = AbortSignal.any([hooks.signal, ended.signal]);
+  const origin = await startOrigin(scenario, context);
+  const { onOutput } = hooks;
+  const jobs = new Jobs({ command, cwd, env, onOutput, scenario, origin, context, signal });
   try {
-    const [first] = testbeds as [Testbed];
-    const jobs = hooks.hold === undefined ? (options.jobs ?? 1) : 1;
-    while (testbeds.length < jobs) testbeds.push(await first.fork(context));
-    const report = await new Exploration({ scenario, testbeds, options, hooks, context }).run();
-    await hooks.hold?.(report, first.adminKubeconfig);
+    const pool = new RunPool({ ...limits, runnerOf: (job, onIdle) => jobs.runnerOf(job, onIdle) });
+    const parts = { scenario, selection, options, hooks, jobs, pool, clock: context.clock };
+    const report = await new Exploration(parts).run();
+    await hooks.hold?.(report, (await jobs.testbedOf(1)).adminKubeconfig);
     return report;
   } finally {
-    await Promise.all(testbeds.map((testbed) => testbed.close()));
+    ended.abort();
+    await jobs.close();
+    await origin.server.close();
   }
+}
+
+function jobLimits(scenario: Scenario, jobs: number | undefined): Omit<PoolOptions, 'runnerOf'> {
+  const hasFixedPort = (scenario.webhooks?.port ?? 0) !== 0;
+  if (hasFixedPort && (jobs ?? 1) > 1) {
+    throw new CommandError(
+      'Several jobs cannot share one webhook port. Use "webhooks: true" and $KEELSON_WEBHOOK_PORT.',
+    );
+  }
+  if (jobs !== undefined) return { size: jobs, activeMax: jobs };
+  // Elsewhere, an operator that waits for a CPU looks idle.
+  return process.platform === 'linux' && !hasFixedPort ? DEFAULT_JOBS : { size: 1, activeMax: 1 };
 }
 
 interface ExplorationParts {
   readonly scenario: Scenario;
-  readonly testbeds: readonly Testbed[];
+  readonly selection: Selection;
   readonly options: ExploreOptions;
   readonly hooks: ExploreHooks;
-  readonly context: ServiceContext;
+  readonly jobs: Jobs;
+  readonly pool: RunPool;
+  readonly clock: Clock;
 }
 
 class Exploration {
   readonly #parts: ExplorationParts;
-  /** Ends the other jobs when one fails. */
-  readonly #failed = new AbortController();
-  #ignoresSigterm = false;
+  readonly #startMs: number;
+  readonly #warnings: string[] = [];
+  #hasGivenUp = false;
 
   constructor(parts: ExplorationParts) {
     this.#parts = parts;
+    this.#startMs = parts.clock.monotonicMs();
   }
 
   async run(): Promise<ExploreReport> {
-    const { scenario, options, hooks, context } = this.#parts;
-    const startMs = context.clock.monotonicMs();
-    const elapsedMs = (): number => Math.round(context.clock.monotonicMs() - startMs);
-    const trials = new Trials(await this.#record(), {
-      scenario,
-      clock: context.clock,
-      onReplay: ({ id }, patienceMs) => hooks.onProgress?.({ kind: 'replaying', id, patienceMs }),
-    });
-    const plans = selectPlans(makePlans(trials.baseline), options.plans ?? []);
+    const { scenario, selection, options, hooks, pool, clock } = this.#parts;
+    hooks.onProgress?.({ kind: 'recording', total: CLEAN_RUNS });
+    const { size } = pool;
+    const first = await recordBaseline(scenario, pool, { maySerialize: this.#isOverlapOurs() });
+    if (pool.size < size) {
+      this.#warnings.push(
+        'two operators failed at once, as on a fixed port, so runs did not overlap.',
+      );
+    }
+    const clean = new CleanRuns(first, scenario, pool);
+    const onReplay = ({ id }: Plan, patienceMs: number): void =>
+      hooks.onProgress?.({ kind: 'replaying', id, patienceMs });
+    const trials = new Trials({ scenario, clean, pool, clock, onReplay });
+    const plans = selectPlans(makePlans(first), selection, first);
     if (hooks.hold !== undefined && plans.length !== 1) {
       throw new CommandError(`Only one plan can be held, but ${plans.length} are selected.`);
     }
-    const total = plans.length;
-    let done = 0;
-    await this.#inParallel(plans, async (each, run) => {
-      if (elapsedMs() >= (options.budgetMs ?? Infinity)) return;
-      const plan = await (hooks.hold ? trials.replay(each, run) : trials.try(each, run));
-      done += 1;
-      hooks.onProgress?.({ kind: 'tried', done, total, plan });
-    }).catch((error: unknown) => {
+    await this.#search(plans, trials).catch((error: unknown) => {
       // After an interrupt, the plans so far are still worth a report.
       if (!hooks.signal.aborted) throw error;
     });
+    const results = plans.map((plan) => trials.resultOf(plan));
     return {
       scenario: scenario.file,
-      findings: trials.findings(plans, (plan) => replayCommand(options, plan)),
-      plans: plans.map((plan) => trials.resultOf(plan)),
-      baseline: baselineSummary(trials.baseline),
-      warnings: this.#warnings(plans, total - done),
-      durationMs: elapsedMs(),
+      findings: [
+        ...commonFindings(first.runs),
+        ...trials.findings(plans, (plan) => replayCommand(options, plan)),
+      ],
+      races: clean.races,
+      plans: results,
+      baseline: baselineSummary(clean.baseline),
+      ...(this.#hasGivenUp && { stopped: explainInstability(results, scenario) }),
+      warnings: this.#allWarnings(results),
+      durationMs: this.#elapsedMs(),
     };
   }
 
-  async #record(): Promise<Baseline> {
-    const { scenario, hooks } = this.#parts;
-    const runs: Recording[] = [];
-    hooks.onProgress?.({ kind: 'recording', total: CLEAN_RUNS });
-    await this.#inParallel(Array.from({ length: CLEAN_RUNS }), async (_, run) => {
-      const recording = await run(scenario);
-      if (recording.symptoms.length > 0) throw cleanRunError(this.#parts, recording, runs.length);
-      runs.push(recording);
+  async #search(plans: readonly Plan[], trials: Trials): Promise<void> {
+    const { options, hooks } = this.#parts;
+    const done: PlanResult[] = [];
+    const mayStart = (): boolean => {
+      if (this.#elapsedMs() >= (options.budgetMs ?? Infinity)) return false;
+      this.#hasGivenUp ||= isMostlyUnstable(done);
+      return !this.#hasGivenUp;
+    };
+    const tries = plans.map(async (each) => {
+      const plan = await (hooks.hold ? trials.hold(each) : trials.try(each, mayStart));
+      if (plan === undefined) return;
+      done.push(plan);
+      hooks.onProgress?.({ kind: 'tried', done: done.length, total: plans.length, plan });
     });
-    if (runs.every(({ operatorWrites }) => operatorWrites.size === 0)) {
-      const problem =
-        'The operator changed no object in the clean runs, so there is nothing to compare. If it ' +
-        'acts only after a delay, add a "wait" step or raise "quiet" in the scenario.';
-      const findings = runs[0]?.findings.map(({ message }) => message) ?? [];
-      throw new CommandError([problem, ...findings].join('\n  '));
+    await Promise.all(tries);
+    trials.review();
+    if (this.#isOverlapOurs() && (await trials.reviewAlone())) {
+      this.#warnings.push(
+        'some plans failed only beside other runs. If operators share something, use --jobs 1.',
+      );
     }
-    return learnBaseline(scenario, runs);
   }
 
-  /** Each job takes the next item. All jobs have ended when this rejects. */
-  async #inParallel<Item>(
-    items: readonly Item[],
-    work: (item: Item, run: RunScenario) => Promise<void>,
-  ): Promise<void> {
-    const queue = items.values();
-    const jobs = this.#parts.testbeds.map(async (testbed, index) => {
-      try {
-        for (const item of queue) await work(item, this.#runner(testbed, index + 1));
-      } catch (error) {
-        this.#failed.abort(error);
-      }
-    });
-    await Promise.all(jobs);
-    this.#failed.signal.throwIfAborted();
+  /** Whether operators run at once although the caller has not said that they can. */
+  #isOverlapOurs(): boolean {
+    return this.#parts.options.jobs === undefined && this.#parts.pool.size > 1;
   }
 
-  #runner(testbed: Testbed, job: number): RunScenario {
-    const { options, hooks, context } = this.#parts;
-    const { command, cwd } = options;
-    const env = { ...withoutClusterAccess(options.env), KEELSON_JOB: String(job) };
-    return (scenario, trial) =>
-      runScenario({
-        scenario,
-        testbed,
-        operator: { command, cwd, env, onOutput: hooks.onOutput },
-        stopOperator: (process) => this.#stop(process),
-        clock: context.clock,
-        signal: AbortSignal.any([hooks.signal, this.#failed.signal]),
-        ...(trial !== undefined && { trial }),
-      });
+  #elapsedMs(): number {
+    return Math.round(this.#parts.clock.monotonicMs() - this.#startMs);
   }
 
-  async #stop(process: Process): Promise<void> {
-    if (this.#ignoresSigterm) return process.kill();
-    const { wasKilled } = await process.stop(this.#stopGraceMs());
-    this.#ignoresSigterm ||= wasKilled;
-  }
-
-  #stopGraceMs(): number {
-    return Math.min(this.#parts.scenario.timing.patienceMs, STOP_GRACE_MS_MAX);
-  }
-
-  #warnings(plans: readonly Plan[], skipped: number): readonly string[] {
-    const seconds = this.#stopGraceMs() / 1000;
-    const unused = (this.#parts.options.plans ?? []).filter(
-      (term) => !plans.some(({ id }) => id.startsWith(term)),
-    );
-    const end = this.#parts.hooks.signal.aborted ? 'interrupted' : 'the time budget ran out';
+  #allWarnings(plans: readonly PlanResult[]): readonly string[] {
+    const { selection, hooks, jobs } = this.#parts;
+    const unused = selection.plans.filter((term) => !plans.some(({ id }) => id.startsWith(term)));
+    const { length: skipped } = plans.filter(({ status }) => status === 'skipped');
+    const end = hooks.signal.aborted ? 'interrupted' : 'the time budget ran out';
     return [
       ...unused.map((term) => `the scenario has no write or step for a ${term} plan.`),
-      ...(this.#ignoresSigterm
-        ? [`the operator did not exit within ${seconds} s of SIGTERM, so it was killed.`]
-        : []),
-      ...(skipped > 0 ? [`${end} with ${skipped} of the plans left.`] : []),
+      ...this.#warnings,
+      ...jobs.warnings,
+      ...(skipped > 0 && !this.#hasGivenUp ? [`${end} with ${skipped} of the plans left.`] : []),
     ];
   }
 }
 
-/** In a Pod, such as a CI runner, many clients would prefer that cluster to `KUBECONFIG`. */
-function withoutClusterAccess(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { ...env, KUBERNETES_SERVICE_HOST: undefined, KUBERNETES_SERVICE_PORT: undefined };
-}
-
-function cleanRunError(
-  { scenario, testbeds }: ExplorationParts,
-  run: Recording,
-  passedRuns: number,
-): CommandError {
-  const location = scenario.steps[run.lastStep - 1]?.location ?? scenario.file;
-  const heading =
-    passedRuns === 0
-      ? 'The scenario fails without any disturbance'
-      : 'The baseline is unstable: one clean run passed, but another fails';
-  const lines = [
-    ...run.symptoms.flatMap(symptomLines),
-    ...run.findings.map((each) => each.message),
-  ];
-  if (testbeds.length > 1 && run.symptoms[0]?.type === 'exit') {
-    lines.push('Several operators ran at once. If they need ports, derive those from KEELSON_JOB.');
-  }
-  return new CommandError([`${heading}, at ${location}.`, ...lines].join('\n  '));
-}
-
-function checkSelection(terms: readonly string[]): void {
-  const pattern = new RegExp(`^(${DISTURBANCES.join('|')})(-[0-9a-f]{6})?$`);
-  const unknown = terms.find((term) => !pattern.test(term));
-  if (unknown === undefined) return;
-  throw new CommandError(
-    `Unknown plan "${unknown}": expected an id from a report, or one of ${DISTURBANCES.join(', ')}.`,
-  );
-}
-
-function selectPlans(plans: readonly Plan[], terms: readonly string[]): readonly Plan[] {
-  const missing = terms.find((term) => term.includes('-') && !plans.some(({ id }) => id === term));
-  if (missing !== undefined) {
-    throw new CommandError(
-      `There is no plan ${missing}: the clean runs no longer have the write or step that it disturbs.`,
-    );
-  }
-  return plans.filter(
-    ({ id, disturbance, isRare }) =>
-      terms.includes(id) || (!isRare && (terms.length === 0 || terms.includes(disturbance.kind))),
-  );
+/** What every clean run shows is confirmed already. */
+function commonFindings(runs: readonly Recording[]): readonly ExploreFinding[] {
+  const [first = [], ...others] = runs.map((run) => judgeFindings(run.findings, []));
+  const trigger = 'Every clean run shows this.';
+  return first
+    .filter(({ signature }) =>
+      others.every((run) => run.some((each) => each.signature === signature)),
+    )
+    .map((each) => ({ plans: [], trigger, symptoms: [each], timeline: [], replay: undefined }));
 }
 
 function replayCommand({ scenario, command, cwd }: ExploreOptions, { id }: Plan): string {

@@ -2,16 +2,13 @@
 import { join } from 'node:path';
 import t from 'tap';
 import type { KubernetesObject } from '../../apiserver/machinery/object';
-import { RealClock } from '../../base/node';
 import { learnBaseline } from './model/baseline';
 import { IdleTimer } from './model/idle-timer';
 import { isIgnoredFinding, judgeState } from './model/judge';
-import type { Plan } from './model/plans';
 import type { ObjectChange, Recording } from './model/recording';
 import type { Scenario } from './model/scenario';
 import { whyUnmet } from './model/waits';
 import { readScenario } from './read-scenario';
-import { Trials } from './trials';
 
 t.test('a broken scenario names file and line', (t) => {
   const cases = {
@@ -163,35 +160,6 @@ t.test('idle time excludes a busy operator and a late observer', (t) => {
   );
   t.same([idleAfter(5000, 1), idleAfter(5030, 2)], [75, 0]);
   t.end();
-});
-
-t.test('a replay that waits for late retries decides the status', async (t) => {
-  const timing = { quietMs: 1, patienceMs: 5000, retryDelayMs: 60_000, timeoutMs: 1 };
-  const scenario = { ...SCENARIO, timing };
-  const disturbance = { kind: 'down', firstStep: 1, lastStep: 1 } as const;
-  const plan: Plan = { id: 'down-0', disturbance, step: 1, isRare: false, unseenSteps: [] };
-  /** Each word is a run: a symptom, or for one without, its longest pause. */
-  const outcomeOf = async (runs: string) => {
-    const words = runs.split(' ');
-    const waits: number[] = [];
-    const options = { scenario, clock: new RealClock(), onReplay: () => undefined };
-    const trials = new Trials(learnBaseline(scenario, [{ ...run(), findings: [] }]), options);
-    const { status, symptoms, pauseMs } = await trials.try(plan, ({ timing: { patienceMs } }) => {
-      waits.push(patienceMs);
-      const word = words[waits.length - 1]!;
-      const symptoms = /\d/.test(word) ? [] : [{ type: 'objects', message: word, signature: word }];
-      const rest = { findings: [], timeline: [], wasDisturbed: true, longestIdleMs: Number(word) };
-      return Promise.resolve({ ...run(), ...rest, symptoms } as Recording);
-    });
-    t.same(waits, [5000, 65_000, 65_000].slice(0, words.length), runs);
-    return [status, pauseMs ?? symptoms[0]?.message];
-  };
-  t.same(await outcomeOf('0'), ['passed', undefined]);
-  t.same(await outcomeOf('missing missing'), ['failed', 'missing']);
-  t.same(await outcomeOf('missing 60000'), ['slow', 60_000]);
-  t.same(await outcomeOf('missing 500 500'), ['unconfirmed', 'missing']);
-  t.same(await outcomeOf('missing extra extra'), ['failed', 'extra']);
-  t.same(await outcomeOf('missing extra 500'), ['unconfirmed', 'missing']);
 });
 
 t.test('a wait takes a condition as kubectl does, and says what is lacking', (t) => {

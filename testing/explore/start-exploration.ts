@@ -19,7 +19,9 @@ export interface ExploreOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Names of disturbances and ids of plans; all plans by default. */
   readonly plans?: readonly string[];
-  /** How many runs at once; 1 by default. */
+  /** The numbers of the steps to disturb, with 0 for the start; all by default. */
+  readonly steps?: readonly number[];
+  /** How many runs at once. By default, runs overlap while they wait. */
   readonly jobs?: number;
   /** No plan starts after this time. */
   readonly budgetMs?: number;
@@ -75,6 +77,11 @@ function checkOptions(options: ExploreOptions): void {
         isRecord(value) && Object.values(value).every((each) => typeof each === 'string'),
     },
     plans: STRINGS,
+    steps: {
+      expected: 'an array of step numbers, with 0 for the start',
+      accepts: (value) =>
+        Array.isArray(value) && value.every((each) => Number.isInteger(each) && each >= 0),
+    },
     jobs: {
       expected: 'an integer from 1 to 64',
       accepts: (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= 64,

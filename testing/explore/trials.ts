@@ -1,129 +1,153 @@
-/** Runs plans, confirms their failures by replay, and groups those by cause. */
+/**
+ * Runs plans, shows that the disturbance causes a failure, and groups failures by cause. A failure
+ * must pass these checks, the cheapest first:
+ *
+ * 1. It recurs with the disturbance.
+ * 2. It does not occur in clean runs with the same timing.
+ * 3. It outlasts `retryDelay` in a replay, and a clean run that waits as long does not have it.
+ */
 import type { Finding } from '../../apiserver/control';
 import type { Clock } from '../../base/ports/clock';
-import { learnBaseline, type Baseline } from './model/baseline';
+import type { CleanRuns } from './clean-runs';
 import { causeOf, judgeFindings, judgeState } from './model/judge';
 import { describePlan, type Plan } from './model/plans';
-import type { Recording, Symptom, TimelineEntry } from './model/recording';
-import type { Scenario } from './model/scenario';
+import type { Recording, RunScenario } from './model/recording';
+import { describeStep, type Scenario } from './model/scenario';
 import { stateAfter } from './model/state';
 import { shortTimeline, type ExploreFinding, type PlanResult } from './report/report';
+import type { RunPool } from './run/pool';
 
-/** Runs a scenario once, on one job's server. */
-export type RunScenario = (
-  scenario: Scenario,
-  trial?: { readonly plan: Plan; readonly baseline: Baseline },
-) => Promise<Recording>;
-
-/** What {@link Trials} needs besides the clean runs. */
+/** What {@link Trials} works with. */
 export interface TrialsOptions {
   readonly scenario: Scenario;
+  readonly clean: CleanRuns;
+  readonly pool: Pick<RunPool, 'use'>;
   readonly clock: Clock;
   /** Called before a run that may wait this long. */
   readonly onReplay: (plan: Plan, patienceMs: number) => void;
 }
 
-/** Runs one plan once, and judges it. */
-type Attempt = (scenario: Scenario) => Promise<Recording>;
-
 /** How a plan ended, and the run that shows it. */
-interface TrialResult extends Pick<PlanResult, 'status' | 'pauseMs'> {
+interface Outcome extends Pick<PlanResult, 'status' | 'pauseMs'> {
   readonly run: Recording;
 }
 
-/** A failure counts once it has occurred again in one of this many replays. */
-const REPLAYS_MAX = 2;
+/** A failure has to occur again in one of this many runs, in each check that repeats it. */
+const REPEATS_MAX = 2;
+
+/** A plan whose run differed without its disturbance is run again, up to this many times in all. */
+const TRIES_MAX = 3;
 
 /** The results of the plans so far. */
 export class Trials {
   readonly #options: TrialsOptions;
-  readonly #scenario: Scenario;
-  readonly #results = new Map<Plan, { result: PlanResult; timeline: readonly TimelineEntry[] }>();
+  readonly #clean: CleanRuns;
+  readonly #results = new Map<Plan, PlanResult>();
+  readonly #failures = new Map<Plan, Recording>();
   readonly #confirmedCauses = new Set<string>();
-  #baseline: Baseline;
+  /** By cause: the checks of its first plan, whose result the others wait for. */
+  readonly #firstChecks = new Map<string, Promise<unknown>>();
+  readonly #references = new Map<string, Promise<Recording>>();
 
-  constructor(baseline: Baseline, options: TrialsOptions) {
+  constructor(options: TrialsOptions) {
     this.#options = options;
-    this.#scenario = options.scenario;
-    this.#baseline = baseline;
+    this.#clean = options.clean;
   }
 
-  /** It gains a clean run whenever one shows that more varies than the first ones did. */
-  get baseline(): Baseline {
-    return this.#baseline;
-  }
-
-  /** Runs a plan, and replays it if it fails. */
-  async try(plan: Plan, run: RunScenario): Promise<PlanResult> {
-    const attempt = await this.#prepare(plan, run);
-    const baseline = this.#baseline;
-    const timed = await this.#timed(() => attempt(this.#scenario));
-    let first = timed.run;
-    if (mayBeDrift(first.symptoms) && !this.#confirmedCauses.has(causeOf(first.symptoms))) {
-      await this.#checkBaseline(run);
-      if (this.#baseline !== baseline) first = await attempt(this.#scenario);
+  /** Runs a plan when its turn comes, unless `mayStart` then says no, and checks a failure. */
+  async try(plan: Plan, mayStart: () => boolean): Promise<PlanResult | undefined> {
+    const first = await this.#options.pool.use('plan', (run) =>
+      mayStart() ? this.#timed(() => this.#run(plan, run)) : Promise.resolve(undefined),
+    );
+    if (first === undefined) return undefined;
+    let outcome = await this.#outcomeOf(plan, first.run);
+    for (let tries = 1; ; tries++) {
+      if (outcome.status === 'failed') {
+        // This stands if the checks are interrupted.
+        this.#record(plan, { ...outcome, status: 'unconfirmed' }, first.durationMs);
+        outcome = await this.#confirmOnce(plan, outcome.run);
+      }
+      const result = this.#record(plan, outcome, first.durationMs);
+      if (outcome.status !== 'unstable' || tries === TRIES_MAX) return result;
+      outcome = await this.#repeat(plan);
     }
-    const status = statusOf(first);
-    if (status !== 'failed') return this.#record(plan, { status, run: first }, timed.durationMs);
-    // This stands if the replays are interrupted.
-    this.#record(plan, { status: 'unconfirmed', run: first }, timed.durationMs);
-    return this.#record(plan, await this.#confirm(plan, first, attempt), timed.durationMs);
   }
 
   /** Runs a plan once, as its replay would, and leaves the server with that run's last state. */
-  async replay(plan: Plan, run: RunScenario): Promise<PlanResult> {
-    const attempt = await this.#prepare(plan, run);
-    const timed = await this.#timed(() => this.#replay(plan, attempt));
-    return this.#record(plan, this.#resultOf(timed.run), timed.durationMs);
+  async hold(plan: Plan): Promise<PlanResult> {
+    if (plan.unseenSteps.length > 0) await this.#runWithoutUnseenSteps(plan);
+    const { run, durationMs } = await this.#timed(() => this.#replay(plan));
+    return this.#record(plan, await this.#outcomeOf(plan, run), durationMs);
+  }
+
+  /** Withdraws the failures that a later clean run has had too. Call it after the last plan. */
+  review(): void {
+    for (const [plan, run] of this.#failures) {
+      if (this.#clean.unexplained(run, plan).length === 0) this.#withdraw(plan, 'unstable');
+    }
+  }
+
+  /**
+   * Withdraws each cause that does not recur while no other operator runs, and returns whether there
+   * was one. Operators may share something outside the API.
+   */
+  async reviewAlone(): Promise<boolean> {
+    const { size } = this.#failures;
+    for (const plans of this.#plansByCause([...this.#failures.keys()])) {
+      if (await this.#recurs(plans[0], () => true)) continue;
+      for (const plan of plans) this.#withdraw(plan, 'unconfirmed');
+    }
+    return this.#failures.size < size;
   }
 
   resultOf(plan: Plan): PlanResult {
-    return this.#results.get(plan)?.result ?? this.#skipped(plan);
+    return this.#results.get(plan) ?? this.#skipped(plan);
   }
 
-  /** Those of the clean runs, then one for each cause, in the order of `plans`. */
+  /** One for each cause, in the order of `plans`. */
   findings(plans: readonly Plan[], replayOf: (plan: Plan) => string): readonly ExploreFinding[] {
-    const byCause = new Map<string, ExploreFinding>();
-    for (const plan of plans) {
-      const { result, timeline = [] } = this.#results.get(plan) ?? {};
-      if (result?.status !== 'failed') continue;
-      const { trigger, symptoms } = result;
-      const own = { plans: [], trigger, symptoms, timeline, replay: replayOf(plan) };
-      const finding = byCause.get(causeOf(symptoms)) ?? own;
-      byCause.set(causeOf(symptoms), { ...finding, plans: [...finding.plans, plan.id] });
-    }
-    return [...this.#cleanFindings(), ...byCause.values()];
+    return this.#plansByCause(plans).map((same) => {
+      const [first] = same;
+      const { symptoms, timeline, lastStep } = this.#failures.get(first) as Recording;
+      return {
+        plans: same.map(({ id }) => id),
+        trigger: this.resultOf(first).trigger,
+        step: describeStep(this.#options.scenario, lastStep),
+        symptoms,
+        timeline: shortTimeline(timeline),
+        replay: replayOf(first),
+      };
+    });
   }
 
-  /** What every clean run shows is confirmed already. */
-  #cleanFindings(): readonly ExploreFinding[] {
-    const [first = [], ...others] = this.#baseline.runs.map((run) =>
-      judgeFindings(run.findings, []),
-    );
-    const trigger = 'Every clean run shows this.';
-    return first
-      .filter(({ signature }) =>
-        others.every((run) => run.some((each) => each.signature === signature)),
-      )
-      .map((symptom) => ({
-        plans: [],
-        trigger,
-        symptoms: [symptom],
-        timeline: [],
-        replay: undefined,
-      }));
+  #plansByCause(plans: readonly Plan[]): readonly (readonly [Plan, ...Plan[]])[] {
+    const byCause = new Map<string, readonly [Plan, ...Plan[]]>();
+    for (const plan of plans) {
+      const run = this.#failures.get(plan);
+      if (run === undefined) continue;
+      const known = byCause.get(causeOf(run.symptoms));
+      byCause.set(causeOf(run.symptoms), known === undefined ? [plan] : [...known, plan]);
+    }
+    return [...byCause.values()];
   }
 
   #skipped(plan: Plan): PlanResult {
     const { id, disturbance } = plan;
-    const trigger = describePlan(plan, this.#scenario);
+    const trigger = describePlan(plan, this.#options.scenario);
     return { id, disturbance, trigger, status: 'skipped', durationMs: 0, symptoms: [] };
   }
 
-  #record(plan: Plan, { run, ...outcome }: TrialResult, durationMs: number): PlanResult {
-    const result = { ...this.#skipped(plan), ...outcome, durationMs, symptoms: run.symptoms };
-    this.#results.set(plan, { result, timeline: shortTimeline(run.timeline) });
+  #record(plan: Plan, { run, ...outcome }: Outcome, durationMs: number): PlanResult {
+    const symptoms = [...[...run.differences.values()].flat(), ...run.symptoms];
+    const result = { ...this.#skipped(plan), ...outcome, durationMs, symptoms };
+    this.#results.set(plan, result);
+    if (outcome.status === 'failed') this.#failures.set(plan, run);
     return result;
+  }
+
+  #withdraw(plan: Plan, status: PlanResult['status']): void {
+    this.#failures.delete(plan);
+    this.#results.set(plan, { ...this.resultOf(plan), status });
   }
 
   async #timed(work: () => Promise<Recording>): Promise<{ run: Recording; durationMs: number }> {
@@ -133,92 +157,124 @@ export class Trials {
     return { run, durationMs: Math.round(clock.monotonicMs() - startMs) };
   }
 
-  async #prepare(plan: Plan, run: RunScenario): Promise<Attempt> {
-    const reference = await this.#runWithoutUnseenSteps(plan, run);
-    return async (scenario) =>
-      this.#judged(await run(scenario, { plan, baseline: this.#baseline }), plan, reference);
+  #run(plan: Plan, run: RunScenario, isReplay = false): Promise<Recording> {
+    const { scenario } = this.#options;
+    return run({ scenario, baseline: this.#clean.baseline, plan, isReplay });
   }
 
-  /** A value such as the minute or the job's number can be the same in the first clean runs. */
-  async #checkBaseline(run: RunScenario): Promise<void> {
-    const clean = await run(this.#scenario);
-    if (clean.symptoms.length > 0) return;
-    const { runs, varying, unstable } = this.#baseline;
-    const next = learnBaseline(this.#scenario, [...runs, clean]);
-    const hasLearned =
-      next.unstable.size > unstable.size || next.varying.some((each) => !varying.includes(each));
-    if (hasLearned) this.#baseline = next;
+  async #repeat(plan: Plan): Promise<Outcome> {
+    const recording = await this.#options.pool.use('check', (run) => this.#run(plan, run));
+    return this.#outcomeOf(plan, recording);
   }
 
-  /**
-   * The first run may have ended before a late retry, so the replay's result is the one to report.
-   * That retry may go wrong in another way, which then has to recur itself.
-   */
-  async #confirm(plan: Plan, first: Recording, attempt: Attempt): Promise<TrialResult> {
-    if (this.#confirmedCauses.has(causeOf(first.symptoms))) return { status: 'failed', run: first };
+  /** An idle operator may only be waiting to retry, and the API does not show its timers. */
+  #replay(plan: Plan): Promise<Recording> {
+    const { pool, scenario, onReplay } = this.#options;
+    return pool.use('long', (run) => {
+      onReplay(plan, scenario.timing.patienceMs + scenario.timing.retryDelayMs);
+      return this.#run(plan, run, true);
+    });
+  }
+
+  async #recurs(plan: Plan, isSame: (run: Recording) => boolean): Promise<boolean> {
+    for (let count = 0; count < REPEATS_MAX; count++) {
+      const { status, run } = await this.#repeat(plan);
+      if (status === 'failed' && isSame(run)) return true;
+    }
+    return false;
+  }
+
+  /** One cause is confirmed only once. */
+  async #confirmOnce(plan: Plan, first: Recording): Promise<Outcome> {
+    const cause = causeOf(first.symptoms);
+    const earlier = this.#firstChecks.get(cause);
+    if (earlier !== undefined) await earlier;
+    const outcome = this.#reassessed(plan, first);
+    if (outcome.status !== 'failed' || this.#confirmedCauses.has(cause)) return outcome;
+    const checks = this.#confirm(plan, outcome.run);
+    if (earlier === undefined) this.#firstChecks.set(cause, checks);
+    return checks;
+  }
+
+  async #confirm(plan: Plan, first: Recording): Promise<Outcome> {
     const seen = new Set(first.symptoms.map(({ signature }) => signature));
-    for (let count = 0; count < REPLAYS_MAX; count++) {
-      const outcome = this.#resultOf(await this.#replay(plan, attempt));
+    const wasSeen = (run: Recording): boolean =>
+      run.symptoms.some(({ signature }) => seen.has(signature));
+    const hasRecurred = await this.#recurs(plan, wasSeen);
+    if (hasRecurred) await this.#clean.control(plan);
+    const checked = this.#reassessed(plan, first);
+    if (checked.status !== 'failed') return checked;
+    // The first run may have ended before a late retry, so the replay's result is the one to report.
+    // That retry may go wrong in another way, which then has to recur itself.
+    for (let count = 0; hasRecurred && count < REPEATS_MAX; count++) {
+      const outcome = await this.#replayBesideCleanRun(plan, first);
       if (outcome.status === 'slow') return outcome;
       if (outcome.status !== 'failed') continue;
       const { symptoms } = outcome.run;
-      const cause = causeOf(symptoms);
-      if (symptoms.some(({ signature }) => seen.has(signature))) this.#confirmedCauses.add(cause);
-      if (this.#confirmedCauses.has(cause)) return outcome;
+      if (wasSeen(outcome.run)) this.#confirmedCauses.add(causeOf(symptoms));
+      if (this.#confirmedCauses.has(causeOf(symptoms))) return outcome;
       for (const { signature } of symptoms) seen.add(signature);
     }
     return { status: 'unconfirmed', run: first };
   }
 
-  /** An idle operator may only be waiting to retry, and the API does not show its timers. */
-  #replay(plan: Plan, attempt: Attempt): Promise<Recording> {
-    const { timing } = this.#scenario;
-    const patienceMs = timing.patienceMs + timing.retryDelayMs;
-    this.#options.onReplay(plan, patienceMs);
-    return attempt({ ...this.#scenario, timing: { ...timing, patienceMs } });
+  async #replayBesideCleanRun(plan: Plan, first: Recording): Promise<Outcome> {
+    const linger = async ({ symptoms, lastStep, wasDisturbed }: Recording): Promise<void> => {
+      if (wasDisturbed && symptoms[0]?.object !== undefined) await this.#clean.linger(lastStep);
+    };
+    const [replay] = await Promise.all([this.#replay(plan), linger(first)]);
+    await linger(replay);
+    return this.#outcomeOf(plan, replay);
   }
 
-  #resultOf(replay: Recording): TrialResult {
-    const status = statusOf(replay);
-    const pauseMs = Math.round(replay.longestIdleMs);
-    const isSlow = status === 'passed' && pauseMs >= this.#scenario.timing.patienceMs;
-    return isSlow ? { status: 'slow', pauseMs, run: replay } : { status, run: replay };
-  }
-
-  /** Shows the other correct result of a plan that hides a state for good. */
-  async #runWithoutUnseenSteps(plan: Plan, run: RunScenario): Promise<Recording | undefined> {
-    const { unseenSteps } = plan;
-    if (unseenSteps.length === 0) return undefined;
-    const steps = this.#scenario.steps.filter(({ number }) => !unseenSteps.includes(number));
-    return run({ ...this.#scenario, steps });
-  }
-
-  /** Adds the server's findings to a run's symptoms, or clears those that `reference` explains. */
-  #judged(run: Recording, plan: Plan, reference: Recording | undefined): Recording {
-    const baseline = this.#baseline;
-    if (run.symptoms.length === 0) {
-      const isExpected = ['stale', 'relist'].includes(plan.disturbance.kind);
-      const findings = run.findings.filter((each) => !isExpected || !isRejectedRepeat(each));
-      return { ...run, symptoms: judgeFindings(findings, baseline.runs) };
+  /** Judges a run that has just ended. One that was never disturbed is a clean run. */
+  async #outcomeOf(plan: Plan, run: Recording): Promise<Outcome> {
+    if (!run.wasDisturbed) {
+      this.#clean.add(run);
+      const isUnstable = run.symptoms.length > 0 || run.differences.size > 0;
+      return { status: isUnstable ? 'unstable' : 'unreached', run };
     }
-    if (reference === undefined || run.symptoms.some(({ object }) => object === undefined))
-      return run;
+    if (run.symptoms.length > 0) {
+      if (!(await this.#isLikeUnseenSteps(plan, run))) return this.#reassessed(plan, run);
+      return { status: 'passed', run: { ...run, symptoms: [] } };
+    }
+    const isExpected = ['stale', 'relist'].includes(plan.disturbance.kind);
+    const findings = run.findings.filter((each) => !isExpected || !isRejectedRepeat(each));
+    const symptoms = judgeFindings(findings, this.#clean.baseline.runs);
+    if (symptoms.length > 0) return this.#reassessed(plan, { ...run, symptoms });
+    const pauseMs = Math.round(run.longestIdleMs);
+    const isSlow = run.isReplay && pauseMs >= this.#options.scenario.timing.patienceMs;
+    return isSlow ? { status: 'slow', pauseMs, run } : { status: 'passed', run };
+  }
+
+  /** A failed run, without the symptoms that clean runs have had by now. */
+  #reassessed(plan: Plan, run: Recording): Outcome {
+    const symptoms = this.#clean.unexplained(run, plan);
+    return symptoms.length === 0
+      ? { status: 'unstable', run }
+      : { status: 'failed', run: { ...run, symptoms } };
+  }
+
+  /** Whether the run has the other correct result of a plan that hides a state for good. */
+  async #isLikeUnseenSteps(plan: Plan, run: Recording): Promise<boolean> {
+    if (plan.unseenSteps.length === 0) return false;
+    if (run.symptoms.some(({ object }) => object === undefined)) return false;
+    const reference = await this.#runWithoutUnseenSteps(plan);
+    const { baseline } = this.#clean;
     const changes = reference.changes.filter(({ step }) => step <= run.lastStep);
     const states = [stateAfter(changes, baseline.names)];
-    const isExplained = judgeState(run, { baseline, states, maySkip: true }).length === 0;
-    return isExplained ? { ...run, symptoms: [] } : run;
+    return judgeState(run, { baseline, states, maySkip: true }).length === 0;
   }
-}
 
-function statusOf({ symptoms, wasDisturbed }: Recording): PlanResult['status'] {
-  if (wasDisturbed) return symptoms.length === 0 ? 'passed' : 'failed';
-  return symptoms.length === 0 ? 'unreached' : 'unstable';
-}
-
-/** Whether a value, or a name, that depends on something outside the cluster could explain them. */
-function mayBeDrift(symptoms: readonly Symptom[]): boolean {
-  if (!symptoms.every(({ type }) => type === 'field' || type === 'objects')) return false;
-  return symptoms.length > 1 || symptoms[0]?.type === 'field';
+  #runWithoutUnseenSteps({ unseenSteps }: Plan): Promise<Recording> {
+    const { scenario, pool } = this.#options;
+    const steps = scenario.steps.filter(({ number }) => !unseenSteps.includes(number));
+    const reference =
+      this.#references.get(unseenSteps.join()) ??
+      pool.use('check', (run) => run({ scenario: { ...scenario, steps } }));
+    this.#references.set(unseenSteps.join(), reference);
+    return reference;
+  }
 }
 
 /** A client that cannot see its own write is bound to repeat it, and to get 409. */

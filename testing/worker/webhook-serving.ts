@@ -26,7 +26,8 @@ export async function webhookServing(
   };
 }
 
-async function freePort(host: string): Promise<number> {
+/** A port that nothing listens on now. */
+export async function freePort(host: string): Promise<number> {
   const server = createServer().listen(0, host);
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

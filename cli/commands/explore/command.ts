@@ -26,6 +26,10 @@ Scenario:
 
 Exit code: 0 for no finding, 1 for findings, 2 if it could not run.`;
 
+function stepList(text: string, before: readonly number[] = []): readonly number[] {
+  return [...before, ...text.split(',').map(wholeNumber(0, 10_000))];
+}
+
 /** Adds the command. */
 export function registerExplore(program: Command): void {
   program
@@ -39,8 +43,13 @@ export function registerExplore(program: Command): void {
     .argument('<scenario>', 'a YAML file with manifests and steps')
     .argument('<command...>', 'the operator and its arguments')
     .option('--plan <names>', 'only these disturbances, or plan ids from a report', commaList)
+    .option('--step <numbers>', 'only disturb these steps; 0 is the start', stepList)
     .option('--hold', 'run one plan, and keep its last state for `keelson ui` until Ctrl-C')
-    .option('-j, --jobs <n>', 'runs at once; each gets KEELSON_JOB=1..n', wholeNumber(1, 64), 1)
+    .option(
+      '-j, --jobs <n>',
+      'runs at once; by default they overlap while they wait',
+      wholeNumber(1, 64),
+    )
     .option('--budget <duration>', 'start no plan after this time, such as 5m', intervalMs)
     .option('--junit <file>', 'also write the report as JUnit XML')
     .option('--verbose', "show the operator's output")

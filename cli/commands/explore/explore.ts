@@ -16,7 +16,8 @@ import { print, printJson } from '../../output/print';
 export interface ExploreFlags {
   readonly plan?: readonly string[];
   readonly hold?: boolean;
-  readonly jobs: number;
+  readonly step?: readonly number[];
+  readonly jobs?: number;
   readonly budget?: number;
   readonly junit?: string;
   readonly verbose?: boolean;
@@ -34,7 +35,7 @@ export async function runExplore(
   const interrupt = new AbortController();
   const { signal } = interrupt;
   for (const name of SIGNALS) process.on(name, () => interrupt.abort(name));
-  const { plan: plans, jobs, budget: budgetMs } = flags;
+  const { plan: plans, step: steps, jobs, budget: budgetMs } = flags;
   const hooks: ExploreHooks = {
     signal,
     onProgress: showProgress,
@@ -47,7 +48,7 @@ export async function runExplore(
     }
     // An unwritable path should not cost a whole exploration.
     writeJunit(flags, '');
-    const options = { scenario, command, env: process.env, plans, jobs, budgetMs };
+    const options = { scenario, command, env: process.env, plans, steps, jobs, budgetMs };
     const report = await explore(options, hooks);
     if (flags.hold !== true) deliver(report, flags);
     if (signal.aborted && flags.hold !== true) throw signal.reason;

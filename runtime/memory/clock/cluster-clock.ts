@@ -66,6 +66,15 @@ export class ClusterClock implements Clock {
     return this.#timers.firstKey()?.dueMs;
   }
 
+  /** The time until the earliest timer of a controller; `Infinity` without one. */
+  get nextScheduledInMs(): number {
+    if (this.#scheduled === 0) return Infinity;
+    for (const [timer] of this.#timers.entries()) {
+      if (!timer.isExpiry) return timer.dueMs - this.monotonicMs();
+    }
+    return Infinity;
+  }
+
   /** Sets the wall time. Timers keep their delays, so controllers must restart. */
   setLead(leadMs: number): void {
     this.#leadMs = leadMs;

@@ -3,8 +3,10 @@
  * not count while the operator wants a CPU, nor while this process is too late to observe it.
  */
 
-/** The interval between samples. */
-export const SAMPLE_INTERVAL_MS = 30;
+const INTERVAL_MS = 30;
+
+/** Many runs wait at once, and each sample costs CPU time. */
+const LONG_IDLE = { afterMs: 600, intervalMs: 120 };
 
 /** One observation. */
 export interface Sample {
@@ -29,12 +31,17 @@ export class IdleTimer {
     return this.#longestIdleMs;
   }
 
+  /** When the next sample is due. */
+  get intervalMs(): number {
+    return this.#idleMs < LONG_IDLE.afterMs ? INTERVAL_MS : LONG_IDLE.intervalMs;
+  }
+
   add(sample: Sample): void {
     const last = this.#last;
     this.#last = sample;
     if (sample.activityCount !== last?.activityCount) this.#idleMs = 0;
     else if (!sample.isBusy && !last.isBusy) {
-      this.#idleMs += Math.min(sample.timeMs - last.timeMs, 1.5 * SAMPLE_INTERVAL_MS);
+      this.#idleMs += Math.min(sample.timeMs - last.timeMs, 1.5 * this.intervalMs);
       this.#longestIdleMs = Math.max(this.#longestIdleMs, this.#idleMs);
     }
   }

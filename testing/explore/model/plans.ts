@@ -45,15 +45,11 @@ export interface Plan {
   readonly unseenSteps: readonly number[];
 }
 
-/** All plans. The kinds alternate, so that a short time budget still covers each. */
+/** All plans, in the order of {@link DISTURBANCES}. */
 export function makePlans(baseline: Baseline): readonly Plan[] {
   const plans = [...pointPlans(baseline), ...stepPlans(baseline)];
   const unique = [...new Map(plans.map((plan) => [plan.id, plan])).values()];
-  return DISTURBANCES.flatMap((kind) =>
-    unique.filter((plan) => plan.disturbance.kind === kind).map((plan, rank) => ({ plan, rank })),
-  )
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ plan }) => plan);
+  return DISTURBANCES.flatMap((kind) => unique.filter((plan) => plan.disturbance.kind === kind));
 }
 
 function planOf(disturbance: Disturbance, step: number, rest: Partial<Plan> = {}): Plan {

@@ -1,6 +1,9 @@
 /** What happened in one run of a scenario. */
 import type { Finding, LoggedRequest } from '../../../apiserver/control';
 import type { KubernetesObject } from '../../../apiserver/machinery/object';
+import type { Baseline } from './baseline';
+import type { Plan } from './plans';
+import type { Scenario } from './scenario';
 
 /** One write to the store. Objects are in their stored version. */
 export interface ObjectChange {
@@ -45,17 +48,42 @@ export interface Recording {
   readonly watched: ReadonlyMap<number, ReadonlySet<string>>;
   /** How long each step's action took. */
   readonly durationsMs: ReadonlyMap<number, number>;
+  /** By step: the longest idle time after its action that a write of the operator ended. */
+  readonly pausesMs: ReadonlyMap<number, number>;
   readonly timeline: readonly TimelineEntry[];
   /** Those about the operator that the scenario does not ignore. */
   readonly findings: readonly Finding[];
   /** The longest time in which nothing happened. */
   readonly longestIdleMs: number;
   readonly wasDisturbed: boolean;
+  readonly isReplay: boolean;
   /** The step in which the run ended. */
   readonly lastStep: number;
   /** Why it ended early; empty if it did not. */
   readonly symptoms: readonly Symptom[];
+  /** By step: how it differed from the baseline while it was undisturbed. It went on regardless. */
+  readonly differences: ReadonlyMap<number, readonly Symptom[]>;
+  /** The operator's last lines. */
+  readonly output: readonly string[];
 }
+
+/** How to run a scenario. */
+export interface RunRequest {
+  readonly scenario: Scenario;
+  /** Without one, the run waits out the patience after each step. */
+  readonly baseline?: Baseline;
+  /** Absent in a clean run. */
+  readonly plan?: Plan;
+  /** Adds `retryDelay` to the patience, once the plan has disturbed the run. */
+  readonly isReplay?: boolean;
+  /** Gives a clean run the timing of the plans that disturb this step. */
+  readonly focusStep?: number;
+  /** Ends a clean run in this step, after as long a wait as a replay's. */
+  readonly lingerStep?: number;
+}
+
+/** Runs a scenario once, on one job's server. */
+export type RunScenario = (request: RunRequest) => Promise<Recording>;
 
 /** The latest known state of the changed object. */
 export function objectOf({ previous, current }: ObjectChange): KubernetesObject {

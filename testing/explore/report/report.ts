@@ -14,7 +14,7 @@ export type PlanStatus =
   | 'unconfirmed'
   /** The write to disturb did not occur in this run. */
   | 'unreached'
-  /** The run differed from the clean runs before it was disturbed. */
+  /** Each of its runs differed from the baseline in a way that its disturbance did not cause. */
   | 'unstable'
   /** It was not run. */
   | 'skipped';
@@ -37,6 +37,8 @@ export interface ExploreFinding {
   /** The ids of the plans that show it; none if the clean runs do. The rest describes the first. */
   readonly plans: readonly string[];
   readonly trigger: string;
+  /** Where the run was judged, such as `step 2 (apply site.yaml)`. */
+  readonly step?: string;
   readonly symptoms: readonly Symptom[];
   /** The events around the disturbance. */
   readonly timeline: readonly TimelineEntry[];
@@ -55,10 +57,20 @@ export interface NotCompared {
   readonly reason: 'varies' | 'ignored' | 'operator';
 }
 
+/** How a run without a disturbance differed from the first clean runs. It is no finding. */
+export interface Race {
+  /** Such as `step 2 (apply site.yaml)`. */
+  readonly step: string;
+  readonly symptoms: readonly Symptom[];
+  /** Whether that run waited in this step as long as a replay does. */
+  readonly isLate: boolean;
+}
+
 /** What an exploration found. */
 export interface ExploreReport {
   readonly scenario: string;
   readonly findings: readonly ExploreFinding[];
+  readonly races: readonly Race[];
   readonly plans: readonly PlanResult[];
   readonly baseline: {
     readonly runs: number;
@@ -69,6 +81,8 @@ export interface ExploreReport {
     /** The varying fields by object, and what else is left out. */
     readonly notCompared: readonly NotCompared[];
   };
+  /** Set if the search ended early because most plans were unstable: what varied, and what helps. */
+  readonly stopped?: string;
   readonly warnings: readonly string[];
   readonly durationMs: number;
 }

@@ -2,7 +2,7 @@
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import type { Symptom } from '../model/recording';
 import { notComparedLines } from './not-compared';
-import type { ExploreFinding, ExploreReport, PlanResult, PlanStatus } from './report';
+import type { ExploreFinding, ExploreReport, PlanResult, PlanStatus, Race } from './report';
 
 const SYMPTOMS_MAX = 6;
 const LISTED_MAX = 5;
@@ -11,18 +11,19 @@ const LISTED_MAX = 5;
 const DOUBTS: readonly (readonly [PlanStatus, heading: string])[] = [
   ['slow', 'Recovered, but only after a pause:'],
   ['unconfirmed', 'Failed once, but no replay confirmed it:'],
-  ['unstable', 'Differed from the clean runs before any disturbance:'],
+  ['unstable', 'Not judged, because runs differed without the disturbance:'],
   ['unreached', 'Unreached, because the write did not occur in that run:'],
 ];
 
 /** The whole report, without a final line break. */
 export function formatReport(report: ExploreReport): string {
-  const { findings, plans, baseline, warnings } = report;
+  const { findings, races, plans, baseline, stopped, warnings } = report;
   const sections = [
     ...findings.map((finding, index) => [
       `Finding ${index + 1}: ${finding.trigger}`,
       ...indent(findingLines(finding, plans)),
     ]),
+    section('Races. Some runs without a disturbance show these:', races.flatMap(raceLines)),
     ...DOUBTS.map(([status, heading]) =>
       section(heading, plans.filter((plan) => plan.status === status).map(describeDoubt)),
     ),
@@ -31,6 +32,7 @@ export function formatReport(report: ExploreReport): string {
       baseline.unstable,
     ),
     section('Not compared:', notComparedLines(baseline.notCompared), Infinity),
+    stopped === undefined ? [] : [`Stopped early: ${stopped}`],
     warnings.map((warning) => `Warning: ${warning}`),
     [summaryOf(report)],
   ];
@@ -42,11 +44,11 @@ export function formatReport(report: ExploreReport): string {
 
 /** Everything about a finding but its trigger. */
 export function findingLines(finding: ExploreFinding, plans: readonly PlanResult[]): string[] {
-  const { symptoms, timeline, replay } = finding;
+  const { step, symptoms, timeline, replay } = finding;
   const others = plans.filter(({ id }) => finding.plans.slice(1).includes(id));
   const events = timeline.map(({ actor, text }) => `${actor.padEnd(8)}  ${text}`);
   return [
-    'Result:',
+    step === undefined ? 'Result:' : `Result of ${step}:`,
     ...indent(limited(symptoms.map(symptomLines), SYMPTOMS_MAX)),
     ...section('Timeline:', events, Infinity),
     ...section(
@@ -60,6 +62,12 @@ export function findingLines(finding: ExploreFinding, plans: readonly PlanResult
 /** A symptom, with the output or evidence that belongs to it. */
 export function symptomLines({ message, details = [] }: Symptom): readonly string[] {
   return [message, ...details.map((line) => `  | ${line}`)];
+}
+
+function raceLines({ step, symptoms, isLate }: Race): readonly string[] {
+  const when = isLate ? `Long after ${step}` : `After ${step}`;
+  const more = symptoms.length > 1 ? `, and ${symptoms.length - 1} more` : '';
+  return symptoms.slice(0, 1).map(({ message }) => `${when}: ${message}${more}.`);
 }
 
 function describeDoubt({ id, trigger, pauseMs, symptoms: [first] }: PlanResult): string {

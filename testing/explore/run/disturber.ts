@@ -38,6 +38,7 @@ export class Disturber {
   readonly #parts: DisturberParts;
   #pointFault: string | undefined;
   #silenceFault: string | undefined;
+  #isCanceled = false;
 
   constructor(disturbance: Disturbance, parts: DisturberParts) {
     this.#disturbance = disturbance;
@@ -64,6 +65,14 @@ export class Disturber {
     this.#pointFault = await this.#addFault({ ...action, ...schedule, match });
   }
 
+  /** Makes the rest of the run a clean one. Call it only while it is `waiting`. */
+  async cancel(): Promise<void> {
+    if (this.#isCanceled) return;
+    this.#isCanceled = true;
+    if (this.#pointFault === undefined) return;
+    await this.#parts.testbed.control('DELETE', `faults/${this.#pointFault}`);
+  }
+
   /** Whether the operator is to stay unaware beyond the end of this step. */
   hidesBeyond(step: number): boolean {
     const disturbance = this.#disturbance;
@@ -72,7 +81,7 @@ export class Disturber {
 
   async beforeStep(step: number): Promise<void> {
     const disturbance = this.#disturbance;
-    if ('point' in disturbance || step !== disturbance.firstStep) return;
+    if (this.#isCanceled || 'point' in disturbance || step !== disturbance.firstStep) return;
     if (disturbance.kind === 'relist') return this.#silence(disturbance.resource);
     await this.#parts.operator.kill();
     await this.#parts.recorder.note('keelson', 'kills the operator');
@@ -86,7 +95,7 @@ export class Disturber {
     if (this.phase === 'hiding' && this.#silenceFault !== undefined) {
       if (recorder.repeatCount > HIDDEN_REPEATS_MAX) await this.reveal();
     }
-    if (this.phase !== 'waiting' || !('point' in disturbance)) return;
+    if (this.#isCanceled || this.phase !== 'waiting' || !('point' in disturbance)) return;
     if (this.#pointFault === undefined) return this.arm();
     const route = `faults/${this.#pointFault}`;
     if ((await testbed.control<FaultStatus>('GET', route)).fired === 0) return;

@@ -18,6 +18,7 @@ const OUTPUT_LINES_MAX = 8;
 export class Process {
   /** Undefined while it runs. */
   exit: CommandExit | undefined;
+  readonly exited: Promise<CommandExit>;
   readonly #command: RunningCommand;
   readonly #output: { text: string };
 
@@ -37,7 +38,7 @@ export class Process {
   private constructor(command: RunningCommand, output: { text: string }) {
     this.#command = command;
     this.#output = output;
-    void command.exited.then((exit) => (this.exit = exit));
+    this.exited = command.exited.then((exit) => (this.exit = exit));
   }
 
   /** Whether one of its threads runs or waits for a CPU or disk. Always false except on Linux. */

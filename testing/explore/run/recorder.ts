@@ -1,11 +1,13 @@
 /** Follows the store and the request log during one run. */
+import { createHash } from 'node:crypto';
 import type {
   FindingPage,
   LoggedRequest,
   RequestPage,
   WatchStatus,
 } from '../../../apiserver/control';
-import { parseJson } from '../../../apiserver/machinery/json';
+import { objectAt, objectsAt } from '../../../apiserver/machinery/fields';
+import { parseJson, stringifyJson } from '../../../apiserver/machinery/json';
 import { groupResourceName, type KubernetesObject } from '../../../apiserver/machinery/object';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import type { KeyValue, Revision, WatchEvent } from '../../../store';
@@ -162,7 +164,21 @@ export class Recorder {
 
 function decode(stored: KeyValue | undefined): KubernetesObject | undefined {
   const parsed = stored && parseJson(stored.value);
-  return parsed?.kind === 'parsed' ? (parsed.value as KubernetesObject) : undefined;
+  return parsed?.kind === 'parsed'
+    ? withHashedSchemas(parsed.value as KubernetesObject)
+    : undefined;
+}
+
+/** Operators inject their CA into CRDs, whose schemas would take most of each comparison's time. */
+function withHashedSchemas(object: KubernetesObject): KubernetesObject {
+  if (object.kind !== 'CustomResourceDefinition') return object;
+  const versions = objectsAt(object, 'spec', 'versions').map((version) => ({
+    ...version,
+    schema: createHash('sha256')
+      .update(stringifyJson(version['schema'] ?? null))
+      .digest('hex'),
+  }));
+  return { ...object, spec: { ...objectAt(object, 'spec'), versions } };
 }
 
 function describeRequest(request: LoggedRequest): string {

@@ -1,54 +1,42 @@
 /**
- * One run of a scenario. A single loop samples the server and the processes, and every wait is a
- * condition on what it has seen.
+ * One run of a scenario. Every wait is a condition on what its monitor has seen.
  *
- * A clean run ends a step when the operator is quiet. A disturbed run ends it when the state is
- * the expected one too, and gives up only after the much longer `patienceMs`. A short wait can
- * thus never cause a finding.
+ * The first clean run ends a step only after `patienceMs` without activity, so its states are
+ * settled. A later run ends it as soon as the operator is quiet in the expected state, and otherwise
+ * waits just as long. A short wait can thus never cause a finding.
  */
 import { CommandError } from '../../../base/failure';
-import { delay, type Clock } from '../../../base/ports/clock';
-import type { Baseline } from '../model/baseline';
-import { describeChurn } from '../model/churn';
-import { IdleTimer, SAMPLE_INTERVAL_MS } from '../model/idle-timer';
+import type { Clock } from '../../../base/ports/clock';
 import { judgeState } from '../model/judge';
-import type { Plan } from '../model/plans';
-import type { Recording, Symptom } from '../model/recording';
-import { describeStep, type Scenario, type Step } from '../model/scenario';
+import { quietMsOf } from '../model/pauses';
+import type { Recording, RunRequest, Symptom } from '../model/recording';
+import type { Step } from '../model/scenario';
 import { Disturber } from './disturber';
-import { Operator } from './operator';
-import { describeExit, type Process, type ProcessOptions } from './process';
+import { Monitor, RunFailure } from './monitor';
+import { Operator, type Launcher } from './operator';
 import { Recorder } from './recorder';
-import { beginStep, type RunningStep } from './steps';
+import { beginStep } from './steps';
 import type { Testbed } from './testbed';
 
-export interface RunOptions {
-  readonly scenario: Scenario;
+/** A request, and the job that serves it. */
+export interface RunOptions extends RunRequest {
   readonly testbed: Testbed;
-  readonly operator: Omit<ProcessOptions, 'temporaryDirectory'>;
-  /** Ends the operator's last process. */
-  readonly stopOperator: (process: Process) => Promise<void>;
+  readonly launcher: Launcher;
+  /** The environment of shell steps. */
+  readonly env: NodeJS.ProcessEnv;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Absent in a clean run. */
-  readonly trial?: { readonly plan: Plan; readonly baseline: Baseline };
+  readonly onIdle: (isIdle: boolean) => void;
 }
-
-/** More in one step is a loop, and would fill the memory before the timeout. */
-const STEP_CHANGES_MAX = 3000;
 
 /** Where the state is as expected and nothing was disturbed, this share of `quietMs` will do. */
 const BRIEF_SHARE = 0.2;
 
-/** Ends a run early. */
-class RunFailure extends Error {
-  readonly symptoms: readonly Symptom[];
+/** How the server reports a webhook that it cannot reach, unlike one that denies. */
+const WEBHOOK_FAILURE = /failed calling webhook|conversion webhook for .* failed/;
 
-  constructor(symptoms: readonly Symptom[]) {
-    super(symptoms[0]?.message);
-    this.symptoms = symptoms;
-  }
-}
+/** Ends a run that can have no verdict. */
+class RunAbandoned extends Error {}
 
 /** Resets the testbed, and leaves the run's last state in it. No process outlives the call. */
 export async function runScenario(options: RunOptions): Promise<Recording> {
@@ -61,26 +49,25 @@ class Run {
   readonly #recorder: Recorder;
   readonly #operator: Operator;
   readonly #disturber: Disturber | undefined;
-  readonly #timer = new IdleTimer();
+  readonly #monitor: Monitor;
   readonly #watched = new Map<number, ReadonlySet<string>>();
   readonly #durationsMs = new Map<number, number>();
-  #running: RunningStep | undefined;
-  #stepStart = { timeMs: 0, changes: 0 };
-  /** Whether a step has settled since the disturbance ended. */
+  readonly #differences = new Map<number, readonly Symptom[]>();
+  /** Whether a step has settled since the disturbance ended, or would have. */
   #hasRecovered = false;
   #verdict: { readonly key: string; readonly symptoms: readonly Symptom[] } | undefined;
 
   constructor(options: RunOptions) {
-    const { scenario, testbed, trial } = options;
-    const env = { ...options.operator.env, KUBECONFIG: testbed.operatorKubeconfig };
-    const process = { ...options.operator, env, temporaryDirectory: testbed.directory };
+    const { scenario, testbed, plan } = options;
     const recorder = new Recorder(testbed, scenario.ignore);
-    const operator = new Operator(process, testbed, recorder);
+    const operator = new Operator({ ...options, recorder });
+    const disturber = plan && new Disturber(plan.disturbance, { testbed, recorder, operator });
+    const isActionPatient = plan !== undefined;
     this.#options = options;
     this.#recorder = recorder;
     this.#operator = operator;
-    this.#disturber =
-      trial && new Disturber(trial.plan.disturbance, { testbed, recorder, operator });
+    this.#disturber = disturber;
+    this.#monitor = new Monitor({ ...options, recorder, operator, disturber, isActionPatient });
   }
 
   async execute(): Promise<Recording> {
@@ -89,191 +76,185 @@ class Run {
       await this.#runSteps();
       return await this.#recording([]);
     } catch (error) {
+      if (error instanceof RunAbandoned)
+        return { ...(await this.#recording([])), wasDisturbed: false };
       if (!(error instanceof RunFailure)) throw error;
-      return await this.#recording(error.symptoms);
+      // The state usually shows why a step has failed.
+      const isOfStep = error.symptoms[0]?.type === 'step' && this.#isDisturbed();
+      return await this.#recording([...error.symptoms, ...(isOfStep ? this.#judge() : [])]);
     } finally {
       this.#recorder.close();
-      await this.#running?.process?.kill();
-      const { process } = this.#operator;
-      if (process !== undefined) await this.#options.stopOperator(process);
+      await this.#monitor.running?.process?.kill();
+      await this.#operator.stop();
     }
   }
 
   async #runSteps(): Promise<void> {
-    const { scenario, trial } = this.#options;
-    this.#enterStep(0);
+    const { scenario, baseline, lingerStep = Infinity } = this.#options;
+    this.#monitor.enterStep(0);
     await this.#disturber?.arm();
     await this.#operator.start();
     await this.#settle();
     for (const [index, step] of scenario.steps.entries()) {
+      if (step.number > lingerStep) return;
       // Between two hidden steps, the others could only wait for what the operator cannot do.
-      const isWriting = trial?.baseline.writingSteps.includes(step.number) === true;
+      const isWriting = baseline?.writingSteps.includes(step.number) === true;
       if (this.#disturber?.hidesBeyond(step.number) === true && !isWriting) continue;
       await this.#disturber?.beforeStep(step.number);
-      this.#enterStep(step.number);
+      this.#monitor.enterStep(step.number);
       if (step.kind !== 'wait') await this.#recorder.note('step', step.title);
       await this.#perform(step);
       if (scenario.steps[index + 1]?.kind !== 'wait') await this.#settle();
     }
   }
 
-  #enterStep(number: number): void {
-    const { length: changes } = this.#recorder.changes;
-    this.#recorder.step = number;
-    this.#stepStart = { timeMs: this.#options.clock.monotonicMs(), changes };
+  /** As a user would, it tries again if the operator's webhook is not there. */
+  async #perform(step: Step): Promise<void> {
+    const monitor = this.#monitor;
+    const writesBefore = this.#recorder.stepWrites.size;
+    for (let why = await this.#act(step); why !== undefined; why = await this.#act(step)) {
+      const failure = await monitor.stepFailure(`fails: ${why}`);
+      const text = [why, ...(failure.symptoms[0]?.details ?? [])].join('\n');
+      if (!WEBHOOK_FAILURE.test(text)) throw failure;
+      await this.#recorder.poll();
+      // A script may not survive a repetition of its first writes.
+      if (step.kind === 'run' && this.#recorder.stepWrites.size > writesBefore) {
+        throw this.#isDisturbed() ? new RunAbandoned() : failure;
+      }
+      if (!this.#operator.isUp) await this.#disturber?.reveal();
+      if (this.#isOutOfPatience(await this.#sampleWhenReady())) throw failure;
+    }
+    await monitor.running?.process?.kill();
+    monitor.running = undefined;
+    this.#durationsMs.set(step.number, monitor.stepMs);
   }
 
-  async #perform(step: Step): Promise<void> {
-    const { scenario, testbed, operator, clock, trial } = this.#options;
-    const { quietMs, patienceMs } = scenario.timing;
-    const usualMs = trial?.baseline.runs.map((run) => run.durationsMs.get(step.number) ?? 0);
-    const stalledMs = usualMs === undefined ? Infinity : patienceMs + Math.max(...usualMs);
-    const context = { testbed, recorder: this.#recorder, scenarioFile: scenario.file };
+  /** Resolves when the step's action is over, with the reason if it has failed. */
+  async #act(step: Step): Promise<string | undefined> {
+    const { scenario, testbed, env, plan, baseline, signal } = this.#options;
+    const monitor = this.#monitor;
+    const usualMs = baseline?.runs.map((run) => run.durationsMs.get(step.number) ?? 0) ?? [];
+    const allowedMs = plan === undefined ? Infinity : Math.max(...usualMs);
+    const context = { testbed, recorder: this.#recorder, scenarioFile: scenario.file, env };
     try {
-      this.#running = await beginStep(step, { ...context, env: operator.env });
-      while (!(await this.#running.isDone())) {
-        const idleMs = await this.#sample();
+      monitor.running = undefined;
+      const running = (monitor.running = await beginStep(step, context));
+      while (!(await running.isDone())) {
+        const idleMs = await monitor.sample();
         // The step may be waiting for the operator.
-        if (this.#disturber?.phase === 'hiding' && idleMs >= quietMs)
-          await this.#disturber.reveal();
-        else if (idleMs >= stalledMs) throw await this.#stepFailure('never completes');
+        if (this.#disturber?.phase === 'hiding') {
+          if (idleMs >= scenario.timing.quietMs) await this.#disturber.reveal();
+        } else if (this.#isReady(idleMs) && this.#isOutOfPatience(idleMs - allowedMs)) {
+          throw await monitor.stepFailure('never completes');
+        }
       }
+      return undefined;
     } catch (error) {
       // The client throws a TypeError for a target that cannot exist.
       const isOfStep = error instanceof CommandError || error instanceof TypeError;
-      if (!isOfStep || this.#options.signal.aborted) throw error;
-      throw await this.#stepFailure(`fails: ${error.message}`);
+      if (!isOfStep || signal.aborted) throw error;
+      return error.message;
     }
-    await this.#running.process?.kill();
-    this.#running = undefined;
-    this.#durationsMs.set(step.number, clock.monotonicMs() - this.#stepStart.timeMs);
   }
 
   /** Waits for the step's consequences, and judges them. */
   async #settle(): Promise<void> {
+    const { baseline, plan, focusStep = Infinity } = this.#options;
     const { step } = this.#recorder;
-    while (!(await this.#isSettled(await this.#sample())));
+    while (!(await this.#isSettled(await this.#monitor.sample())));
     if (this.#disturber?.phase === 'hiding') return;
-    this.#hasRecovered = this.#disturber?.phase === 'over';
+    this.#hasRecovered = plan === undefined ? step >= focusStep : this.#isDisturbed();
     this.#watched.set(step, await this.#recorder.watched());
-    if (this.#options.trial?.baseline.checkpoints.has(step) !== true) return;
-    const symptoms = this.#judge();
-    if (symptoms.length > 0) throw new RunFailure(symptoms);
+    const symptoms = baseline?.checkpoints.has(step) === true ? this.#judge() : [];
+    if (symptoms.length === 0) return;
+    if (this.#isDisturbed()) throw new RunFailure(symptoms);
+    this.#differences.set(step, symptoms);
+    await this.#disturber?.cancel();
   }
 
   async #isSettled(idleMs: number): Promise<boolean> {
-    const { quietMs, patienceMs } = this.#options.scenario.timing;
+    const { scenario, baseline, lingerStep } = this.#options;
     const { step } = this.#recorder;
     const disturber = this.#disturber;
+    const quietMs = quietMsOf(step, baseline?.runs ?? [], scenario.timing);
+    const briefMs = BRIEF_SHARE * scenario.timing.quietMs;
     if (disturber?.phase === 'hiding') {
-      const windowMs = this.#operator.process === undefined ? BRIEF_SHARE * quietMs : quietMs;
-      if (idleMs < windowMs) return false;
+      if (idleMs < (this.#operator.isUp ? quietMs : briefMs)) return false;
       if (disturber.hidesBeyond(step)) return true;
       await disturber.reveal();
       return false;
     }
-    if (!this.#operator.hasConnected) return false;
-    if (idleMs >= Math.max(patienceMs, quietMs)) return true;
-    if (idleMs < (this.#isCritical() ? quietMs : BRIEF_SHARE * quietMs)) return false;
+    if (!this.#isReady(idleMs)) return false;
+    if (idleMs >= quietMs && this.#isOutOfPatience(idleMs)) return true;
+    if (baseline === undefined || step === lingerStep) return false;
+    if (idleMs < (this.#isCritical() ? quietMs : briefMs)) return false;
     return (await this.#isWatching()) && this.#judge().length === 0;
+  }
+
+  /** Throws if the operator has been idle for too long without becoming ready. */
+  #isReady(idleMs: number): boolean {
+    const { isReady, hasConnected } = this.#operator;
+    if (isReady || !hasConnected) return isReady;
+    if (idleMs < Math.max(this.#options.scenario.timing.timeoutMs, this.#patienceMs()))
+      return false;
+    throw this.#monitor.unreadyFailure();
+  }
+
+  async #sampleWhenReady(): Promise<number> {
+    for (;;) {
+      const idleMs = await this.#monitor.sample();
+      if (this.#isReady(idleMs)) return idleMs;
+    }
+  }
+
+  #isOutOfPatience(idleMs: number): boolean {
+    return idleMs >= this.#patienceMs() && !this.#monitor.hasPendingTimer;
+  }
+
+  #patienceMs(): number {
+    const { scenario, isReplay, lingerStep } = this.#options;
+    const { patienceMs, retryDelayMs } = scenario.timing;
+    const isLong = (isReplay === true && this.#isDisturbed()) || this.#recorder.step === lingerStep;
+    return isLong ? patienceMs + retryDelayMs : patienceMs;
+  }
+
+  #isDisturbed(): boolean {
+    return this.#disturber !== undefined && this.#disturber.phase !== 'waiting';
   }
 
   /** Whether the operator may be about to do something that no clean run has shown. */
   #isCritical(): boolean {
-    const { trial } = this.#options;
-    if (trial === undefined) return true;
-    if (this.#disturber?.phase === 'over') return !this.#hasRecovered;
-    return 'point' in trial.plan.disturbance && this.#recorder.step >= trial.plan.step;
+    const { plan, focusStep } = this.#options;
+    const { step } = this.#recorder;
+    if (this.#hasRecovered) return false;
+    if (plan === undefined) return step >= (focusStep ?? 0);
+    return this.#isDisturbed() || ('point' in plan.disturbance && step >= plan.step);
   }
 
   /** An operator that is starting, or backing off before a relist, only looks quiet. */
   async #isWatching(): Promise<boolean> {
-    const { trial } = this.#options;
+    const { baseline, plan } = this.#options;
     const watched = await this.#recorder.watched();
-    if (trial === undefined) return this.#recorder.step > 0 || watched.size > 0;
-    const { disturbance } = trial.plan;
-    const isRelisting = disturbance.kind === 'relist' && this.#isCritical();
-    const wanted = [
-      ...trial.baseline.watchedAtStart,
-      ...(isRelisting ? [disturbance.resource] : []),
-    ];
-    return wanted.every((resource) => watched.has(resource));
+    const disturbance = this.#isCritical() ? plan?.disturbance : undefined;
+    const relisted = disturbance?.kind === 'relist' ? [disturbance.resource] : [];
+    return [...(baseline?.watchedAtStart ?? []), ...relisted].every((each) => watched.has(each));
   }
 
+  /** Leaves out the differences that the run has already waited out in an earlier step. */
   #judge(): readonly Symptom[] {
-    const { trial } = this.#options;
-    if (trial === undefined) return [];
+    const { baseline, plan } = this.#options;
+    if (baseline === undefined) return [];
     const { step, changes } = this.#recorder;
     const key = `${step} ${changes.length}`;
     if (this.#verdict?.key === key) return this.#verdict.symptoms;
-    const { baseline, plan } = trial;
     const states = baseline.states[step] ?? [];
-    const maySkip = !('point' in plan.disturbance);
-    this.#verdict = { key, symptoms: judgeState(this.#recorder, { baseline, states, maySkip }) };
-    return this.#verdict.symptoms;
-  }
-
-  /** Waits one interval, and returns the idle time. Throws if the run cannot go on. */
-  async #sample(): Promise<number> {
-    const { clock, signal } = this.#options;
-    await delay(clock, SAMPLE_INTERVAL_MS, signal);
-    signal.throwIfAborted();
-    await this.#recorder.poll();
-    await this.#disturber?.poll();
-    const operator = this.#operator.process;
-    if (operator?.exit !== undefined) {
-      await operator.kill();
-      const message = `The operator ${describeExit(operator.exit)} during ${this.#stepName()}`;
-      throw failure('exit', message, operator.lastLines);
-    }
-    const { activityCount, changes } = this.#recorder;
-    const timeMs = clock.monotonicMs();
-    const isBusy = operator?.isBusy === true || this.#running?.process?.isBusy === true;
-    this.#timer.add({ timeMs, activityCount, isBusy });
-    const isOverdue = timeMs - this.#stepStart.timeMs > this.#limitMs();
-    if (isOverdue || changes.length - this.#stepStart.changes > STEP_CHANGES_MAX) {
-      throw await this.#overdue(isBusy);
-    }
-    return this.#timer.idleMs;
-  }
-
-  /**
-   * A wait that the patience bounds must not end in a timeout instead. It counts twice, because
-   * the operator may use up most of one before it acts and another begins.
-   */
-  #limitMs(): number {
-    const { scenario, trial } = this.#options;
-    const isBounded = trial !== undefined || this.#running === undefined;
-    const waitedMs = isBounded && this.#operator.hasConnected ? this.#timer.longestIdleMs : 0;
-    return scenario.timing.timeoutMs + 2 * waitedMs;
-  }
-
-  async #overdue(isBusy: boolean): Promise<RunFailure> {
-    const { timeoutMs, quietMs } = this.#options.scenario.timing;
-    const limit = `${timeoutMs / 1000} s`;
-    const { process, hasConnected } = this.#operator;
-    if (!hasConnected) {
-      const message = `The operator made no request within ${limit}: does it read $KUBECONFIG?`;
-      return failure('busy', message, process?.lastLines);
-    }
-    const churn = describeChurn(this.#recorder.changes.slice(this.#stepStart.changes));
-    if (this.#running !== undefined && (churn === undefined || this.#timer.idleMs >= quietMs)) {
-      return this.#stepFailure(`does not complete within ${limit}`);
-    }
-    const why = churn ?? (isBusy ? 'it keeps using the CPU' : `it is still active after ${limit}`);
-    return failure('busy', `The operator never goes quiet in ${this.#stepName()}: ${why}`);
-  }
-
-  async #stepFailure(what: string): Promise<RunFailure> {
-    await this.#running?.process?.kill();
-    const name = this.#stepName();
-    const { symptoms } = failure('step', `S${name.slice(1)} ${what}`, this.#running?.details());
-    // The state usually shows why.
-    return new RunFailure([...symptoms, ...this.#judge()]);
-  }
-
-  #stepName(): string {
-    return describeStep(this.#options.scenario, this.#recorder.step);
+    const maySkip = plan !== undefined && !('point' in plan.disturbance);
+    const known = new Set([...this.#differences.values()].flat().map(({ message }) => message));
+    const symptoms = judgeState(this.#recorder, { baseline, states, maySkip }).filter(
+      ({ message }) => !known.has(message),
+    );
+    this.#verdict = { key, symptoms };
+    return symptoms;
   }
 
   async #recording(symptoms: readonly Symptom[]): Promise<Recording> {
@@ -285,19 +266,15 @@ class Run {
       timeline,
       watched: this.#watched,
       durationsMs: this.#durationsMs,
+      pausesMs: this.#monitor.pausesMs,
       findings: await this.#recorder.findings(),
-      longestIdleMs: this.#timer.longestIdleMs,
-      wasDisturbed: this.#disturber !== undefined && this.#disturber.phase !== 'waiting',
+      longestIdleMs: this.#monitor.timer.longestIdleMs,
+      wasDisturbed: this.#isDisturbed(),
+      isReplay: this.#options.isReplay === true,
       lastStep: step,
       symptoms,
+      differences: this.#differences,
+      output: this.#operator.launcher.lastLines,
     };
   }
-}
-
-function failure(
-  type: Symptom['type'],
-  message: string,
-  details: readonly string[] = [],
-): RunFailure {
-  return new RunFailure([{ type, message, signature: type, details }]);
 }

@@ -13,47 +13,91 @@ import {
   issueUserCertificate,
   type MemoryPki,
 } from '../../../runtime/memory/credentials';
+import { installManifests } from '../../../runtime/memory/manifests/install-manifests';
+import { withLocalWebhooks } from '../../../runtime/memory/manifests/local-webhooks';
 import { startMemoryServer, type MemoryServer } from '../../../runtime/memory/start-memory-server';
 import { ObjectClient, type Send } from '../../../runtime/client/objects/object-client';
 import { ADMIN_PROFILE } from '../../../runtime/pki/profiles';
 import type { ServiceContext } from '../../../runtime/service';
+import { webhookServing } from '../../worker/webhook-serving';
 import type { Scenario } from '../model/scenario';
+import { preparePorts, type JobPorts } from './ports';
 
-interface Credentials {
+/** A server with the scenario's manifests, on which nothing runs. Each testbed is a fork of it. */
+export interface Origin {
+  readonly server: MemoryServer;
   readonly pki: MemoryPki;
   readonly operatorUser: string;
   readonly operator: CertifiedKey;
+}
+
+/** Installs the manifests. */
+export async function startOrigin(scenario: Scenario, context: ServiceContext): Promise<Origin> {
+  const { controllers, workloads } = scenario;
+  const nowMs = context.clock.wallMs();
+  const pki = await createMemoryPki([], nowMs);
+  const user = operatorOf(scenario);
+  const operator = await issueUserCertificate(pki.ca, user, nowMs);
+  // Each fork then has only the port to change.
+  const webhooks = await webhookServing(scenario.webhooks, pki.ca, nowMs);
+  const manifests = scenario.manifests.map(({ object, locate }) => ({
+    object: webhooks === undefined ? object : withLocalWebhooks(object, webhooks),
+    locate,
+  }));
+  const server = await startMemoryServer({ pki, manifests, controllers, workloads }, context);
+  return { server, pki, operator, operatorUser: user.name };
+}
+
+interface TestbedParts {
+  readonly origin: Origin;
+  readonly server: MemoryServer;
+  readonly directory: string;
+  readonly ports: JobPorts;
+  /** The id of the snapshot that runs start from. */
+  readonly initial: string;
 }
 
 /** Serves one run at a time. */
 export class Testbed {
   readonly operatorUser: string;
   /** Holds the kubeconfigs. */
-  readonly directory = mkdtempSync(join(tmpdir(), 'keelson-explore-'));
+  readonly directory: string;
+  readonly ports: JobPorts;
   readonly adminKubeconfig: string;
   readonly operatorKubeconfig: string;
   /** Makes requests as the administrator. */
   readonly send: Send;
   readonly objects: ObjectClient;
   readonly #server: MemoryServer;
-  readonly #credentials: Credentials;
+  readonly #origin: Origin;
+  readonly #initial: string;
 
-  static async start(scenario: Scenario, context: ServiceContext): Promise<Testbed> {
-    const { manifests, controllers, workloads } = scenario;
-    const nowMs = context.clock.wallMs();
-    const pki = await createMemoryPki([], nowMs);
-    const user = operatorOf(scenario);
-    const operator = await issueUserCertificate(pki.ca, user, nowMs);
-    const server = await startMemoryServer({ pki, manifests, controllers, workloads }, context);
-    return new Testbed(server, { pki, operator, operatorUser: user.name });
+  static async fork(origin: Origin, scenario: Scenario, context: ServiceContext): Promise<Testbed> {
+    const server = await origin.server.fork(context);
+    const directory = mkdtempSync(join(tmpdir(), 'keelson-explore-'));
+    try {
+      const nowMs = context.clock.wallMs();
+      const ports = await preparePorts(scenario, { ca: origin.pki.ca, directory, nowMs });
+      const settle = (): Promise<unknown> => server.operations.settle();
+      await installManifests({ ...server.parts, settle }, ports.manifests);
+      const { id: initial } = await server.snapshots.take();
+      return new Testbed({ origin, server, directory, ports, initial });
+    } catch (error) {
+      rmSync(directory, { recursive: true, force: true });
+      await server.close();
+      throw error;
+    }
   }
 
-  private constructor(server: MemoryServer, credentials: Credentials) {
+  private constructor({ origin, server, directory, ports, initial }: TestbedParts) {
     this.#server = server;
-    this.#credentials = credentials;
-    this.operatorUser = credentials.operatorUser;
-    this.adminKubeconfig = this.#writeKubeconfig('admin', credentials.pki.admin);
-    this.operatorKubeconfig = this.#writeKubeconfig('operator', credentials.operator);
+    this.#origin = origin;
+    this.#initial = initial;
+    this.directory = directory;
+    this.ports = ports;
+    this.operatorUser = origin.operatorUser;
+    this.adminKubeconfig = this.#writeKubeconfig('admin', origin.pki.admin);
+    this.operatorKubeconfig = this.#writeKubeconfig('operator', origin.operator);
     this.send = sendAsAdmin(server.api.handle);
     this.objects = new ObjectClient(this.send);
   }
@@ -62,13 +106,18 @@ export class Testbed {
     return this.#server.parts;
   }
 
-  /** Another testbed, whose initial state is the current state of this one. */
-  async fork(context: ServiceContext): Promise<Testbed> {
-    return new Testbed(await this.#server.fork(context), this.#credentials);
+  /** Whether the server calls the operator. */
+  get hasWebhooks(): boolean {
+    return this.ports.webhooks !== undefined;
+  }
+
+  /** The time until one of the server's controllers acts by itself; `Infinity` if none will. */
+  get nextTimerInMs(): number {
+    return this.#server.clusterClock.nextScheduledInMs;
   }
 
   async reset(): Promise<void> {
-    await this.#server.snapshots.reset();
+    await this.#server.snapshots.reset(this.#initial);
   }
 
   /** Calls a route under `/keelson/v1/`. */
@@ -91,7 +140,7 @@ export class Testbed {
 
   #writeKubeconfig(user: string, credentials: CertifiedKey): string {
     const file = join(this.directory, `${user}.kubeconfig`);
-    const authority = this.#credentials.pki.ca.certificate;
+    const authority = this.#origin.pki.ca.certificate;
     const contexts = [{ name: 'keelson', server: this.#server.url }];
     const text = renderKubeconfig({ ...credentials, authority, user, contexts });
     writeFileSync(file, text, { mode: 0o600 });

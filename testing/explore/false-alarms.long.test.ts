@@ -1,0 +1,108 @@
+/** One correct operator for each cause of a false alarm that a real operator has shown. */
+import { dirname } from 'node:path';
+import t, { type Test } from 'tap';
+import { builtPath } from '../../base/node/package-info';
+import { freePort } from '../worker/webhook-serving';
+import { explore, type ExploreOptions } from './explore';
+import type { ExploreReport } from './report/report';
+import { formatReport } from './report/text';
+import { env, writeScenario } from './test-support/scenarios';
+
+// The runs mostly wait.
+t.jobs = 3;
+
+const OPERATOR = [process.execPath, builtPath('testing/explore/test-support/untidy-operator.ts')];
+const APPLY = '\n  - apply: site.json';
+
+const WEBHOOK = {
+  apiVersion: 'admissionregistration.k8s.io/v1',
+  kind: 'ValidatingWebhookConfiguration',
+  metadata: { name: 'sites' },
+  webhooks: [
+    {
+      name: 'sites.example.com',
+      admissionReviewVersions: ['v1'],
+      sideEffects: 'None',
+      clientConfig: { service: { namespace: 'default', name: 'operator', path: '/admit' } },
+      rules: [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['sites'] }],
+    },
+  ],
+};
+
+function search(habit: string, scenario: string, options: Partial<ExploreOptions> = {}) {
+  const command = [...OPERATOR, habit];
+  return explore({ scenario, command, env, cwd: dirname(scenario), plans: ['error'], ...options });
+}
+
+function allPassed(t: Test, report: ExploreReport, count: number): void {
+  const statuses = report.plans.map(({ status }) => status);
+  t.same(statuses, Array(count).fill('passed'), formatReport(report));
+}
+
+t.test('a write that is batched for longer than quiet belongs to the baseline', async (t) => {
+  const report = await search('batch', writeScenario(t, APPLY, { patience: '1s' }));
+  allPassed(t, report, 3);
+  t.same(report.races, []);
+});
+
+t.test("so does what keelson's own timer changes after the patience", async (t) => {
+  const labels = { app: 'web' };
+  const template = { metadata: { labels }, spec: { containers: [{ name: 'a', image: 'a' }] } };
+  const spec = { minReadySeconds: 2, selector: { matchLabels: labels }, template };
+  const web = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web' }, spec };
+  const steps = `\n  - apply: [site.json, ${JSON.stringify(web)}]`;
+  const scenario = writeScenario(t, steps, { workloads: true, patience: '900ms' });
+  const report = await search('', scenario, { plans: ['down'] });
+  allPassed(t, report, 1);
+  t.same([report.races, report.baseline.varying], [[], []]);
+});
+
+t.test('each start waits for ready, although the operator looks quiet', async (t) => {
+  const scenario = writeScenario(t, APPLY, { ready: 'http://127.0.0.1:$KEELSON_PORT/readyz' });
+  allPassed(t, await search('bootstrap', scenario, { plans: ['kill'] }), 2);
+});
+
+t.test('an operator that is never ready is told why', async (t) => {
+  const scenario = writeScenario(t, APPLY, { ready: 'echo no leader; false', timeout: '2s' });
+  await t.rejects(search('', scenario), /not become ready in the start: .* code 1: no leader/);
+});
+
+t.test("a step that a stopped operator's webhook rejects is tried again", async (t) => {
+  const fields = { manifests: ['crd.json', WEBHOOK], webhooks: true };
+  const options = { plans: ['down', 'kill'], jobs: 2 };
+  const report = await search('bootstrap', writeScenario(t, APPLY, fields), options);
+  allPassed(t, report, 3);
+});
+
+t.test('webhooks that lead nowhere name the fields that connect them', async (t) => {
+  const scenario = writeScenario(t, APPLY, { manifests: ['crd.json', WEBHOOK] });
+  await t.rejects(search('', scenario), /add "images" or "webhooks" to the scenario/);
+});
+
+t.test('what clean runs show too is a race, and no finding', async (t) => {
+  const report = await search('race', writeScenario(t, APPLY), { jobs: 1 });
+  allPassed(t, report, 2);
+  t.match(
+    formatReport(report),
+    /^Races.*\n {2}After step 1 .* has data.winner: "b" instead of "a"/,
+  );
+});
+
+t.test('what a timer changes during the long wait of a replay is no finding', async (t) => {
+  const report = await search('timer', writeScenario(t, APPLY, { retryDelay: '3s' }));
+  t.same(report.findings, [], formatReport(report));
+});
+
+t.test('an operator with a fixed port runs alone', async (t) => {
+  const PORT = String(await freePort('127.0.0.1'));
+  const report = await search('port', writeScenario(t, APPLY), { env: { ...env, PORT } });
+  allPassed(t, report, 2);
+  t.match(report.warnings, [/runs did not overlap/]);
+});
+
+t.test('a search whose plans are mostly unstable stops, and says what helps', async (t) => {
+  const steps = `\n  - run: echo >> runs; test $(wc -l < runs) -le 3${APPLY}`;
+  const report = await search('', writeScenario(t, steps), { plans: [], jobs: 1 });
+  t.match(report.stopped, /^\d plans were unstable. Most often: Step 1 .* set "ready"/);
+  t.match(report.plans.at(-1), { status: 'skipped' });
+});

@@ -1,0 +1,16 @@
+/** Learns how long an operator may be idle in a step before it writes again, as one that batches. */
+import type { Recording } from './recording';
+import type { Timing } from './scenario';
+
+/** Timers have jitter, and load shortens the idle time that a run measures. */
+const MARGIN = 2;
+
+/** The idle time after which the operator has nothing more to do in this step. */
+export function quietMsOf(
+  step: number,
+  runs: readonly Pick<Recording, 'pausesMs'>[],
+  { quietMs, patienceMs }: Timing,
+): number {
+  const pauseMs = Math.max(0, ...runs.map(({ pausesMs }) => pausesMs.get(step) ?? 0));
+  return Math.max(quietMs, Math.min(MARGIN * pauseMs, patienceMs));
+}

@@ -1,0 +1,76 @@
+/** Records the first clean runs, and explains why there is no baseline if one of them fails. */
+import { CommandError } from '../../base/failure';
+import { learnBaseline, type Baseline } from './model/baseline';
+import type { Recording } from './model/recording';
+import type { Scenario } from './model/scenario';
+import { symptomLines } from './report/text';
+import type { RunPool } from './run/pool';
+
+/** With two, a value that is random among few would too often look constant. */
+export const CLEAN_RUNS = 3;
+
+/**
+ * The first run is alone, and the others overlap as far as the pool lets them. If they then fail
+ * and `maySerialize` is set, the pool falls back to one job.
+ */
+export async function recordBaseline(
+  scenario: Scenario,
+  pool: RunPool,
+  { maySerialize }: { readonly maySerialize: boolean },
+): Promise<Baseline> {
+  const first = await pool.use('check', (run) => run({ scenario }));
+  if (hasFailed(first)) {
+    throw cleanRunError('The scenario fails without any disturbance', scenario, first);
+  }
+  const baseline = learnBaseline(scenario, [first]);
+  const recordOthers = (): Promise<Recording[]> =>
+    Promise.all(
+      Array.from({ length: CLEAN_RUNS - 1 }, () =>
+        pool.use('check', (run) => run({ scenario, baseline })),
+      ),
+    );
+  let others = await recordOthers();
+  if (others.some(hasFailed) && maySerialize && pool.size > 1) {
+    pool.serialize();
+    others = await recordOthers();
+  }
+  const failed = others.find(hasFailed);
+  if (failed !== undefined) {
+    const heading = 'The baseline is unstable: one clean run passed, but another fails';
+    const hint = 'Several operators ran at once. If they need a port, use $KEELSON_PORT.';
+    const isClash = pool.size > 1 && failed.symptoms[0]?.type === 'exit';
+    throw cleanRunError(heading, scenario, failed, isClash ? [hint] : []);
+  }
+  const runs = [first, ...others];
+  if (runs.some(({ operatorWrites }) => operatorWrites.size > 0)) {
+    return learnBaseline(scenario, runs);
+  }
+  const problem =
+    'The operator changed no object in the clean runs, so there is nothing to compare. If it ' +
+    'acts only after a delay, add a "wait" step or raise "patience" in the scenario.';
+  throw new CommandError([problem, ...first.findings.map(({ message }) => message)].join('\n  '));
+}
+
+function hasFailed({ symptoms }: Recording): boolean {
+  return symptoms.length > 0;
+}
+
+function cleanRunError(
+  heading: string,
+  scenario: Scenario,
+  { symptoms, findings, lastStep, output }: Recording,
+  hints: readonly string[] = [],
+): CommandError {
+  const location = scenario.steps[lastStep - 1]?.location ?? scenario.file;
+  const lines = [...symptoms.flatMap(symptomLines), ...findings.map((each) => each.message)];
+  const isConnected = scenario.webhooks !== undefined || Object.keys(scenario.images).length > 0;
+  if (!isConnected && lines.some((line) => line.includes('failed calling webhook'))) {
+    lines.push(
+      'To connect the webhooks of the operator, add "images" or "webhooks" to the scenario.',
+    );
+  }
+  if (output.length > 0 && symptoms[0]?.details?.at(-1) !== output.at(-1)) {
+    lines.push("The operator's last output:", ...output.map((line) => `  | ${line}`));
+  }
+  return new CommandError([`${heading}, at ${location}.`, ...lines, ...hints].join('\n  '));
+}

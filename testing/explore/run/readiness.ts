@@ -1,0 +1,58 @@
+/** Single checks of whether an operator has started. Each says why not, or resolves undefined. */
+import { once } from 'node:events';
+import { connect, type ConnectionOptions } from 'node:tls';
+import { whenAborted } from '../../../base/async/abortable';
+import { sendRequest } from '../../../base/node/http-request';
+import type { Readiness } from '../model/scenario';
+import { describeExit, Process, type ProcessOptions } from './process';
+
+const SILENCE_MS_MAX = 5000;
+
+/** Checks the scenario's `ready`. Like the kubelet, it does not verify a certificate. */
+export async function whyNotReady(
+  ready: Readiness,
+  options: Omit<ProcessOptions, 'command'>,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (ready.kind === 'command') return whyScriptFails(ready.script, options, signal);
+  const url = ready.url.replace(
+    /\$(?:(\w+)|\{(\w+)\})/g,
+    (text, bare?: string, braced?: string) => options.env[bare ?? braced ?? ''] ?? text,
+  );
+  try {
+    const limits = { signal, idleTimeoutMs: SILENCE_MS_MAX };
+    const response = await sendRequest({ url, agent: false, rejectUnauthorized: false, ...limits });
+    const { statusCode = 0 } = response.destroy();
+    return statusCode >= 200 && statusCode < 400 ? undefined : `${url} responds with ${statusCode}`;
+  } catch (error) {
+    return `${url} does not respond: ${(error as Error).message}`;
+  }
+}
+
+async function whyScriptFails(
+  script: string,
+  options: Omit<ProcessOptions, 'command'>,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const process = await Process.start({ ...options, command: ['sh', '-ec', script] });
+  await Promise.race([process.exited, whenAborted(signal)]);
+  await process.kill();
+  const exit = await process.exited;
+  if (exit.code === 0) return undefined;
+  return [`the "ready" command ${describeExit(exit)}`, ...process.lastLines.slice(-1)].join(': ');
+}
+
+/** Whether a TLS server is there. A handshake, unlike a bare connection, leaves no error in its log. */
+export async function servesTls(target: ConnectionOptions, signal: AbortSignal): Promise<boolean> {
+  const socket = connect({ ...target, rejectUnauthorized: false });
+  socket.on('error', () => undefined);
+  socket.setTimeout(SILENCE_MS_MAX, () => socket.destroy(new Error('timed out')));
+  try {
+    await once(socket, 'secureConnect', { signal });
+    socket.resume().end();
+    return true;
+  } catch {
+    socket.destroy();
+    return false;
+  }
+}
