@@ -7,15 +7,21 @@ import {
   runRealControllers,
 } from '../../cluster-test/simulation/real-controllers';
 import type { Owner } from '../../cluster-test/upstream/programs';
-import type { KeelsonOptions } from '../../testing';
+import { startKeelson, type KeelsonOptions } from '../../testing';
 import { processUsage } from '../harness/process-usage';
 import { median } from '../test-kit/measure';
 import type { Step, StepResult } from './subject';
 
 /** The parts, by the names that `--only` takes. */
-export const WORKLOAD_PARTS = { start: benchStart, replicas: benchReplicas, scale: benchScale };
+export const WORKLOAD_PARTS = {
+  start: benchStart,
+  replicas: benchReplicas,
+  scale: benchScale,
+  images: benchImages,
+};
 
 const START_ROUNDS = 5;
+const POD_ROUNDS = 20;
 const REPLICAS = 1_000;
 const SCALES = [2_500, 10_000];
 const PODS_PER_NODE = 100;
@@ -95,6 +101,30 @@ async function benchScale(): Promise<void> {
       ];
       printRow(String(replicas), String(nodes), ...time, ...memory);
     });
+  }
+}
+
+/** The process prints the time at which it runs. The first Pod also loads the code. */
+async function benchImages(): Promise<void> {
+  printHead("from a Pod's creation to its process", 'first', 'median', 'slowest');
+  for (const forced of [{}, { imageLevel: 'shared' }] as const) {
+    const k = await startKeelson({ images: { clock: 'date +%s%3N' }, ...forced });
+    const delays: number[] = [];
+    for (let round = 0; round < POD_ROUNDS; round++) {
+      const spec = { restartPolicy: 'Never', containers: [{ name: 'clock', image: 'clock' }] };
+      const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: `pod-${round}` }, spec };
+      const createdMs = Date.now();
+      await k.apply(pod);
+      await k.waitFor<{ status: { phase: string } }>(
+        pod,
+        (each) => each.status.phase === 'Succeeded',
+      );
+      const log = await k.fetch(`/api/v1/namespaces/default/pods/pod-${round}/log`);
+      delays.push(Number(await log.text()) - createdMs);
+    }
+    const cells = [delays[0], median(delays), Math.max(...delays)].map((ms) => `${String(ms)} ms`);
+    printRow(String(k.imageLevel), ...cells);
+    await k.stop();
   }
 }
 

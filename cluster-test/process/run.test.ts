@@ -8,6 +8,8 @@ import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { isLongRun } from '../../base/test-support/run-size';
 import { findProcess } from '../../testing/command/process-table';
+import { ProcessTree } from '../../testing/command/process-tree';
+import { LEVELS, testAt } from '../../testing/images/test-support';
 
 const KEELSON = [process.execPath, builtPath('bin/keelson.ts')];
 const skip = !isLongRun;
@@ -137,6 +139,47 @@ for (const victim of ['keelson', 'its parent']) {
     run.child.kill('SIGKILL');
     // The test's timeout bounds this.
     while (alive().length > 0 || existsSync(dataDir)) await sleep(10);
+  });
+}
+
+t.test('--image is refused where it is unsafe or cannot run', async (t) => {
+  const folder = t.testdir();
+  const problems = {
+    'up --image=a=sh': '--image requires --memory',
+    'run --image=a=sh --bind-address=0.0.0.0 -- true': 'requires a loopback --bind-address',
+    'run --image=a -- true': 'Expected NAME=COMMAND',
+    'run --image=a=sh --image=a=ls -- true': 'a already has a command',
+    'run --image=a=./absent -- true': 'absent does not exist',
+    'run --image-level=shared -- true': '--image-level requires --image',
+  };
+  for (const [line, stderr] of Object.entries(problems)) {
+    t.match(await start(folder, [...KEELSON, ...line.split(' ')]).ended, { code: 1, stderr }, line);
+  }
+  t.notMatch(readdirSync(folder).join(), 'keelson');
+});
+
+for (const level of LEVELS) {
+  testAt(t, level, "a Pod's processes and files end with a killed server", async (t) => {
+    const line =
+      'trap "" TERM; sleep 600 & mkdir -p /v/a/b; chmod 500 /v/a; touch /v/started; wait';
+    const volumeMounts = [{ name: 'v', mountPath: '/v' }];
+    const containers = [{ name: 'c', image: 'op', command: ['sh', '-c', line], volumeMounts }];
+    const spec = { containers, volumes: [{ name: 'v', emptyDir: {} }] };
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'op' }, spec };
+    const folder = t.testdir({ 'pod.json': JSON.stringify(pod) });
+    const flags = ['--image=op=sh', `--image-level=${level}`, `--manifests=${folder}/pod.json`];
+    const run = start(folder, script('echo up; sleep 600', ...flags));
+    await run.firstLine();
+    const root = { ...findProcess(run.child.pid!)!, isGroupLeader: false, marker: 'NO_MARKER' };
+    const tree = new ProcessTree(root);
+    const hasStarted = () => readdirSync(folder, { recursive: true }).join().includes('/started');
+    // The test's timeout bounds these.
+    while (!hasStarted()) await sleep(10);
+    t.ok(tree.members().length > 4);
+    run.child.kill('SIGKILL');
+    while (tree.members().length > 0) await sleep(10);
+    t.notMatch(readdirSync(folder).join(), /keelson-(pods|run)/);
+    t.match(await run.ended, { stderr: `at the level "${level}"` });
   });
 }
 

@@ -46,13 +46,15 @@ export function describeCaller(options: CallerOptions): Caller {
   const { cwd = process.cwd(), env = process.env, hidden = [] } = options;
   const { HOME = homedir(), PATH = '/usr/local/bin:/usr/bin:/bin' } = env;
   const named = CREDENTIAL_VARIABLES.flatMap((name) => env[name]?.split(delimiter) ?? []);
-  const usual = [...CREDENTIALS.map((path) => join(HOME, path)), ...named];
+  const usual = [...CREDENTIALS.map((path) => join(HOME, path)), ...named, '.keelson'];
   const inherited = Object.entries(env).filter(([name]) => INHERITED.includes(name));
+  const absolute = (paths: readonly string[]): readonly string[] =>
+    paths.flatMap((path) => (path === '' ? [] : resolve(cwd, path)));
   return {
     cwd,
-    searchPath: PATH.split(delimiter).flatMap((each) => (each === '' ? [] : resolve(cwd, each))),
+    searchPath: absolute(PATH.split(delimiter)),
     env: Object.fromEntries(inherited) as Record<string, string>,
-    hidden: [...usual.filter(statOf), ...hidden].map((path) => resolve(cwd, path)),
+    hidden: [...absolute(usual).filter(statOf), ...absolute(hidden)],
   };
 }
 

@@ -71,14 +71,21 @@ export async function loadImages(
   if (process.platform === 'win32') throw new CommandError('Running images needs Linux or macOS.');
   const caller = describeCaller(options);
   const mappings = Object.entries(images).map(([image, words]) => mappingOf(image, words, caller));
-  return new Images(mappings, await chooseLevel(imageLevel, caller));
+  return new Images(mappings, await chooseLevel(imageLevel, caller, mappings));
 }
 
-async function chooseLevel(wanted: ImageOptions['imageLevel'], caller: Caller): Promise<Choice> {
+async function chooseLevel(
+  wanted: ImageOptions['imageLevel'],
+  caller: Caller,
+  mappings: readonly Mapping[],
+): Promise<Choice> {
   const shared: Choice = { level: 'shared', open: () => new SharedHost(caller).openPod };
   if (wanted === 'shared') return shared;
   try {
-    const programs = await findBubblewrap(caller);
+    const programs = await findBubblewrap(
+      caller,
+      mappings.flatMap(({ paths }) => paths),
+    );
     return { level: 'isolated', open: () => (pod) => new IsolatedPod(pod, caller, programs) };
   } catch (error) {
     const reason = (error as Error).message;

@@ -58,7 +58,8 @@ for (const level of LEVELS) {
   });
 
   testAt(t, level, 'volumes are mounted, nested, and shared by containers', async (t) => {
-    const pod = await (await openRuntime(t, level)).openPod();
+    const images = { reader: 'cat /s/x/y/d' };
+    const pod = await (await openRuntime(t, level, { images })).openPod();
     await pod.writeVolume('config', files({ 'a.yaml': 'A', 'deep/b': 'B' }));
     await pod.writeVolume('certs', files({ 'tls.crt': 'C' }));
     await pod.writeVolume('scratch');
@@ -78,6 +79,7 @@ for (const level of LEVELS) {
     t.equal(await run(pod, script, launch), 'AABCC', 'after a restart');
     const reader = { mounts: [mount('scratch', '/s')], workingDir: '/s/x' };
     t.equal(await run(pod, 'cat y/d', reader), 'D\nD');
+    t.equal((await (await start(pod, { ...reader, image: 'reader' })).ended).output, 'D\nD');
   });
 
   testAt(t, level, 'a watcher sees all files of a volume change at once', async (t) => {
@@ -203,6 +205,10 @@ testAt(
     for (const path of [`${cwd}/plain`, `${ACCOUNT}/token`]) {
       t.match(await run(pod, `echo > ${path}`, launch), /Read-only file system/);
     }
+    const covering = {
+      mounts: [mount('token', '/etc/passwd', 'token'), mount('token', '/usr/share')],
+    };
+    t.equal(await run(pod, 'cat /etc/passwd; ls /usr/share', covering), 'Ttoken');
     const mounts = [mount('token', join(cwd, 'plain'), 'token')];
     await t.rejects(start(pod, { image: 'op', mounts }), /would replace the image's command/);
     const inProc = [mount('token', '/proc/absent')];

@@ -1,6 +1,6 @@
 /** Turns the values of `--image` into commands that work from any directory. */
-import { accessSync, constants, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs';
+import { dirname, extname, resolve } from 'node:path';
 import { splitWords } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
 import { IMAGE_PATTERN } from '../../workloads';
@@ -29,11 +29,12 @@ export function mappingOf(
       throw new RangeError('this cannot match an image; "*" is the only wildcard');
     }
     const [name = '', ...given] = typeof command === 'string' ? wordsOf(command, cwd) : command;
+    if ([name, ...given].join().includes('\0')) throw new RangeError('the command has a NUL byte');
     const [script = ''] = given;
     const program = programOf(name, caller);
-    if (/^\.{0,2}\/.*\.\w+$/.test(script) && statOf(resolve(cwd, script)) === undefined) {
+    checkFormat(program);
+    if (isMissingScript(script, cwd))
       throw new RangeError(`${resolve(cwd, script)} does not exist`);
-    }
     const words = given.map((word) => withAbsolutePath(word, cwd));
     const paths = words.map((word) => splitFlag(word)[1]).filter(isExistingPath);
     return { image, words: [program, ...words], paths: [program, ...paths] };
@@ -68,6 +69,38 @@ function programOf(name: string, caller: Caller): string {
   if (statOf(path) === undefined) throw new RangeError(`${path} does not exist`);
   if (!isExecutable(path)) throw new RangeError(`${path} is not an executable file`);
   return path;
+}
+
+/** These would fail only in the Pod, with "not found" or a shell's syntax error. */
+function checkFormat(program: string): void {
+  const head = headOf(program);
+  const [, interpreter] = /^#![ \t]*(\/\S*)/.exec(head) ?? [];
+  if (/^#!.*\r\n/.test(head)) throw new RangeError(`${program} has Windows line endings`);
+  if (interpreter !== undefined && !isExecutable(interpreter)) {
+    throw new RangeError(`${program} needs ${interpreter}, which does not exist`);
+  }
+  const [magic, system] =
+    process.platform === 'darwin' ? ['\x7fELF', 'Linux'] : ['\xcf\xfa\xed\xfe', 'macOS'];
+  if (head.startsWith(magic)) throw new RangeError(`${program} was built for ${system}`);
+}
+
+/** Empty for a program that may be run but not read. */
+function headOf(program: string): string {
+  try {
+    const [head, file] = [Buffer.alloc(256), openSync(program, 'r')];
+    const length = readSync(file, head);
+    closeSync(file);
+    return head.toString('latin1', 0, length);
+  } catch {
+    return '';
+  }
+}
+
+/** An absolute path in a folder that does not exist here may be that of a mount. */
+function isMissingScript(word: string, cwd: string): boolean {
+  const isInFolder = /^\/.+\//.test(word) && isExistingPath(dirname(word));
+  const isOwn = isInFolder || /^\.\.?\//.test(word);
+  return isOwn && extname(word) !== '' && !isExistingPath(resolve(cwd, word));
 }
 
 function isExecutable(path: string): boolean {

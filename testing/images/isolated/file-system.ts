@@ -2,7 +2,7 @@
  * The options of bubblewrap that build a container's file system.
  *
  * A mount point cannot be created in a read-only folder. So the root is a tmpfs, and the host is
- * bound into it piece by piece: a folder as a whole, unless something below it is mounted or
+ * bound into it piece by piece: a folder as a whole, unless something below it is added or
  * hidden, and otherwise entry by entry.
  */
 import { lstatSync, readdirSync, readlinkSync, realpathSync, type Dirent } from 'node:fs';
@@ -49,8 +49,14 @@ export function fileSystemOptions(view: View): readonly string[] {
     ...view.wanted.flatMap(spellingsOf).flatMap((path) => entriesLeadingTo(path, own)),
   ]);
   const shown = [...kept].filter((path) => ![...own, ...targets, ...hidden].includes(path));
-  const missing = folders.filter((folder) => statOf(folder) === undefined);
-  const omitted = ['/proc', '/dev', ...own, ...targets, ...hidden, ...shown, ...missing];
+  // Each entry of a folder costs a mount, so a mount point that the host has is used as it is.
+  const missing = [
+    ...folders.filter((folder) => statOf(folder) === undefined),
+    ...mounts.flatMap(({ target, isFile }) =>
+      statOf(target)?.isDirectory() === !isFile ? [] : target,
+    ),
+  ];
+  const omitted = ['/proc', '/dev', ...own, ...hidden, ...shown, ...missing];
   const layers: Layer[] = [...mounts, ...shown.map((target) => ({ target }))];
   layers.sort((a, b) => a.target.length - b.target.length);
   return [

@@ -33,19 +33,30 @@ const NAMESPACE_OPTIONS = [
   ...['--cap-drop', 'ALL', '--die-with-parent'],
 ];
 const HOME = '/run/home';
-const POLL_MS = 5;
+const POLL_MS = 15;
 const TRIAL_TIMEOUT_MS = 20_000;
 
-/** Rejects with the reason if the level does not work: a system may forbid any of its steps. */
-export async function findBubblewrap(caller: Caller): Promise<Bubblewrap> {
+/**
+ * Rejects with the reason if the level does not work with the `paths` of the commands. A system may
+ * forbid any of its steps, so this takes all of them.
+ */
+export async function findBubblewrap(
+  caller: Caller,
+  paths: readonly string[] = [],
+): Promise<Bubblewrap> {
   if (process.platform !== 'linux') throw new Error('bubblewrap needs Linux');
   const [bwrap, nsenter] = [findOnPath('bwrap', caller), findOnPath('nsenter', caller)];
   if (bwrap === undefined) throw new Error('bubblewrap is not installed');
   if (nsenter === undefined) throw new Error('nsenter, of util-linux, is not installed');
   const network = new PodNetwork(bwrap, () => '');
   try {
-    const view = { mounts: [], required: [bwrap], wanted: [], hidden: [], folders: [] };
-    const files = fileSystemOptions(view);
+    const files = fileSystemOptions({
+      mounts: [],
+      required: [bwrap, ...paths],
+      wanted: [caller.cwd, ...caller.searchPath],
+      hidden: caller.hidden,
+      folders: [],
+    });
     const trial = [bwrap, ...NAMESPACE_OPTIONS, ...files, '--', bwrap, '--version'];
     const words = [...enterOptions((await network.ready).pid), ...trial];
     await promisify(execFile)(nsenter, words, { cwd: '/', env: {}, timeout: TRIAL_TIMEOUT_MS });

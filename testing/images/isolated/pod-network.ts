@@ -8,6 +8,7 @@ import { connect, type Server, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { parseAddress, type HostPort } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
+import { sendSignal } from '../../command/process-tree';
 
 /** Asks the holder for a connection. */
 export interface ConnectRequest {
@@ -84,7 +85,9 @@ export class PodNetwork {
 
   /** Ends the holder and all connections. */
   close(): Promise<void> {
-    this.#holder.kill('SIGKILL');
+    const { pid, exitCode, signalCode } = this.#holder;
+    // The whole group: just after its start, the holder would not end with bubblewrap.
+    if (pid !== undefined && exitCode === null && signalCode === null) sendSignal(-pid, 'SIGKILL');
     return this.ended;
   }
 

@@ -63,7 +63,7 @@ export class SharedHost {
   }
 
   async #spawn(pod: PodSetting, container: Container): Promise<Started> {
-    const { folder, mounts, workingDir = '' } = container;
+    const { folder, mapping, mounts, workingDir = '' } = container;
     const root = createBelow(folder, 'root', 'folder');
     const paths = new MountPaths(root, mounts);
     const hasToken = mounts.some(({ target }) => target === SERVICE_ACCOUNT);
@@ -82,14 +82,18 @@ export class SharedHost {
       KUBECONFIG: kubeconfig,
       ...Object.fromEntries(own),
     });
-    const args = container.args.map((each) => paths.rewrite(each));
-    const command = await startCommand([...container.mapping.words, ...args], {
+    // A path of the caller's stays, even below a mount such as /tmp.
+    const words = mapping.words.map((word) =>
+      mapping.paths.some((path) => word.endsWith(path)) ? word : paths.rewrite(word),
+    );
+    words.push(...container.args.map((each) => paths.rewrite(each)));
+    const command = await startCommand(words, {
       env,
       cwd: paths.folder(resolve('/', workingDir)),
       temporaryDirectory: pod.serverFolder,
       onOutput: (output) => container.onOutput(Buffer.from(output)),
     });
-    return { command, pid: command.pid, warnings: warningsOf(paths, args) };
+    return { command, pid: command.pid, warnings: warningsOf(paths, words) };
   }
 }
 
