@@ -30,7 +30,7 @@ export interface FakeProcess {
 
 /** Runs the images below `local/`. */
 export class FakeRuntime implements PodRuntime {
-  level: PodRuntime['level'] = 'isolated';
+  readonly level: PodRuntime['level'];
   /** In the order of their starts. */
   readonly started: FakeProcess[] = [];
   /** By `pod/volume`. */
@@ -41,6 +41,10 @@ export class FakeRuntime implements PodRuntime {
   refusal: string | undefined;
   /** The ports that accept connections, in every Pod. */
   readonly open = new Set<number>();
+
+  constructor(level: PodRuntime['level']) {
+    this.level = level;
+  }
 
   get last(): FakeProcess {
     return this.started.at(-1) as FakeProcess;
@@ -114,12 +118,20 @@ export interface ProcessSimulation extends PodSimulation {
   readonly restartControllers: () => Promise<void>;
 }
 
-/** Starts Nodes, scheduler and a kubelet with a {@link FakeRuntime}. */
+/** Starts Nodes, scheduler, Deployments and a kubelet with a {@link FakeRuntime}. */
 export async function startProcessSimulation(
   t: Parameters<typeof startPodSimulation>[0],
+  level: PodRuntime['level'] = 'isolated',
 ): Promise<ProcessSimulation> {
-  const runtime = new FakeRuntime();
-  const controllers = ['nodes', 'node-lifecycle', 'scheduler', 'kubelet'];
+  const runtime = new FakeRuntime(level);
+  const controllers = [
+    'nodes',
+    'node-lifecycle',
+    'scheduler',
+    'kubelet',
+    'deployment',
+    'replicaset',
+  ];
   const workloads = simulatedWorkloads({ controllers, runtime });
   const clusterClock = new YieldingClock();
   const authorities = { serving: 'the CA' };

@@ -99,8 +99,11 @@ export class ContainerRun implements RunView {
     void runProbes(probed, {
       onStarted: () => this.report({ isStarted: true, isReady: false }),
       onReadiness: (isReady) => this.report({ isStarted: true, isReady }),
-      onFailure: (kind, cause) =>
-        record({ type: 'warning', reason: 'Unhealthy', message: `${kind} probe failed: ${cause}` }),
+      onFailure: (kind, cause) => {
+        // k8s: only readiness is still probed while a container stops.
+        if (this.#deadline !== undefined && kind !== 'Readiness') return;
+        record({ type: 'warning', reason: 'Unhealthy', message: `${kind} probe failed: ${cause}` });
+      },
       onDead: (kind, probe) => {
         if (this.#deadline !== undefined) return;
         this.stop(

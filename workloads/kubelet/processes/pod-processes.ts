@@ -55,6 +55,7 @@ const RETRY_MS = 2_000;
 export class PodProcesses {
   /** As last seen. */
   pod: Pod;
+  hasEnded = false;
   readonly containers = new Map<string, ContainerHistory>();
   readonly #parts: PodParts;
   #opened: { readonly sandbox: PodSandbox; readonly volumes: PodVolumes } | undefined;
@@ -69,10 +70,6 @@ export class PodProcesses {
   /** The latest run of each container. */
   get runs(): readonly ContainerRun[] {
     return [...this.containers.values()].flatMap(({ runs }) => runs.slice(0, 1));
-  }
-
-  get isOpen(): boolean {
-    return this.#opened !== undefined;
   }
 
   readonly connect = async (port: number): Promise<Duplex> => {
@@ -106,8 +103,10 @@ export class PodProcesses {
         this.#recordOnce(warning('ProcessLimitation', message), container);
     } catch (error) {
       const { message } = error as Error;
-      if (error instanceof ReplicaRunningError && !runsToCompletion(container)) {
-        if (standby?.holderUid === error.holder.uid) return this.#retryLater();
+      if (error instanceof ReplicaRunningError) {
+        // An init container has work to do in each Pod, and waits for its turn.
+        const mustWait = runsToCompletion(container) || standby?.holderUid === error.holder.uid;
+        if (mustWait) return this.#retryLater();
         run().holderUid = error.holder.uid;
         const text = `${message.replace(/\.$/, '')}. ${STANDBY}`;
         log.write(utf8(`keelson: ${text}\n`));
@@ -134,6 +133,7 @@ export class PodProcesses {
   async close(): Promise<void> {
     const opened = this.#opened;
     this.#opened = undefined;
+    this.hasEnded = true;
     this.#cancelRetry?.();
     opened?.volumes.close();
     for (const run of this.runs) run.kill();

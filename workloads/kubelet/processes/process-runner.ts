@@ -12,6 +12,7 @@ import {
   keyOf,
   NODES,
   PODS,
+  REPLICA_SETS,
   SECRETS,
   SERVICES,
   watch,
@@ -25,10 +26,11 @@ import type { PodRuntime } from '../../pod-runtime';
 import { hasFailed } from '../../simulated-node';
 import type { Step } from '../container-steps';
 import type { ProcessView } from '../process-view';
-import type { SimulatedContainer } from '../simulated-container';
+import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
 import type { ContainerRun } from './container-run';
 import { PodProcesses, type PodParts } from './pod-processes';
 import { sourceNames, type SourceNames } from './pod-sources';
+import { Replicas } from './replicas';
 
 /** What outlives a term. */
 export interface RunnerHost {
@@ -48,6 +50,8 @@ export class ProcessRunner {
   readonly #host: RunnerHost;
   readonly #lister: Lister<Pod>;
   readonly #parts: PodParts;
+  /** Undefined at the `isolated` level, where every replica runs. */
+  readonly #replicas: Replicas | undefined;
 
   constructor(context: SimulationContext, host: RunnerHost) {
     this.#host = host;
@@ -60,15 +64,22 @@ export class ProcessRunner {
       services: context.lister(SERVICES),
       onChange: ({ pod }) => {
         context.queue.add(keyOf(pod));
-        this.#wakeWaiting();
+        this.#wakeOthers();
         host.onChange();
       },
     };
+    if (host.runtime.level === 'shared') {
+      this.#replicas = new Replicas(context.lister(REPLICA_SETS), () =>
+        [...this.pods.values()].filter(({ pod, hasEnded }) => !hasEnded && !this.#hasLostNode(pod)),
+      );
+    }
     this.watches = [
       watch(SECRETS, (secret) => this.#usersOf('Secret', secret)),
       watch(CONFIG_MAPS, (configMap) => this.#usersOf('ConfigMap', configMap)),
+      // A rollback gives an old ReplicaSet the newest revision.
+      ...(this.#replicas === undefined ? [] : [watch(REPLICA_SETS, () => this.#liveKeys())]),
       watch(NODES, ({ metadata }) =>
-        this.#keysWhere(({ pod, isOpen }) => isOpen && pod.spec.nodeName === metadata.name),
+        this.#keysWhere(({ pod, hasEnded }) => !hasEnded && pod.spec.nodeName === metadata.name),
       ),
     ];
   }
@@ -79,10 +90,10 @@ export class ProcessRunner {
     if (known === undefined) return;
     const pod = this.#lister.get(key);
     if (pod?.metadata.uid !== known.pod.metadata.uid || isPodTerminal(pod)) {
-      const wasOpen = known.isOpen;
       if (pod?.metadata.uid !== known.pod.metadata.uid) this.pods.delete(key);
+      if (known.hasEnded) return;
       await known.close();
-      if (wasOpen) this.#wakeWaiting();
+      this.#wakeOthers();
       return;
     }
     known.pod = pod;
@@ -91,8 +102,8 @@ export class ProcessRunner {
       return;
     }
     for (const run of known.runs) {
-      const original = this.#originalOf(run);
-      if (original !== undefined) run.report(original);
+      if (run.holderUid === undefined) continue;
+      run.report(this.#replicas?.originalOf(run) ?? { isStarted: false, isReady: false });
     }
     await known.refreshVolumes();
   }
@@ -126,20 +137,7 @@ export class ProcessRunner {
     this.pods.set(keyOf(pod), known);
     known.pod = pod;
     this.#stop(known, steps);
-    for (const step of steps) {
-      const { order, spec } = step;
-      const run = known.containers.get(spec.name)?.runs[0];
-      if (order?.kind === 'kill') run?.kill(order.exit);
-      if (this.#host.isHeld(step)) continue;
-      if (order?.kind === 'start') {
-        // A run is alive here only if a user has overwritten the status that showed it.
-        if (run === undefined || run.exit !== undefined)
-          await known.start(step, order.restartCount);
-        else run.kill();
-      } else if (order === undefined && run?.holderUid !== undefined && !this.#originalOf(run)) {
-        await known.start(step, run.restartCount);
-      }
-    }
+    for (const step of steps) await this.#carryOut(known, step);
   }
 
   /** The processes of this Pod, and not of an earlier one with its name. */
@@ -148,9 +146,9 @@ export class ProcessRunner {
     return known?.pod.metadata.uid === pod.metadata.uid ? known : undefined;
   }
 
-  /** Reconciles each Pod that has processes. */
+  /** Reconciles each Pod that has not ended. */
   wakeAll(): void {
-    for (const key of this.pods.keys()) this.#parts.context.queue.add(key);
+    for (const key of this.#liveKeys()) this.#parts.context.queue.add(key);
   }
 
   /** Kills all processes. */
@@ -158,6 +156,29 @@ export class ProcessRunner {
     const all = [...this.pods.values()];
     this.pods.clear();
     await Promise.all(all.map((each) => each.close()));
+  }
+
+  async #carryOut(known: PodProcesses, step: Step): Promise<void> {
+    const { pod } = known;
+    const { order, spec } = step;
+    const run = known.containers.get(spec.name)?.runs[0];
+    if (order?.kind === 'kill') run?.kill(order.exit);
+    const successor = runsToCompletion(step)
+      ? undefined
+      : this.#replicas?.successorOf(pod, spec.name);
+    if (successor !== undefined) {
+      const why = `only one replica runs, and ${successor.metadata.name} is newer`;
+      run?.stop(`Stopping container ${spec.name}: ${why}`, pod.spec.terminationGracePeriodSeconds);
+      return;
+    }
+    if (this.#host.isHeld(step)) return;
+    if (order?.kind === 'start') {
+      // A run is alive here only if a user has overwritten the status that showed it.
+      if (run === undefined || run.exit !== undefined) await known.start(step, order.restartCount);
+      else run.kill();
+    } else if (order === undefined && run?.holderUid !== undefined) {
+      if (this.#replicas?.originalOf(run) === undefined) await known.start(step, run.restartCount);
+    }
   }
 
   /** k8s: sidecars stop after the other containers, in reverse order. */
@@ -175,42 +196,27 @@ export class ProcessRunner {
     }
   }
 
-  /**
-   * The run that a standby shows, for as long as its Pod may start it again. Taking over after each
-   * crash would hide a crash loop.
-   */
-  #originalOf({ holderUid, spec }: ContainerRun): ContainerRun | undefined {
-    if (holderUid === undefined) return undefined;
-    const holder = [...this.pods.values()].find(({ pod }) => pod.metadata.uid === holderUid);
-    if (holder?.isOpen !== true || this.#hasLostNode(holder.pod)) return undefined;
-    const original = holder.containers.get(spec.name)?.runs[0] ?? holder.runs.at(-1);
-    return original?.holderUid === undefined ? original : undefined;
-  }
-
   #hasLostNode({ spec }: Pod): boolean {
     const node = this.#parts.nodes.get(spec.nodeName ?? '');
     return node === undefined || hasFailed(node);
   }
 
-  /** Standbys and containers that failed to start may depend on any other process. */
-  #wakeWaiting(): void {
-    const waiting = this.#keysWhere(
-      ({ isOpen, containers }) =>
-        isOpen &&
-        [...containers.values()].some(
-          ({ runs, problem }) => (problem ?? runs[0]?.holderUid) !== undefined,
-        ),
-    );
-    for (const key of waiting) this.#parts.context.queue.add(key);
+  /** At the `shared` level, a Pod may be waiting for the process or the ports of any other. */
+  #wakeOthers(): void {
+    if (this.#replicas !== undefined) this.wakeAll();
   }
 
   #usersOf(kind: keyof SourceNames, { metadata }: StoredObject): readonly string[] {
-    return this.#keysWhere(({ pod, isOpen }) => {
-      if (!isOpen || pod.metadata.namespace !== metadata.namespace) return false;
+    return this.#keysWhere(({ pod, hasEnded }) => {
+      if (hasEnded || pod.metadata.namespace !== metadata.namespace) return false;
       const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
       const all = [...initContainers, ...containers, ...ephemeralContainers];
       return sourceNames(pod, all)[kind].includes(metadata.name);
     });
+  }
+
+  #liveKeys(): readonly string[] {
+    return this.#keysWhere(({ hasEnded }) => !hasEnded);
   }
 
   #keysWhere(isWanted: (pod: PodProcesses) => boolean): readonly string[] {

@@ -9,6 +9,7 @@ import { testCertificate } from '../../../base/test-support/ca-hierarchy';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import {
   CONFIG_MAPS,
+  DEPLOYMENTS,
   isPodReady,
   PODS,
   SECRETS,
@@ -308,9 +309,8 @@ t.test('rules that inject a failure apply to a process, and the others do not', 
 });
 
 t.test('at the shared level, a second replica shows the first and then takes over', async (t) => {
-  const sim = await startProcessSimulation(t);
+  const sim = await startProcessSimulation(t, 'shared');
   const { runtime, network } = sim;
-  runtime.level = 'shared';
   await sim.run('first', { containers: [OPERATOR] });
   const second = await sim.run('second', { containers: [OPERATOR] });
   const ip = second.status.podIP!;
@@ -331,6 +331,46 @@ t.test('at the shared level, a second replica shows the first and then takes ove
   await remove(sim, 'second', 0);
   t.equal(runtime.last.pod.name, 'job');
 });
+
+t.test(
+  'at the shared level, a rolling update succeeds only once its process is Ready',
+  async (t) => {
+    const sim = await startProcessSimulation(t, 'shared');
+    const { client, runtime } = sim;
+    const labels = { app: 'op' };
+    const specOf = (port: number) => {
+      const containers = [{ ...OPERATOR, readinessProbe: { tcpSocket: { port } } }];
+      const template = { metadata: { labels }, spec: { containers } };
+      return { replicas: 2, selector: { matchLabels: labels }, template };
+    };
+    const state = async () => {
+      await sim.advance(250);
+      for (const each of runtime.started) if (each.signals.length > 0) each.exit(0);
+      await sim.advance(250);
+      const { status } = (await client.get(DEPLOYMENTS, 'default/op'))!;
+      const alive = runtime.started.filter(({ isAlive }) => isAlive);
+      return [
+        status.replicas,
+        status.readyReplicas ?? 0,
+        ...alive.map(({ launch }) => launch.ports),
+      ];
+    };
+    const update = (port: number) =>
+      client.patch(DEPLOYMENTS, { metadata: named('op') }, { spec: specOf(port) });
+    runtime.open.add(1);
+    await client.create(DEPLOYMENTS, { metadata: named('op'), spec: specOf(1) });
+    t.same(await state(), [2, 2, [1]]);
+    t.equal(runtime.last.pod.replicaOf, 'Deployment/op');
+    await update(2);
+    t.same(await state(), [3, 0, [2]], 'the new revision runs, and is not Ready');
+    await update(1);
+    t.same(await state(), [2, 2, [1]], 'a rollback');
+    runtime.open.add(3);
+    await update(3);
+    t.same(await state(), [2, 2, [3]]);
+    t.same(sim.warnings, []);
+  },
+);
 
 t.test("the log is the process's output", async (t) => {
   const sim = await startProcessSimulation(t);
