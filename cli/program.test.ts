@@ -62,7 +62,7 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['up --bind-address a/b', /--bind-address.*IP address or a host name/],
     ['up --tls-san a,,b', /--tls-san/],
     ['up --log-level loud', /--log-level.*Allowed choices are debug, info, warn, error/],
-    ['up --watch-progress-notify-interval 5', /integer and a unit/],
+    ['up --watch-progress-notify-interval 5', /duration such as 5s/],
     ['up --watch-progress-notify-interval 99ms', /from 100ms to 24h/],
     ['up --backup-interval 60', /--backup-interval.*such as 30m/],
     ['up --backup-interval 500ms', /from 1s to 365d/],

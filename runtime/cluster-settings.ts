@@ -87,3 +87,9 @@ export const LOG_SETTINGS = {
     default: 'human',
   },
 } as const satisfies Settings;
+
+/** `keelson run` and `explore` set it, so that the commands inside find their server. */
+export const DATA_DIR_VARIABLE = 'KEELSON_DATA_DIR';
+
+/** The number of the step, in a `run` step of `explore`. */
+export const STEP_VARIABLE = 'KEELSON_STEP';

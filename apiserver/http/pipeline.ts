@@ -6,6 +6,7 @@
  *   → authentication → audit → impersonation → injected faults → rate limiting → authorization
  *   → router (decoding, admission, store)
  */
+import { parseDurationNanos } from '../../base/encoding/go-duration';
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
 import { sharedAbortController } from '../../base/async/shared-abort';
@@ -241,18 +242,10 @@ function compression(context: RequestContext, next: Handler): Promise<ApiRespons
 /** Parses `timeout=32s`, `1m30s` or `500ms`. Empty and zero mean the server's limit (K38). */
 function requestedTimeoutMs(context: RequestContext): number | undefined {
   const text = context.request.query.get('timeout') ?? '';
-  if (text === '' || text === '0') return undefined;
-  if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) {
-    throw badRequest('invalid timeout specified in the request URL');
-  }
-  let ms = 0;
-  for (const [, amount, , unit] of text.matchAll(/(\d+(\.\d+)?)(ms|s|m|h)/g)) {
-    ms += Number(amount) * (UNITS_MS[unit ?? ''] ?? 0);
-  }
-  return ms === 0 ? undefined : ms;
+  const nanos = parseDurationNanos(text || '0');
+  if (nanos === undefined) throw badRequest('invalid timeout specified in the request URL');
+  return nanos > 0n ? Number(nanos) / 1e6 : undefined;
 }
-
-const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
 /** The first authenticator that recognizes the credential decides; a bad one gets 401 (K67). */
 async function authentication(

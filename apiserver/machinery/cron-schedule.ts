@@ -2,6 +2,7 @@
  * The syntax of a CronJob's schedule, with the messages of the cron package that Kubernetes uses
  * (robfig/cron, ParseStandard): five fields, or a descriptor such as `@hourly`.
  */
+import { parseDurationNanos } from '../../base/encoding/go-duration';
 
 interface Field {
   readonly least: number;
@@ -82,7 +83,7 @@ function parseField(list: string, field: Field): CronField | string {
 
 function durationProblem(schedule: string): string | undefined {
   const duration = schedule.slice('@every '.length);
-  if (/^[+-]?(0|((\d+(\.\d*)?|\.\d+)(ns|[uµμ]s|ms|s|m|h))+)$/.test(duration)) return undefined;
+  if (parseDurationNanos(duration) !== undefined) return undefined;
   const why = `time: invalid duration ${JSON.stringify(duration)}`;
   return `failed to parse duration ${schedule}: ${why}`;
 }

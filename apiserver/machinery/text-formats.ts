@@ -2,6 +2,7 @@
  * The string formats of custom resource schemas. k8s: kube-openapi/pkg/validation/strfmt, limited
  * to the list in apiextensions-apiserver/pkg/apiserver/validation/formats.go. Others are ignored.
  */
+import { parseDurationNanos } from '../../base/encoding/go-duration';
 import { parseTime } from './time';
 import { isCidr, isIpv4, isIpv6, isMacAddress } from './addresses';
 
@@ -72,8 +73,7 @@ function isDateTime(text: string): boolean {
 
 /** As Go writes it (`1h30m`), or as Scala does (`2 days`). */
 function isDuration(text: string): boolean {
-  if (/^[+-]?(0|((\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h))+)$/.test(text)) return true;
-  return spelledDurationNanos(text) !== undefined;
+  return (parseDurationNanos(text) ?? spelledDurationNanos(text)) !== undefined;
 }
 
 const SECOND = 1_000_000_000n;

@@ -1,4 +1,4 @@
-/** Durations in the syntax of Go's `time.ParseDuration`. */
+/** Durations in the syntax of Go's `time.ParseDuration`, which keelson's own options extend. */
 
 /** The length of each unit. */
 export const UNIT_NANOS: Readonly<Record<string, bigint>> = {
@@ -29,4 +29,18 @@ export function parseDurationNanos(text: string): bigint | undefined {
   } while (term.lastIndex < text.length);
   const nanos = text.startsWith('-') ? -total : total;
   return BigInt.asIntN(64, nanos) === nanos ? nanos : undefined;
+}
+
+const DAYS = /(?<![\d.])(\d+(?:\.\d+)?)d(?![a-z])/g;
+
+/**
+ * Parses a duration that a user typed: Go's syntax, with days (`1d12h`) and spaces beside a unit
+ * (`5 s`). Undefined if it is invalid or negative.
+ */
+export function parseDurationMs(text: string): number | undefined {
+  const compact = text.trim().replace(/(?<=\d) (?=\p{L})|(?<=\p{L}) (?=\d)/gu, '');
+  if (compact === '' || compact.includes('-')) return undefined;
+  const days = [...compact.matchAll(DAYS)].reduce((sum, [, count]) => sum + Number(count), 0);
+  const nanos = parseDurationNanos(compact.replace(DAYS, '') || '0');
+  return nanos === undefined ? undefined : days * 86_400_000 + Number(nanos) / 1e6;
 }

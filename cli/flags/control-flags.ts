@@ -1,9 +1,7 @@
 /** Flags of the commands that call the `/keelson/v1/` routes. */
 import { Option } from 'commander';
+import { DATA_DIR_VARIABLE } from '../../runtime/cluster-settings';
 import { dataDirOption } from './flags';
-
-/** `keelson run` sets it, so that the commands inside find its server. */
-export const DATA_DIR_VARIABLE = 'KEELSON_DATA_DIR';
 
 /** The flags of `TargetOptions`. */
 export function controlOptions(): readonly Option[] {

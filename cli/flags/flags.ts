@@ -1,13 +1,14 @@
 /** Flags that several commands share. */
 import { Option } from 'commander';
-import { UP_SETTINGS } from '../../runtime/cluster-settings';
+import { DATA_DIR_VARIABLE, STEP_VARIABLE, UP_SETTINGS } from '../../runtime/cluster-settings';
 import { STORE_CLIENT_SETTINGS } from '../../runtime/store-settings';
 import { fileList } from './parsers';
 import { flagsOf } from './setting-flags';
 
-/** The directory of a cluster. */
+/** The directory of a cluster. A step of a scenario must not reach the one in its folder. */
 export function dataDirOption(what = 'cluster data directory'): Option {
-  return new Option('--data-dir <dir>', what).default(UP_SETTINGS.dataDir.default);
+  const ofStep = process.env[STEP_VARIABLE] && process.env[DATA_DIR_VARIABLE];
+  return new Option('--data-dir <dir>', what).default(ofStep || UP_SETTINGS.dataDir.default);
 }
 
 /** The flags of {@link StoreOptions}. */

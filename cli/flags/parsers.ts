@@ -1,6 +1,7 @@
 /** Parsers for flag values. Commander adds the flag's name to their error messages. */
 import { parse as parseBytes } from 'bytes-iec';
 import { InvalidArgumentError } from 'commander';
+import { parseDurationMs } from '../../base/encoding/go-duration';
 import { isHexId } from '../../base/encoding/hex-id';
 import { parseAddress } from '../../base/node';
 import type { NamedMember } from '../../runtime/options';
@@ -41,21 +42,18 @@ export function byteSize(min: number): (text: string) => number {
 }
 
 const DAY_MS = 86_400_000;
-const UNIT_MS: Record<string, number> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: DAY_MS };
 
 /** An interval such as `5s`, in milliseconds. */
 export function intervalMs(text: string): number {
-  const [, count, unit = ''] = /^(\d+)(ms|s|m|h)$/.exec(text) ?? [];
-  const ms = Number(count) * (UNIT_MS[unit] ?? NaN);
+  const ms = Math.round(parseDurationMs(text) ?? NaN);
   if (ms >= 100 && ms <= DAY_MS) return ms;
-  throw new InvalidArgumentError('Must be an integer and a unit (ms, s, m, h), from 100ms to 24h.');
+  throw new InvalidArgumentError('Must be a duration such as 5s or 1h30m, from 100ms to 24h.');
 }
 
 /** An interval of whole seconds, such as `6h` or `1h30m`, in milliseconds. */
 export function longIntervalMs(text: string): number {
-  const parts = /^(\d+[smhd])+$/.test(text) ? [...text.matchAll(/(\d+)(.)/g)] : [];
-  const ms = parts.reduce((sum, [, n, unit = '']) => sum + Number(n) * (UNIT_MS[unit] ?? 0), 0);
-  if (ms >= 1_000 && ms <= 365 * DAY_MS) return ms;
+  const ms = parseDurationMs(text) ?? NaN;
+  if (ms >= 1_000 && ms <= 365 * DAY_MS) return Math.round(ms / 1_000) * 1_000;
   throw new InvalidArgumentError('Must be a duration such as 30m, 1h30m or 1d, from 1s to 365d.');
 }
 

@@ -180,8 +180,14 @@ t.test('the command line', async (t) => {
   t.match(JSON.parse(found.stdout), { findings: [{ plans: [plan] }] });
   t.match(readFileSync(junit, 'utf8'), /<failure message="Secret /);
   const stdout = /within 0.6 s of SIGTERM.*\n.*time budget ran out/;
-  t.match(run(words('deaf', '--budget', '100ms')), { status: 0, stdout });
-  t.match(run(words(undefined, '--plan', 'crash')), { status: 2, stderr: /Unknown plan "crash"/ });
+  t.match(run(words('deaf', '--budget', '100ms')), {
+    status: 2,
+    stdout,
+    stderr: /Nothing was tested/,
+  });
+  const unknown = run(words(undefined, '--plan', 'crash', '--junit', junit));
+  t.match(unknown, { status: 2, stderr: /Unknown plan "crash"/ });
+  t.match(readFileSync(junit, 'utf8'), /errors="1".*<error message="Unknown plan/s);
   const unseparated = run([KEELSON, 'explore', scenario, 'true', '--verbose']);
   t.match(unseparated, { status: 2, stderr: /then --, then the command/ });
   t.match(run(words(undefined, '--jobs', '0')), { status: 2 });

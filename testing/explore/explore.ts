@@ -72,7 +72,7 @@ export async function explore(
 ): Promise<ExploreReport> {
   const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
   const { command, cwd, env, plans = [], steps = [] } = options;
-  const scenario = readScenario(options.scenario);
+  const scenario = readScenario(options.scenario, options.env);
   const selection = { plans, steps };
   checkSelection(selection, scenario);
   const limits = jobLimits(scenario, hooks.hold === undefined ? options.jobs : 1);

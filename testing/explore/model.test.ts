@@ -20,13 +20,14 @@ t.test('a broken scenario names file and line', (t) => {
     'steps:\n  - wait: a/b\n    for: Ready': ':3: steps[0].for: expected condition=TYPE',
     'steps:\n  - patch: a': ':2: steps[0].with: expected the fields',
     'steps:\n  - delete: a': ':2: steps[0].delete: expected RESOURCE/NAME',
-    'steps: [{ run: a }]\r\nquiet: 5': ':2: quiet: expected at least 50ms',
+    'steps: [{ run: a }]\r\nquiet: 5': ':2: quiet: expected a duration with a unit',
     'steps: [{ run: a }]\nworkload: true': ':2: unknown field "workload"',
     'steps: [{ run: a }]\nworkloads:\n  - job\n  - jb': ':4: workloads[1]: Workloads have no part',
     'steps: [{ run: a }]\ncontrollers: [gc]': ':2: controllers[0]: ',
     'steps: [{ run: a }]\nimages: [a]': ':2: images: expected a map',
-    'steps: [{ run: a }]\nimages:\n  b: c\n  a.io/op:v1: []': ':4: images.a.io/op:v1: expected a',
-    'steps: [{ run: a }]\nimages: { a: b }\nworkloads: false': ':3: workloads: "images" needs',
+    'steps: [{ run: a }]\nimages:\n  b: sh\n  a.io/op:v1: ./op':
+      ':4: images.a.io/op:v1: Cannot run',
+    'steps: [{ run: a }]\nimages: { a: sh }\nworkloads: false': ':3: workloads: "images" needs',
     'steps: [{ run: a }]\nwebhooks:\n  port: web': ':3: webhooks.port: expected',
     [`steps: []\n---${'\n'.repeat(60)}`]: ':1: steps: at least one step',
     'steps: [{ run: a }]\n---\nsteps: []': ':2: a scenario is a single YAML document',
@@ -42,11 +43,11 @@ t.test('a broken scenario names file and line', (t) => {
 t.test('a scenario says how the operator runs', (t) => {
   const folder = t.testdir({
     'op.mjs': '',
-    a: 'steps: [{ run: a }]\nimages: { a: ./bin/op -v, b: [node, op.mjs, a] }\nready: nc -z a 1',
+    a: 'steps: [{ run: a }]\nimages: { a: /bin/sh -v, b: [/bin/sh, op.mjs, c] }\nready: nc -z a 1',
     b: 'steps: [{ run: a }]\nwebhooks: { port: 9443 }\nready: http://localhost:8081/readyz',
   });
   const [a, b] = ['a', 'b'].map((name) => readScenario(join(folder, name)));
-  const images = { a: [join(folder, 'bin/op'), '-v'], b: ['node', join(folder, 'op.mjs'), 'a'] };
+  const images = { a: ['/bin/sh', '-v'], b: ['/bin/sh', join(folder, 'op.mjs'), 'c'] };
   t.same([a?.images, a?.workloads, a?.webhooks], [images, true, undefined]);
   t.same([b?.images, b?.workloads, b?.webhooks], [{}, false, { port: 9443 }]);
   t.same(a?.ready, { kind: 'command', script: 'nc -z a 1' });

@@ -1,20 +1,20 @@
 /** Reads and validates a scenario file, and the manifests that it names. */
 import { readFileSync } from 'node:fs';
-import { dirname, isAbsolute, join } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { ConfigError, ConfigField } from '../../apiserver/machinery/config-field';
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
-import type { JsonObject } from '../../apiserver/machinery/object';
 import { parseYaml } from '../../apiserver/machinery/yaml';
 import { utf8 } from '../../base/encoding/bytes';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
 import { checkApiFeatures } from '../../runtime/apiserver/check-options';
 import { lineOfField } from '../../runtime/memory/manifests/documents';
-import type { Locate, Manifest } from '../../runtime/memory/manifests/manifest';
-import { readManifests } from '../../runtime/memory/manifests/read-manifests';
-import type { Scenario, Step, StepAction, StepTarget, WaitCondition } from './model/scenario';
+import type { Scenario } from './model/scenario';
+import { ignoreOf } from './read/ignore';
+import { Kinds } from './read/kinds';
 import { imagesOf, readinessOf, serviceAccountOf, webhooksOf } from './read/operator';
-import { oneOrMore, reject } from './read/values';
+import { stepOf } from './read/steps';
+import { durationMs, manifestsOf, reject, type Source } from './read/values';
 
 const FIELDS = [
   'manifests',
@@ -31,20 +31,12 @@ const FIELDS = [
   'timeout',
   'steps',
 ] as const;
-const ACTIONS = ['apply', 'patch', 'delete', 'wait', 'run'] as const;
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
-const TITLE_LENGTH_MAX = 60;
 
-/** Where a scenario came from. */
-interface Source {
-  readonly file: string;
-  readonly locate: Locate;
-}
-
-/** Throws a `CommandError` that names the file and line. */
-export function readScenario(file: string): Scenario {
+/** Throws a `CommandError` that names the file and line. `env` has the `PATH` of `images`. */
+export function readScenario(file: string, env = process.env): Scenario {
   const text = readText(file);
-  const source: Source = { file, locate: (field) => `${file}:${lineOfField(text, field)}` };
+  const locate = (field: string): string => `${file}:${lineOfField(text, field)}`;
+  const source: Source = { file, locate, kinds: new Kinds() };
   const parsed = parseYaml(utf8(text));
   if (parsed.kind === 'invalid') {
     const [prefix = '', line = '1'] = /^yaml: line (\d+): /.exec(parsed.message) ?? [];
@@ -61,7 +53,7 @@ export function readScenario(file: string): Scenario {
   }
   if (!isJsonObject(parsed.value)) throw invalid(`${file}:1`, 'expected a map with "steps"');
   try {
-    return scenarioOf(new ConfigField('', parsed.value), source);
+    return scenarioOf(new ConfigField('', parsed.value), source, env);
   } catch (error) {
     throw error instanceof ConfigError ? invalid(source.locate(error.path), error.message) : error;
   }
@@ -79,29 +71,37 @@ function invalid(location: string, problem: string): CommandError {
   return new CommandError(`Invalid scenario ${location}: ${problem}`);
 }
 
-function scenarioOf(root: ConfigField, source: Source): Scenario {
+function scenarioOf(root: ConfigField, source: Source, env: NodeJS.ProcessEnv): Scenario {
   const { manifests, workloads, controllers, steps, ...rest } = root.fields(...FIELDS);
   if (steps.items().length === 0) reject(steps, 'at least one step is required');
-  const images = imagesOf(rest.images, dirname(source.file));
+  const images = imagesOf(rest.images, { cwd: resolve(dirname(source.file)), env });
   const hasImages = Object.keys(images).length > 0;
   if (hasImages && workloads.value === false) reject(workloads, '"images" needs workloads');
+  const hasWorkloads = selectionOf('workloads', workloads) ?? hasImages;
+  // In this order, each knows the CRDs that come before it.
+  const installed = manifestsOf(manifests, source);
+  const parsedSteps = steps.items().map((item, index) => {
+    const step = stepOf(item, index + 1, source);
+    if (step.kind === 'podRule' && !hasWorkloads) reject(item, 'podRule needs "workloads: true"');
+    return step;
+  });
   return {
     file: source.file,
-    manifests: manifestsOf(manifests, source),
-    workloads: selectionOf('workloads', workloads) ?? hasImages,
+    manifests: installed,
+    workloads: hasWorkloads,
     controllers: selectionOf('controllers', controllers) ?? true,
     images,
     webhooks: webhooksOf(rest.webhooks),
     ready: readinessOf(rest.ready),
     serviceAccount: serviceAccountOf(rest.serviceAccount),
-    ignore: new Set(oneOrMore(rest.ignore).map(ignoredOf)),
+    ...ignoreOf(rest.ignore, source),
     timing: {
       quietMs: durationMs(rest.quiet) ?? 500,
       patienceMs: durationMs(rest.patience) ?? 5000,
       retryDelayMs: durationMs(rest.retryDelay) ?? 60_000,
       timeoutMs: durationMs(rest.timeout) ?? 60_000,
     },
-    steps: steps.items().map((step, index) => stepOf(step, index + 1, source)),
+    steps: parsedSteps,
   };
 }
 
@@ -119,118 +119,4 @@ function selectionOf(
     }
   }
   return field.texts();
-}
-
-function ignoredOf(field: ConfigField): string {
-  const text = field.text();
-  if (/^[A-Z]\w*(\.\S+)?$/.test(text)) return text;
-  return reject(field, 'expected a kind or its field, such as Pod or Site.status.lastSync');
-}
-
-function durationMs(field: ConfigField): number | undefined {
-  const { value } = field;
-  if (value === undefined) return undefined;
-  const text = typeof value === 'string' ? value : '';
-  const [, count, unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|m)$/.exec(text) ?? [];
-  const ms = Number(count) * (UNIT_MS[unit] ?? NaN);
-  return ms >= 50 ? ms : reject(field, 'expected at least 50ms, with a unit: ms, s or m');
-}
-
-/** Each item is a path or an object. */
-function manifestsOf(field: ConfigField, { file, locate }: Source): readonly Manifest[] {
-  return oneOrMore(field).flatMap((item) => {
-    try {
-      if (isJsonObject(item.value)) {
-        const inline: Locate = (path) => locate(`${item.path}.${path}`);
-        return readManifests([item.value]).map(({ object }) => ({ object, locate: inline }));
-      }
-      const path = item.text();
-      return readManifests([isAbsolute(path) ? path : join(dirname(file), path)]);
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      return reject(item, error.message.replace('Invalid manifest manifests[0]: ', ''));
-    }
-  });
-}
-
-function stepOf(field: ConfigField, number: number, source: Source): Step {
-  const { value } = field;
-  const [kind, other] = ACTIONS.filter((name) => isJsonObject(value) && name in value);
-  if (kind === undefined) reject(field, `expected one of ${ACTIONS.join(', ')}`);
-  if (other !== undefined) reject(field, `has both ${kind} and ${other}: is a "-" missing?`);
-  const action = actionOf(kind, field, source);
-  const argument = (value as JsonObject)[kind];
-  const subject = typeof argument === 'string' ? argument : namesOf(action);
-  const title = `${kind} ${subject}`.replace(/\s+/g, ' ').trim();
-  return {
-    ...action,
-    number,
-    title: title.length > TITLE_LENGTH_MAX ? `${title.slice(0, TITLE_LENGTH_MAX)}...` : title,
-    location: source.locate(field.path),
-  };
-}
-
-function namesOf(action: StepAction): string {
-  const items =
-    action.kind === 'apply' ? action.manifests : action.kind === 'delete' ? action.targets : [];
-  return items
-    .map((each) =>
-      'object' in each
-        ? `${each.object.kind ?? ''}/${each.object.metadata.name ?? ''}`
-        : `${each.resource}/${each.name}`,
-    )
-    .join(', ');
-}
-
-function actionOf(kind: Step['kind'], step: ConfigField, source: Source): StepAction {
-  switch (kind) {
-    case 'apply':
-      return { kind, manifests: manifestsOf(required(step.fields('apply').apply), source) };
-    case 'patch': {
-      const { patch, namespace, with: body } = step.fields('patch', 'namespace', 'with');
-      if (!isJsonObject(body.value)) reject(body, 'expected the fields to change, as a map');
-      return { kind, target: targetOf(patch, namespace), patch: body.value };
-    }
-    case 'delete': {
-      const { delete: what, namespace } = step.fields('delete', 'namespace');
-      const targets = oneOrMore(required(what)).flatMap<StepTarget | Manifest>((item) => {
-        if (!isJsonObject(item.value) && !/\.(ya?ml|json)$/i.test(item.text())) {
-          return targetOf(item, namespace);
-        }
-        if (namespace.value !== undefined) reject(namespace, 'applies only to RESOURCE/NAME');
-        return manifestsOf(item, source);
-      });
-      return { kind, targets };
-    }
-    case 'wait': {
-      const { wait, namespace, for: until } = step.fields('wait', 'namespace', 'for');
-      return { kind, target: targetOf(wait, namespace), until: conditionOf(until) };
-    }
-    case 'run':
-      return { kind, script: step.fields('run').run.text() };
-  }
-}
-
-function required(field: ConfigField): ConfigField {
-  return oneOrMore(field).length > 0 ? field : reject(field, 'a value is required');
-}
-
-function targetOf(field: ConfigField, namespace: ConfigField): StepTarget {
-  const [, resource, name] = /^([^\s/]+)\/([^\s/]+)$/.exec(field.text()) ?? [];
-  if (resource === undefined || name === undefined) {
-    reject(field, 'expected RESOURCE/NAME, such as deployment/web');
-  }
-  const isDefault = namespace.value === undefined;
-  return { resource, namespace: isDefault ? undefined : namespace.text(), name };
-}
-
-/** Accepts the forms of `kubectl wait --for`, except JSONPath, which a map replaces. */
-function conditionOf(field: ConfigField): WaitCondition {
-  const { value = {} } = field;
-  if (isJsonObject(value)) return { kind: 'fields', fields: value };
-  if (value === 'delete') return { kind: 'deleted' };
-  if (value === 'create') return { kind: 'fields', fields: {} };
-  const [, type, status = 'True'] = /^condition=([^=\s]+)(?:=(\w+))?$/.exec(field.text()) ?? [];
-  if (type === undefined) reject(field, 'expected condition=TYPE, delete, or a map of fields');
-  return { kind: 'condition', type, status };
 }

@@ -3,6 +3,7 @@ import { CommandError } from '../../base/failure';
 import { learnBaseline, type Baseline } from './model/baseline';
 import type { Recording } from './model/recording';
 import type { Scenario } from './model/scenario';
+import { unknownKindProblems } from './read/ignore';
 import { symptomLines } from './report/text';
 import type { RunPool } from './run/pool';
 
@@ -19,9 +20,11 @@ export async function recordBaseline(
   { maySerialize }: { readonly maySerialize: boolean },
 ): Promise<Baseline> {
   const first = await pool.use('check', (run) => run({ scenario }));
+  const problems = unknownKindProblems(scenario, first);
   if (hasFailed(first)) {
-    throw cleanRunError('The scenario fails without any disturbance', scenario, first);
+    throw cleanRunError('The scenario fails without any disturbance', scenario, first, problems);
   }
+  if (problems.length > 0) throw new CommandError(problems.join('\n'));
   const baseline = learnBaseline(scenario, [first]);
   const recordOthers = (): Promise<Recording[]> =>
     Promise.all(

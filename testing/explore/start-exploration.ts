@@ -31,6 +31,8 @@ export interface ExploreOptions {
 export interface ExploreResult extends ExploreReport {
   readonly text: string;
   readonly junit: string;
+  /** That of the command: 1 for findings, and 2 if no plan reached a verdict. */
+  readonly exitCode: 0 | 1 | 2;
 }
 
 const PATH = {

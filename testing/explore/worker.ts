@@ -1,5 +1,6 @@
 /** The entry point of an exploration's worker thread. */
 import { explore, type ExploreOptions } from './explore';
+import { exitCodeFor } from './report/exit-code';
 import { formatJunit } from './report/junit';
 import type { ExploreReport } from './report/report';
 import { formatReport } from './report/text';
@@ -7,12 +8,15 @@ import { serveCalls } from '../../base/node/thread/serve-calls';
 
 /** What the thread does on request. */
 export interface ExploreCalls {
-  explore(options: ExploreOptions): Promise<ExploreReport & Record<'text' | 'junit', string>>;
+  explore(
+    options: ExploreOptions,
+  ): Promise<ExploreReport & Record<'text' | 'junit', string> & { exitCode: 0 | 1 | 2 }>;
 }
 
 serveCalls({
   async explore(options) {
     const report = await explore(options);
-    return { ...report, text: formatReport(report), junit: formatJunit(report) };
+    const exitCode = exitCodeFor(report);
+    return { ...report, text: formatReport(report), junit: formatJunit(report), exitCode };
   },
 } satisfies ExploreCalls);

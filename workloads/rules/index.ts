@@ -2,4 +2,5 @@
 export { PodRules } from './pod-rules';
 export type { AddedPodRule, PodMatch, PodRuleSpec, PodRuleStatus } from './spec';
 export { decodeRules, RULES_CONFIG_MAP } from './stored-rules';
+export { parsePodRule } from './spec';
 export { ruleRoutes } from './routes';

@@ -24,7 +24,7 @@ Scenario:
       for: condition=Ready
     - delete: site/a
 
-Exit code: 0 for no finding, 1 for findings, 2 if it could not run.`;
+Exit code: 0 for no finding, 1 for findings, 2 if it could not run or no plan reached a verdict.`;
 
 function stepList(text: string, before: readonly number[] = []): readonly number[] {
   return [...before, ...text.split(',').map(wholeNumber(0, 10_000))];

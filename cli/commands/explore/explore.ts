@@ -3,10 +3,11 @@ import { writeFileSync } from 'node:fs';
 import { whenAborted } from '../../../base/async/abortable';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { quoteForShell } from '../../../base/encoding/shell';
-import { CommandError } from '../../../base/failure';
+import { CommandError, describeFailure } from '../../../base/failure';
 import { exitCodeOf } from '../../../testing/command/start-command';
 import { explore, type ExploreHooks, type Progress } from '../../../testing/explore/explore';
-import { formatJunit } from '../../../testing/explore/report/junit';
+import { exitCodeFor, whyInconclusive } from '../../../testing/explore/report/exit-code';
+import { formatJunit, formatJunitError } from '../../../testing/explore/report/junit';
 import type { ExploreReport } from '../../../testing/explore/report/report';
 import { formatReport } from '../../../testing/explore/report/text';
 import { reportFailure } from '../../output/failure';
@@ -47,17 +48,24 @@ export async function runExplore(
       throw new CommandError('--hold needs --plan with one id from a report.');
     }
     // An unwritable path should not cost a whole exploration.
-    writeJunit(flags, '');
+    writeJunit(flags, formatJunitError(scenario, 'The search did not finish.'));
     const options = { scenario, command, env: process.env, plans, steps, jobs, budgetMs };
     const report = await explore(options, hooks);
     if (flags.hold !== true) deliver(report, flags);
     if (signal.aborted && flags.hold !== true) throw signal.reason;
   } catch (error) {
     if (signal.aborted) process.exitCode = exitCodeOf(signal.reason as NodeJS.Signals);
-    else {
-      reportFailure(error);
-      process.exitCode = 2;
-    }
+    else fail(scenario, error, flags);
+  }
+}
+
+function fail(scenario: string, error: unknown, flags: ExploreFlags): void {
+  reportFailure(error);
+  process.exitCode = 2;
+  try {
+    writeJunit(flags, formatJunitError(scenario, describeFailure(error)));
+  } catch {
+    // The first write has failed too, and that is the error above.
   }
 }
 
@@ -86,7 +94,9 @@ function deliver(report: ExploreReport, flags: ExploreFlags): void {
   if (flags.output === 'json') printJson(report);
   else print(formatReport(report));
   writeJunit(flags, formatJunit(report));
-  process.exitCode = report.findings.length > 0 ? 1 : 0;
+  const problem = whyInconclusive(report);
+  if (problem !== undefined) reportFailure(new CommandError(problem));
+  process.exitCode = exitCodeFor(report);
 }
 
 function writeJunit({ junit }: ExploreFlags, text: string): void {

@@ -16,8 +16,8 @@ import {
   type MemoryCluster,
   type MemoryClusterOptions,
 } from '../../../runtime/memory/memory-cluster';
+import { DATA_DIR_VARIABLE } from '../../../runtime/cluster-settings';
 import type { ImageOptions } from '../../../runtime/options';
-import { DATA_DIR_VARIABLE } from '../../flags/control-flags';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { reportFailure } from '../../output/failure';
 import { fetchFindings, isFailure } from '../findings/findings';

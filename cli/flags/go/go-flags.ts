@@ -2,6 +2,7 @@
  * Parses a command line as Go programs do. Neither commander nor `util.parseArgs` accepts
  * `-long-name value`, or a boolean that takes `=false` but never the next argument.
  */
+import { parseDurationNanos } from '../../../base/encoding/go-duration';
 import { CommandError } from '../../../base/failure';
 import { commaList } from '../parsers';
 import { typeOfFlag, type FlagTable, type FlagType } from './flag-table';
@@ -9,10 +10,10 @@ import { typeOfFlag, type FlagTable, type FlagType } from './flag-table';
 /** A command line that the upstream program rejects too. */
 export class UsageError extends Error {}
 
-const SYNTAX: Readonly<Partial<Record<FlagType, RegExp>>> = {
+const SYNTAX: Readonly<Partial<Record<FlagType, Pick<RegExp, 'test'>>>> = {
   bool: /^([01tfTF]|true|True|TRUE|false|False|FALSE)$/,
   int: /^[-+]?\d+$/,
-  duration: /^[-+]?(0|((\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))+)$/,
+  duration: { test: (text) => parseDurationNanos(text) !== undefined },
 };
 
 /** The flags that were given. An empty value counts as unset. */

@@ -92,9 +92,15 @@ export class ObjectClient {
     return stored;
   }
 
-  async mergePatch(target: ObjectTarget, patch: JsonObject): Promise<AnyObject> {
+  async mergePatch(
+    target: ObjectTarget,
+    patch: JsonObject,
+    subresource?: string,
+  ): Promise<AnyObject> {
     const what = `patch ${target.resource} "${target.name}"`;
-    const path = withQuery(await this.#objectPath(what, target), { fieldValidation: 'Strict' });
+    const path = withQuery(await this.#objectPath(what, target, subresource), {
+      fieldValidation: 'Strict',
+    });
     const headers = { 'content-type': 'application/merge-patch+json' };
     const body = stringifyJson(patch);
     return parse(what, await this.#send(path, { method: 'PATCH', headers, body }));
@@ -127,13 +133,18 @@ export class ObjectClient {
     await parse(what, await this.#send(path, { method: 'DELETE', body: JSON.stringify(options) }));
   }
 
-  async #objectPath(what: string, target: VersionedTarget): Promise<string> {
+  async #objectPath(what: string, target: VersionedTarget, subresource?: string): Promise<string> {
     const { name = '', namespace } = target;
     // A URL resolves these to the collection or the namespace, which a delete would then remove.
     if (['', '.', '..'].includes(name)) throw new TypeError(`Cannot ${what}: the name is invalid`);
     const resource = await this.#resolve(what, target);
     checkScope(what, resource, namespace);
-    return pathOf(resource, resource.namespaced ? (namespace ?? 'default') : undefined, name);
+    return pathOf(
+      resource,
+      resource.namespaced ? (namespace ?? 'default') : undefined,
+      name,
+      subresource,
+    );
   }
 
   async #untilServed(crd: KubernetesObject): Promise<void> {

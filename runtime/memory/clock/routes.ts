@@ -1,8 +1,8 @@
 /** The clock routes under `/keelson/v1/`. Only an in-memory server has them. */
-import { parseDuration } from '../../../apiserver/cel';
 import type { ControlRoute } from '../../../apiserver/control';
 import { ConfigField } from '../../../apiserver/machinery/config-field';
 import { badRequest, quoted } from '../../../apiserver/machinery/status';
+import { parseDurationMs } from '../../../base/encoding/go-duration';
 import type { Operations } from '../operations';
 import { advance } from './advance';
 import type { ClusterClock } from './cluster-clock';
@@ -43,11 +43,9 @@ export function clockRoutes(clock: ClusterClock, operations: Operations): readon
   ];
 }
 
-/** Go's syntax, after an optional number of days. */
 function durationMs(text: string): number {
-  const [, days = '0', rest = ''] = /^(?:(\d+)d)?(.*)$/s.exec(text) ?? [];
-  const nanos = rest.startsWith('-') ? undefined : parseDuration(rest || '0')?.nanos;
-  if (nanos !== undefined) return Number(days) * DAY_MS + Number(nanos) / 1e6;
+  const ms = parseDurationMs(text);
+  if (ms !== undefined) return ms;
   throw badRequest(
     `invalid duration ${quoted(text)}: use a form such as 90s, 10m, 1h30m or 7d. ` +
       'The clock only moves forward.',

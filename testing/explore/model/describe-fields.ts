@@ -1,4 +1,4 @@
-/** Puts the differences between two objects into words: one line for a field, or for a list item. */
+/** Puts the differences between two objects into words: one line for a field or list item. */
 import { textAt, valueAt } from '../../../apiserver/machinery/fields';
 import { stringifyJson } from '../../../apiserver/machinery/json';
 import type { Json } from '../../../apiserver/machinery/object';

@@ -83,7 +83,7 @@ export interface Pair {
   readonly fields: readonly FieldDifference[];
 }
 
-/** Pairs two lists of one length, in the order of `expected`. Objects without a difference go first. */
+/** Pairs two lists of one length, in the order of `expected`. Equal objects are paired first. */
 export function pairObjects(
   kind: string,
   objects: { readonly expected: readonly JsonObject[]; readonly actual: readonly JsonObject[] },

@@ -47,7 +47,7 @@ const PLACEMENT = new Set([
   'EndpointSlice.endpoints[].hints.forZones',
 ]);
 
-/** Clients differ in whether they write these as `{}`. Elsewhere `{}` can mean "all", or a choice. */
+/** Clients differ in whether they write these as `{}`. Elsewhere it can mean "all". */
 const EMPTY_IS_ABSENT = /^\w+\.status$|\.metadata(\.labels|\.annotations)?$/;
 
 /** Replaces what varies by nature, and makes the order of lists irrelevant. */

@@ -4,8 +4,7 @@
  */
 import { objectAt, objectsAt, textAt } from '../../../apiserver/machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
-import type { Pod } from '../../../apiserver/controllers';
-import { PodRules } from '../../../workloads/rules';
+import { matchesImage } from '../../../workloads';
 import type { Scenario } from './scenario';
 
 /** The operator's part of the cluster. */
@@ -19,13 +18,11 @@ export interface OperatorObjects {
 /** It includes nothing if the operator is a command. */
 export function operatorObjects(scenario: Pick<Scenario, 'manifests' | 'images'>): OperatorObjects {
   const objects = scenario.manifests.map(({ object }) => object);
-  const rules = new PodRules([{ action: 'run', match: { image: Object.keys(scenario.images) } }]);
-  const workloads = objects.filter((object) => {
-    const { spec } = podOf(object);
-    const pod = { metadata: {}, spec } as Pod;
-    const containers = objectsAt(spec, 'containers') as unknown as Pod['spec']['containers'];
-    return containers.some((container) => rules.forContainer(pod, container) !== undefined);
-  });
+  const isMapped = (container: JsonObject): boolean =>
+    Object.keys(scenario.images).some((image) => matchesImage(image, textAt(container, 'image')));
+  const workloads = objects.filter((each) =>
+    objectsAt(podOf(each), 'spec', 'containers').some(isMapped),
+  );
   const neighboursOf = (object: KubernetesObject): readonly JsonObject[] =>
     workloads
       .filter((each) => namespaceOf(each) === namespaceOf(object))

@@ -1,6 +1,7 @@
 /** A scenario as it was read from its file. docs/explore.md describes the format. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
 import type { Manifest } from '../../../runtime/memory/manifests/manifest';
+import type { PodRuleSpec } from '../../../workloads';
 
 /** One object, with its resource as a user types it. */
 export interface StepTarget {
@@ -18,19 +19,28 @@ export type WaitCondition =
 /** What a step does. */
 export type StepAction =
   | { readonly kind: 'apply'; readonly manifests: readonly Manifest[] }
-  | { readonly kind: 'patch'; readonly target: StepTarget; readonly patch: JsonObject }
+  | {
+      readonly kind: 'patch';
+      readonly target: StepTarget;
+      readonly patch: JsonObject;
+      readonly subresource: string | undefined;
+    }
   | { readonly kind: 'delete'; readonly targets: readonly (StepTarget | Manifest)[] }
   | { readonly kind: 'wait'; readonly target: StepTarget; readonly until: WaitCondition }
-  | { readonly kind: 'run'; readonly script: string };
+  | { readonly kind: 'run'; readonly script: string }
+  /** Without a rule, it removes all rules. */
+  | { readonly kind: 'podRule'; readonly rule: PodRuleSpec | undefined };
 
 /** An action of the administrator. */
 export type Step = StepAction & {
   /** From 1. Step 0 is the start of the operator. */
   readonly number: number;
-  /** Such as `apply site.yaml`. */
+  /** Its name, or else such as `apply site.yaml`. */
   readonly title: string;
   /** `file:line`. */
   readonly location: string;
+  /** Replaces the scenario's timeout. */
+  readonly timeoutMs: number | undefined;
 };
 
 /** All but the timeout count idle time only, so they hold on a loaded machine. */
@@ -65,6 +75,8 @@ export interface Scenario {
   readonly serviceAccount: { readonly namespace: string; readonly name: string } | undefined;
   /** Kinds and fields, such as `Pod` and `Site.status.lastSync`. */
   readonly ignore: ReadonlySet<string>;
+  /** The ignored kinds that the operator or a `run` step has yet to install. */
+  readonly unknownKinds: readonly { readonly kind: string; readonly location: string }[];
   readonly timing: Timing;
   readonly steps: readonly Step[];
 }
@@ -73,4 +85,9 @@ export interface Scenario {
 export function describeStep({ steps }: Pick<Scenario, 'steps'>, number: number): string {
   const step = steps.find((each) => each.number === number);
   return step === undefined ? 'the start' : `step ${number} (${step.title})`;
+}
+
+/** The limit on a step, or on the start. */
+export function timeoutOfStep({ steps, timing }: Scenario, number: number): number {
+  return steps.find((each) => each.number === number)?.timeoutMs ?? timing.timeoutMs;
 }

@@ -1,31 +1,28 @@
 /** Reads the fields of a scenario that say how the operator runs. */
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { ConfigField } from '../../../apiserver/machinery/config-field';
 import { isJsonArray, isJsonObject } from '../../../apiserver/machinery/json';
 import { PORT } from '../../../base/arguments/check-fields';
+import { CommandError } from '../../../base/failure';
+import { describeCaller, type CallerOptions } from '../../images/environment';
+import { mappingOf } from '../../images/mappings';
 import type { Scenario } from '../model/scenario';
 import { reject } from './values';
 
-/** Paths are relative to `folder`. */
-export function imagesOf(field: ConfigField, folder: string): Scenario['images'] {
+/** Checks each command as `--image` does, in the scenario's folder. */
+export function imagesOf(field: ConfigField, options: CallerOptions): Scenario['images'] {
   const { value = {} } = field;
   if (!isJsonObject(value)) reject(field, 'expected a map from image names to commands');
-  const commands = Object.entries(value).map(([image, command]) => {
-    const words = wordsOf(new ConfigField(`${field.path}.${image}`, command));
-    const isPath = (word: string, index: number): boolean =>
-      index === 0 ? word.includes('/') : /[./]/.test(word) && existsSync(resolve(folder, word));
-    return [
-      image,
-      words.map((word, index) => (isPath(word, index) ? resolve(folder, word) : word)),
-    ];
+  const commands = Object.entries(value).map(([image, given]) => {
+    const item = new ConfigField(`${field.path}.${image}`, given);
+    const command = isJsonArray(given) ? item.texts() : item.text();
+    try {
+      return [image, mappingOf(image, command, describeCaller(options)).words];
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      return reject(item, error.message);
+    }
   });
   return Object.fromEntries(commands) as Scenario['images'];
-}
-
-function wordsOf(field: ConfigField): readonly string[] {
-  const words = isJsonArray(field.value) ? field.texts() : field.text().trim().split(/\s+/);
-  return words[0] ? words : reject(field, 'expected a program and its arguments');
 }
 
 /** `true`, or a map with `host` and `port`. */

@@ -3,7 +3,7 @@ import { delay, type Clock } from '../../../base/ports/clock';
 import { describeChurn } from '../model/churn';
 import { IdleTimer } from '../model/idle-timer';
 import type { Symptom } from '../model/recording';
-import { describeStep, type Scenario } from '../model/scenario';
+import { describeStep, timeoutOfStep, type Scenario } from '../model/scenario';
 import type { Disturber } from './disturber';
 import type { Operator } from './operator';
 import type { Recorder } from './recorder';
@@ -153,16 +153,16 @@ export class Monitor {
    * the operator may use up most of one before it acts and another begins.
    */
   #limitMs(): number {
-    const { scenario, operator, isActionPatient } = this.#parts;
+    const { scenario, operator, recorder, isActionPatient } = this.#parts;
     const isBounded = isActionPatient || this.running === undefined;
     const waitedMs = isBounded && operator.hasConnected ? this.timer.longestIdleMs : 0;
-    return scenario.timing.timeoutMs + 2 * waitedMs;
+    return timeoutOfStep(scenario, recorder.step) + 2 * waitedMs;
   }
 
   async #overdue(isBusy: boolean): Promise<RunFailure> {
     const { scenario, operator, recorder } = this.#parts;
-    const { timeoutMs, quietMs } = scenario.timing;
-    const limit = `${timeoutMs / 1000} s`;
+    const { quietMs } = scenario.timing;
+    const limit = `${timeoutOfStep(scenario, recorder.step) / 1000} s`;
     if (!operator.hasConnected) {
       const message = `The operator made no request within ${limit}: does it read $KUBECONFIG?`;
       return failure('busy', message, operator.launcher.lastLines);

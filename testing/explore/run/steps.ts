@@ -1,5 +1,7 @@
 /** Performs the steps of a scenario, as the administrator. */
+import { copyFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { textAt } from '../../../apiserver/machinery/fields';
 import { CommandError } from '../../../base/failure';
 import type { Manifest } from '../../../runtime/memory/manifests/manifest';
 import { ApiStatusError } from '../../../runtime/client/objects/object-client';
@@ -8,6 +10,8 @@ import {
   type AnyObject,
   type ObjectTarget,
 } from '../../../runtime/client/objects/object-target';
+import { DATA_DIR_VARIABLE, STEP_VARIABLE } from '../../../runtime/cluster-settings';
+import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import type { Step, StepTarget } from '../model/scenario';
 import { whyUnmet } from '../model/waits';
 import { describeExit, Process } from './process';
@@ -39,6 +43,8 @@ interface Wait {
   readonly why: (object: AnyObject | undefined, index: number) => string | undefined;
 }
 
+type StepOf<Kind> = Extract<Step, { readonly kind: Kind }>;
+
 const DONE: RunningStep = { isDone: () => Promise.resolve(true), details: () => [] };
 
 /** Makes the step's writes, or starts its command. */
@@ -49,7 +55,11 @@ export async function beginStep(step: Step, context: StepContext): Promise<Runni
       await objects.applyAll(step.manifests, { fieldManager: 'keelson-explore' });
       return DONE;
     case 'patch':
-      await objects.mergePatch(objectTarget(step.target), step.patch);
+      await patch(step, context.testbed);
+      return DONE;
+    case 'podRule':
+      if (step.rule === undefined) await context.testbed.control('DELETE', 'pod-rules');
+      else await context.testbed.control('POST', 'pod-rules', { body: step.rule });
       return DONE;
     case 'delete':
       return beginDelete(step.targets, context);
@@ -60,8 +70,25 @@ export async function beginStep(step: Step, context: StepContext): Promise<Runni
         why: (object) => whyUnmet(object, step.until),
       });
     case 'run':
-      return runShell(step.script, context);
+      return runShell(step, context);
   }
+}
+
+/** The server would silently drop a `status` that does not go to its subresource. */
+async function patch(step: StepOf<'patch'>, { objects, parts }: Testbed): Promise<void> {
+  const target = objectTarget(step.target);
+  const hasStatusSubresource = async (): Promise<boolean> => {
+    const object = await objects.get(target);
+    const definition = parts.resources.ofKind(textAt(object, 'apiVersion'), textAt(object, 'kind'));
+    return definition?.subresources.some(({ name }) => name === 'status') === true;
+  };
+  const { status, ...rest } = step.patch;
+  if (status === undefined || step.subresource !== undefined || !(await hasStatusSubresource())) {
+    await objects.mergePatch(target, step.patch, step.subresource);
+    return;
+  }
+  if (Object.keys(rest).length > 0) await objects.mergePatch(target, rest);
+  await objects.mergePatch(target, { status }, 'status');
 }
 
 async function beginDelete(
@@ -133,12 +160,22 @@ function waitUntil(
   };
 }
 
-async function runShell(script: string, context: StepContext): Promise<RunningStep> {
+async function runShell(
+  { script, number }: StepOf<'run'>,
+  context: StepContext,
+): Promise<RunningStep> {
   const { testbed, scenarioFile, env } = context;
+  // As a data directory, it leads keelson's own commands to this server.
+  copyFileSync(testbed.adminKubeconfig, dataPaths(testbed.directory).kubeconfig);
   const process = await Process.start({
     command: ['sh', '-ec', script],
     cwd: dirname(scenarioFile),
-    env: { ...env, KUBECONFIG: testbed.adminKubeconfig },
+    env: {
+      ...env,
+      KUBECONFIG: testbed.adminKubeconfig,
+      [DATA_DIR_VARIABLE]: testbed.directory,
+      [STEP_VARIABLE]: String(number),
+    },
     temporaryDirectory: testbed.directory,
   });
   const isDone = (): Promise<boolean> => {
