@@ -1,4 +1,4 @@
-/** The production {@link CertificateIssuer}. Unlike a cluster's own PKI, it has several key types. */
+/** The production {@link CertificateIssuer}. It has more key types than a cluster's own PKI. */
 import {
   createPrivateKey,
   generateKeyPair,

@@ -16,7 +16,7 @@ import { systemCode } from './errors';
 import { closeIdle, sendRequest, type SendOptions } from './http-request';
 import { isCertificateError, serverNameError, transportError } from './https-errors';
 import { fetchSelfIssued } from './self-issued';
-import { openTunnel, TunnelAgent } from './tunnels';
+import { openTunnel, TunnelAgent } from './https-tunnels';
 
 const POOLS_MAX = 200;
 const IDLE_CONNECTIONS_MAX = 64;

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import type { HttpsRequest } from '../ports/https-client';
-import { openTunnel } from './tunnels';
+import { openTunnel } from './https-tunnels';
 
 /** The DER of OID 2.5.29.30. The constraints are not evaluated here, so such a CA is not used. */
 const NAME_CONSTRAINTS = Buffer.from('0603551d1e', 'hex');

@@ -1,5 +1,4 @@
 /** Outbound HTTPS, with which an API server calls webhooks and aggregated API servers. */
-import type { Duplex } from 'node:stream';
 
 /** Which certificates a connection trusts and presents. All are PEM. */
 export interface HttpsTrust {
@@ -14,8 +13,8 @@ export interface HttpsRequest {
   /** The name or IP address to connect to, without brackets. */
   readonly host: string;
   readonly port: number;
-  /** Opens a connection in place of dialing `host`. The pool keeps it until the peer closes it. */
-  readonly connect?: (() => Promise<Duplex>) | undefined;
+  /** Opens a duplex stream in place of dialing `host`. The pool keeps it until the peer ends it. */
+  readonly connect?: (() => Promise<NodeJS.ReadWriteStream>) | undefined;
   /** Uses no TLS and no pool. */
   readonly isPlain?: boolean | undefined;
   /** The name that the certificate must be valid for; `host` by default. */

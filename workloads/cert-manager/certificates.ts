@@ -2,7 +2,6 @@
  * Keeps the Secret of each Certificate. As in cert-manager, a changed spec or a lost Secret causes
  * a new certificate, a changed CA does not, and the Secret outlives its Certificate.
  */
-import { createHash } from 'node:crypto';
 import { SECRETS } from '../../apiserver/controllers';
 import { objectAt, textAt } from '../../apiserver/machinery/fields';
 import { canonicalJson } from '../../apiserver/machinery/json';
@@ -10,6 +9,7 @@ import type { KubernetesObject } from '../../apiserver/machinery/object';
 import { quoted } from '../../apiserver/machinery/status';
 import { formatTime } from '../../apiserver/machinery/time';
 import type { KeyPair } from '../../base/ports/certificate-issuer';
+import { digestOf } from '../kubelet/container-id';
 import { certificateSpecOf } from './certificate-spec';
 import { CERTIFICATES, CLUSTER_ISSUERS, ISSUERS } from './definitions';
 import { signerOf, type Signer } from './issuers';
@@ -108,5 +108,5 @@ async function writeSecret(
 }
 
 function hashOf({ spec = null }: KubernetesObject): string {
-  return createHash('sha256').update(canonicalJson(spec)).digest('hex').slice(0, 16);
+  return digestOf(canonicalJson(spec)).slice(0, 16);
 }

@@ -9,7 +9,7 @@ import { formatAddress } from './address';
 /** The request's own connection, or undefined if `host` and `port` are to be dialed. */
 export async function openTunnel(request: HttpsRequest): Promise<Duplex | undefined> {
   if (request.connect === undefined) return undefined;
-  const opening = request.connect();
+  const opening = request.connect() as Promise<Duplex>;
   try {
     return await abortable(opening, request.signal);
   } catch (cause) {
