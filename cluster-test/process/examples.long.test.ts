@@ -21,7 +21,7 @@ t.test('the examples pass on the packed tarball', async (t) => {
   symlinkSync(findKubectl(), join(project, 'node_modules', '.bin', 'kubectl'));
   symlinkSync(findHelm(newestKubectl), join(project, 'node_modules', '.bin', 'helm'));
 
-  t.match(await runExamples(t, project), /\bpass 12\b/);
+  t.match(await runExamples(t, project), /\bpass 16\b/);
 
   for (const release of ALL_RELEASES) {
     const skip = whyUnavailable(release);

@@ -1,0 +1,2 @@
+image: example.com/greeter:1.0
+replicas: 2
