@@ -138,7 +138,7 @@ for (const imageLevel of LEVELS) {
     const denials = (each: Keelson) => each.requests({ resource: 'secrets', verb: 'list' });
     t.same([(await denials(k)).length, (await denials(fork)).length], [0, 1]);
     await fork.stop();
-    const [[warning]] = await Promise.all([once(process, 'warning'), k.stop()]);
-    t.match(warning, { message: 'Image "example.com/*" matched no Pod' });
+    const [warnings] = await Promise.all([once(process, 'warning'), k.stop()]);
+    t.match(warnings, [{ message: 'Image "example.com/*" matched no Pod' }]);
   });
 }

@@ -63,7 +63,8 @@ export class Sandbox implements PodSandbox {
   writeVolume(name: string, files?: readonly VolumeFile[]): Promise<void> {
     return new Promise((resolve) => {
       this.#checkOpen();
-      resolve(this.#volumes.write(name, files));
+      this.#volumes.write(name, files);
+      resolve();
     });
   }
 

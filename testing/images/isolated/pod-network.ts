@@ -52,7 +52,9 @@ export class PodNetwork {
     let complaint = '';
     holder.stderr?.on('data', (chunk: Buffer) => (complaint += chunk.toString()));
     holder.on('error', (error) => (complaint += error.message));
-    this.ended = new Promise((resolve) => holder.once('close', () => resolve(this.#release())));
+    this.ended = new Promise((resolve) => holder.once('close', resolve)).then(() =>
+      this.#release(),
+    );
     this.ready = new Promise((resolve, reject) => {
       void this.ended.then(() => reject(new Error(complaint.trim() || 'bwrap has exited')));
       holder.on('message', (message: HolderMessage, handle) => {
