@@ -161,7 +161,10 @@ for (const level of LEVELS) {
     const greetings = Array.from({ length: 10 }, async () => text(await pod.connect(port)));
     t.same(await Promise.all(greetings), Array(10).fill('web'));
     const foreign = await listen(t, 'another program');
-    await t.rejects(pod.connect(foreign), level === 'shared' ? /in use/ : /ECONNREFUSED/);
+    await t.rejects(
+      pod.connect(foreign).then(text),
+      level === 'shared' ? /in use/ : /ECONNREFUSED/,
+    );
     const late = start(pod, { args: ['-c', 'sleep 60'] });
     await pod.close();
     t.same([await server.exited, await (await late).exited], [137, 137]);
