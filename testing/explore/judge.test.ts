@@ -137,6 +137,10 @@ t.test('objects with one generated name are paired, in any order', (t) => {
     );
   t.same(shards([1, 0]), []);
   t.same(shards([0, 0]), ['Job b-* has spec.shard: 0 instead of 1']);
+  const job = (name: string, spec: JsonObject) =>
+    object('Job', name, { spec }, { generateName: 'b-' });
+  const twins = judge((run) => [job('b-00001', {}), job('b-00002', run < 4 ? {} : { a: 1 })]);
+  t.same(twins, ['Job b-* has spec.a: 1 instead of nothing']);
   t.end();
 });
 
