@@ -43,6 +43,9 @@ const REMOVAL_DELAY_MS = 2_000;
 /** How long a Pod's Node may be missing, since it may be about to register. */
 const QUARANTINE_MS = 40_000;
 
+/** Half of podgc's period. Clients rely on seeing a deleted, unbound Pod still Pending. */
+const COLLECTION_DELAY_MS = 10_000;
+
 const UNKNOWN_CONDITIONS = HEALTHY_CONDITIONS.map(({ type }) => ({
   type,
   status: 'Unknown',
@@ -137,7 +140,7 @@ class NodeLifecycle {
     if (pod === undefined) return undefined;
     if (awaitsRemoval(pod)) return this.#finishRemoval(pod);
     const isDeleted = pod.metadata.deletionTimestamp !== undefined;
-    if (pod.spec.nodeName === undefined) return isDeleted ? this.#remove(pod, []) : undefined;
+    if (pod.spec.nodeName === undefined) return isDeleted ? this.#collectUnbound(pod) : undefined;
     const timers = this.#timers.get(key) ?? { uid: pod.metadata.uid };
     this.#timers.set(key, timers);
     const node = this.#nodes.get(pod.spec.nodeName);
@@ -150,6 +153,12 @@ class NodeLifecycle {
     }
     if (isDeleted && isOutOfService(node)) return this.#remove(pod, []);
     return isSimulated(node) ? this.#evict(pod, node, timers) : undefined;
+  }
+
+  async #collectUnbound(pod: Pod): Promise<Requeue | undefined> {
+    const deletedMs = parseTime(pod.metadata.deletionTimestamp ?? '') ?? 0;
+    const leftMs = deletedMs + COLLECTION_DELAY_MS - this.#context.clock.wallMs();
+    return leftMs > 0 ? { requeueAfterMs: leftMs } : this.#remove(pod, []);
   }
 
   async #collectOrphan(pod: Pod, name: string, timers: Timers): Promise<Requeue | undefined> {

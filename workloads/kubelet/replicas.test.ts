@@ -197,6 +197,8 @@ t.test('Pods that no kubelet will end are collected', async (t) => {
   const sim = await startPodSimulation(t);
   const held = { finalizers: ['example.com/hold'] };
   await sim.client.delete(PODS, await sim.run('unscheduled', { nodeSelector: { a: 'b' } }, held));
+  t.equal((await sim.pod('unscheduled')).status.phase, 'Pending');
+  await sim.advance(10_000);
   t.equal((await sim.pod('unscheduled')).status.phase, 'Failed');
   await sim.run('lost', { nodeName: 'absent' }, held);
   await sim.run('early', { nodeName: 'late' });
