@@ -222,7 +222,8 @@ function handlerOf(
     return (context, _, parts) => podProxy(context, parts);
   }
   if (NODE_VIEWS.has(subresource)) {
-    const why = podLogs ? 'simulates Pods and runs no containers' : 'has no kubelet behind it';
+    const simulates = podProxy ? 'cannot enter a Pod' : 'simulates Pods and runs no containers';
+    const why = podLogs ? simulates : 'has no kubelet behind it';
     throw notImplemented(`${definition.resource}/${subresource} is not supported: keelson ${why}`);
   }
   const isObjectView = OBJECT_VIEWS.has(subresource) || subresource in definition.strategy.parts;

@@ -240,7 +240,9 @@ testAt(t, 'shared', 'one replica runs, and a port in use is refused', async (t) 
 testAt(t, 'shared', 'only mount paths are rewritten, and others give a warning', async (t) => {
   const pod = await (await openRuntime(t, 'shared')).openPod();
   await pod.writeVolume('v', files({ token: 'T' }));
-  const mounts = ['/data', '/my data (1)', '/unnamed', ACCOUNT].map((path) => mount('v', path));
+  const mounts = ['/data', '/my data (1)', '/unnamed', '/tmp/certs', ACCOUNT].map((path) =>
+    mount('v', path),
+  );
   const kept = ['/database', '/data.d', '/x/data', 'http://data/data', '--leader-elect'];
   const args = ['-c', 'echo "$@"; cat "$F"', 'sh', ...kept, '--in=/data/a,/data'];
   const env = { F: '/my data (1)/token' };
@@ -250,6 +252,10 @@ testAt(t, 'shared', 'only mount paths are rewritten, and others give a warning',
     output.replace(/\/[^ ,]+\/root/g, 'ROOT'),
     `${kept.join(' ')} --in=ROOT/data/a,ROOT/data\nT`,
   );
-  t.equal(warnings.length, 2);
-  t.match(warnings, [/mount at \/unnamed.*pass that path/, /leader election/]);
+  t.equal(warnings.length, 3);
+  t.match(warnings, [
+    /mount at \/unnamed.*pass that path/,
+    /certs is below .TMPDIR/,
+    /leader election/,
+  ]);
 });

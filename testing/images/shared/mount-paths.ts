@@ -49,12 +49,15 @@ export class MountPaths {
     return join(this.#root, path);
   }
 
-  /** The mount paths to which no rewritten text or folder leads. */
+  /** The mount paths to which no rewritten text or folder leads. Not all programs use `TMPDIR`. */
   unreached(): readonly string[] {
     const used = [...this.#used].filter((path) => path !== '/');
     return this.#mounts
       .map(({ target }) => target)
-      .filter((target) => !used.some((path) => isWithin(target, path)));
+      .filter(
+        (target) =>
+          !used.some((path) => (path === '/tmp' ? target === path : isWithin(target, path))),
+      );
   }
 
   #link({ target, source }: Mount, outer: readonly Mount[]): void {

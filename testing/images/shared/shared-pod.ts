@@ -5,7 +5,7 @@ import { ReplicaRunningError } from '../../../workloads';
 import { startCommand } from '../../command/start-command';
 import { environmentOf, type Caller } from '../environment';
 import type { Container, PodLevel, PodSetting, Started } from '../level';
-import { createBelow } from '../paths';
+import { createBelow, isWithin } from '../paths';
 import { MountPaths } from './mount-paths';
 import { checkPortIsFree, connectToOwn, inUse } from './ports';
 
@@ -117,10 +117,12 @@ function kubeconfigOf(pod: PodSetting, account: string | undefined): string {
 function warningsOf(paths: MountPaths, args: readonly string[]): readonly string[] {
   const warnings = paths
     .unreached()
-    .map(
-      (path) =>
-        `Without bubblewrap, the process cannot find the mount at ${path}. If it needs the ` +
-        'files, pass that path in an argument or a variable, where keelson rewrites it.',
+    .map((path) =>
+      isWithin(path, '/tmp')
+        ? `Without bubblewrap, the mount at ${path} is below $TMPDIR. If the process ignores ` +
+          'that variable, pass the path in an argument or a variable, where keelson rewrites it.'
+        : `Without bubblewrap, the process cannot find the mount at ${path}. If it needs the ` +
+          'files, pass that path in an argument or a variable, where keelson rewrites it.',
     );
   const isElecting = args.some((each) => /^--?(enable-)?leader-elect(ion)?(=true)?$/.test(each));
   if (isElecting && !args.some((each) => /^--?leader-elect.*namespace/.test(each))) {
