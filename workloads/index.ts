@@ -90,7 +90,7 @@ export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
     routes: (loopback) => (require('./rules') as typeof import('./rules')).ruleRoutes(loopback),
     podLogs: (loopback, clock) => kubelet().simulatedLogs(loopback, clock, local?.serveLog),
     findings: (reader) =>
-      (require('./findings') as typeof import('./findings')).judgeWorkloads(reader),
+      (require('./findings') as typeof import('./findings')).judgeWorkloads(reader, local?.list()),
   };
 }
 

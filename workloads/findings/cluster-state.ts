@@ -2,6 +2,7 @@
 import type { ClusterReader } from '../../apiserver/control';
 import * as api from '../../apiserver/controllers';
 import { keyIn, keyOf, kindOf, type Kind, type StoredObject } from '../../apiserver/controllers';
+import type { ProcessInfo } from '../../apiserver/workloads';
 import { referencesOf } from '../kubelet';
 import { decodeRules, RULES_CONFIG_MAP, type PodRuleStatus } from '../rules';
 import { workloadsOf, type Workload } from './workloads';
@@ -59,6 +60,7 @@ export interface ClusterState extends Pick<ClusterReader, 'hasAddress'> {
   readonly events: Objects<api.Event>;
   readonly eventsOf: (uid: string) => readonly api.Event[];
   readonly rules: readonly PodRuleStatus[];
+  readonly processes: readonly ProcessInfo[];
   /** The namespaces with a custom resource, from which an operator may create other objects. */
   readonly customNamespaces: ReadonlySet<string>;
 }
@@ -83,7 +85,10 @@ const EVENT_MARKS = ['"Warning"', '"PersistentVolumeClaim"', '"Job"'].map((text)
 const DEFAULT_ROLE_MARK = Buffer.from('"kubernetes.io/bootstrapping"');
 
 /** The kinds are read one after another, so it is no snapshot of a cluster that is changing. */
-export async function readCluster(reader: ClusterReader): Promise<ClusterState> {
+export async function readCluster(
+  reader: ClusterReader,
+  processes: readonly ProcessInfo[],
+): Promise<ClusterState> {
   const listAll = async <T extends StoredObject>(kinds: readonly Kind<T>[]): Promise<T[]> =>
     (await Promise.all(kinds.map((kind) => reader.list(kind)))).flat();
   const pods = await reader.list(api.PODS);
@@ -100,6 +105,7 @@ export async function readCluster(reader: ClusterReader): Promise<ClusterState> 
   const added = await reader.list(api.CLUSTER_ROLES, (role) => !role.includes(DEFAULT_ROLE_MARK));
   return {
     workloads,
+    processes,
     workloadsIn: indexed(workloads, ({ object }) => object.metadata.namespace),
     nodes: new Objects(await reader.list(api.NODES)),
     services: new Objects(await reader.list(api.SERVICES)),

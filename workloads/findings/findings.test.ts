@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import type { FindingPage } from '../../apiserver/control';
 import { kindOf, NAMESPACES, type StoredObject } from '../../apiserver/controllers';
 import { SIMULATED_CONTROLLER_NAMES } from '..';
+import { OPERATOR, startProcessSimulation } from '../test-support/processes';
 import { APP, startPodSimulation, type PodSimulation } from '../test-support/pods';
 
 type Manifest = readonly [apiVersion: string, kind: string, name: string, rest: object];
@@ -164,6 +165,19 @@ t.test('a cause that no code here knows is quoted from its Event', async (t) => 
   ]);
 });
 
+t.test('a process that crashes shows its last output', async (t) => {
+  const { api, run, runtime, idle } = await startProcessSimulation(t);
+  await run('operator', { containers: [OPERATOR], restartPolicy: 'Never' });
+  runtime.last.print('panic: no such kind\n');
+  runtime.last.exit(2);
+  await idle();
+  t.match((await api.get('/keelson/v1/findings?workloads=true')).json, {
+    workloads: [
+      { message: /has failed: .* exited with code 2/, evidence: ['manager | panic: no'] },
+    ],
+  });
+});
+
 t.test('a Service without Pods, unless something may supply them', async (t) => {
   await finds(
     t,
@@ -280,9 +294,10 @@ t.test('an Ingress or webhook without its Service or port', async (t) => {
 });
 
 t.test('a claim for one Node under several Pods', async (t) => {
-  const shared = await findingsOf([claim(), web(withClaim, { replicas: 2 })]);
-  t.match(
-    shared.at(-1),
+  await finds(
+    t,
+    [claim(), web(withClaim, { replicas: 2 })],
+    /^not-ready: .*\(1 of 2 Pods\): Multi-Attach error.*own claim/,
     /^single-node-volume: .* has 2 Pods that share the ReadWriteOnce claim data/,
   );
   await finds(t, [claim(), web(withClaim)], /has a rolling update.*Recreate/);

@@ -1,5 +1,6 @@
 /** Findings about workloads, judged on the cluster's present state. See docs/findings.md. */
 import type { ClusterReader, WorkloadFinding, WorkloadKind } from '../../apiserver/control';
+import type { ProcessInfo } from '../../apiserver/workloads';
 import { blockedDrains } from './blocked-drains';
 import { readCluster, type ClusterState } from './cluster-state';
 import { missingBackends } from './missing-backends';
@@ -22,8 +23,11 @@ const CHECKS: Readonly<Record<WorkloadKind, (state: ClusterState) => readonly Ob
 };
 
 /** Reads the cluster, and runs every check. */
-export async function judgeWorkloads(reader: ClusterReader): Promise<readonly WorkloadFinding[]> {
-  const state = await readCluster(reader);
+export async function judgeWorkloads(
+  reader: ClusterReader,
+  processes: readonly ProcessInfo[] = [],
+): Promise<readonly WorkloadFinding[]> {
+  const state = await readCluster(reader, processes);
   return Object.entries(CHECKS).flatMap(([kind, check]) =>
     check(state).map((observation) => ({ kind: kind as WorkloadKind, ...observation })),
   );

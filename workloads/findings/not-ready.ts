@@ -12,7 +12,7 @@ import { numberAt, objectsAt, textAt, valueAt } from '../../apiserver/machinery/
 import { claimsOf } from '../scheduler';
 import type { ClusterState } from './cluster-state';
 import { observe, type Cause, type Observation } from './observation';
-import { claimCause, lastWarning, podCause } from './pod-causes';
+import { claimCause, podCause, warningsOf } from './pod-causes';
 import { causeFrom, ruleRemedy } from './remedies';
 import type { Workload } from './workloads';
 
@@ -96,7 +96,7 @@ function ownerCause({ object, owners, pods, replicas }: Workload, state: Cluster
   }
   const failed = pods.findLast(({ status }) => status.phase === 'Failed');
   if (failed !== undefined) return podCause(failed, state);
-  const warning = owners.map((owner) => lastWarning(owner, state)).findLast(Boolean);
+  const warning = owners.flatMap((owner) => warningsOf(owner, state)).at(-1)?.message;
   if (warning !== undefined) return causeFrom(warning);
   return {
     text: 'its controller has not created the Pods yet',

@@ -15,10 +15,12 @@ export interface Subject {
 export interface Cause {
   readonly text: string;
   readonly remedy: string;
+  readonly evidence?: readonly string[];
 }
 
 /** `text` continues a sentence that starts with the subject's name. */
-export function observe(subject: Subject, { text, remedy }: Cause, field = ''): Observation {
+export function observe(subject: Subject, cause: Cause, field = ''): Observation {
+  const { text, remedy, evidence = [] } = cause;
   const { namespace = '', name } = subject.metadata;
   const [, group] = subject.apiVersion.split('/').reverse();
   const plural = `${subject.kind.toLowerCase().replace(/s$/, 'se')}s`;
@@ -29,7 +31,7 @@ export function observe(subject: Subject, { text, remedy }: Cause, field = ''): 
     namespace,
     name,
     field,
-    evidence: [],
+    evidence,
   };
 }
 

@@ -6,6 +6,7 @@ import {
   conditionOf,
   type ContainerStateTerminated,
   type ContainerStatus,
+  type Event,
   type PersistentVolumeClaim,
   type Pod,
   type StoredObject,
@@ -19,8 +20,9 @@ import { causeFrom, referenceRemedy, ruleRemedy } from './remedies';
 
 /** They only say that something else comes first. */
 const PLAIN_WAITS = ['ContainerCreating', 'PodInitializing'];
-/** A Pod that has a Node is past these. */
-const PAST_WARNINGS = ['FailedScheduling', MISSING_REFERENCE];
+/** These do not hold up a Pod that has a Node. */
+const HARMLESS = ['FailedScheduling', 'NotSimulated', 'ProcessLimitation', MISSING_REFERENCE];
+const OUTPUT_LINES = 10;
 const MISSING_OBJECT = /(secret|configmap) ".*" not found|non-existent \w+ key|couldn't find key/;
 
 /** The first obstacle on the way from scheduling to readiness. */
@@ -34,7 +36,18 @@ export function podCause(pod: Pod, state: ClusterState): Cause {
   const missing = MISSING_OBJECT.test(text) ? referenceCause(pod, state) : undefined;
   if (missing !== undefined) return missing;
   const cause = causeFrom(text);
-  return { text: cause.text, remedy: cause.remedy || (ruleRemedy(pod, state) ?? '') };
+  const remedy = cause.remedy || (ruleRemedy(pod, state) ?? '');
+  return { text: cause.text, remedy, evidence: lastOutput(pod, state) };
+}
+
+/** The server, and its logs, may be gone by the time that the user reads this. */
+function lastOutput({ metadata }: Pod, { processes }: ClusterState): readonly string[] {
+  const failing = processes.find(
+    ({ namespace, pod, isReady, exitCode }) =>
+      namespace === metadata.namespace && pod === metadata.name && !isReady && exitCode !== 0,
+  );
+  const lines = failing?.output(OUTPUT_LINES).split('\n').filter(Boolean) ?? [];
+  return lines.map((line) => `${failing?.container} | ${line}`);
 }
 
 /** Undefined if the claim is bound, or only waits for a Pod. */
@@ -48,20 +61,11 @@ export function claimCause(claim: PersistentVolumeClaim, state: ClusterState): C
   return causeFrom(last.message ?? '');
 }
 
-/** The message of the object's newest warning. */
-export function lastWarning(
-  { metadata }: StoredObject,
-  state: ClusterState,
-  fieldPath = '',
-): string | undefined {
+/** The warnings that may explain why an object waits, oldest first. */
+export function warningsOf({ metadata }: StoredObject, state: ClusterState): readonly Event[] {
   return state
     .eventsOf(metadata.uid)
-    .findLast(
-      ({ type, reason = '', involvedObject }) =>
-        type === 'Warning' &&
-        !PAST_WARNINGS.includes(reason) &&
-        (involvedObject.fieldPath ?? '').endsWith(fieldPath),
-    )?.message;
+    .filter(({ type, reason = '' }) => type === 'Warning' && !HARMLESS.includes(reason));
 }
 
 function schedulingCause(pod: Pod, state: ClusterState): Cause {
@@ -105,16 +109,21 @@ function kubeletText(pod: Pod, state: ClusterState): string {
   if (text !== undefined) return text;
   const running = statuses.find((status) => status.state?.running !== undefined);
   if (running !== undefined) {
-    const why = lastWarning(pod, state, `{${running.name}}`);
+    const why = warningsOf(pod, state).findLast(({ involvedObject }) =>
+      involvedObject.fieldPath?.endsWith(`{${running.name}}`),
+    )?.message;
     return `container ${running.name} runs, but is not ready${why === undefined ? '' : `: ${why}`}`;
   }
   const gates = pod.status.phase === 'Running' ? conditionOf(pod, 'Ready')?.message : undefined;
-  return (
-    gates ??
-    conditionOf(pod, 'PodReadyToStartContainers')?.message ??
-    lastWarning(pod, state) ??
-    'the kubelet has not started it yet'
-  );
+  return gates ?? sandboxText(pod, state) ?? 'the kubelet has not started it yet';
+}
+
+/** The kubelet announces its own obstacles. If it only waits, another controller says for what. */
+function sandboxText(pod: Pod, state: ClusterState): string | undefined {
+  const own = conditionOf(pod, 'PodReadyToStartContainers')?.message;
+  if (warningsOf(pod, state).some(({ message }) => message === own)) return own;
+  const other = warningsOf(pod, state).findLast(({ source }) => source?.component !== 'kubelet');
+  return other?.message ?? own ?? warningsOf(pod, state).at(-1)?.message;
 }
 
 function containerText({ name, state, lastState }: ContainerStatus): string | undefined {

@@ -59,7 +59,7 @@ export interface Finding extends FindingTarget {
   readonly count: number;
   /** When it was last seen, in milliseconds since 1970. */
   readonly timeMs: number;
-  /** The last few requests, a line each. Never a value of a Secret. */
+  /** The last few requests, never with a value of a Secret, or the last output of a process. */
   readonly evidence: readonly string[];
 }
 

@@ -64,7 +64,8 @@ export class WorkloadFindings {
     const found = await translated(this.#simulation.judge(this.#reader(signal)));
     for (const finding of found) {
       const message = clipped(finding.message, MESSAGE_LENGTH_MAX);
-      const rest = { clients: [], count: 1, timeMs: clock.wallMs() };
+      const evidence = finding.evidence.map((line) => clipped(line));
+      const rest = { evidence, clients: [], count: 1, timeMs: clock.wallMs() };
       list.report(message, { ...finding, message, ...rest });
     }
     return list.page();
