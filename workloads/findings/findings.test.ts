@@ -100,7 +100,7 @@ t.test('what is not Ready names its root cause and a remedy', async (t) => {
         initContainers: [{ ...APP, name: 'init', env: [secretKeyRef('empty')] }],
       }),
     ],
-    /^not-ready: Deployment ns\/web is not Ready \(0 of 1 Pods\): Secret empty has no key k; Secret tls is missing\. .*a Job \(sign\).*ignore-missing/,
+    /^not-ready: Deployment ns\/web is not Ready \(0 of 1 Pods\): Secret empty has no key k; Secret tls is missing\. .*A Job \(sign\).*ignore-missing/,
   );
   const noAccount = { serviceAccountName: 'late' };
   for (const manifest of [web(noAccount), workload('StatefulSet', noAccount), job('a', noAccount)])
@@ -236,6 +236,17 @@ t.test('a port name that no container declares', async (t) => {
     sending({ targetPort: 82 }),
     service({ app: 'web' }, { targetPort: 'http' }, 'b'),
   ]);
+});
+
+t.test('a headless Service may list a port that is turned off', async (t) => {
+  const ports = ['cql', 'tls'].map((name, index) => ({ name, port: 1 + index, targetPort: name }));
+  const headless: Manifest = [
+    'v1',
+    'Service',
+    'db',
+    { spec: { clusterIP: 'None', selector: { app: 'web' }, ports } },
+  ];
+  await finds(t, [web(app({ ports: [{ name: 'cql', containerPort: 1 }] })), headless]);
 });
 
 t.test('an Ingress or webhook without its Service or port', async (t) => {

@@ -97,9 +97,9 @@ export function referenceRemedy(
     mentioning.length > 0
       ? mentioning.map(({ object }) => object.metadata.name)
       : completed.map(({ involvedObject }) => involvedObject.name ?? '');
-  const creator = jobs.length === 0 ? 'a Job or an operator' : `a Job (${listed(jobs, 3)})`;
+  const creator = jobs.length === 0 ? 'A Job or an operator' : `A Job (${listed(jobs, 3)})`;
   return (
-    `Create it. If ${creator} is meant to, a simulated container cannot: ` +
-    '`keelson pod-rule add ignore-missing` lets Pods start without it.'
+    `${creator} may be meant to create it, but simulated containers do no work. ` +
+    'Create it yourself, or start Pods without it: `keelson pod-rule add ignore-missing`.'
   );
 }

@@ -92,10 +92,14 @@ function grants(
 }
 
 function closestText(service: Service, state: ClusterState): string {
+  const isNamesake = ({ object }: Workload): number =>
+    Number(object.metadata.name === service.metadata.name);
   const [closest] = state
     .workloadsIn(service.metadata.namespace)
     .map((workload) => ({ workload, wrong: differences(selectorOf(service), workload.template) }))
-    .toSorted((a, b) => a.wrong.length - b.wrong.length);
+    .toSorted(
+      (a, b) => a.wrong.length - b.wrong.length || isNamesake(b.workload) - isNamesake(a.workload),
+    );
   if (closest === undefined) return '';
   const { object, template } = closest.workload;
   const has = closest.wrong.map(([key]) =>

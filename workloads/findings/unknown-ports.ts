@@ -34,6 +34,8 @@ function unknownProbePorts(workload: Workload): readonly Observation[] {
 function unknownTargetPorts(service: Service, state: ClusterState): readonly Observation[] {
   const { namespace = '', name } = service.metadata;
   const named = (service.spec.ports ?? []).filter((each) => typeof each.targetPort === 'string');
+  // Clients of a headless Service connect to its Pods directly, whatever its ports say.
+  if (service.spec.clusterIP === 'None') return [];
   if (named.length === 0 || state.hasAddress(namespace, name)) return [];
   const workloads = selectedBy(service, state);
   const [first] = workloads;
