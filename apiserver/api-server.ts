@@ -93,8 +93,6 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const idle = (signal?: AbortSignal): Promise<void> => controllers.idle(signal);
   const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options, idle));
   const state = { isStarted: false };
-  const isReady = (): boolean =>
-    state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady());
   const handle = assembleHandler(options, {
     definitions,
     resources,
@@ -121,7 +119,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
     handle,
     metrics,
     limits,
-    isReady,
+    isReady: () =>
+      state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady()),
     idle,
     replaceAuthorities: (authorities) =>
       controllers.replaceKeptObjects(keptObjectsOf({ ...options, authorities }, clusterIpRanges)),
