@@ -10,6 +10,9 @@ import type { RunPool } from './run/pool';
 /** With two, a value that is random among few would too often look constant. */
 export const CLEAN_RUNS = 3;
 
+/** The server's hint names flags that `explore` does not have. */
+const FLAG_HINT = / \(to say where it runs, start keelson with [^)]*\)/g;
+
 /**
  * The first run is alone, and the others overlap as far as the pool lets them. If they then fail
  * and `maySerialize` is set, the pool falls back to one job.
@@ -65,7 +68,9 @@ function cleanRunError(
   hints: readonly string[] = [],
 ): CommandError {
   const location = scenario.steps[lastStep - 1]?.location ?? scenario.file;
-  const lines = [...symptoms.flatMap(symptomLines), ...findings.map((each) => each.message)];
+  const lines = [...symptoms.flatMap(symptomLines), ...findings.map((each) => each.message)].map(
+    (line) => line.replace(FLAG_HINT, ''),
+  );
   const isConnected = scenario.webhooks !== undefined || Object.keys(scenario.images).length > 0;
   if (!isConnected && lines.some((line) => line.includes('failed calling webhook'))) {
     lines.push(

@@ -65,3 +65,24 @@ t.test('an ignored kind that no clean run installs is an error', async (t) => {
     /scenario.yaml:5: ignore: there is no kind Stie/,
   );
 });
+
+t.test('a webhook that is not connected points to the scenario, not to a flag', async (t) => {
+  const webhook = {
+    name: 'a.example.com',
+    admissionReviewVersions: ['v1'],
+    sideEffects: 'None',
+    clientConfig: { service: { namespace: 'system', name: 'hooks' } },
+    rules: [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['CREATE'], resources: ['sites'] }],
+  };
+  const hooks = {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name: 'a' },
+    webhooks: [webhook],
+  };
+  const scenario = writeScenario(t, CREATE, { manifests: ['crd.json', hooks] });
+  await t.rejects(
+    explore({ scenario, command: siteOperator(), env }),
+    /"hooks" not found \(500\)\n +To connect the webhooks/,
+  );
+});
