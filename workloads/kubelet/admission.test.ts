@@ -11,6 +11,7 @@ import {
 import type { Json } from '../../apiserver/machinery/object';
 import { SIMULATED_CONTROLLER_NAMES } from '..';
 import { APP, startPodSimulation } from '../test-support/pods';
+import { OPERATOR, startProcessSimulation } from '../test-support/processes';
 
 const namespace = 'default';
 
@@ -109,6 +110,29 @@ t.test('a resize waits for room, and restarts a container if its policy says so'
   await sim.client.delete(PODS, await sim.pod('b'));
   t.equal(await state('a'), '4,1Gi 0 done');
   t.same(sim.warnings, []);
+});
+
+t.test('a resize that restarts a process is complete once that has stopped', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const resizePolicy = [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' as const }];
+  const sized = (cpu: string) => ({
+    containers: [{ ...OPERATOR, resizePolicy, resources: { requests: { cpu } } }],
+  });
+  const state = async () => {
+    const [status] = (await sim.pod('op')).status.containerStatuses ?? [];
+    const completions = (await sim.story('op')).filter((line) => line.startsWith('ResizeComp'));
+    const amounts = [status?.allocatedResources?.['cpu'], status?.resources?.requests?.['cpu']];
+    return [...amounts, status?.restartCount, completions.length];
+  };
+  await sim.client.patch(
+    PODS,
+    await sim.run('op', sized('1')),
+    { spec: sized('2') },
+    { subresource: 'resize' },
+  );
+  t.same(await state(), ['2', '1', 0, 0]);
+  sim.runtime.last.exit(0);
+  t.same(await state(), ['2', '2', 1, 1]);
 });
 
 t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) => {

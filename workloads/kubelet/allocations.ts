@@ -118,7 +118,9 @@ export class Allocations {
       refusal === undefined || isPodTerminal(next)
         ? step.status.conditions?.filter(({ type }) => type !== RESIZE_PENDING)
         : withConditions(next, [{ type: RESIZE_PENDING, status: 'True', ...refusal }], now);
-    const events = [...(isAsked ? resizeEvents(pod, refusal) : []), ...step.events];
+    // A process that must restart first completes the resize in a later step.
+    const isDecided = isAsked && (refusal !== undefined || asAllocated(next) === next);
+    const events = [...(isDecided ? resizeEvents(pod, refusal) : []), ...step.events];
     return { ...step, status: { ...step.status, conditions }, events };
   }
 

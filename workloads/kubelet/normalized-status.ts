@@ -6,7 +6,7 @@ import {
   type PodCondition,
   type PodStatus,
 } from '../../apiserver/controllers';
-import { RESIZE_PENDING } from './resize';
+import { RESIZE_PENDING, restartsToResize } from './resize';
 import type { SimulatedContainer } from './simulated-container';
 
 /** The kubelet's conditions, which follow all others. */
@@ -28,8 +28,9 @@ export function reportedStatus({ spec, status }: SimulatedContainer): ContainerS
     },
   );
   if (status.containerID === undefined) return { ...status, volumeMounts };
-  const { resources = {} } = spec;
-  return { ...status, volumeMounts, resources, allocatedResources: resources.requests };
+  const isStopping = status.state?.running !== undefined && restartsToResize(spec, status);
+  const resources = isStopping ? status.resources : (spec.resources ?? {});
+  return { ...status, volumeMounts, resources, allocatedResources: spec.resources?.requests };
 }
 
 /** Sorts containers by name, except init containers, and conditions by owner. */
