@@ -9,6 +9,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/http/', 2],
   ['base/arguments/', 2],
   ['base/tls/', 2],
+  ['base/digest/', 2],
   ['base/files/', 2],
   ['base/', 0],
   ['raft/core/', 1],
@@ -138,6 +139,6 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   ],
   [
     /^node:(crypto|tls)$/,
-    /^(base\/(node|tls)|apiserver\/(auth|crd)|store\/backup)\/|^apiserver\/http\/server\/server\./,
+    /^(base\/(node|tls|digest)|store\/backup)\/|^apiserver\/((auth|crd)\/|http\/server\/server\.)/,
   ],
 ];

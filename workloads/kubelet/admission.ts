@@ -1,4 +1,4 @@
-/** Whether a Pod fits its Node, with the kubelet's reasons (k8s: kubelet/lifecycle, sysctl). Pure. */
+/** Whether a Pod fits its Node, with the kubelet's reasons (k8s: kubelet/lifecycle). Pure. */
 import type { Node, Pod } from '../../apiserver/controllers';
 import { amountsAt } from '../../apiserver/machinery/amounts';
 import {

@@ -19,7 +19,7 @@ export const RESIZE_PENDING = 'PodResizePending';
 
 const RESIZABLE = ['memory', 'cpu'];
 
-/** The Pod with the resources that it has been granted; the same object if it asks for no others. */
+/** The Pod with the resources that it was granted; the same object if it asks for no others. */
 export function asAllocated(pod: Pod): Pod {
   const allocated = (spec: Container): Container => {
     const status = containerStatusOf(pod, spec.name);

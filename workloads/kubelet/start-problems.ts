@@ -78,7 +78,7 @@ function imageProblem({ spec, rule, status }: SimulatedContainer): StartProblem 
   return problem('ImagePullBackOff', `${message}: ErrImagePull: ${cause}`, backOff);
 }
 
-/** No process starts in less than 1Mi. The usual cause is the suffix `m`, which means thousandths. */
+/** No process starts in less than 1Mi. The usual cause is the suffix `m`: thousandths. */
 function memoryProblem({ spec }: SimulatedContainer): StartProblem | undefined {
   const limit = amountsAt(spec.resources, 'limits').get('memory')?.nanos ?? 0n;
   if (limit === 0n || limit >= pieces(2 ** 20).nanos) return undefined;

@@ -3,7 +3,7 @@
  * rendering of each, so code that expects the Service's order must fail here too. The hash is that
  * of Kubernetes 1.34; later releases use another.
  */
-import { createHash } from 'node:crypto';
+import { hexDigest } from '../../base/digest';
 import type { EndpointSlice } from '../../apiserver/controllers';
 import type { BackendPort } from './backends';
 
@@ -28,9 +28,6 @@ export function inSliceOrder(ports: SlicePorts): SlicePorts {
 }
 
 function sortByHash<T>(ports: readonly T[], fieldsOf: (port: T) => string): T[] {
-  const hashOf = (port: T): string =>
-    createHash('md5')
-      .update(`(v1.EndpointPort){${fieldsOf(port)}}`)
-      .digest('hex');
+  const hashOf = (port: T): string => hexDigest('md5', `(v1.EndpointPort){${fieldsOf(port)}}`);
   return ports.toSorted((a, b) => (hashOf(a) < hashOf(b) ? -1 : 1));
 }

@@ -3,7 +3,7 @@
  * needs a CSI volume. A volume that serves one Node is attached to the next only after it is
  * detached, and until then the Pods there get a Multi-Attach Event. A key is a volume's name.
  */
-import { createHash } from 'node:crypto';
+import { hexDigest } from '../../base/digest';
 import {
   CSI_DRIVERS,
   isPodTerminal,
@@ -185,7 +185,7 @@ function hasStopped(pod: Pod): boolean {
 /** The name is the one that Kubernetes computes. */
 function attachmentOf(volume: PersistentVolume, nodeName: string): Draft<VolumeAttachment> {
   const { driver = '', volumeHandle = '' } = volume.spec.csi ?? {};
-  const hash = createHash('sha256').update(`${volumeHandle}${driver}${nodeName}`).digest('hex');
+  const hash = hexDigest('sha256', `${volumeHandle}${driver}${nodeName}`);
   return {
     metadata: { name: `csi-${hash}` },
     spec: { attacher: driver, nodeName, source: { persistentVolumeName: volume.metadata.name } },
