@@ -3,6 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { findKubectl } from '../../cluster-test/process/kubectl';
@@ -140,5 +142,55 @@ for (const imageLevel of LEVELS) {
     await fork.stop();
     const [warnings] = await Promise.all([once(process, 'warning'), k.stop()]);
     t.match(warnings, [{ message: 'Image "example.com/*" matched no Pod' }]);
+  });
+}
+
+const FOLLOWER = `trap 'echo stopped; exit' TERM; echo "started with $(cat $FILE)"
+  until [ "$(cat $FOLDER/key)" = new ]; do sleep 0.02; done
+  echo "subPath has $(cat $FILE)"; sleep 600 & wait`;
+
+for (const imageLevel of LEVELS) {
+  testAt(t, imageLevel, 'a process outlives an advance, and restarts with a reset', async (t) => {
+    const k = await startKeelson({ images: { follower: 'sh' }, imageLevel });
+    t.teardown(() => k.stop());
+    const metadata = { name: 'a', namespace: 'default' };
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata };
+    const setKey = (key: string) => k.apply({ ...pod, kind: 'ConfigMap', data: { key } });
+    const follow = async () => {
+      await k.waitFor(
+        pod,
+        ({ status }: { status: { phase: string } }) => status.phase === 'Running',
+      );
+      const { body } = await k.fetch('/api/v1/namespaces/default/pods/a/log?follow=true');
+      const lines = createInterface(Readable.fromWeb(body as never))[Symbol.asyncIterator]();
+      return async () => (await lines.next()).value as string | undefined;
+    };
+    const container = {
+      name: 'c',
+      image: 'follower',
+      command: ['sh', '-c', FOLLOWER],
+      env: [
+        { name: 'FOLDER', value: '/config' },
+        { name: 'FILE', value: '/one/file' },
+      ],
+      volumeMounts: [
+        { name: 'v', mountPath: '/config' },
+        { name: 'v', mountPath: '/one/file', subPath: 'key' },
+      ],
+    };
+    await setKey('old');
+    const volumes = [{ name: 'v', configMap: { name: 'a' } }];
+    await k.apply({ ...pod, spec: { containers: [container], volumes } });
+    const first = await follow();
+    t.equal(await first(), 'started with old');
+    await k.clock.advance('365d');
+    await setKey('new');
+    t.equal(await first(), 'subPath has old');
+    await k.reset(await k.snapshot());
+    t.equal(await first(), undefined);
+    const second = await follow();
+    t.same([await second(), await second()], ['started with new', 'subPath has new']);
+    await k.delete(pod);
+    t.same([await second(), await second()], ['stopped', undefined]);
   });
 }

@@ -8,7 +8,15 @@
  *
  * All calls are synchronous, so that a start or a removal never sees half of an update.
  */
-import { chmodSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ContainerMount, VolumeFile } from '../../workloads';
@@ -36,6 +44,7 @@ const DATA = '..data';
 export class Volumes {
   readonly #folder: string;
   readonly #volumes = new Map<string, Volume>();
+  #copies = 0;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -72,10 +81,14 @@ export class Volumes {
     }
     const stats = statOf(source);
     if (stats === undefined) createBelow(folder, subPath, 'folder');
+    const isFile = stats?.isDirectory() === false;
+    // k8s: a `subPath` file does not follow its source. A link to it would.
+    const copy = isFile && written.files && join(this.#folder, `..copy-${++this.#copies}`);
+    if (copy) cpSync(source, copy, { dereference: true });
     return {
       target,
-      source,
-      isFile: stats?.isDirectory() === false,
+      source: copy || source,
+      isFile,
       isReadOnly: isReadOnly || written.files !== undefined,
     };
   }

@@ -29,6 +29,7 @@ export interface LogOptions extends LogFormat {
 /** The output of a run; undefined unless it is a process's. */
 export type ProcessLog = (
   pod: Pod,
+  container: string,
   run: Run,
   options: LogOptions,
 ) => AsyncIterable<Uint8Array> | undefined;

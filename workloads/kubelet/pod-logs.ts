@@ -40,7 +40,12 @@ export function simulatedLogs(
     const bytesMax = Number(query.get('limitBytes') ?? Infinity);
     const headers = { 'content-type': 'text/plain' };
     const isFollowed = isSet(query, 'follow');
-    const output = processLog?.(pod, run, { ...format, bytesMax, isFollowed, signal });
+    const output = processLog?.(pod, request.container, run, {
+      ...format,
+      bytesMax,
+      isFollowed,
+      signal,
+    });
     if (output !== undefined) return { status: 200, headers, body: output, hasMessages: true };
     const first = utf8(formatLog(logOf(pod, request.container, run), run, format));
     if (!isFollowed || !run.isRunning || first.length >= bytesMax) {

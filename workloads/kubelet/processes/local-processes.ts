@@ -2,7 +2,8 @@
  * The local processes of one server, as the API server and tests see them. They belong to a term of
  * the kubelet: a reset ends the term and with it the processes, and the next term starts new ones.
  */
-import type { Duplex } from 'node:stream';
+import { Readable, type Duplex } from 'node:stream';
+import { utf8 } from '../../../base/encoding/bytes';
 import type { Container, Pod } from '../../../apiserver/controllers';
 import type {
   PodNetwork,
@@ -13,6 +14,7 @@ import type {
 import type { SimulationContext } from '../../context';
 import type { PodRuntime } from '../../pod-runtime';
 import type { ProcessLog } from '../log-text';
+import { containerStatusOf } from '../simulated-container';
 import type { ContainerRun } from './container-run';
 import type { PodProcesses } from './pod-processes';
 import { ProcessRunner } from './process-runner';
@@ -39,11 +41,15 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
     return this.#runner;
   }
 
-  readonly serveLog: ProcessLog = (pod, { containerId }, options) =>
-    [...(this.#runner?.find(pod)?.containers.values() ?? [])]
-      .flatMap(({ runs }) => runs)
-      .find((run) => run.containerId === containerId)
-      ?.log.read(options);
+  readonly serveLog: ProcessLog = (pod, container, { containerId }, options) => {
+    const runs = this.#runner?.find(pod)?.containers.get(container)?.runs;
+    const run = runs?.find((each) => each.containerId === containerId);
+    if (run !== undefined) return run.log.read(options);
+    if (!this.#runtime.runs(containerStatusOf(pod, container)?.image ?? '')) return undefined;
+    return Readable.from([
+      utf8('keelson has no output of this run: logs end with a reset or fork\n'),
+    ]);
+  };
 
   hasProcess(podIp: string): boolean {
     return this.#at(podIp) !== undefined;

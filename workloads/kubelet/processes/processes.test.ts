@@ -218,6 +218,10 @@ t.test('init containers, sidecars and the end of a Job keep their order', async 
   const pod = await sim.pod('job');
   t.same([pod.status.phase, statusOf(pod).state?.terminated?.exitCode], ['Failed', 3]);
   t.same([runtime.volumes.size, runtime.started.length], [0, 4]);
+  await sim.restartControllers();
+  const log = await sim.api.call('GET', '/api/v1/namespaces/default/pods/job/log');
+  t.match(log.text, 'has no output of this run');
+  t.equal(runtime.started.length, 4, 'a Pod that has ended does not run again');
 });
 
 t.test('a deletion sends SIGTERM, and SIGKILL after the grace period in real time', async (t) => {
