@@ -8,6 +8,7 @@ import type { WorkloadHost, Workloads } from '../apiserver/workloads';
 import type { SimulatedController, WorkloadOptions } from './context';
 import { checkNodeOptions } from './node-options';
 import { podLimitedClient } from './pod-limit';
+import type { PodRuntime } from './pod-runtime';
 
 export type { WorkloadOptions } from './context';
 export { IMAGE_PATTERN, matchesImage } from './patterns';
@@ -26,8 +27,6 @@ export type { AddedPodRule, PodMatch, PodRuleSpec, PodRuleStatus } from './rules
 const kubelet = (): typeof import('./kubelet') =>
   require('./kubelet') as typeof import('./kubelet');
 
-const processes = (): typeof import('./kubelet/processes') =>
-  require('./kubelet/processes') as typeof import('./kubelet/processes');
 const apps = (): typeof import('./apps') => require('./apps') as typeof import('./apps');
 const batch = (): typeof import('./batch') => require('./batch') as typeof import('./batch');
 const network = (): typeof import('./network') =>
@@ -76,7 +75,7 @@ const RETRY_MS_MAX = 30_000;
 /** Throws a `RangeError` if the options of the Nodes are invalid. */
 export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
   checkNodeOptions(options.nodes ?? {});
-  const local = options.runtime && new (processes().LocalProcesses)(options.runtime);
+  const local = options.runtime && localProcesses(options.runtime);
   const simulated = { ...SIMULATED_CONTROLLERS };
   if (local !== undefined) {
     simulated['kubelet'] = () => (context) =>
@@ -92,6 +91,11 @@ export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
     findings: (reader) =>
       (require('./findings') as typeof import('./findings')).judgeWorkloads(reader, local?.list()),
   };
+}
+
+function localProcesses(runtime: PodRuntime): import('./kubelet/processes').LocalProcesses {
+  const { LocalProcesses } = require('./kubelet/processes') as typeof import('./kubelet/processes');
+  return new LocalProcesses(runtime);
 }
 
 function loadControllers(

@@ -47,7 +47,10 @@ export function callOver(socket: Duplex, url: URL, message: Uint8Array): Promise
     let body = Buffer.alloc(0);
     let fields: Readonly<Record<string, unknown>> = {};
     // A response without a body carries its trailers in the headers.
-    stream.on('response', (given) => (fields = given)).on('trailers', (given) => (fields = given));
+    const keep = (given: typeof fields): void => {
+      fields = given;
+    };
+    stream.on('response', keep).on('trailers', keep);
     stream.on('data', (chunk: Buffer) => {
       body = Buffer.concat([body, chunk]).subarray(0, GRPC_RESPONSE_BYTES_MAX);
     });

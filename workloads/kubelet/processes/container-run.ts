@@ -89,7 +89,10 @@ export class ContainerRun implements RunView {
     target: Pick<ProbeTarget, 'podIp' | 'userAgent' | 'connect'>,
   ): void {
     // A standby may have been killed while its process started.
-    if (this.exit !== undefined) return started.signal('SIGKILL');
+    if (this.exit !== undefined) {
+      started.signal('SIGKILL');
+      return;
+    }
     const { pod, spec, realClock, record } = this.#parts;
     this.#process = started;
     this.holderUid = undefined;
@@ -138,7 +141,10 @@ export class ContainerRun implements RunView {
     this.#deadline = { atMs, cancel: realClock.after(graceMs, () => this.kill()) };
     if (known !== undefined) return;
     record({ type: 'normal', reason: 'Killing', message });
-    if (this.#process === undefined) return this.#end(0);
+    if (this.#process === undefined) {
+      this.#end(0);
+      return;
+    }
     void Promise.all(earlier.map(({ ended }) => ended)).then(() => {
       if (this.hasProcess) this.#process?.signal('SIGTERM');
     });

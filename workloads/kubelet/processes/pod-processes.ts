@@ -106,7 +106,10 @@ export class PodProcesses {
       if (error instanceof ReplicaRunningError) {
         // An init container has work to do in each Pod, and waits for its turn.
         const mustWait = runsToCompletion(container) || standby?.holderUid === error.holder.uid;
-        if (mustWait) return this.#retryLater();
+        if (mustWait) {
+          this.#retryLater();
+          return;
+        }
         run().holderUid = error.holder.uid;
         const text = `${message.replace(/\.$/, '')}. ${STANDBY}`;
         log.write(utf8(`keelson: ${text}\n`));
@@ -137,7 +140,12 @@ export class PodProcesses {
     this.#cancelRetry?.();
     opened?.volumes.close();
     for (const run of this.runs) run.kill();
-    await Promise.all([opened?.sandbox.close(), ...this.runs.map(({ ended }) => ended)]);
+    // A file that cannot be removed must not fail a reset.
+    await opened?.sandbox.close().catch((error: unknown) => {
+      const fields = { pod: this.pod.metadata.name, cause: (error as Error).message };
+      this.#parts.context.logger.warn("failed to remove a Pod's files", fields);
+    });
+    await Promise.all(this.runs.map(({ ended }) => ended));
   }
 
   #begin(

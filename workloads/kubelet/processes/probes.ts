@@ -47,7 +47,10 @@ interface Prober {
 }
 
 async function watchReadiness(probe: Probe | undefined, prober: Prober): Promise<void> {
-  if (probe === undefined) return prober.listener.onReadiness(true);
+  if (probe === undefined) {
+    prober.listener.onReadiness(true);
+    return;
+  }
   for await (const isReady of verdicts('Readiness', probe, prober))
     prober.listener.onReadiness(isReady);
 }
@@ -55,7 +58,10 @@ async function watchReadiness(probe: Probe | undefined, prober: Prober): Promise
 async function watchLiveness(probe: Probe | undefined, prober: Prober): Promise<void> {
   if (probe === undefined) return;
   for await (const isAlive of verdicts('Liveness', probe, prober)) {
-    if (!isAlive) return prober.listener.onDead('Liveness', probe);
+    if (!isAlive) {
+      prober.listener.onDead('Liveness', probe);
+      return;
+    }
   }
 }
 

@@ -1,0 +1,160 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createTlsServer } from 'node:https';
+import { connect, type AddressInfo } from 'node:net';
+import { Duplex } from 'node:stream';
+import t from 'tap';
+import { testCertificate } from '../../../base/test-support/ca-hierarchy';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { isPodReady } from '../../../apiserver/controllers';
+import { OPERATOR, startProcessSimulation } from '../../test-support/processes';
+import { attemptProbe, type ProbeTarget } from './probe-attempt';
+
+t.test('probes keep their delays and thresholds, in real time', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { runtime } = sim;
+  const probe = (port: number, more: object) => ({ tcpSocket: { port }, ...more });
+  const container = {
+    ...OPERATOR,
+    startupProbe: probe(1, { periodSeconds: 1, failureThreshold: 3 }),
+    readinessProbe: probe(2, { initialDelaySeconds: 5, periodSeconds: 2, failureThreshold: 2 }),
+    livenessProbe: probe(3, { periodSeconds: 10, terminationGracePeriodSeconds: 4 }),
+  };
+  const after = async (ms: number) => {
+    await sim.advance(ms);
+    const { started, ready } = (await sim.pod('op')).status.containerStatuses![0]!;
+    return [started, ready, ...runtime.last.signals];
+  };
+  await sim.run('op', { containers: [container] });
+  t.same(await after(2_999), [false, false]);
+  t.same(await after(1), [false, false, 'SIGTERM'], 'the startup probe has failed three times');
+  t.same(new Set(runtime.dialled), new Set([1]));
+  runtime.last.exit(143);
+  await sim.idle();
+  for (const port of [1, 2, 3]) runtime.open.add(port);
+  t.same(await after(250), [true, false], 'a new process is asked before its period is over');
+  t.same(await after(4_749), [true, false]);
+  t.same(await after(1), [true, true]);
+
+  runtime.open.clear();
+  sim.clusterClock.advance(3_600_000);
+  t.same(await after(3_999), [true, true], 'an advance makes no attempt');
+  t.same(await after(1), [true, false]);
+  t.same(await after(20_999), [true, false]);
+  t.same(await after(1), [true, false, 'SIGTERM'], 'after 10, 20 and 30 seconds');
+  await sim.advance(4_000);
+  t.same(runtime.started[1]!.signals, ['SIGTERM', 'SIGKILL']);
+  const story = (await sim.story('op')).join('\n');
+  t.match(story, 'Unhealthy: Readiness probe failed: connection refused');
+  t.match(story, 'Killing: Container manager failed liveness probe, will be restarted');
+
+  const exec = { exec: { command: ['false'] } };
+  const hooked = { ...OPERATOR, readinessProbe: exec, lifecycle: { preStop: exec } };
+  t.ok(isPodReady(await sim.run('exec', { containers: [hooked] })));
+  t.match((await sim.story('exec')).join('\n'), /exec readinessProbe is not run.*preStop hook/s);
+});
+
+t.test('an attempt speaks HTTP, HTTPS and gRPC, and stays in its container', async (t) => {
+  const requests: IncomingMessage[] = [];
+  const answer: RequestListener = (request, response) => {
+    requests.push(request);
+    const { pathname, searchParams } = new URL(request.url!, 'http://pod');
+    const location = searchParams.get('to') ?? '/302';
+    if (pathname !== '/silent') response.writeHead(Number(pathname.slice(1)), { location }).end();
+  };
+  const grpc = createHttp2Server().on('stream', (stream) => {
+    stream.once('data', (request: Buffer) => {
+      const service = request.subarray(7).toString();
+      if (service === 'absent') {
+        stream.respond({ 'grpc-status': 5 }, { endStream: true });
+        return;
+      }
+      stream.respond({}, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 }));
+      stream.end(Buffer.from([0, 0, 0, 0, 2, 8, service === '' ? 1 : 2]));
+    });
+  });
+  const { certificate: cert, key } = await testCertificate('CN=pod');
+  const servers = [createServer(answer), createTlsServer({ cert, key }, answer), grpc];
+  for (const server of servers) {
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    t.teardown(() => void server.close());
+  }
+  const clock = new ManualClock();
+  const dialled: number[] = [];
+  const target: ProbeTarget = {
+    container: { ...OPERATOR, ports: [{ name: 'web', containerPort: 1 }, { containerPort: 2 }] },
+    podIp: '198.18.0.1',
+    userAgent: 'kube-probe/1.36',
+    clock,
+    signal: new AbortController().signal,
+    connect: async (port) => {
+      dialled.push(port);
+      const socket = connect((servers[port - 1]!.address() as AddressInfo).port, '127.0.0.1');
+      await once(socket, 'connect');
+      return Duplex.from({ readable: socket, writable: socket });
+    },
+  };
+  const get = (path: string, more: object = {}) =>
+    attemptProbe({ httpGet: { path, port: 'web', ...more } }, target);
+  const httpHeaders = [{ name: 'X-Token', value: 'a' }];
+  t.equal(await get('200?a=b', { httpHeaders, host: 'elsewhere.invalid' }), undefined);
+  const headers = { 'x-token': 'a', 'user-agent': 'kube-probe/1.36', host: '198.18.0.1:1' };
+  t.has(requests[0], { url: '/200?a=b', headers });
+  t.equal(await get('/500'), 'HTTP probe failed with statuscode: 500');
+  t.equal(await get('/204', { port: 2, scheme: 'HTTPS' }), undefined);
+  t.equal(await get('/200', { port: 'htpp' }), 'the container has no port named "htpp"');
+  t.match(await get('/302?to=https://198.18.0.1:2/503'), /statuscode: 503/);
+  t.equal(await get('/302'), 'stopped after 10 redirects');
+  dialled.length = 0;
+  t.equal(await get('/302?to=http://elsewhere.invalid:1/500'), undefined);
+  t.equal(await get('/302?to=http://198.18.0.1:3/500'), undefined);
+  t.same(dialled, [1, 1], 'a redirect to another host or an undeclared port is not followed');
+  const silent = get('/silent');
+  await once(servers[0]!, 'request');
+  clock.advance(1_000);
+  t.equal(await silent, 'no answer within 1s');
+
+  const call = (service: string, port = 3) => attemptProbe({ grpc: { port, service } }, target);
+  t.equal(await call(''), undefined);
+  t.equal(await call('db'), 'service unhealthy (responded with "NOT_SERVING")');
+  t.equal(await call('absent'), 'gRPC status 5');
+  t.type(await call('', 1), 'string', 'a server that does not speak HTTP/2');
+});
+
+t.test("the log is the process's output", async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { runtime } = sim;
+  const path = '/api/v1/namespaces/default/pods/op/log';
+  const log = async (query: string) => (await sim.api.call('GET', `${path}?${query}`)).text;
+  await sim.run('op', { containers: [OPERATOR] });
+  t.equal(await log(''), '');
+  runtime.last.print('one\ntw');
+  sim.clusterClock.advance(5_250);
+  runtime.last.print('ö\nthree\n');
+  t.equal(await log(''), 'one\ntwö\nthree\n');
+  t.equal(await log('sinceSeconds=2'), 'twö\nthree\n');
+  t.equal(await log('tailLines=0'), '');
+  t.equal(await log('limitBytes=5'), 'one\nt');
+  t.match(await log('tailLines=1&timestamps=true'), /^[\d-]+T[\d:]+\.250000000Z three\n$/);
+
+  const followed = await sim.api.send('GET', `${path}?follow=true&tailLines=1`);
+  const chunks = (followed.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
+  const next = async () => {
+    const chunk = await chunks.next();
+    return chunk.done === true ? undefined : Buffer.from(chunk.value).toString();
+  };
+  t.equal(await next(), 'three\n');
+  runtime.last.print('four\nno break');
+  t.equal(await next(), 'four\n');
+  runtime.last.exit(1);
+  t.same([await next(), await next()], ['no break', undefined]);
+  await sim.idle();
+  t.equal(await log('previous=true&tailLines=2'), 'four\nno break');
+
+  for (let mebibytes = 0; mebibytes < 12; mebibytes++)
+    runtime.last.print(`${String(mebibytes).padEnd(2 ** 20 - 1)}\n`);
+  runtime.last.print('x'.repeat(2 ** 20));
+  t.match((await log('')).replaceAll(' ', '').slice(0, 30), /^[345]\n.*\n11\nxx/s, 'is bounded');
+});
