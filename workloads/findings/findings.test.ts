@@ -1,7 +1,8 @@
 /** Each finding about workloads, beside the healthy objects that resemble it. */
 import t, { type Test } from 'tap';
 import type { FindingPage } from '../../apiserver/control';
-import { kindOf, NAMESPACES, type StoredObject } from '../../apiserver/controllers';
+import { kindOf, NAMESPACES, STATEFUL_SETS, type StoredObject } from '../../apiserver/controllers';
+import { confinedHttpsClient } from '../../apiserver/test-support/webhook-server';
 import { SIMULATED_CONTROLLER_NAMES } from '..';
 import { OPERATOR, startProcessSimulation } from '../test-support/processes';
 import { APP, startPodSimulation, type PodSimulation } from '../test-support/pods';
@@ -12,7 +13,7 @@ let sim: PodSimulation;
 let lastNamespace = 0;
 
 t.before(async () => {
-  const server = { serviceAddress: ['default/local=127.0.0.1:9'] };
+  const server = { serviceAddress: ['default/local=127.0.0.1:9'], https: confinedHttpsClient() };
   sim = await startPodSimulation(t, { controllers: SIMULATED_CONTROLLER_NAMES, server });
 });
 
@@ -130,6 +131,46 @@ t.test('what is not Ready names its root cause and a remedy', async (t) => {
   await finds(t, [job('a', {}, { suspend: true })], /Job ns\/a has not completed: it is suspended/);
   await finds(t, [web({}, { replicas: 0 }), job('done'), workload('DaemonSet'), claim()]);
   t.same(await read(''), { items: [], truncated: [] }, 'only a caller that asks gets them');
+});
+
+t.test('a rollout that is stuck behind ready Pods, unless its strategy stops it', async (t) => {
+  const updated = async (updateStrategy: object) => {
+    await findingsOf([workload('StatefulSet', {}, { minReadySeconds: 5, updateStrategy })]);
+    await sim.advance(6000);
+    const metadata = { namespace: `n${lastNamespace}`, name: 'web' };
+    await sim.client.patch(
+      STATEFUL_SETS,
+      { metadata },
+      { spec: { template: template(app({ image: 'web:2' })) } },
+    );
+    const { workloads = [] } = await read('workloads=true');
+    return workloads.filter((each) => each.namespace === metadata.namespace);
+  };
+  t.match(await updated({}), [{ message: /has not finished its rollout: .*minReadySeconds/ }]);
+  t.same(await updated({ type: 'OnDelete' }), []);
+  t.same(await updated({ rollingUpdate: { partition: 1 } }), []);
+});
+
+t.test('a webhook without a process is the cause, and no warning of its own', async (t) => {
+  const webhook = {
+    name: 'pods.a.io',
+    clientConfig: { service: { namespace: 'kube-system', name: 'absent' } },
+    rules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
+    namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': `n${lastNamespace + 1}` } },
+    sideEffects: 'None',
+    admissionReviewVersions: ['v1'],
+  };
+  await create(undefined, [
+    'admissionregistration.k8s.io/v1',
+    'ValidatingWebhookConfiguration',
+    'v',
+    { webhooks: [webhook] },
+  ]);
+  await finds(t, [web()], /failed calling webhook "pods.a.io".*--service-address/);
+  t.same(
+    sim.warnings.filter((line) => !line.startsWith('reconcile failed')),
+    [],
+  );
 });
 
 t.test('a Pod rule is named, and what it lets start is a finding', async (t) => {
@@ -293,7 +334,7 @@ t.test('an Ingress or webhook without its Service or port', async (t) => {
   const { workloads = [] } = await read('workloads=true');
   t.same(
     workloads
-      .filter(({ namespace }) => namespace === '')
+      .filter(({ name }) => name === 'w')
       .map(({ resource, message }) => [resource, message]),
     [
       [

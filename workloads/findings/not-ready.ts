@@ -16,6 +16,13 @@ import { claimCause, podCause, warningsOf } from './pod-causes';
 import { causeFrom, ruleRemedy } from './remedies';
 import type { Workload } from './workloads';
 
+/** The status fields that count the updated and the available Pods. */
+const ROLLOUT_COUNTS: Readonly<Record<string, readonly string[]>> = {
+  Deployment: ['updatedReplicas', 'availableReplicas'],
+  StatefulSet: ['updatedReplicas', 'availableReplicas'],
+  DaemonSet: ['updatedNumberScheduled', 'numberAvailable'],
+};
+
 /** The `not-ready` check. */
 export function notReady(state: ClusterState): readonly Observation[] {
   const workloads = state.workloads.flatMap((workload) => {
@@ -45,13 +52,17 @@ function trouble(workload: Workload, state: ClusterState): Cause | undefined {
   return headed(heading, waiting ? podCause(waiting, state) : ownerCause(workload, state));
 }
 
-/** The old Pods of a Deployment stay ready while the new ones are rejected. */
+/** The old Pods stay ready while the new ones are rejected. */
 function isRollingOut({ object, replicas }: Workload): boolean {
-  const count = (field: string): number => numberAt(object, 'status', field) ?? 0;
-  return (
-    object.kind === 'Deployment' &&
-    Math.min(count('updatedReplicas'), count('availableReplicas')) < replicas
-  );
+  const counts = ROLLOUT_COUNTS[object.kind];
+  if (counts === undefined) return false;
+  const [updated = 0, available = 0] = counts.map((field) => numberAt(object, 'status', field));
+  const strategy = valueAt(object, 'spec', 'updateStrategy');
+  const kept =
+    textAt(strategy, 'type') === 'OnDelete'
+      ? replicas
+      : (numberAt(strategy, 'rollingUpdate', 'partition') ?? 0);
+  return updated < replicas - kept || available < replicas;
 }
 
 function jobTrouble(workload: Workload, state: ClusterState): Cause | undefined {

@@ -5,7 +5,7 @@
 import type { Service } from '../../apiserver/controllers';
 import type { ClusterState } from './cluster-state';
 import { nameOf, observe, type Observation } from './observation';
-import { shapesOf, type PodShape, type Workload } from './workloads';
+import type { PodShape, Workload } from './workloads';
 
 type Selector = readonly (readonly [key: string, value: string])[];
 
@@ -30,13 +30,10 @@ export function selectedBy(service: Service, state: ClusterState): readonly Work
   const selector = selectorOf(service);
   const fixed = selector.filter(([key]) => !ADDED_LABEL.test(key));
   if (selector.length === 0) return [];
-  return state
-    .workloadsIn(service.metadata.namespace)
-    .filter((workload) =>
-      shapesOf(workload).some(
-        (shape) => differences(fixed.length > 0 ? fixed : selector, shape).length === 0,
-      ),
-    );
+  const wanted = fixed.length > 0 ? fixed : selector;
+  const matches = ({ labels }: PodShape): boolean =>
+    wanted.every(([key, value]) => labels[key] === value);
+  return state.workloadsIn(service.metadata.namespace).filter(({ shapes }) => shapes.some(matches));
 }
 
 function selectorOf({ spec }: Service): Selector {

@@ -3,7 +3,7 @@ import type { Container, ContainerPort, Service } from '../../apiserver/controll
 import type { ClusterState } from './cluster-state';
 import { listed, nameOf, observe, type Observation } from './observation';
 import { selectedBy } from './services-without-pods';
-import { containersIn, shapesOf, type Workload } from './workloads';
+import { containersIn, type Workload } from './workloads';
 
 const PROBES = ['startupProbe', 'readinessProbe', 'livenessProbe'] as const;
 
@@ -53,7 +53,7 @@ function unknownTargetPorts(service: Service, state: ClusterState): readonly Obs
 }
 
 function containersOf(workload: Workload): readonly Container[] {
-  return shapesOf(workload).flatMap(({ spec }) => containersIn(spec));
+  return workload.shapes.flatMap(({ spec }) => containersIn(spec));
 }
 
 function portsOf(containers: readonly Container[]): readonly ContainerPort[] {

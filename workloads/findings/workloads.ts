@@ -17,6 +17,8 @@ export interface Workload {
   readonly owners: readonly StoredObject[];
   readonly pods: readonly Pod[];
   readonly template: PodShape;
+  /** The template and the present Pods, which admission or a controller may have changed. */
+  readonly shapes: readonly PodShape[];
   /** How many Pods should run all the time; 0 for Jobs. */
   readonly replicas: number;
 }
@@ -53,13 +55,9 @@ export function workloadsOf(
       object,
       ...group,
       template: shapeOf(templateOf(object)),
+      shapes: [templateOf(object), ...group.pods.filter(isPodActive)].map(shapeOf),
       replicas: replicasOf(object),
     }));
-}
-
-/** The template and the present Pods, which admission or a controller may have changed. */
-export function shapesOf({ template, pods }: Workload): readonly PodShape[] {
-  return [template, ...pods.filter(isPodActive).map(shapeOf)];
 }
 
 /** Init containers first. */
