@@ -1,10 +1,15 @@
 /** What the kubelet needs to run containers as local processes. */
 import type { Duplex } from 'node:stream';
+import type { ProcessControl } from '../apiserver/workloads';
 
 /** Runs the containers whose image the user mapped to a command. */
 export interface PodRuntime {
   /** With `isolated`, mounts are at their true paths and each Pod has its own ports. */
   readonly level: 'isolated' | 'shared';
+  /** Lets startup and readiness probes pass before their `initialDelaySeconds`. */
+  readonly skipsReadinessDelay?: boolean;
+  /** Receives the control of its processes before any of them starts. */
+  readonly onControl?: (processes: ProcessControl) => void;
   /** Whether a container with this image runs as a process. */
   runs(image: string): boolean;
   /** Prepares the folder and the network of a Pod. */

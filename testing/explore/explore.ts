@@ -18,16 +18,16 @@ import { explainInstability, isMostlyUnstable } from './report/instability';
 import { baselineSummary } from './report/not-compared';
 import type { ExploreFinding, ExploreReport, PlanResult } from './report/report';
 import { Jobs } from './run/jobs';
+import { startOrigin, type Origin } from './run/origin';
 import { RunPool, type PoolOptions } from './run/pool';
-import { startOrigin } from './run/testbed';
 import { Trials } from './trials';
 
 /** What to explore, and how far. */
 export interface ExploreOptions {
   /** The path of the scenario file. */
   readonly scenario: string;
-  /** The operator: a program and its arguments. */
-  readonly command: readonly string[];
+  /** The operator: a program and its arguments. Not with the scenario's `images`. */
+  readonly command?: readonly string[] | undefined;
   /** The environment of the operator and of shell steps, before `KUBECONFIG` is set. */
   readonly env: NodeJS.ProcessEnv;
   /** The operator's working directory. */
@@ -71,17 +71,17 @@ export async function explore(
   hooks: ExploreHooks = { signal: new AbortController().signal },
 ): Promise<ExploreReport> {
   const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
-  const { command, cwd, env, plans = [], steps = [] } = options;
-  const scenario = readScenario(options.scenario, options.env);
+  const { command = [], cwd, env, plans = [], steps = [] } = options;
+  const scenario = readScenario(options.scenario, env);
   const selection = { plans, steps };
   checkSelection(selection, scenario);
-  const limits = jobLimits(scenario, hooks.hold === undefined ? options.jobs : 1);
   const ended = new AbortController();
   const signal = AbortSignal.any([hooks.signal, ended.signal]);
-  const origin = await startOrigin(scenario, context);
   const { onOutput } = hooks;
+  const origin = await startOrigin(scenario, { command, env, onOutput }, context);
   const jobs = new Jobs({ command, cwd, env, onOutput, scenario, origin, context, signal });
   try {
+    const limits = jobLimits(scenario, origin, hooks.hold === undefined ? options.jobs : 1);
     const pool = new RunPool({ ...limits, runnerOf: (job, onIdle) => jobs.runnerOf(job, onIdle) });
     const parts = { scenario, selection, options, hooks, jobs, pool, clock: context.clock };
     const report = await new Exploration(parts).run();
@@ -94,11 +94,17 @@ export async function explore(
   }
 }
 
-function jobLimits(scenario: Scenario, jobs: number | undefined): Omit<PoolOptions, 'runnerOf'> {
-  const hasFixedPort = (scenario.webhooks?.port ?? 0) !== 0;
+function jobLimits(
+  { webhooks }: Scenario,
+  { images }: Origin,
+  jobs: number | undefined,
+): Omit<PoolOptions, 'runnerOf'> {
+  const hasFixedPort = (webhooks?.port ?? 0) !== 0 || images?.level === 'shared';
   if (hasFixedPort && (jobs ?? 1) > 1) {
     throw new CommandError(
-      'Several jobs cannot share one webhook port. Use "webhooks: true" and $KEELSON_WEBHOOK_PORT.',
+      images === undefined
+        ? 'Several jobs cannot share one webhook port. Use "webhooks: true" and $KEELSON_WEBHOOK_PORT.'
+        : `Several jobs would share the ports of the Pods, because ${images.reason ?? ''}.`,
     );
   }
   if (jobs !== undefined) return { size: jobs, activeMax: jobs };
@@ -188,9 +194,10 @@ class Exploration {
     }
   }
 
-  /** Whether operators run at once although the caller has not said that they can. */
+  /** Whether commands run at once although the caller has not said that they can. */
   #isOverlapOurs(): boolean {
-    return this.#parts.options.jobs === undefined && this.#parts.pool.size > 1;
+    const { options, pool } = this.#parts;
+    return options.jobs === undefined && (options.command ?? []).length > 0 && pool.size > 1;
   }
 
   #elapsedMs(): number {
@@ -222,9 +229,10 @@ function commonFindings(runs: readonly Recording[]): readonly ExploreFinding[] {
     .map((each) => ({ plans: [], trigger, symptoms: [each], timeline: [], replay: undefined }));
 }
 
-function replayCommand({ scenario, command, cwd }: ExploreOptions, { id }: Plan): string {
+function replayCommand({ scenario, command = [], cwd }: ExploreOptions, { id }: Plan): string {
   const file = cwd === undefined ? scenario : relative(cwd, scenario);
-  const words = ['keelson', 'explore', file, '--plan', id, '--hold', '--', ...command];
+  const operator = command.length === 0 ? [] : ['--', ...command];
+  const words = ['keelson', 'explore', file, '--plan', id, '--hold', ...operator];
   const prefix = cwd === undefined ? '' : `cd ${quoteForShell(cwd)} && `;
   return prefix + words.map(quoteForShell).join(' ');
 }

@@ -11,8 +11,8 @@ import type { ExploreCalls } from './worker';
 export interface ExploreOptions {
   /** The scenario file. */
   readonly scenario: string | URL;
-  /** The operator: a program and its arguments. No shell is involved. */
-  readonly command: readonly string[];
+  /** The operator: a program and its arguments. No shell is involved. Not with `images`. */
+  readonly command?: readonly string[];
   /** The operator's working directory; that of this process by default. */
   readonly cwd?: string | URL;
   /** Added to the environment of the operator and of shell steps. */
@@ -70,7 +70,6 @@ function checkOptions(options: ExploreOptions): void {
     command: {
       expected: "an array of a program and its arguments, such as ['node', 'operator.js']",
       accepts: (value) => STRINGS.accepts(value) && (value as string[]).length > 0,
-      isRequired: true,
     },
     cwd: PATH,
     env: {

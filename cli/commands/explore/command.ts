@@ -36,12 +36,13 @@ export function registerExplore(program: Command): void {
     .command('explore')
     .description(
       "Find an operator's bugs by disturbing each write.\n\n" +
-        'Runs the scenario many times on an in-memory server, and starts the command with its own ' +
-        'KUBECONFIG each time. Side effects outside the Kubernetes API repeat on every run.',
+        'Runs the scenario many times on an in-memory server, and each time starts the command with ' +
+        "its own KUBECONFIG, or the Pods of the scenario's images. " +
+        'Side effects outside the Kubernetes API repeat on every run.',
     )
-    .usage('[options] <scenario> -- <command...>')
+    .usage('[options] <scenario> [-- <command...>]')
     .argument('<scenario>', 'a YAML file with manifests and steps')
-    .argument('<command...>', 'the operator and its arguments')
+    .argument('[command...]', 'the operator and its arguments, unless the scenario has images')
     .option('--plan <names>', 'only these disturbances, or plan ids from a report', commaList)
     .option('--step <numbers>', 'only disturb these steps; 0 is the start', stepList)
     .option('--hold', 'run one plan, and keep its last state for `keelson ui` until Ctrl-C')
@@ -58,7 +59,7 @@ export function registerExplore(program: Command): void {
     // Exit code 1 means findings.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
     .action(async (scenario: string, command: string[], flags: ExploreFlags, own: Command) => {
-      requireOptionsFirst(own, command);
+      if (command.length > 0) requireOptionsFirst(own, command);
       await (require('./explore') as typeof import('./explore')).runExplore(
         scenario,
         command,

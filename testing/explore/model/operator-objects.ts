@@ -11,6 +11,8 @@ import type { Scenario } from './scenario';
 export interface OperatorObjects {
   /** The objects of the manifests that have a mapped image, such as `Deployment system/manager`. */
   readonly workloads: readonly string[];
+  /** The service accounts of their Pods. */
+  readonly accounts: readonly NonNullable<Scenario['serviceAccount']>[];
   /** Whether it is one of those, or one of their Pods, ReplicaSets or endpoints. */
   readonly includes: (object: KubernetesObject) => boolean;
 }
@@ -45,7 +47,11 @@ export function operatorObjects(scenario: Pick<Scenario, 'manifests' | 'images'>
     const isReplica = ['Pod', 'ReplicaSet', 'ControllerRevision'].includes(object.kind ?? '');
     return isReplica && neighboursOf(object).some((wanted) => selects(wanted, labels));
   };
-  return { workloads: [...names], includes };
+  const accounts = workloads.map((each) => ({
+    namespace: namespaceOf(each),
+    name: textAt(podOf(each), 'spec', 'serviceAccountName') || 'default',
+  }));
+  return { workloads: [...names], accounts, includes };
 }
 
 function podOf(object: KubernetesObject): JsonObject {

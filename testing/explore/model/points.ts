@@ -55,10 +55,7 @@ export function findPoints(baseline: Baseline): readonly RecordedPoint[] {
 
 function pointsOf(run: Recording, baseline: Baseline): Omit<RecordedPoint, 'isUsual'>[] {
   const aliases = new Aliases(run.changes, baseline.names);
-  const writes = run.changes.flatMap((change) => {
-    const request = run.operatorWrites.get(change.revision);
-    return request === undefined ? [] : [{ request, change }];
-  });
+  const writes = writesOf(run);
   return writes.map(({ request, change }, index) => {
     const { verb, subresource } = request;
     const { kind, namespace, name } = identityOf(objectOf(change), aliases);
@@ -76,6 +73,21 @@ function pointsOf(run: Recording, baseline: Baseline): Omit<RecordedPoint, 'isUs
     const isConditional = change.previous !== undefined && request.conditional === true;
     return { point: { ...target, occurrence }, step: change.step, isConditional };
   });
+}
+
+function writesOf(run: Pick<Recording, 'changes' | 'operatorWrites'>): readonly Write[] {
+  return run.changes.flatMap((change) => {
+    const request = run.operatorWrites.get(change.revision);
+    return request === undefined ? [] : [{ request, change }];
+  });
+}
+
+/** How often a write that the point counts has occurred in a run. */
+export function countWrites(
+  point: Point,
+  run: Pick<Recording, 'changes' | 'operatorWrites'>,
+): number {
+  return writesOf(run).filter((each) => matches(point, each)).length;
 }
 
 function patternOf(alias: string): string {

@@ -57,12 +57,12 @@ export class CommandLauncher implements Launcher {
 
   /** A readiness endpoint often responds long before the webhook port listens. */
   async whyUnready(signal: AbortSignal): Promise<string | undefined> {
-    const { scenario, testbed } = this.#launch;
+    const { scenario, testbed, env } = this.#launch;
     const { webhooks } = testbed.ports;
     if (webhooks !== undefined && !(await servesTls(webhooks, signal))) {
       return `nothing serves TLS on its webhook port ${webhooks.port} ($KEELSON_WEBHOOK_PORT)`;
     }
-    const options = { ...this.#options, cwd: dirname(scenario.file) };
+    const options = { env, testbed, cwd: dirname(scenario.file) };
     return scenario.ready && whyNotReady(scenario.ready, options, signal);
   }
 }

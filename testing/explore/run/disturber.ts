@@ -9,8 +9,9 @@
 import type { FaultSpec, FaultStatus, RequestMatch } from '../../../apiserver/control';
 import { groupResourceName } from '../../../apiserver/machinery/object';
 import type { Disturbance, PointDisturbance } from '../model/plans';
+import { countWrites } from '../model/points';
 import type { Operator } from './operator';
-import type { Recorder } from './recorder';
+import type { Recorder, StartUp } from './recorder';
 import type { Testbed } from './testbed';
 
 const POINT_ACTIONS = {
@@ -29,6 +30,8 @@ export interface DisturberParts {
   readonly testbed: Testbed;
   readonly recorder: Recorder;
   readonly operator: Operator;
+  /** The start-up that the run begins after. */
+  readonly skipped: StartUp | undefined;
 }
 
 /** The state of one run's disturbance. */
@@ -45,10 +48,12 @@ export class Disturber {
     this.#parts = parts;
   }
 
-  /** Call it before the operator starts. */
+  /** Call it before the operator starts. After a skipped start-up, it waits for the first step. */
   async arm(): Promise<void> {
     const disturbance = this.#disturbance;
     if (!('point' in disturbance)) return;
+    const { skipped, recorder } = this.#parts;
+    if (skipped !== undefined && recorder.step === 0) return;
     const { verb, resource, subresource, namespace, name, fields, occurrence } = disturbance.point;
     const served = this.#parts.testbed.parts.resources.served();
     // The operator or a step may be the one to install its CRD. `poll` tries again.
@@ -60,7 +65,8 @@ export class Disturber {
       name,
     } as RequestMatch;
     const changes = fields.length > 0 ? fields : (true as const);
-    const schedule = { changes, after: occurrence - 1, times: 1 };
+    const past = skipped === undefined ? 0 : countWrites(disturbance.point, skipped);
+    const schedule = { changes, after: Math.max(0, occurrence - 1 - past), times: 1 };
     const action = POINT_ACTIONS[disturbance.kind];
     this.#pointFault = await this.#addFault({ ...action, ...schedule, match });
   }
@@ -149,7 +155,7 @@ export class Disturber {
 
   async #addFault(spec: FaultSpec): Promise<string> {
     const { testbed } = this.#parts;
-    const body = { ...spec, match: { ...spec.match, user: testbed.operatorUser } };
+    const body = { ...spec, match: { ...spec.match, user: testbed.operatorUsers } };
     return (await testbed.control<FaultStatus>('POST', 'faults', { body })).id;
   }
 }

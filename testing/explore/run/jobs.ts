@@ -3,9 +3,11 @@ import type { ServiceContext } from '../../../runtime/service';
 import type { RunScenario } from '../model/recording';
 import type { Scenario } from '../model/scenario';
 import { CommandLauncher } from './command-launcher';
+import type { Origin } from './origin';
+import { PodLauncher } from './pod-launcher';
 import type { Process, ProcessOptions } from './process';
 import { runScenario } from './run';
-import { Testbed, type Origin } from './testbed';
+import { Testbed } from './testbed';
 
 /** What all jobs share. */
 export interface JobsOptions extends Omit<ProcessOptions, 'temporaryDirectory'> {
@@ -51,8 +53,11 @@ export class Jobs {
       const own = { ...testbed.ports.env, KEELSON_JOB: String(job) };
       const env = { ...withoutClusterAccess(this.#options.env), ...own };
       const stop = (process: Process): Promise<void> => this.#stop(process);
-      const launcher = new CommandLauncher({ ...this.#options, testbed, env, stop });
       const { clock } = context;
+      const { pods } = testbed;
+      const launch = { ...this.#options, testbed, env, clock, stop };
+      const launcher =
+        pods === undefined ? new CommandLauncher(launch) : new PodLauncher({ ...launch, pods });
       return runScenario({ ...request, testbed, launcher, env, clock, signal, onIdle });
     };
     return (request) => {

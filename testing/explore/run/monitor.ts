@@ -111,7 +111,8 @@ export class Monitor {
     const activityCount = recorder.activityCount + (operator.isReady ? 0.5 : 0);
     this.timer.add({ timeMs: clock.monotonicMs(), activityCount, isBusy });
     this.#notePause();
-    const isWaiting = this.timer.idleMs >= WAITING_MS;
+    const isStarting = operator.isUp && !operator.hasConnected;
+    const isWaiting = !isStarting && this.timer.idleMs >= WAITING_MS;
     if (isWaiting !== this.#isWaiting) onIdle((this.#isWaiting = isWaiting));
     const changeCount = recorder.changes.length - this.#stepStart.changes;
     if (this.stepMs > this.#limitMs() || changeCount > STEP_CHANGES_MAX) {
@@ -126,9 +127,8 @@ export class Monitor {
     return failure('step', `S${this.stepName.slice(1)} ${what}`, this.running?.details());
   }
 
-  /** For an operator that has connected, but is not ready. */
   unreadyFailure(): RunFailure {
-    const { whyUnready = '', launcher } = this.#parts.operator;
+    const { whyUnready = 'it has made no request', launcher } = this.#parts.operator;
     const message = `The operator does not become ready in ${this.stepName}: ${whyUnready}`;
     return failure('busy', message, launcher.lastLines);
   }
@@ -160,10 +160,10 @@ export class Monitor {
   }
 
   async #overdue(isBusy: boolean): Promise<RunFailure> {
-    const { scenario, operator, recorder } = this.#parts;
+    const { scenario, testbed, operator, recorder } = this.#parts;
     const { quietMs } = scenario.timing;
     const limit = `${timeoutOfStep(scenario, recorder.step) / 1000} s`;
-    if (!operator.hasConnected) {
+    if (!operator.hasConnected && testbed.pods === undefined) {
       const message = `The operator made no request within ${limit}: does it read $KUBECONFIG?`;
       return failure('busy', message, operator.launcher.lastLines);
     }

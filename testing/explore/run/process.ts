@@ -12,7 +12,9 @@ export interface ProcessOptions {
 }
 
 const OUTPUT_LENGTH_MAX = 4000;
-const OUTPUT_LINES_MAX = 8;
+
+/** How many lines of a process a report shows. */
+export const OUTPUT_LINES_MAX = 8;
 
 /** A command with its latest output. */
 export class Process {
@@ -66,7 +68,8 @@ export function describeExit({ code, signal }: CommandExit): string {
   return signal === undefined ? `exited with code ${code}` : `was ended by ${signal}`;
 }
 
-function isBusy(pid: number): boolean {
+/** See {@link Process.isBusy}. It includes the descendants. */
+export function isBusy(pid: number): boolean {
   try {
     return readdirSync(`/proc/${pid}/task`).some((thread) => {
       const read = (file: string): string =>

@@ -5,13 +5,19 @@ import { whenAborted } from '../../../base/async/abortable';
 import { sendRequest } from '../../../base/node/http-request';
 import type { Readiness } from '../model/scenario';
 import { describeExit, Process, type ProcessOptions } from './process';
+import type { Testbed } from './testbed';
+
+/** Where a check runs. Like a step, a command acts as the administrator. */
+interface ReadyOptions extends Pick<ProcessOptions, 'cwd' | 'env'> {
+  readonly testbed: Testbed;
+}
 
 const SILENCE_MS_MAX = 5000;
 
 /** Checks the scenario's `ready`. Like the kubelet, it does not verify a certificate. */
 export async function whyNotReady(
   ready: Readiness,
-  options: Omit<ProcessOptions, 'command'>,
+  options: ReadyOptions,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (ready.kind === 'command') return whyScriptFails(ready.script, options, signal);
@@ -31,10 +37,15 @@ export async function whyNotReady(
 
 async function whyScriptFails(
   script: string,
-  options: Omit<ProcessOptions, 'command'>,
+  { cwd, env, testbed }: ReadyOptions,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const process = await Process.start({ ...options, command: ['sh', '-ec', script] });
+  const process = await Process.start({
+    command: ['sh', '-ec', script],
+    cwd,
+    env: { ...env, KUBECONFIG: testbed.adminKubeconfig },
+    temporaryDirectory: testbed.directory,
+  });
   await Promise.race([process.exited, whenAborted(signal)]);
   await process.kill();
   const exit = await process.exited;

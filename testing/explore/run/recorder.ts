@@ -21,6 +21,11 @@ const LEASES = 'leases.coordination.k8s.io';
 /** They say nothing about the result. An IPAddress only mirrors the address of a Service. */
 const NOISE = new Set([LEASES, 'events', 'events.events.k8s.io', 'ipaddresses.networking.k8s.io']);
 
+/** What a recorder has seen by the end of the operator's first start. */
+export interface StartUp extends Pick<Recording, 'changes' | 'operatorWrites'> {
+  readonly leases: ReadonlySet<string>;
+}
+
 /** The parts of a recording that the server tells. */
 export class Recorder {
   /** The step to which new changes belong. */
@@ -53,7 +58,20 @@ export class Recorder {
     this.#ignore = ignore;
   }
 
-  async start(): Promise<void> {
+  get startUp(): StartUp {
+    const { changes, operatorWrites, leases } = this;
+    return {
+      changes: [...changes],
+      operatorWrites: new Map(operatorWrites),
+      leases: new Set(leases),
+    };
+  }
+
+  /** A run that begins after a start-up takes that for its own. */
+  async start(skipped: StartUp | undefined): Promise<void> {
+    this.changes.push(...(skipped?.changes ?? []));
+    for (const write of skipped?.operatorWrites ?? []) this.operatorWrites.set(...write);
+    for (const path of skipped?.leases ?? []) this.leases.add(path);
     this.revision = await this.#testbed.parts.kv.currentRevision();
     this.#follow().catch((error: unknown) => (this.#failure = error as Error));
   }
@@ -65,18 +83,16 @@ export class Recorder {
     const page = await this.#testbed.control<RequestPage>('GET', 'requests', { query });
     this.#cursor = page.cursor;
     for (const request of page.items) {
-      if (request.user === this.#testbed.operatorUser) this.#addOperatorRequest(request);
+      if (this.#isOperator(request)) this.#addOperatorRequest(request);
       else if (request.revision !== undefined) this.stepWrites.add(request.revision);
     }
   }
 
   /** The resources that the operator watches now. */
   async watched(): Promise<ReadonlySet<string>> {
-    const query = { user: this.#testbed.operatorUser };
-    const { items } = await this.#testbed.control<{ items: WatchStatus[] }>('GET', 'watches', {
-      query,
-    });
-    return new Set(items.map(groupResourceName).filter((resource) => !NOISE.has(resource)));
+    const { items } = await this.#testbed.control<{ items: WatchStatus[] }>('GET', 'watches');
+    const resources = items.filter((each) => this.#isOperator(each)).map(groupResourceName);
+    return new Set(resources.filter((resource) => !NOISE.has(resource)));
   }
 
   /** Call it when the operator is quiet: a finalizer that is still there is taken to stay. */
@@ -84,7 +100,7 @@ export class Recorder {
     const query = { finalizerMs: '0' };
     const { items } = await this.#testbed.control<FindingPage>('GET', 'findings', { query });
     return items
-      .filter(({ clients }) => clients.some(({ user }) => user === this.#testbed.operatorUser))
+      .filter(({ clients }) => clients.some((each) => this.#isOperator(each)))
       .filter((each) => !isIgnoredFinding(each, this.#kindOf(each.resource), this.#ignore));
   }
 
@@ -99,6 +115,10 @@ export class Recorder {
 
   close(): void {
     this.#closed.abort();
+  }
+
+  #isOperator({ user }: { readonly user: string }): boolean {
+    return this.#testbed.operatorUsers.includes(user);
   }
 
   /** Empty if the resource is not served. */

@@ -14,7 +14,7 @@ import type { Step } from '../model/scenario';
 import { Disturber } from './disturber';
 import { Monitor, RunFailure } from './monitor';
 import { Operator, type Launcher } from './operator';
-import { Recorder } from './recorder';
+import { Recorder, type StartUp } from './recorder';
 import { beginStep } from './steps';
 import type { Testbed } from './testbed';
 
@@ -40,12 +40,17 @@ class RunAbandoned extends Error {}
 
 /** Resets the testbed, and leaves the run's last state in it. No process outlives the call. */
 export async function runScenario(options: RunOptions): Promise<Recording> {
-  await options.testbed.reset();
-  return new Run(options).execute();
+  const { testbed, plan, focusStep = 0 } = options;
+  const skipped = await testbed.reset({ skipsStartUp: (plan?.step ?? focusStep) > 0 });
+  return new Run({ ...options, skipped }).execute();
+}
+
+interface RunParts extends RunOptions {
+  readonly skipped: StartUp | undefined;
 }
 
 class Run {
-  readonly #options: RunOptions;
+  readonly #options: RunParts;
   readonly #recorder: Recorder;
   readonly #operator: Operator;
   readonly #disturber: Disturber | undefined;
@@ -57,11 +62,11 @@ class Run {
   #hasRecovered = false;
   #verdict: { readonly key: string; readonly symptoms: readonly Symptom[] } | undefined;
 
-  constructor(options: RunOptions) {
+  constructor(options: RunParts) {
     const { scenario, testbed, plan } = options;
     const recorder = new Recorder(testbed, scenario.ignore);
     const operator = new Operator({ ...options, recorder });
-    const disturber = plan && new Disturber(plan.disturbance, { testbed, recorder, operator });
+    const disturber = plan && new Disturber(plan.disturbance, { ...options, recorder, operator });
     const isActionPatient = plan !== undefined;
     this.#options = options;
     this.#recorder = recorder;
@@ -72,7 +77,7 @@ class Run {
 
   async execute(): Promise<Recording> {
     try {
-      await this.#recorder.start();
+      await this.#recorder.start(this.#options.skipped);
       await this.#runSteps();
       return await this.#recording([]);
     } catch (error) {
@@ -90,11 +95,13 @@ class Run {
   }
 
   async #runSteps(): Promise<void> {
-    const { scenario, baseline, lingerStep = Infinity } = this.#options;
+    const { scenario, testbed, baseline, lingerStep = Infinity } = this.#options;
     this.#monitor.enterStep(0);
     await this.#disturber?.arm();
     await this.#operator.start();
     await this.#settle();
+    const isClean = !this.#isDisturbed() && this.#differences.size === 0;
+    if (isClean) await testbed.saveStartUp(this.#recorder.startUp);
     for (const [index, step] of scenario.steps.entries()) {
       if (step.number > lingerStep) return;
       // Between two hidden steps, the others could only wait for what the operator cannot do.
@@ -102,6 +109,7 @@ class Run {
       if (this.#disturber?.hidesBeyond(step.number) === true && !isWriting) continue;
       await this.#disturber?.beforeStep(step.number);
       this.#monitor.enterStep(step.number);
+      await this.#disturber?.poll();
       if (step.kind !== 'wait') await this.#recorder.note('step', step.title);
       await this.#perform(step);
       if (scenario.steps[index + 1]?.kind !== 'wait') await this.#settle();

@@ -8,45 +8,16 @@ import type { Json } from '../../../apiserver/machinery/object';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { CertifiedKey } from '../../../base/node';
 import { renderKubeconfig } from '../../../runtime/data-dir/kubeconfig-text';
-import {
-  createMemoryPki,
-  issueUserCertificate,
-  type MemoryPki,
-} from '../../../runtime/memory/credentials';
 import { installManifests } from '../../../runtime/memory/manifests/install-manifests';
-import { withLocalWebhooks } from '../../../runtime/memory/manifests/local-webhooks';
-import { startMemoryServer, type MemoryServer } from '../../../runtime/memory/start-memory-server';
+import type { MemoryServer } from '../../../runtime/memory/start-memory-server';
 import { ObjectClient, type Send } from '../../../runtime/client/objects/object-client';
 import { ADMIN_PROFILE } from '../../../runtime/pki/profiles';
 import type { ServiceContext } from '../../../runtime/service';
-import { webhookServing } from '../../worker/webhook-serving';
 import type { Scenario } from '../model/scenario';
+import { OperatorPods } from './operator-pods';
+import type { Origin } from './origin';
 import { preparePorts, type JobPorts } from './ports';
-
-/** A server with the scenario's manifests, on which nothing runs. Each testbed is a fork of it. */
-export interface Origin {
-  readonly server: MemoryServer;
-  readonly pki: MemoryPki;
-  readonly operatorUser: string;
-  readonly operator: CertifiedKey;
-}
-
-/** Installs the manifests. */
-export async function startOrigin(scenario: Scenario, context: ServiceContext): Promise<Origin> {
-  const { controllers, workloads } = scenario;
-  const nowMs = context.clock.wallMs();
-  const pki = await createMemoryPki([], nowMs);
-  const user = operatorOf(scenario);
-  const operator = await issueUserCertificate(pki.ca, user, nowMs);
-  // Each fork then has only the port to change.
-  const webhooks = await webhookServing(scenario.webhooks, pki.ca, nowMs);
-  const manifests = scenario.manifests.map(({ object, locate }) => ({
-    object: webhooks === undefined ? object : withLocalWebhooks(object, webhooks),
-    locate,
-  }));
-  const server = await startMemoryServer({ pki, manifests, controllers, workloads }, context);
-  return { server, pki, operator, operatorUser: user.name };
-}
+import type { StartUp } from './recorder';
 
 interface TestbedParts {
   readonly origin: Origin;
@@ -59,7 +30,9 @@ interface TestbedParts {
 
 /** Serves one run at a time. */
 export class Testbed {
-  readonly operatorUser: string;
+  readonly operatorUsers: readonly string[];
+  /** Undefined if the operator is a command. */
+  readonly pods: OperatorPods | undefined;
   /** Holds the kubeconfigs. */
   readonly directory: string;
   readonly ports: JobPorts;
@@ -71,6 +44,7 @@ export class Testbed {
   readonly #server: MemoryServer;
   readonly #origin: Origin;
   readonly #initial: string;
+  #started: { readonly id: string; readonly startUp: StartUp } | undefined;
 
   static async fork(origin: Origin, scenario: Scenario, context: ServiceContext): Promise<Testbed> {
     const server = await origin.server.fork(context);
@@ -95,7 +69,8 @@ export class Testbed {
     this.#initial = initial;
     this.directory = directory;
     this.ports = ports;
-    this.operatorUser = origin.operatorUser;
+    this.operatorUsers = origin.operatorUsers;
+    this.pods = OperatorPods.of(server);
     this.adminKubeconfig = this.#writeKubeconfig('admin', origin.pki.admin);
     this.operatorKubeconfig = this.#writeKubeconfig('operator', origin.operator);
     this.send = sendAsAdmin(server.api.handle);
@@ -106,9 +81,9 @@ export class Testbed {
     return this.#server.parts;
   }
 
-  /** Whether the server calls the operator. */
+  /** Whether the server may call the operator. */
   get hasWebhooks(): boolean {
-    return this.ports.webhooks !== undefined;
+    return this.ports.webhooks !== undefined || this.pods !== undefined;
   }
 
   /** The time until one of the server's controllers acts by itself; `Infinity` if none will. */
@@ -116,8 +91,25 @@ export class Testbed {
     return this.#server.clusterClock.nextScheduledInMs;
   }
 
-  async reset(): Promise<void> {
-    await this.#server.snapshots.reset(this.#initial);
+  /**
+   * Returns to the state before the operator's first start. With `skipsStartUp` it returns to the
+   * saved state after that start, if there is one, and resolves with what had happened until then.
+   */
+  async reset({ skipsStartUp }: { readonly skipsStartUp: boolean }): Promise<StartUp | undefined> {
+    const { snapshots, clusterClock } = this.#server;
+    const started = skipsStartUp ? this.#started : undefined;
+    await snapshots.reset(started?.id ?? this.#initial);
+    // A Deployment that is not ready has a deadline, for which the reset has turned the clock back.
+    // The operator would find the timestamps older with each run.
+    const { leadMs } = clusterClock.position;
+    if (this.pods !== undefined) clusterClock.jumpTo(clusterClock.monotonicMs() - leadMs);
+    return started?.startUp;
+  }
+
+  /** Saves the first such state. Not for a command, whose start may leave more than objects. */
+  async saveStartUp(startUp: StartUp): Promise<void> {
+    if (this.pods === undefined) return;
+    this.#started ??= { id: (await this.#server.snapshots.take()).id, startUp };
   }
 
   /** Calls a route under `/keelson/v1/`. */
@@ -146,15 +138,6 @@ export class Testbed {
     writeFileSync(file, text, { mode: 0o600 });
     return file;
   }
-}
-
-function operatorOf({ serviceAccount }: Scenario): { name: string; groups: readonly string[] } {
-  if (serviceAccount === undefined) return { name: 'operator', groups: ['system:masters'] };
-  const { namespace, name } = serviceAccount;
-  return {
-    name: `system:serviceaccount:${namespace}:${name}`,
-    groups: ['system:serviceaccounts', `system:serviceaccounts:${namespace}`],
-  };
 }
 
 /** Unlike loopback requests, these are logged like those of any client. */

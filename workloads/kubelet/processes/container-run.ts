@@ -86,7 +86,7 @@ export class ContainerRun implements RunView {
   /** Gives the run its process, and begins to probe it. */
   attach(
     started: ContainerProcess,
-    target: Pick<ProbeTarget, 'podIp' | 'userAgent' | 'connect'>,
+    target: Pick<ProbeTarget, 'podIp' | 'userAgent' | 'connect' | 'skipsReadinessDelay'>,
   ): void {
     // A standby may have been killed while its process started.
     if (this.exit !== undefined) {

@@ -28,6 +28,7 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
 
   constructor(runtime: PodRuntime) {
     this.#runtime = runtime;
+    runtime.onControl?.(this);
   }
 
   beginTerm(context: SimulationContext): ProcessRunner {

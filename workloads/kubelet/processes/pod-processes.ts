@@ -98,6 +98,7 @@ export class PodProcesses {
         podIp: this.pod.status.podIP ?? '',
         userAgent,
         connect: this.connect,
+        skipsReadinessDelay: this.#parts.runtime.skipsReadinessDelay,
       });
       for (const message of [...omissionsOf(this.pod, spec), ...started.warnings])
         this.#recordOnce(warning('ProcessLimitation', message), container);

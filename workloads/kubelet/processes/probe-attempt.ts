@@ -13,6 +13,8 @@ export interface ProbeTarget {
   /** Appears in the `Host` header and in messages. It is never dialled. */
   readonly podIp: string;
   readonly userAgent: string;
+  /** See `PodRuntime`. */
+  readonly skipsReadinessDelay?: boolean | undefined;
   readonly connect: (port: number) => Promise<Duplex>;
   /** The real one: a process needs real time to answer. */
   readonly clock: Clock;

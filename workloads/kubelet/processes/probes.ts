@@ -78,7 +78,8 @@ async function* verdicts(
   // A kubelet's first attempt comes up to a period after the start, so no earlier failure counts.
   let dueMs = Math.max(firstMs, startedMs + periodSeconds * 1000);
   let eagerUntilMs = kind === 'Liveness' ? -Infinity : firstMs + EAGER_MS_MAX;
-  let nextMs = kind === 'Liveness' ? dueMs : firstMs;
+  const eagerFromMs = target.skipsReadinessDelay === true ? clock.monotonicMs() : firstMs;
+  let nextMs = kind === 'Liveness' ? dueMs : eagerFromMs;
   let streak = { hasPassed: false, length: 0 };
   const isOver = (): boolean => signal.aborted;
   for (;;) {

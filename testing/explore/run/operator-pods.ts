@@ -1,0 +1,86 @@
+/** The local processes of one server, if the scenario has `images`. None runs until it is released. */
+import type { Duplex } from 'node:stream';
+import type { ProcessControl } from '../../../apiserver/workloads';
+import { fromUtf8 } from '../../../base/encoding/bytes';
+import type {
+  MemoryServer,
+  MemoryServerOptions,
+} from '../../../runtime/memory/start-memory-server';
+import type { PodSandbox } from '../../../workloads/pod-runtime';
+import type { Images } from '../../images/images';
+
+const PODS_BY_CONTROL = new WeakMap<ProcessControl, OperatorPods>();
+
+/** Holds the processes down, and reaches their ports. */
+export class OperatorPods {
+  readonly processes: ProcessControl;
+  /** By the uid of the Pod. */
+  readonly #sandboxes: ReadonlyMap<string, PodSandbox>;
+  #release: (() => void) | undefined;
+
+  /** Undefined unless the server, or the one it was forked from, has a {@link heldRuntime}. */
+  static of({ processes }: MemoryServer): OperatorPods | undefined {
+    return processes && PODS_BY_CONTROL.get(processes);
+  }
+
+  constructor(processes: ProcessControl, sandboxes: ReadonlyMap<string, PodSandbox>) {
+    this.processes = processes;
+    this.#sandboxes = sandboxes;
+    this.#release = processes.hold();
+    PODS_BY_CONTROL.set(processes, this);
+  }
+
+  release(): void {
+    this.#release?.();
+    this.#release = undefined;
+  }
+
+  /** Sends SIGKILL, and holds them down. */
+  async kill(): Promise<void> {
+    this.#release ??= this.processes.hold();
+    await this.processes.kill();
+  }
+
+  async connect(podUid: string, port: number): Promise<Duplex | undefined> {
+    return this.#sandboxes.get(podUid)?.connect(port);
+  }
+}
+
+/** The option `podRuntime` of a server whose processes only its {@link OperatorPods} starts. */
+export function heldRuntime(
+  images: Images,
+  onOutput: ((text: string) => void) | undefined,
+): MemoryServerOptions['podRuntime'] {
+  return (apiAddress) => {
+    const runtime = images.open(apiAddress);
+    const sandboxes = new Map<string, PodSandbox>();
+    return {
+      level: runtime.level,
+      skipsReadinessDelay: true,
+      onControl: (processes) => void new OperatorPods(processes, sandboxes),
+      runs: (image) => runtime.runs(image),
+      openPod: async (pod) => {
+        const sandbox = await runtime.openPod(pod);
+        sandboxes.set(pod.uid, sandbox);
+        return onOutput === undefined ? sandbox : withOutput(sandbox, onOutput);
+      },
+      close: () => runtime.close(),
+    };
+  };
+}
+
+function withOutput(sandbox: PodSandbox, show: (text: string) => void): PodSandbox {
+  return {
+    writeVolume: (name, files) => sandbox.writeVolume(name, files),
+    connect: (port) => sandbox.connect(port),
+    close: () => sandbox.close(),
+    start: (launch) =>
+      sandbox.start({
+        ...launch,
+        onOutput: (chunk) => {
+          launch.onOutput(chunk);
+          show(fromUtf8(chunk));
+        },
+      }),
+  };
+}
