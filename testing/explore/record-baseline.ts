@@ -28,7 +28,8 @@ export async function recordBaseline(
     throw cleanRunError('The scenario fails without any disturbance', scenario, first, problems);
   }
   if (problems.length > 0) throw new CommandError(problems.join('\n'));
-  const baseline = learnBaseline(scenario, [first]);
+  // From a single run, every name would be learned as a generated one.
+  const baseline = learnBaseline(scenario, [first, first]);
   const recordOthers = (): Promise<Recording[]> =>
     Promise.all(
       Array.from({ length: CLEAN_RUNS - 1 }, () =>
