@@ -1,36 +1,25 @@
 /** One correct operator for each cause of a false alarm that a real operator has shown. */
 import { dirname } from 'node:path';
 import t, { type Test } from 'tap';
-import { builtPath } from '../../base/node/package-info';
 import { freePort } from '../worker/webhook-serving';
 import { explore, type ExploreOptions } from './explore';
 import type { ExploreReport } from './report/report';
 import { formatReport } from './report/text';
 import { env, writeScenario } from './test-support/scenarios';
+import {
+  IMAGE,
+  OPERATOR_MANIFESTS,
+  untidyOperator,
+  WEBHOOK,
+} from './test-support/untidy-manifests';
 
 // The runs mostly wait.
 t.jobs = 3;
 
-const OPERATOR = [process.execPath, builtPath('testing/explore/test-support/untidy-operator.ts')];
 const APPLY = '\n  - apply: site.json';
 
-const WEBHOOK = {
-  apiVersion: 'admissionregistration.k8s.io/v1',
-  kind: 'ValidatingWebhookConfiguration',
-  metadata: { name: 'sites' },
-  webhooks: [
-    {
-      name: 'sites.example.com',
-      admissionReviewVersions: ['v1'],
-      sideEffects: 'None',
-      clientConfig: { service: { namespace: 'default', name: 'operator', path: '/admit' } },
-      rules: [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['sites'] }],
-    },
-  ],
-};
-
 function search(habit: string, scenario: string, options: Partial<ExploreOptions> = {}) {
-  const command = [...OPERATOR, habit];
+  const command = untidyOperator(habit);
   return explore({ scenario, command, env, cwd: dirname(scenario), plans: ['error'], ...options });
 }
 
@@ -105,4 +94,31 @@ t.test('a search whose plans are mostly unstable stops, and says what helps', as
   const report = await search('', writeScenario(t, steps), { plans: [], jobs: 1 });
   t.match(report.stopped, /^\d plans were unstable. Most often: Step 1 .* set "ready"/);
   t.match(report.plans.at(-1), { status: 'skipped' });
+});
+
+function podScenario(t: Test, ...habits: string[]): string {
+  const command = untidyOperator('bootstrap', 'eager', 'install', ...habits);
+  const manifests = ['crd.json', ...OPERATOR_MANIFESTS];
+  return writeScenario(t, APPLY, { manifests, images: { [IMAGE]: command } });
+}
+
+t.test('Pods are ready when their webhook port listens, whatever the probe says', async (t) => {
+  const report = await explore({ scenario: podScenario(t), env, plans: ['down', 'kill'] });
+  allPassed(t, report, 4);
+  t.match(report.plans.at(-1)?.trigger, /^At the start, .* ConfigMap default\/install/);
+  t.same(report.races, []);
+});
+
+t.test('a kill restarts all replicas, and finds a bug of theirs', async (t) => {
+  const scenario = podScenario(t, 'forgetful');
+  const { findings } = await explore({ scenario, env, plans: ['kill'], steps: [1] });
+  const symptoms = [{ message: /^Site default\/a .*status/ }];
+  t.match(findings, { length: 1, 0: { symptoms, replay: /--plan kill-\w+ --hold$/ } });
+});
+
+t.test('there must be exactly one operator', async (t) => {
+  const scenario = writeScenario(t, APPLY, { images: { other: untidyOperator() } });
+  await t.rejects(explore({ scenario, env }), /No workload .* has one of the images other/);
+  await t.rejects(search('', scenario), /Leave out a command/);
+  await t.rejects(explore({ scenario: writeScenario(t, APPLY), env }), /There is no operator/);
 });

@@ -22,12 +22,13 @@ const NO_RULES: NameRules = { stable: new Set(), prefixes: new Map(), given: new
 
 const UUID = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?/g;
-const IPV4 = /\d+\.\d+\.\d+\.\d+/g;
+/** Without the lookbehinds, a long value such as a certificate would take quadratic time. */
+const IPV4 = /(?<!\d)\d+\.\d+\.\d+\.\d+/g;
 /** Of simulated Pods and Nodes, also as in a DNS name. They need not be among the changes. */
 const SIMULATED_ADDRESS = /(?<![\d.])198([.-])1[89]\1\d+\1\d+/g;
 const NODE = /keelson-node-\d+/g;
 const NODE_PORT = /(?<=^|:)\d{5}\b/g;
-const CONTAINER_ID = /\w+:\/\/[0-9a-f]{64}/g;
+const CONTAINER_ID = /(?<!\w)\w+:\/\/[0-9a-f]{64}/g;
 const TOKEN_VOLUME = /(?<=kube-api-access-)\w{5}/g;
 
 /** The server cuts `generateName` to this length, and appends five characters. */
@@ -41,6 +42,8 @@ export class Aliases {
   readonly #uids = new Map<string, string>();
   readonly #addresses = new Set<string>();
   readonly #ports = new Set<string>();
+  /** Most texts recur, such as keys and the CA of each webhook. */
+  readonly #texts = new Map<string, string>();
   /** If a step names one Node, the operator may have to tell it from the others. */
   readonly #hidesNodes: boolean;
 
@@ -65,6 +68,12 @@ export class Aliases {
 
   /** Any text in an object. */
   text(text: string): string {
+    const alias = this.#texts.get(text) ?? this.#replaceAll(text);
+    this.#texts.set(text, alias);
+    return alias;
+  }
+
+  #replaceAll(text: string): string {
     return this.#replaceNames(text)
       .replace(UUID, (uid) => this.#uids.get(uid) ?? '<uid>')
       .replace(TIME, '<time>')

@@ -8,6 +8,12 @@ const INTERVAL_MS = 30;
 /** Many runs wait at once, and each sample costs CPU time. */
 const LONG_IDLE = { afterMs: 600, intervalMs: 120 };
 
+/** A longer gap between samples is this process waiting for a CPU. */
+const GAP_MS_MAX = 250;
+
+/** Before that, the next write may be just about to come. */
+const WAITING_AFTER_MS = 150;
+
 /** One observation. */
 export interface Sample {
   readonly timeMs: number;
@@ -20,6 +26,8 @@ export interface Sample {
 export class IdleTimer {
   #idleMs = 0;
   #longestIdleMs = 0;
+  #observedMs = 0;
+  #lateMs = 0;
   #last: Sample | undefined;
 
   get idleMs(): number {
@@ -31,6 +39,16 @@ export class IdleTimer {
     return this.#longestIdleMs;
   }
 
+  /** The time since the first sample, without that in which this process was late. */
+  get observedMs(): number {
+    return this.#observedMs;
+  }
+
+  /** Whether the run only waits, and this process keeps up, so that another run may start. */
+  get leavesRoom(): boolean {
+    return this.#idleMs >= WAITING_AFTER_MS && this.#lateMs < INTERVAL_MS;
+  }
+
   /** When the next sample is due. */
   get intervalMs(): number {
     return this.#idleMs < LONG_IDLE.afterMs ? INTERVAL_MS : LONG_IDLE.intervalMs;
@@ -39,9 +57,12 @@ export class IdleTimer {
   add(sample: Sample): void {
     const last = this.#last;
     this.#last = sample;
+    const gapMs = sample.timeMs - (last ?? sample).timeMs;
+    this.#observedMs += Math.min(gapMs, GAP_MS_MAX);
+    this.#lateMs = 0.8 * this.#lateMs + 0.2 * Math.max(0, gapMs - this.intervalMs);
     if (sample.activityCount !== last?.activityCount) this.#idleMs = 0;
     else if (!sample.isBusy && !last.isBusy) {
-      this.#idleMs += Math.min(sample.timeMs - last.timeMs, 1.5 * this.intervalMs);
+      this.#idleMs += Math.min(gapMs, 1.5 * this.intervalMs);
       this.#longestIdleMs = Math.max(this.#longestIdleMs, this.#idleMs);
     }
   }

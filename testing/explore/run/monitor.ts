@@ -38,9 +38,6 @@ export class RunFailure extends Error {
 /** More in one step is a loop, and would fill the memory before the timeout. */
 const STEP_CHANGES_MAX = 3000;
 
-/** A run that has been idle for this long is likely to stay so for a while. */
-const WAITING_MS = 150;
-
 /** In units of the patience. A later timer is a deadline or a schedule, not unfinished work. */
 const TIMER_HORIZON = 3;
 
@@ -60,9 +57,9 @@ export class Monitor {
     this.#parts = parts;
   }
 
-  /** The real time since the step began. */
+  /** The time since the step began. */
   get stepMs(): number {
-    return this.#parts.clock.monotonicMs() - this.#stepStart.timeMs;
+    return this.timer.observedMs - this.#stepStart.timeMs;
   }
 
   get stepName(): string {
@@ -90,7 +87,7 @@ export class Monitor {
   enterStep(number: number): void {
     const { recorder, clock } = this.#parts;
     recorder.step = number;
-    this.#stepStart = { timeMs: clock.monotonicMs(), changes: recorder.changes.length };
+    this.#stepStart = { timeMs: this.timer.observedMs, changes: recorder.changes.length };
     this.#lastChange = { ...this.#lastChange, timeMs: clock.monotonicMs(), longestIdleMs: 0 };
   }
 
@@ -112,7 +109,7 @@ export class Monitor {
     this.timer.add({ timeMs: clock.monotonicMs(), activityCount, isBusy });
     this.#notePause();
     const isStarting = operator.isUp && !operator.hasConnected;
-    const isWaiting = !isStarting && this.timer.idleMs >= WAITING_MS;
+    const isWaiting = !isStarting && this.timer.leavesRoom;
     if (isWaiting !== this.#isWaiting) onIdle((this.#isWaiting = isWaiting));
     const changeCount = recorder.changes.length - this.#stepStart.changes;
     if (this.stepMs > this.#limitMs() || changeCount > STEP_CHANGES_MAX) {

@@ -31,20 +31,25 @@ export class StatusError extends Error {
   }
 }
 
-const kubeconfig = readFileSync(process.env['KUBECONFIG'] ?? '', 'utf8');
+/** In a Pod, `ACCOUNT` is the folder of its service account. */
+const { KUBECONFIG, ACCOUNT, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT } = process.env;
+const kubeconfig = KUBECONFIG === undefined ? '' : readFileSync(KUBECONFIG, 'utf8');
 const field = (name: string): string =>
-  new RegExp(`${name}: "?([^"\n]+)`).exec(kubeconfig)?.[1] ?? '';
+  new RegExp(`${name}"?: ?"?([^"\n]+)`).exec(kubeconfig)?.[1] ?? '';
 const pem = (name: string): Buffer => Buffer.from(field(`${name}-data`), 'base64');
+const server = field('server') || `https://${KUBERNETES_SERVICE_HOST}:${KUBERNETES_SERVICE_PORT}`;
+const token = ACCOUNT && readFileSync(`${ACCOUNT}/token`, 'utf8');
 const agent = new Agent({
-  ca: pem('certificate-authority'),
-  cert: pem('client-certificate'),
-  key: pem('client-key'),
+  ...(ACCOUNT === undefined
+    ? { ca: pem('certificate-authority'), cert: pem('client-certificate'), key: pem('client-key') }
+    : { ca: readFileSync(`${ACCOUNT}/ca.crt`) }),
   keepAlive: true,
 });
 
 function open(method: string, path: string, body?: object): Promise<IncomingMessage> {
-  const headers = { 'content-type': 'application/json' };
-  const url = field('server') + path;
+  const authorization = token && { authorization: `Bearer ${token}` };
+  const headers = { 'content-type': 'application/json', ...authorization };
+  const url = server + path;
   return sendRequest({ url, method, agent, headers, body: body && JSON.stringify(body) });
 }
 

@@ -6,7 +6,11 @@
  * - `bootstrap` watches at once, but works and serves only after a pause.
  * - `race` ends with another value in every second start after the first three.
  * - `timer` adds a value after 2.2 s, and after a 500 it retries only later than that.
+ * - `eager` says that it is ready before it works.
+ * - `install` creates a ConfigMap with a random value at its first start.
  * - `port` listens on the port in the variable `PORT`.
+ *
+ * With `forgetful` it has a bug: only the process that has created the ConfigMap sets the condition.
  */
 import { appendFileSync, readFileSync } from 'node:fs';
 import { createServer as createPlainServer, type RequestListener } from 'node:http';
@@ -22,6 +26,7 @@ const MAPS = '/api/v1/namespaces/default/configmaps';
 const { env } = process;
 const has = (habit: string): boolean => process.argv.includes(habit);
 const data: Record<string, string> = {};
+const created = new Set<string>();
 let isWorking = false;
 let queue = Promise.resolve();
 
@@ -37,6 +42,8 @@ async function reconcile(name: string): Promise<void> {
   if (map === undefined) await call('POST', MAPS, { metadata: { name }, data });
   else if (map.data?.['late'] !== data['late'])
     await call('PUT', `${MAPS}/${name}`, { ...map, data });
+  if (map === undefined) created.add(name);
+  if (has('forgetful') && !created.has(name)) return;
   const conditions = [{ type: 'Ready', status: 'True' }];
   if (site.status === undefined) {
     await call('PUT', `${SITES}/${name}/status`, { ...site, status: { conditions } });
@@ -68,10 +75,14 @@ async function main(): Promise<void> {
     data['winner'] = length > 3 && length % 2 === 0 ? 'b' : 'a';
   }
   if (has('timer')) setTimeout(() => ((data['late'] = 'yes'), enqueue('a')), 2200);
-  createPlainServer((_, response) => response.writeHead(isWorking ? 200 : 503).end()).listen(
-    Number(env[has('port') ? 'PORT' : 'KEELSON_PORT']),
-    '127.0.0.1',
-  );
+  createPlainServer((_, response) =>
+    response.writeHead(isWorking || has('eager') ? 200 : 503).end(),
+  ).listen(Number(env[has('port') ? 'PORT' : 'KEELSON_PORT']), '127.0.0.1');
+  if (has('install')) {
+    const install = { metadata: { name: 'install' }, data: { id: String(Math.random()) } };
+    while ((await get(`${MAPS}/install`)) === undefined)
+      await call('POST', MAPS, install).catch(() => undefined);
+  }
   if (has('bootstrap')) queue = sleep(900);
   await inform(SITES, (before, after) => enqueue((after ?? before)?.metadata.name ?? ''));
   await queue;
