@@ -71,4 +71,9 @@ export interface ProcessControl {
   kill(filter?: ProcessFilter): Promise<void>;
   /** Lets no matching container start, in any Pod, until the result is called. It kills none. */
   hold(filter?: ProcessFilter): () => void;
+  /**
+   * After a reset or in a fork, waits up to 30 s for the Pods that were Ready in the restored state
+   * or in the one before. It skips those that are held or failing. Resolves with whether it waited.
+   */
+  whenRestored(): Promise<boolean>;
 }

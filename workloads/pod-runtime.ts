@@ -62,6 +62,8 @@ export interface ContainerLaunch {
   readonly env: Readonly<Record<string, string>>;
   readonly workingDir: string | undefined;
   readonly mounts: readonly ContainerMount[];
+  /** The file in which it may leave a message for its status. */
+  readonly terminationMessagePath?: string | undefined;
   /** The TCP ports that the container declares or is probed on. */
   readonly ports: readonly number[];
   /** Receives standard output and standard error. */
@@ -83,6 +85,8 @@ export interface ContainerProcess {
   readonly warnings: readonly string[];
   /** The exit code, or 128 plus the signal's number, once all output was delivered. */
   readonly exited: Promise<number>;
+  /** After the exit: the end of the file at `terminationMessagePath`. */
+  readonly terminationMessage?: () => string;
   signal(name: 'SIGTERM' | 'SIGKILL'): void;
 }
 

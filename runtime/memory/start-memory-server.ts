@@ -142,7 +142,8 @@ async function assemble(
     const operations = new Operations({ ...parts, idle: (signal) => api.idle(signal) });
     const random = context.random.fork('snapshots');
     const hasWorkloads = (options.workloads ?? false) !== false;
-    const server = { ...parts, ...machinery, operations, random, hasWorkloads };
+    const awaitProcesses = (): Promise<void> => whenRestored({ processes, operations });
+    const server = { ...parts, ...machinery, operations, random, hasWorkloads, awaitProcesses };
     controls = { parts, operations, snapshots: new Snapshots(server, parent?.snapshots) };
     return [...resetRoutes(controls.snapshots), ...clockRoutes(clusterClock, operations)];
   };
@@ -182,13 +183,27 @@ async function assemble(
     clusterClock,
     parts,
     processes,
-    fork: (own) =>
-      operations.runSettled(() =>
-        startService(own.logger, (later) => assemble(forked, own, later)),
-      ),
+    fork: (own) => startFork(forked, operations, own),
     ended: Promise.race([api.run(), store.failed]),
     renewCertificates: () => undefined,
   };
+}
+
+async function startFork(
+  recipe: Recipe,
+  ofParent: Operations,
+  context: ServiceContext,
+): Promise<MemoryServer> {
+  const fork = await ofParent.runSettled(() =>
+    startService(context.logger, (defer) => assemble(recipe, context, defer)),
+  );
+  await whenRestored(fork);
+  return fork;
+}
+
+/** A webhook is reached only once the EndpointSlice has followed its Pod. */
+async function whenRestored(server: Pick<MemoryServer, 'processes' | 'operations'>): Promise<void> {
+  if ((await server.processes?.whenRestored()) === true) await server.operations.settle();
 }
 
 /** A fork has the data and the time of its parent, and from then on its own. */

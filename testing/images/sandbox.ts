@@ -14,6 +14,7 @@ import { removeFolder } from '../command/remove-folder';
 import { podArguments } from './entry-point';
 import type { PodLevel, PodSetting, Started } from './level';
 import type { Mapping } from './mappings';
+import { readTerminationLog, terminationLogMount } from './termination-log';
 import { Volumes } from './volumes';
 
 /** A container whose process runs. */
@@ -96,6 +97,7 @@ export class Sandbox implements PodSandbox {
     const folder = join(this.#options.folder, String(++this.#startCount));
     mkdirSync(folder);
     try {
+      mounts.push(...terminationLogMount(folder, launch.terminationMessagePath, mounts));
       const started = await this.#level.start({ ...launch, args, env, mapping, mounts, folder });
       return this.#track(launch.name, started, folder);
     } catch (error) {
@@ -107,11 +109,13 @@ export class Sandbox implements PodSandbox {
   #track(name: string, started: Started, folder: string): RunningContainer {
     const { command, pid, warnings, release } = started;
     let hasExited = false;
+    let message = '';
     const container: RunningContainer = {
       pod: this.#options.identity,
       name,
       pid,
       warnings,
+      terminationMessage: () => message,
       processIds: () => command.processIds(),
       signal: (signal) => {
         if (hasExited) return;
@@ -121,6 +125,7 @@ export class Sandbox implements PodSandbox {
       exited: command.exited.then(async ({ code }) => {
         hasExited = true;
         await command.kill();
+        message = readTerminationLog(folder);
         removeFolder(folder);
         release?.();
         this.containers.delete(container);
@@ -146,13 +151,14 @@ export class Sandbox implements PodSandbox {
 }
 
 /** NUL also separates the options of bubblewrap, so a value with one could add options. */
-function checkTexts({ args, env, workingDir = '', mounts }: ContainerLaunch): void {
+function checkTexts(launch: ContainerLaunch): void {
+  const { args, env, workingDir = '', terminationMessagePath: messagePath = '', mounts } = launch;
   for (const [name, value] of Object.entries(env)) {
     if (!/^[^=\0]+$/.test(name) || value.includes('\0')) {
       throw new Error(`The variable ${JSON.stringify(name)} has an invalid name or a NUL byte.`);
     }
   }
-  const texts = [...args, workingDir, ...mounts.map((each) => each.mountPath)];
+  const texts = [...args, workingDir, messagePath, ...mounts.map((each) => each.mountPath)];
   if (texts.some((text) => text.includes('\0'))) {
     throw new Error('An argument or a path of the container has a NUL byte.');
   }

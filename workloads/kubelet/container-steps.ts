@@ -58,18 +58,30 @@ export function stepContainer(container: SimulatedContainer, around: Surrounding
     return container;
   }
   const last = state?.terminated ?? lastState?.terminated;
-  const run = container.process?.run;
-  if (run?.restartCount === nextRestartCount(container, last))
-    return begin(container, last, run, around.nowMs);
-  return (last && backOff(container, last, around.nowMs)) ?? start(container, last, around);
+  return (
+    showNewRun(container, around.nowMs) ??
+    (last && backOff(container, last, around.nowMs)) ??
+    start(container, last, around)
+  );
+}
+
+/** Undefined unless a process has started that the status does not show yet. */
+function showNewRun(container: SimulatedContainer, nowMs: number): Step | undefined {
+  const { state, lastState } = container.status;
+  const last = state?.terminated ?? lastState?.terminated;
+  const run = state?.running === undefined ? container.process?.run : undefined;
+  if (run?.restartCount !== nextRestartCount(container, last)) return undefined;
+  return begin(container, last, run, nowMs);
 }
 
 /** Ends a container for good, because its Pod ends. `exit` applies if it is running. */
 export function stopContainer(container: SimulatedContainer, exit: Exit, nowMs: number): Step {
   const { status, spec } = container;
+  const message = `Stopping container ${spec.name}`;
+  const begun = showNewRun(container, nowMs);
+  if (begun !== undefined) return { ...begun, order: { kind: 'stop', message } };
   if (status.state?.terminated !== undefined) return container;
   if (status.state?.running !== undefined) {
-    const message = `Stopping container ${spec.name}`;
     const run = runOf(container);
     if (run?.exit !== undefined) return terminate(container, run.exit, run.exit.atMs);
     if (run !== undefined) return { ...probe(container, nowMs), order: { kind: 'stop', message } };

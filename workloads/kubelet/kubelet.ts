@@ -104,7 +104,7 @@ class Kubelet {
       const step = await this.#decide(pod);
       if (step === undefined) return undefined;
       if (isChange(pod, step)) await this.#write(pod, step);
-      await this.#processes?.carryOut({ ...pod, status: step.status }, step.containers);
+      await this.#processes?.carryOut(pod, step);
       return step.dueMs === Infinity ? undefined : { requeueAfterMs: step.dueMs - clock.wallMs() };
     } finally {
       this.#ips.release(pod);

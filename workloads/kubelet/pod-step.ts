@@ -174,7 +174,10 @@ function stopEach(
   const isInitialized =
     inits.every(hasInitialized) || containers.some((each) => each.role === 'app' && hasRun(each));
   const hasHadTurn = (each: SimulatedContainer): boolean =>
-    hasRun(each) || each === inits[0] || (each.role === 'app' && isInitialized);
+    hasRun(each) ||
+    each.process?.run !== undefined ||
+    each === inits[0] ||
+    (each.role === 'app' && isInitialized);
   return containers.map((each) => (hasHadTurn(each) ? stop(each) : each));
 }
 

@@ -39,6 +39,10 @@ export class FakeRuntime implements PodRuntime {
   readonly dialled: number[] = [];
   /** Makes each start fail. */
   refusal: string | undefined;
+  /** Runs while a process starts. */
+  duringStart: () => Promise<unknown> = () => Promise.resolve();
+  /** The Pods that were dialled. */
+  readonly dialledPods: string[] = [];
   /** The ports that accept connections, in every Pod. */
   readonly open = new Set<number>();
 
@@ -68,9 +72,10 @@ export class FakeRuntime implements PodRuntime {
         this.volumes.set(`${pod.name}/${name}`, files);
         return Promise.resolve();
       },
-      start: (launch) => Promise.resolve().then(() => this.#start(pod, launch)),
+      start: (launch) => this.duringStart().then(() => this.#start(pod, launch)),
       connect: (port) => {
         this.dialled.push(port);
+        this.dialledPods.push(pod.name);
         if (!this.open.has(port)) return Promise.reject(new Error('connection refused'));
         return Promise.resolve(new PassThrough());
       },

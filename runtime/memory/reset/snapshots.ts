@@ -21,6 +21,8 @@ interface SnapshotDependencies extends RestoreDependencies {
   readonly random: Random;
   readonly operations: Operations;
   readonly hasWorkloads: boolean;
+  /** Waits for the local processes that have been started again. */
+  readonly awaitProcesses: () => Promise<void>;
 }
 
 interface Saved {
@@ -75,10 +77,10 @@ export class Snapshots {
   }
 
   /** Resolves once every part of the server has the restored state and time. Also clears faults. */
-  reset(id?: string): Promise<{ readonly resourceVersion: string }> {
+  async reset(id?: string): Promise<{ readonly resourceVersion: string }> {
     const { store, fence, webhooks, resetControl, operations, clusterClock, hasWorkloads } =
       this.#server;
-    return operations.runUrgently(async () => {
+    const result = await operations.runUrgently(async () => {
       const target = id === undefined ? this.#initial : this.#saved.get(id);
       if (target === undefined) {
         throw id === undefined ? badRequest('the server is still starting') : unknownSnapshot(id);
@@ -96,6 +98,9 @@ export class Snapshots {
       await operations.settle();
       return { resourceVersion: String(store.revision) };
     });
+    // Outside the operation, so that a stop or a further reset need not wait.
+    await this.#server.awaitProcesses();
+    return result;
   }
 
   async #read(): Promise<Saved & { readonly revision: number }> {

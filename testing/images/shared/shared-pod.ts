@@ -66,6 +66,8 @@ export class SharedHost {
     const { folder, mapping, mounts, workingDir = '' } = container;
     const root = createBelow(folder, 'root', 'folder');
     const paths = new MountPaths(root, mounts);
+    // Few programs write this file, so it needs no warning.
+    paths.rewrite(container.terminationMessagePath ?? '');
     const hasToken = mounts.some(({ target }) => target === SERVICE_ACCOUNT);
     const kubeconfig = join(folder, 'kubeconfig');
     writeFileSync(

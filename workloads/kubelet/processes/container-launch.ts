@@ -48,6 +48,7 @@ export function launchOf(
     env: Object.fromEntries(variables),
     workingDir,
     mounts,
+    terminationMessagePath: container.terminationMessagePath,
     ports: portsOf(container),
   };
 }

@@ -7,9 +7,13 @@ import { Duplex } from 'node:stream';
 import t from 'tap';
 import { testCertificate } from '../../../base/test-support/ca-hierarchy';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { isPodReady } from '../../../apiserver/controllers';
+import { isPodReady, PODS, SECRETS } from '../../../apiserver/controllers';
+import { APP } from '../../test-support/pods';
 import { OPERATOR, startProcessSimulation } from '../../test-support/processes';
 import { attemptProbe, type ProbeTarget } from './probe-attempt';
+import { RunLog } from './run-log';
+
+const named = (name: string) => ({ name, namespace: 'default' });
 
 t.test('probes keep their delays and thresholds, in real time', async (t) => {
   const sim = await startProcessSimulation(t);
@@ -157,4 +161,111 @@ t.test("the log is the process's output", async (t) => {
     runtime.last.print(`${String(mebibytes).padEnd(2 ** 20 - 1)}\n`);
   runtime.last.print('x'.repeat(2 ** 20));
   t.match((await log('')).replaceAll(' ', '').slice(0, 30), /^[345]\n.*\n11\nxx/s, 'is bounded');
+});
+
+t.test('a Pod that is deleted while its process starts gets its grace period', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { runtime } = sim;
+  for (const spec of [
+    { containers: [OPERATOR] },
+    { initContainers: [{ ...APP, name: 'init' }, OPERATOR], containers: [APP] },
+  ]) {
+    runtime.duringStart = () => sim.client.delete(PODS, { metadata: named('op') });
+    await sim.run('op', spec);
+    t.same(runtime.last.signals, ['SIGTERM']);
+    runtime.last.exit(0);
+    t.notOk(await sim.exists('op'));
+  }
+  t.equal(runtime.started.length, 2);
+});
+
+t.test('a container restarts with the files of a source that was deleted', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { client, runtime } = sim;
+  const secret = await client.create(SECRETS, { metadata: named('cert'), stringData: { a: '1' } });
+  await sim.run('op', {
+    volumes: [{ name: 'v', secret: { secretName: 'cert' } }],
+    containers: [{ ...OPERATOR, volumeMounts: [{ name: 'v', mountPath: '/v' }] }],
+  });
+  await client.delete(SECRETS, secret);
+  runtime.last.exit(1);
+  t.has((await sim.pod('op')).status.containerStatuses, [{ ready: true, restartCount: 1 }]);
+  t.same(runtime.files('op/v'), { a: '644 1' });
+  t.match((await sim.story('op')).join('\n'), /FailedMount: .*secret "cert" not found/);
+});
+
+t.test('of two Pods on the network of one Node, the one with the port is reached', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const specOf = (containerPort: number) => ({
+    hostNetwork: true,
+    containers: [{ ...OPERATOR, ports: [{ containerPort }] }],
+  });
+  const { spec, status } = await sim.run('one', specOf(1));
+  await sim.run('two', { ...specOf(2), nodeName: spec.nodeName! });
+  sim.runtime.open.add(1).add(2);
+  for (const port of [2, 1]) await sim.network.connect(status.podIP!, port);
+  t.same(sim.runtime.dialledPods, ['two', 'one']);
+});
+
+t.test('at the shared level, one replica has all processes of a Pod', async (t) => {
+  const sim = await startProcessSimulation(t, 'shared');
+  const containers = [OPERATOR, { ...OPERATOR, name: 'webhook' }];
+  const owners = () => sim.runtime.started.flatMap((each) => (each.isAlive ? each.pod.name : []));
+  const release = sim.control.hold((each) => each.pod === 'one' && each.container === 'webhook');
+  await sim.run('one', { containers });
+  t.notOk(isPodReady(await sim.run('two', { containers })));
+  release();
+  t.ok(isPodReady(await sim.pod('two')));
+  t.same(owners(), ['one', 'one']);
+  await sim.client.delete(PODS, { metadata: named('one') }, { gracePeriodSeconds: 0 });
+  await sim.idle();
+  t.same(owners(), ['two', 'two']);
+});
+
+t.test('a new term is awaited until its Pods are Ready, fail or take too long', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { runtime, control } = sim;
+  const probed = (port: number) => ({
+    containers: [{ ...OPERATOR, readinessProbe: { tcpSocket: { port } } }],
+  });
+  const restart = async () => {
+    runtime.open.add(1);
+    await sim.advance(10_000);
+    t.ok(isPodReady(await sim.pod('ready')));
+    runtime.open.clear();
+    await sim.restartControllers();
+    let isOver = false;
+    void control.whenRestored().then(() => (isOver = true));
+    return (ms: number) => sim.advance(ms).then(() => isOver);
+  };
+  await sim.run('never', probed(2));
+  await sim.run('ready', probed(1));
+  let isOverAfter = await restart();
+  t.notOk(await isOverAfter(250));
+  runtime.open.add(1);
+  t.ok(await isOverAfter(250), 'a Pod that was not Ready does not count');
+
+  isOverAfter = await restart();
+  t.same([await isOverAfter(29_999), await isOverAfter(1)], [false, true]);
+  t.match(JSON.stringify(sim.warnings), /not Ready yet/);
+
+  runtime.refusal = 'port 1 is in use';
+  t.ok(await (await restart())(0));
+  runtime.refusal = undefined;
+  await sim.advance(2_000);
+  await sim.advance(1);
+  runtime.open.add(1);
+  await sim.advance(250);
+  control.hold();
+  t.ok(await (await restart())(0));
+});
+
+t.test('a slow reader of a log gets no lines from after its request', async (t) => {
+  const log = new RunLog(new ManualClock());
+  log.write(Buffer.from('old\n'.repeat(300)));
+  const options = { sinceMs: 0, tailLines: Infinity, hasTimestamps: false, bytesMax: Infinity };
+  const chunks = log.read({ ...options, isFollowed: false, signal: new AbortController().signal });
+  await chunks.next();
+  log.write(Buffer.from(`${'new'.padEnd(999)}\n`.repeat(12_000)));
+  t.equal((await chunks.next()).done, true);
 });

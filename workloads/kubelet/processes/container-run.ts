@@ -163,9 +163,10 @@ export class ContainerRun implements RunView {
     this.#probing.end();
     this.#deadline?.cancel();
     log.end();
-    const usesLog = spec.terminationMessagePolicy === 'FallbackToLogsOnError';
-    const message = usesLog ? log.tail(MESSAGE_LINES_MAX).slice(-MESSAGE_LENGTH_MAX) : undefined;
-    const own = exitCode === 0 ? COMPLETED : { exitCode, reason: 'Error', message };
+    const usesLog = exitCode !== 0 && spec.terminationMessagePolicy === 'FallbackToLogsOnError';
+    const logged = usesLog ? log.tail(MESSAGE_LINES_MAX).slice(-MESSAGE_LENGTH_MAX) : undefined;
+    const message = this.#process?.terminationMessage?.() || logged;
+    const own = { ...(exitCode === 0 ? COMPLETED : { exitCode, reason: 'Error' }), message };
     this.exit = { ...(this.#imposedExit ?? own), atMs: clock.wallMs() };
     this.holderUid = undefined;
     this.isStarted = this.isReady = false;

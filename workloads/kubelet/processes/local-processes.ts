@@ -15,6 +15,7 @@ import type { SimulationContext } from '../../context';
 import type { PodRuntime } from '../../pod-runtime';
 import type { ProcessLog } from '../log-text';
 import { containerStatusOf } from '../simulated-container';
+import { portsOf } from './container-launch';
 import type { ContainerRun } from './container-run';
 import type { PodProcesses } from './pod-processes';
 import { ProcessRunner } from './process-runner';
@@ -24,6 +25,7 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
   readonly #runtime: PodRuntime;
   readonly #holds = new Set<{ readonly filter: ProcessFilter }>();
   readonly #listeners = new Set<() => void>();
+  readonly #readyUids = new Set<string>();
   #runner: ProcessRunner | undefined;
 
   constructor(runtime: PodRuntime) {
@@ -34,6 +36,7 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
   beginTerm(context: SimulationContext): ProcessRunner {
     this.#runner = new ProcessRunner(context, {
       runtime: this.#runtime,
+      readyUids: this.#readyUids,
       isHeld: ({ pod, spec }) => [...this.#holds].some(({ filter }) => filter(namesOf(pod, spec))),
       onChange: () => {
         for (const listener of this.#listeners) listener();
@@ -53,11 +56,14 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
   };
 
   hasProcess(podIp: string): boolean {
-    return this.#at(podIp) !== undefined;
+    return this.#at(podIp).length > 0;
   }
 
   async connect(podIp: string, port: number): Promise<Duplex> {
-    const found = this.#at(podIp);
+    // Pods with `hostNetwork` share the address of their Node.
+    const all = this.#at(podIp);
+    const found =
+      all.find(({ runs }) => runs.some(({ spec }) => portsOf(spec).includes(port))) ?? all[0];
     if (found === undefined) throw new Error(`dial tcp ${podIp}:${port}: the Pod has no process`);
     return found.connect(port);
   }
@@ -99,6 +105,10 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
     };
   }
 
+  async whenRestored(): Promise<boolean> {
+    return (await this.#runner?.whenRestored()) ?? false;
+  }
+
   #pods(): readonly PodProcesses[] {
     return [...(this.#runner?.pods.values() ?? [])];
   }
@@ -107,8 +117,8 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
     return this.#pods().flatMap(({ pod, runs }) => runs.map((run) => ({ pod, run })));
   }
 
-  #at(podIp: string): PodProcesses | undefined {
-    return this.#pods().find(
+  #at(podIp: string): readonly PodProcesses[] {
+    return this.#pods().filter(
       ({ pod, runs }) => pod.status.podIP === podIp && runs.some(({ hasProcess }) => hasProcess),
     );
   }

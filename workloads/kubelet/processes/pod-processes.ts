@@ -56,11 +56,15 @@ export class PodProcesses {
   /** As last seen. */
   pod: Pod;
   hasEnded = false;
+  /** Whether a reset or fork waits for it to be Ready again. */
+  isAwaited = false;
   readonly containers = new Map<string, ContainerHistory>();
   readonly #parts: PodParts;
   #opened: { readonly sandbox: PodSandbox; readonly volumes: PodVolumes } | undefined;
   readonly #announced = new Set<string>();
   #cancelRetry: Cancel | undefined;
+  /** What last made a container a standby. */
+  #rival: ReplicaRunningError | undefined;
 
   constructor(pod: Pod, parts: PodParts) {
     this.pod = pod;
@@ -91,7 +95,11 @@ export class PodProcesses {
     const standby = latest?.holderUid === undefined ? undefined : latest;
     const log = standby?.log ?? new RunLog(context.clock);
     const run = (): ContainerRun => standby ?? this.#begin(container, history, restartCount, log);
+    // The first standby decides for the others, or two replicas would each have half of a Pod.
+    const first = this.runs.find(({ holderUid }) => holderUid !== undefined);
+    const follows = first !== undefined && first !== standby && !runsToCompletion(container);
     try {
+      if (follows && this.#rival !== undefined) throw this.#rival;
       const started = await this.#launch(spec, log);
       const userAgent = `kube-probe/${context.kubernetesVersion}`;
       run().attach(started, {
@@ -112,6 +120,7 @@ export class PodProcesses {
           return;
         }
         run().holderUid = error.holder.uid;
+        this.#rival = error;
         const text = `${message.replace(/\.$/, '')}. ${STANDBY}`;
         log.write(utf8(`keelson: ${text}\n`));
         this.#recordOnce(normal('ProcessStandby', text), container);
@@ -128,9 +137,7 @@ export class PodProcesses {
   /** Brings the volumes of the running containers up to date. */
   async refreshVolumes(): Promise<void> {
     const specs = this.runs.filter(({ hasProcess }) => hasProcess).map(({ spec }) => spec);
-    if (specs.length === 0) return;
-    for (const problem of (await this.#writeVolumes(specs)).problems)
-      this.#recordOnce(warning('FailedMount', problem));
+    if (specs.length > 0) await this.#writeVolumes(specs);
   }
 
   /** Kills the processes and removes the files. The logs stay. */
@@ -174,25 +181,26 @@ export class PodProcesses {
   }
 
   async #launch(spec: Container, log: RunLog): Promise<ContainerProcess> {
-    const { sandbox, problems, ...parts } = await this.#writeVolumes([spec]);
-    if (problems.length > 0) throw new Error(problems[0]);
+    const { sandbox, ...parts } = await this.#writeVolumes([spec]);
     const services = this.#parts.services.inNamespace(this.pod.metadata.namespace);
     const launch = launchOf(spec, { ...parts, services });
     return sandbox.start({ ...launch, onOutput: (chunk) => log.write(chunk) });
   }
 
+  /** k8s: a volume that cannot be updated keeps its files, also for a restart. */
   async #writeVolumes(specs: readonly Container[]) {
     const { context, nodes } = this.#parts;
     const { pod } = this;
     const { sandbox, volumes } = (this.#opened ??= await this.#open());
     const sources = await readSources(context.client, pod, specs);
     const parts = { pod, node: nodes.get(pod.spec.nodeName ?? ''), sources };
-    const problems: string[] = [];
     for (const volume of new Set(specs.flatMap((spec) => mountedVolumes(pod, spec)))) {
       const problem = await volumes.write(volume, parts);
-      if (problem !== undefined) problems.push(problem);
+      if (problem === undefined) continue;
+      if (!volumes.has(volume.name)) throw new Error(problem);
+      this.#recordOnce(warning('FailedMount', problem));
     }
-    return { ...parts, sandbox, problems };
+    return { ...parts, sandbox };
   }
 
   async #open(): Promise<{ readonly sandbox: PodSandbox; readonly volumes: PodVolumes }> {

@@ -46,6 +46,11 @@ export class PodVolumes {
     }
   }
 
+  /** Whether the volume has been created. */
+  has(name: string): boolean {
+    return this.#written.has(name);
+  }
+
   close(): void {
     this.#cancelCheck?.();
   }

@@ -6,8 +6,10 @@
  * No part waits for a process to answer or to end by itself, so the controllers become idle, and an
  * advance of the clock finishes, whatever the processes do.
  */
+import { Condition } from '../../../base/async/condition';
 import {
   CONFIG_MAPS,
+  isPodReady,
   isPodTerminal,
   keyOf,
   NODES,
@@ -25,6 +27,7 @@ import type { SimulationContext } from '../../context';
 import type { PodRuntime } from '../../pod-runtime';
 import { hasFailed } from '../../simulated-node';
 import type { Step } from '../container-steps';
+import type { PodStep } from '../pod-step';
 import type { ProcessView } from '../process-view';
 import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
 import type { ContainerRun } from './container-run';
@@ -35,12 +38,18 @@ import { Replicas } from './replicas';
 /** What outlives a term. */
 export interface RunnerHost {
   readonly runtime: PodRuntime;
+  /** The Pods that were Ready when the last term ended. */
+  readonly readyUids: Set<string>;
   readonly isHeld: (container: SimulatedContainer) => boolean;
   readonly onChange: () => void;
 }
 
 /** What a container runtime reports for a container that was running when its machine stopped. */
 const NODE_LOST = { exitCode: 255, reason: 'Unknown' };
+
+const RESTORE_MS_MAX = 30_000;
+/** The reasons to wait that pass by themselves. */
+const STARTING = ['ContainerCreating', 'PodInitializing'];
 
 /** Runs the processes of all Pods. */
 export class ProcessRunner {
@@ -50,6 +59,7 @@ export class ProcessRunner {
   readonly #host: RunnerHost;
   readonly #lister: Lister<Pod>;
   readonly #parts: PodParts;
+  readonly #progress = new Condition();
   /** Undefined at the `isolated` level, where every replica runs. */
   readonly #replicas: Replicas | undefined;
 
@@ -93,6 +103,7 @@ export class ProcessRunner {
       if (pod?.metadata.uid !== known.pod.metadata.uid) this.pods.delete(key);
       if (known.hasEnded) return;
       await known.close();
+      this.#progress.notify();
       this.#wakeOthers();
       return;
     }
@@ -128,16 +139,36 @@ export class ProcessRunner {
     };
   };
 
-  /** Carries out the orders of a step. `pod` has the status of that step. */
-  async carryOut(pod: Pod, steps: readonly Step[]): Promise<void> {
+  /** Carries out the orders of a step, whose status has been written. */
+  async carryOut(before: Pod, { status, containers: steps }: PodStep): Promise<void> {
+    const pod = { ...before, status };
     if (isPodTerminal(pod) || steps.every((step) => step.process === undefined)) return;
     const known = this.pods.get(keyOf(pod)) ?? new PodProcesses(pod, this.#parts);
     // The Pod was replaced during this reconcile. The next one ends its predecessor's processes.
     if (known.pod.metadata.uid !== pod.metadata.uid) return;
+    if (!this.pods.has(keyOf(pod)))
+      known.isAwaited = isPodReady(before) || this.#host.readyUids.has(pod.metadata.uid);
     this.pods.set(keyOf(pod), known);
     known.pod = pod;
     this.#stop(known, steps);
     for (const step of steps) await this.#carryOut(known, step);
+    known.isAwaited &&= !isPodReady(pod) && steps.every((step) => this.#mayBecomeReady(step));
+    this.#progress.notify();
+  }
+
+  /** See `ProcessControl.whenRestored`. */
+  async whenRestored(): Promise<boolean> {
+    const { realClock: clock, signal, logger } = this.#parts.context;
+    const awaited = (): readonly string[] =>
+      this.#keysWhere(
+        ({ isAwaited, hasEnded, runs }) =>
+          isAwaited && !hasEnded && runs.every(({ holderUid }) => holderUid === undefined),
+      );
+    if (awaited().length === 0) return false;
+    await this.#progress.until(() => awaited().length === 0, signal, { clock, ms: RESTORE_MS_MAX });
+    if (signal.aborted) return false;
+    for (const pod of awaited()) logger.warn('a restarted Pod is not Ready yet', { pod });
+    return true;
   }
 
   /** The processes of this Pod, and not of an earlier one with its name. */
@@ -155,6 +186,8 @@ export class ProcessRunner {
   async close(): Promise<void> {
     const all = [...this.pods.values()];
     this.pods.clear();
+    this.#host.readyUids.clear();
+    for (const { pod } of all) if (isPodReady(pod)) this.#host.readyUids.add(pod.metadata.uid);
     await Promise.all(all.map((each) => each.close()));
   }
 
@@ -179,6 +212,13 @@ export class ProcessRunner {
     } else if (order === undefined && run?.holderUid !== undefined) {
       if (this.#replicas?.originalOf(run) === undefined) await known.start(step, run.restartCount);
     }
+  }
+
+  #mayBecomeReady(step: Step): boolean {
+    const { waiting } = step.status.state ?? {};
+    if (waiting !== undefined && !STARTING.includes(waiting.reason ?? '')) return false;
+    const isHeld = step.process !== undefined && this.#host.isHeld(step);
+    return !isHeld && step.rule?.action !== 'never-ready';
   }
 
   /** k8s: sidecars stop after the other containers, in reverse order. */

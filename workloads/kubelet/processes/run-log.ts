@@ -68,6 +68,7 @@ export class RunLog {
     let bytesLeft = options.bytesMax;
     do {
       next = Math.max(next, this.#dropped);
+      if (next > end) return;
       const first = next - this.#dropped;
       const lines = this.#lines.slice(first, first + Math.min(LINES_PER_CHUNK, end - next));
       next += lines.length;
