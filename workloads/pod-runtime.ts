@@ -39,6 +39,8 @@ export interface PodSandbox {
    * {@link ReplicaRunningError} if only another replica is in its way.
    */
   start(launch: ContainerLaunch): Promise<ContainerProcess>;
+  /** The `host:port` at which the Pod reaches the API server. */
+  apiAddress(): Promise<string>;
   /** Connects to a TCP port of the Pod. */
   connect(port: number): Promise<Duplex>;
   /** Kills the Pod's processes and removes its files. */

@@ -39,6 +39,7 @@ export interface Started {
 /** Runs the containers of one Pod. */
 export interface PodLevel {
   start(container: Container): Promise<Started>;
+  apiAddress(): Promise<string>;
   connect(port: number): Promise<Duplex>;
   /** Called once its containers have ended. */
   close(): Promise<void>;

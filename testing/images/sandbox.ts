@@ -76,6 +76,11 @@ export class Sandbox implements PodSandbox {
     return starting.finally(() => this.#starting.delete(starting));
   }
 
+  async apiAddress(): Promise<string> {
+    this.#checkOpen();
+    return this.#level.apiAddress();
+  }
+
   async connect(port: number): Promise<Duplex> {
     this.#checkOpen();
     return this.#level.connect(port);

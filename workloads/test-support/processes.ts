@@ -73,6 +73,7 @@ export class FakeRuntime implements PodRuntime {
         return Promise.resolve();
       },
       start: (launch) => this.duringStart().then(() => this.#start(pod, launch)),
+      apiAddress: () => Promise.resolve('[::1]:6443'),
       connect: (port) => {
         this.dialled.push(port);
         this.dialledPods.push(pod.name);

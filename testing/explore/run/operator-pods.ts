@@ -72,6 +72,7 @@ export function heldRuntime(
 function withOutput(sandbox: PodSandbox, show: (text: string) => void): PodSandbox {
   return {
     writeVolume: (name, files) => sandbox.writeVolume(name, files),
+    apiAddress: () => sandbox.apiAddress(),
     connect: (port) => sandbox.connect(port),
     close: () => sandbox.close(),
     start: (launch) =>

@@ -121,6 +121,10 @@ export class IsolatedPod implements PodLevel {
     return { command, pid, warnings: [] };
   }
 
+  async apiAddress(): Promise<string> {
+    return `127.0.0.1:${(await this.#openNetwork().ready).port}`;
+  }
+
   connect(port: number): Promise<Duplex> {
     return this.#openNetwork().connect(port);
   }

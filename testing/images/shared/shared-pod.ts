@@ -26,6 +26,7 @@ export class SharedHost {
 
   readonly openPod = (pod: PodSetting): PodLevel => ({
     start: (container) => this.#start(pod, container),
+    apiAddress: () => Promise.resolve(pod.apiAddress()),
     connect: (port) => connectToOwn(port, pod.processIds),
     close: () => Promise.resolve(),
   });

@@ -16,6 +16,8 @@ export interface EnvironmentParts extends Placement {
   readonly sources: Sources;
   /** Of the Pod's namespace. */
   readonly services: readonly Service[];
+  /** `host:port`, which takes the place of the address of the Service `kubernetes`. */
+  readonly apiAddress: string;
 }
 
 /** Replaces `$(NAME)` if the variable exists, and `$$` by `$`. A value is not expanded again. */
@@ -30,9 +32,14 @@ export function environmentOf(
   container: Container,
   parts: EnvironmentParts,
 ): ReadonlyMap<string, string> {
-  const { pod, sources, services } = parts;
+  const { pod, sources, services, apiAddress } = parts;
+  const hasLinks = pod.spec.enableServiceLinks !== false;
+  const linked = services.filter(({ metadata }) => hasLinks && metadata.name !== 'kubernetes');
+  const apiHost = apiAddress.replace(/^\[|]?:\d+$/g, '');
+  const apiPorts = [{ name: 'https', port: Number(apiAddress.split(':').at(-1)) }];
   const variables = new Map([
-    ...(pod.spec.enableServiceLinks === false ? [] : services.flatMap(serviceLinks)),
+    ...linked.flatMap(({ metadata, spec }) => serviceLinks(metadata.name, spec)),
+    ...serviceLinks('kubernetes', { clusterIP: apiHost, ports: apiPorts }),
     ...(container.envFrom ?? []).flatMap((source) => imported(source, sources)),
   ]);
   for (const { name, value = '', valueFrom } of container.env ?? []) {
@@ -69,11 +76,12 @@ function imported(
   ];
 }
 
-/** The variables of Docker's links. The runtime sets those that lead to the API server. */
-function serviceLinks({ metadata, spec }: Service): readonly (readonly [string, string])[] {
-  const { clusterIP: ip = '', ports = [] } = spec;
-  const isApiServer = metadata.namespace === 'default' && metadata.name === 'kubernetes';
-  if (isApiServer || ip === '' || ip === 'None') return [];
+/** The variables of Docker's links. */
+function serviceLinks(
+  service: string,
+  { clusterIP: ip = '', ports = [] }: Pick<Service['spec'], 'clusterIP' | 'ports'>,
+): readonly (readonly [string, string])[] {
+  if (ip === '' || ip === 'None') return [];
   const links = new Map([['SERVICE_HOST', ip]]);
   for (const [index, { name = '', port, protocol = 'TCP' }] of ports.entries()) {
     const scheme = protocol.toLowerCase();
@@ -85,7 +93,7 @@ function serviceLinks({ metadata, spec }: Service): readonly (readonly [string, 
     links.set(`${link}_PORT`, String(port)).set(`${link}_ADDR`, ip);
   }
   return [...links].map(([suffix, value]) => [
-    `${metadata.name}_${suffix}`.toUpperCase().replaceAll('-', '_'),
+    `${service}_${suffix}`.toUpperCase().replaceAll('-', '_'),
     value,
   ]);
 }

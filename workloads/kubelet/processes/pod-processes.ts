@@ -183,7 +183,7 @@ export class PodProcesses {
   async #launch(spec: Container, log: RunLog): Promise<ContainerProcess> {
     const { sandbox, ...parts } = await this.#writeVolumes([spec]);
     const services = this.#parts.services.inNamespace(this.pod.metadata.namespace);
-    const launch = launchOf(spec, { ...parts, services });
+    const launch = launchOf(spec, { ...parts, services, apiAddress: await sandbox.apiAddress() });
     return sandbox.start({ ...launch, onOutput: (chunk) => log.write(chunk) });
   }
 

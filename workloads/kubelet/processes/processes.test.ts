@@ -77,8 +77,10 @@ t.test('a process gets its arguments and variables', async (t) => {
   t.equal(env['MY_DB_PORT_80_TCP'], `tcp://${service.spec.clusterIP!}:80`);
   t.ok(Number(env['CORES']) > 1, "a missing limit is the Node's");
   t.ok(sim.network.hasProcess(pod.status.podIP!));
-  await sim.run('quiet', { containers: [OPERATOR], enableServiceLinks: false });
-  t.same(Object.keys(runtime.last.launch.env), []);
+  const quiet = { ...OPERATOR, args: ['$(KUBERNETES_SERVICE_HOST)', '$(KUBERNETES_PORT)'] };
+  await sim.run('quiet', { containers: [quiet], enableServiceLinks: false });
+  t.same(runtime.last.launch.args, ['::1', 'tcp://[::1]:6443']);
+  t.notMatch(Object.keys(runtime.last.launch.env).join(), 'MY_DB');
 });
 
 t.test('volumes follow their sources, and tokens the clock', async (t) => {
