@@ -23,6 +23,8 @@ export interface PodIdentity {
   readonly uid: string;
   /** `spec.hostname`, if it is set. */
   readonly hostname?: string | undefined;
+  /** `status.podIP`. */
+  readonly ip?: string | undefined;
   /**
    * The same for all replicas, also across a rolling update, such as `Deployment/web`. Undefined
    * for a Pod that must run itself, as a Job's does.

@@ -10,7 +10,9 @@ export type LeafProfile = Omit<CertificateRequest, 'validDays' | 'nowMs'>;
 export const STORE_CLIENT = 'keelson store client';
 
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '::1'];
-const SERVICE_NAMES = [
+
+/** The DNS names of the API server inside a cluster. */
+export const SERVICE_NAMES = [
   'kubernetes',
   'kubernetes.default',
   'kubernetes.default.svc',

@@ -2,12 +2,13 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { closeSync, existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { resolve as resolvePath } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../base/failure';
+import { openOutputPipe } from './output-pipe';
 import { findProcess } from './process-table';
 import { ProcessTree, sendSignal, type TreeRoot } from './process-tree';
 import { startWatchdog, type Watchdog } from './watchdog';
@@ -27,6 +28,8 @@ export interface CommandOptions {
   readonly temporaryDirectory?: string;
   /** With `onOutput`, the number of further pipes, from descriptor 3 on. */
   readonly pipes?: number;
+  /** With `onOutput`, an unused path. Both streams then go in order through one true pipe. */
+  readonly outputPath?: string;
 }
 
 /** How the command's first process ended. */
@@ -60,20 +63,23 @@ export class RunningCommand {
   /** Those of {@link CommandOptions.pipes}. */
   readonly pipes: readonly Duplex[];
   readonly #child: ChildProcess;
+  /** Delivers the output. */
+  readonly #reader: ChildProcess;
   readonly #isGroupLeader: boolean;
   readonly #tree: ProcessTree;
   readonly #closed: Promise<unknown>;
   readonly #watchdog: Watchdog;
   #hasEnded = false;
 
-  constructor(child: ChildProcess, root: TreeRoot, watchdog: Watchdog) {
+  constructor(child: ChildProcess, root: TreeRoot, watchdog: Watchdog, reader = child) {
     this.pid = root.pid;
     this.pipes = child.stdio.slice(3) as Duplex[];
     this.#child = child;
+    this.#reader = reader;
     this.#isGroupLeader = root.isGroupLeader;
     this.#tree = new ProcessTree(root);
     this.#watchdog = watchdog;
-    this.#closed = new Promise((resolve) => child.once('close', resolve));
+    this.#closed = new Promise((resolve) => reader.once('close', resolve));
     this.exited = new Promise((resolve) => {
       child.once('exit', (code, signal) =>
         resolve(signal === null ? { code: code ?? 0 } : { code: exitCodeOf(signal), signal }),
@@ -108,6 +114,7 @@ export class RunningCommand {
     await killed;
     await Promise.race([this.#closed, sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false })]);
     for (const stream of this.#child.stdio) stream?.destroy();
+    this.#reader.kill('SIGKILL');
     this.#watchdog.dismiss();
     // Its process id may now be given to another process.
     this.#hasEnded = true;
@@ -128,7 +135,9 @@ export async function startCommand(
     throw new CommandStartError(126, 'Running a command needs Linux or macOS.');
   }
   const { env = process.env, cwd, onOutput, sharesTerminal = false, temporaryDirectory } = options;
-  const pipes = Array.from({ length: 2 + (options.pipes ?? 0) }, () => 'pipe' as const);
+  const pipe = options.outputPath ? await openOutputPipe(options.outputPath) : undefined;
+  const output = pipe?.descriptor ?? 'pipe';
+  const pipes = Array.from({ length: options.pipes ?? 0 }, () => 'pipe' as const);
   const marker = `KEELSON_COMMAND_${randomBytes(8).toString('hex')}`;
   // Until the command has a process id, only the marker identifies it.
   const ownStart = findProcess(process.pid)?.startTime ?? 0;
@@ -143,22 +152,25 @@ export async function startCommand(
       cwd,
       env: { ...env, [marker]: '1' },
       detached: !sharesTerminal,
-      stdio: onOutput === undefined ? 'inherit' : ['ignore', ...pipes],
+      stdio: onOutput === undefined ? 'inherit' : ['ignore', output, output, ...pipes],
     });
     if (child.pid === undefined) await once(child, 'spawn');
   } catch (error) {
     watchdog.dismiss();
     throw startError(program, cwd ?? '.', error as NodeJS.ErrnoException);
+  } finally {
+    if (pipe !== undefined) closeSync(pipe.descriptor);
   }
+  const reader = pipe?.reader ?? child;
   for (const stream of ['stdout', 'stderr'] as const) {
-    child[stream]?.setEncoding('utf8').on('data', (text: string) => onOutput?.(text, stream));
+    reader[stream]?.setEncoding('utf8').on('data', (text: string) => onOutput?.(text, stream));
   }
   const pid = child.pid as number;
   // If it has already exited, its descendants are still no older than this process.
   const startTime = findProcess(pid)?.startTime ?? ownStart;
   const root = { pid, startTime, isGroupLeader: !sharesTerminal, marker };
   watchdog.assign({ root, temporaryDirectory });
-  return new RunningCommand(child, root, watchdog);
+  return new RunningCommand(child, root, watchdog, reader);
 }
 
 function startError(program: string, cwd: string, error: NodeJS.ErrnoException): CommandStartError {

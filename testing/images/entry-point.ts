@@ -32,11 +32,13 @@ export function podArguments(
         `Map it to ${basename(named)}, and put the programs of the script on PATH.`,
     );
   }
-  const firstNew = rest.findIndex((word, index) => !isRepeated(word, own[index]));
-  return [...(firstNew === -1 ? [] : rest.slice(firstNew)), ...args];
+  const words = [...rest, ...args];
+  const firstNew = [...words, undefined].findIndex((word, index) => !isRepeated(word, own[index]));
+  // A flag at the end of the repeated words stays, because its value may follow.
+  return words.slice(words.slice(0, firstNew).findLastIndex((word) => !word.startsWith('-')) + 1);
 }
 
-function isRepeated(word: string, own: string | undefined): boolean {
-  if (own === undefined) return false;
+function isRepeated(word: string | undefined, own: string | undefined): boolean {
+  if (word === undefined || own === undefined) return false;
   return word === own || (SCRIPT.test(word) && SCRIPT.test(own));
 }

@@ -58,6 +58,11 @@ export function describeCaller(options: CallerOptions): Caller {
   };
 }
 
+/** The home folder in the container's file system. */
+export function homeOf(own: Readonly<Record<string, string>>): string {
+  return resolve('/', own['HOME'] || '/run/home');
+}
+
 /**
  * A container's variables. The caller's `PATH` comes first, so that the Pod cannot choose the
  * interpreter of a script that starts with `#!/usr/bin/env`.

@@ -74,6 +74,8 @@ void t.test("the image's command replaces the program of a container's command",
   t.equal(argumentsOf('/op serve', '/manager serve --a'), '--a');
   t.equal(argumentsOf('/node /op.mjs', 'node /app/main.js --a'), '--a');
   t.equal(argumentsOf('/node /op.mjs', '/manager --a'), '--a');
+  t.equal(argumentsOf('/node /op.mjs', 'node', '/app/main.js --a'), '--a');
+  t.equal(argumentsOf('/op serve --port 1', '/manager serve --port 2'), '--port 2');
   t.equal(argumentsOf('/node', 'node /scripts/main.js'), '/scripts/main.js');
   t.equal(argumentsOf('/bin/bash', '/bin/sh -ec', 'true'), '-ec true');
   t.equal(argumentsOf('/bin/sh', '/scripts/hook a'), '/scripts/hook a');

@@ -13,13 +13,13 @@ import { files, LEVELS, mount, openRuntime, run, start, testAt } from './test-su
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /** Greets each connection with its hostname variable, and prints its port. */
-const greeter = (port = 0) => ({
+const greeter = (port = 0, host = '127.0.0.1') => ({
   image: 'node',
   ports: port === 0 ? [] : [port],
   args: [
     '-e',
     `const s = net.createServer((c) => c.end(process.env.HOSTNAME));
-     s.listen(${port}, '127.0.0.1', () => console.log('port', s.address().port));`,
+     s.listen(${port}, '${host}', () => console.log('port', s.address().port));`,
   ],
 });
 
@@ -40,8 +40,8 @@ for (const level of LEVELS) {
   testAt(t, level, 'signals and exit codes are those of the command', async (t) => {
     const { openPod, runtime } = await openRuntime(t, level);
     const pod = await openPod();
-    const failing = await start(pod, { args: ['-c', 'echo out; echo err >&2; exit 1'] });
-    t.match(await failing.ended, { code: 1, output: /^(out\nerr|err\nout)$/ });
+    const failing = await start(pod, { args: ['-c', 'echo a > /dev/stderr; echo b; exit 1'] });
+    t.match(await failing.ended, { code: 1, output: /^(a\nb|b\na)$/ });
     const script = 'trap "echo bye; exit 7" TERM; sleep 60 & echo up; wait';
     for (const [signal, code, output] of [
       ['SIGTERM', 7, 'up\nbye'],
@@ -68,6 +68,7 @@ for (const level of LEVELS) {
       mount('certs', '/etc/keelson-test/certs'),
       mount('config', '/etc/keelson-test'),
       mount('config', '/controller_manager_config.yaml', 'a.yaml'),
+      mount('config', '/tmp/nested.yaml', 'a.yaml'),
       mount('scratch', '/tmp'),
       mount('scratch', '/var/run/keelson-test/out', 'x/y'),
     ];
@@ -124,12 +125,22 @@ for (const level of LEVELS) {
   testAt(t, level, "the variables are the Pod's, and not the caller's", async (t) => {
     const env = { ...process.env, AWS_SECRET_ACCESS_KEY: 'leak', KUBECONFIG: '/leak', TZ: 'UTC' };
     const pod = await (await openRuntime(t, level, { env })).openPod();
-    const output = await run(pod, 'env; touch ~/file && echo writable', { env: { A: 'b c' } });
+    const own = { A: 'b c', KUBERNETES_SERVICE_DNS_DOMAIN: 'd' };
+    const output = await run(pod, 'env; touch ~/file && echo writable', { env: own });
     t.notMatch(output, /leak/);
-    for (const line of ['A=b c', 'TZ=UTC', 'HOSTNAME=web', 'writable']) {
+    for (const line of [
+      'A=b c',
+      'TZ=UTC',
+      'HOSTNAME=web',
+      'KUBERNETES_SERVICE_DNS_DOMAIN=d',
+      'writable',
+    ]) {
       t.ok(output.split('\n').includes(line), line);
     }
     t.notOk(output.split('\n').includes(`HOME=${process.env['HOME']}`));
+    const HOME = temporaryFolder(t);
+    writeFileSync(join(HOME, '.netrc'), '');
+    t.equal(await run(pod, 'touch ~/file; ls -A ~', { env: { HOME } }), 'file');
     const preloaded = await run(pod, ':', { env: { LD_PRELOAD: 'absent.so', NODE_OPTIONS: '-x' } });
     t.ok(preloaded.split('absent.so').length <= 2, 'only the command loads the library');
     await t.rejects(run(pod, ':', { env: { A: 'b\0--bind' } }), /NUL/);
@@ -184,6 +195,30 @@ testAt(t, 'isolated', 'each Pod has its own ports and hostname, and reaches the 
     print(port, host).on('end', () => print(9443, os.hostname()));`;
   const client = await start(pods[1]!, { name: 'client', image: 'node', args: ['-e', script] });
   t.same(await client.ended, { code: 0, output: 'API\nb' });
+});
+
+testAt(t, 'isolated', "a Pod has its address, port 443 and the API server's names", async (t) => {
+  const apiAddress = `127.0.0.1:${await listen(t, 'API')}`;
+  const { openPod } = await openRuntime(t, 'isolated', { apiAddress });
+  const pod = await openPod('web', { ip: '198.18.0.7' });
+  const script = `net.connect(443, 'kubernetes.default.svc').pipe(process.stdout)`;
+  const client = await start(pod, { image: 'node', args: ['-e', script] });
+  t.same(await client.ended, { code: 0, output: 'API' });
+  await t.rejects(pod.connect(443), /ECONNREFUSED/);
+  const hasIp = ['/usr/sbin/ip', '/sbin/ip'].some((path) => existsSync(path));
+  for (const launch of [greeter(443, '0.0.0.0'), ...(hasIp ? [greeter(80, '198.18.0.7')] : [])]) {
+    await (await start(pod, launch)).printed(/^port/);
+    t.equal(await text(await pod.connect(launch.ports[0]!)), 'web');
+  }
+});
+
+testAt(t, 'shared', "an argument with the Pod's address and a port gives a warning", async (t) => {
+  const pod = await (await openRuntime(t, 'shared')).openPod('web', { ip: '198.18.0.7' });
+  const env = { POD_IP: '198.18.0.7', PEER: '198.18.0.70:80', KUBECONFIG: '' };
+  const quiet = await start(pod, { args: ['-c', 'test -f "$KUBECONFIG"'], env });
+  t.same([quiet.warnings, await quiet.exited], [[], 0]);
+  const { warnings } = await start(pod, { args: ['-c', ':', '--listen=[198.18.0.7]:80'] });
+  t.match(warnings, [/cannot listen on the Pod's address/]);
 });
 
 testAt(

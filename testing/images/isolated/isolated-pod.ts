@@ -15,12 +15,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { listProcesses } from '../../command/process-table';
 import { startCommand, type RunningCommand } from '../../command/start-command';
-import { environmentOf, type Caller } from '../environment';
+import { environmentOf, homeOf, type Caller } from '../environment';
 import type { Container, PodLevel, PodSetting, Started } from '../level';
 import { findOnPath } from '../mappings';
+import { SERVICE_NAMES } from '../../../runtime/pki/profiles';
 import { isWithin } from '../paths';
 import { fileSystemOptions } from './file-system';
-import { PodNetwork } from './pod-network';
+import { API_HOST, PodNetwork } from './pod-network';
 
 /** The paths of the programs that the level needs. */
 export interface Bubblewrap {
@@ -32,7 +33,6 @@ const NAMESPACE_OPTIONS = [
   ...['--unshare-user', '--unshare-pid', '--unshare-ipc', '--unshare-uts'],
   ...['--cap-drop', 'ALL', '--die-with-parent'],
 ];
-const HOME = '/run/home';
 const POLL_MS = 15;
 const TRIAL_TIMEOUT_MS = 20_000;
 
@@ -87,6 +87,7 @@ export class IsolatedPod implements PodLevel {
     const { bwrap, nsenter } = this.#programs;
     const network = this.#openNetwork();
     const { pid: holder, port } = await network.ready;
+    network.vacate(container.ports);
     const options = [...this.#fileOptions(container), ...this.#processOptions(container, port)];
     const words = [
       ...[nsenter, ...enterOptions(holder), bwrap, '--args', '3', '--json-status-fd', '4', '--'],
@@ -100,6 +101,7 @@ export class IsolatedPod implements PodLevel {
       env: {},
       pipes: 2,
       temporaryDirectory: this.#pod.serverFolder,
+      outputPath: join(container.folder, 'output'),
       onOutput: (output) => {
         if (early === undefined) container.onOutput(Buffer.from(output));
         else early += output;
@@ -135,31 +137,36 @@ export class IsolatedPod implements PodLevel {
 
   #openNetwork(): PodNetwork {
     if (this.#network === undefined) {
-      this.#network = new PodNetwork(this.#programs.bwrap, this.#pod.apiAddress);
+      const { apiAddress, identity } = this.#pod;
+      this.#network = new PodNetwork(this.#programs.bwrap, apiAddress, identity.ip);
       void this.#network.ended.then(() => (this.#network = undefined));
     }
     return this.#network;
   }
 
-  #fileOptions({ mapping, mounts, folder, workingDir = '' }: Container): readonly string[] {
+  #fileOptions({ mapping, mounts, folder, env, workingDir = '' }: Container): readonly string[] {
     const { cwd, searchPath, hidden } = this.#caller;
     const hosts = { target: '/etc/hosts', source: join(folder, 'hosts') };
-    writeFileSync(hosts.source, `127.0.0.1 localhost ${this.#pod.hostname}\n::1 localhost\n`);
+    writeFileSync(
+      hosts.source,
+      `127.0.0.1 localhost ${this.#pod.hostname}\n::1 localhost\n` +
+        `${API_HOST} ${SERVICE_NAMES.join(' ')}\n`,
+    );
     const hasOwnHosts = mounts.some(({ target }) => isWithin(hosts.target, target));
     return fileSystemOptions({
       mounts: hasOwnHosts ? mounts : [...mounts, { ...hosts, isFile: true, isReadOnly: true }],
       required: mapping.paths,
       wanted: [cwd, ...searchPath],
       hidden: [...hidden, this.#pod.serverFolder],
-      folders: [HOME, resolve('/', workingDir)],
+      folders: [homeOf(env), resolve('/', workingDir)],
     });
   }
 
   /** The variables are options, so that `LD_PRELOAD` cannot act on bubblewrap itself. */
   #processOptions({ env, workingDir = '' }: Container, apiPort: number): readonly string[] {
     const variables = environmentOf(this.#caller, {
-      HOME,
       ...env,
+      HOME: homeOf(env),
       KUBERNETES_SERVICE_HOST: '127.0.0.1',
       KUBERNETES_SERVICE_PORT: String(apiPort),
       KUBERNETES_SERVICE_PORT_HTTPS: String(apiPort),

@@ -1,7 +1,7 @@
 /**
  * The network namespace of a Pod. It has only a loopback interface, and `bin/pod-network.ts` holds
  * it open. A socket stays in the namespace in which it was made, so that process only makes sockets
- * and passes them here: a listener that leads to the API server, and connections to the Pod.
+ * and passes them here: listeners that lead to the API server, and connections to the Pod.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { connect, type Server, type Socket } from 'node:net';
@@ -16,11 +16,15 @@ export interface ConnectRequest {
   readonly port: number;
 }
 
-/** From the holder. `ready` comes with the listener, and `connected` with the socket. */
+/** From the holder. `https` and `ready` come with a listener, and `connected` with the socket. */
 export type HolderMessage =
+  | { readonly kind: 'https' }
   | { readonly kind: 'ready'; readonly pid: number; readonly port: number }
   | { readonly kind: 'connected'; readonly id: number }
   | { readonly kind: 'failed'; readonly id: number; readonly code: string };
+
+/** Where a Pod reaches the API server at port 443. Connections to the Pod do not use it. */
+export const API_HOST = '127.0.0.2';
 
 const HOLDER_OPTIONS = [
   ...['--unshare-user', '--unshare-net', '--die-with-parent', '--dev-bind', '/', '/'],
@@ -36,12 +40,12 @@ export class PodNetwork {
   readonly #holder: ChildProcess;
   readonly #pending = new Map<number, (result: Socket | string) => void>();
   readonly #sockets = new Set<Socket>();
-  #listener: Server | undefined;
+  readonly #listeners = new Map<'https' | 'ready', Server>();
   #lastId = 0;
 
-  constructor(bwrap: string, apiAddress: () => string) {
-    const script = builtPath('bin/pod-network.ts');
-    const holder = spawn(bwrap, [...HOLDER_OPTIONS, '--', process.execPath, script], {
+  constructor(bwrap: string, apiAddress: () => string, podIp = '') {
+    const words = [process.execPath, builtPath('bin/pod-network.ts'), API_HOST, podIp];
+    const holder = spawn(bwrap, [...HOLDER_OPTIONS, '--', ...words], {
       cwd: '/',
       env: {},
       // Ctrl-C must not reach it before the server has stopped the containers.
@@ -58,16 +62,22 @@ export class PodNetwork {
     this.ready = new Promise((resolve, reject) => {
       void this.ended.then(() => reject(new Error(complaint.trim() || 'bwrap has exited')));
       holder.on('message', (message: HolderMessage, handle) => {
-        if (message.kind === 'ready') {
-          this.#listener = handle as Server;
-          this.#listener.on('connection', (socket) => this.#relay(socket, apiAddress()));
-          resolve(message);
+        if (message.kind === 'ready' || message.kind === 'https') {
+          const listener = handle as Server;
+          this.#listeners.set(message.kind, listener);
+          listener.on('connection', (socket) => this.#relay(socket, apiAddress()));
+          if (message.kind === 'ready') resolve(message);
         } else {
           const result = message.kind === 'failed' ? message.code : (handle as Socket | undefined);
           this.#pending.get(message.id)?.(result ?? 'ECONNRESET');
         }
       });
     });
+  }
+
+  /** Leaves port 443 to a container that has it. The API server's names then lead nowhere. */
+  vacate(ports: readonly number[]): void {
+    if (ports.includes(443)) this.#listeners.get('https')?.close();
   }
 
   /** Connects to a port on the Pod's loopback interface. */
@@ -104,7 +114,7 @@ export class PodNetwork {
   }
 
   #release(): void {
-    this.#listener?.close();
+    for (const listener of this.#listeners.values()) listener.close();
     for (const socket of this.#sockets) socket.destroy();
     for (const settle of this.#pending.values()) settle('ECONNREFUSED');
   }

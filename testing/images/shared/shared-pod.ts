@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ReplicaRunningError } from '../../../workloads';
 import { startCommand } from '../../command/start-command';
-import { environmentOf, type Caller } from '../environment';
+import { environmentOf, homeOf, type Caller } from '../environment';
 import type { Container, PodLevel, PodSetting, Started } from '../level';
 import { createBelow, isWithin } from '../paths';
 import { MountPaths } from './mount-paths';
@@ -12,7 +12,7 @@ import { checkPortIsFree, connectToOwn, inUse } from './ports';
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /** With these, clients would look for the token at its true path. */
-const IN_CLUSTER = /^KUBERNETES_(SERVICE_|PORT)/;
+const IN_CLUSTER = /^KUBERNETES_SERVICE_(HOST|PORT)$/;
 
 /** The Pods of one server. */
 export class SharedHost {
@@ -76,14 +76,15 @@ export class SharedHost {
       kubeconfigOf(pod, hasToken ? paths.folder(SERVICE_ACCOUNT) : undefined),
     );
     const own = Object.entries(container.env)
-      .filter(([name]) => !IN_CLUSTER.test(name))
+      .filter(([name, value]) => !IN_CLUSTER.test(name) && `${name}=${value}` !== 'KUBECONFIG=')
       .map(([name, value]): [string, string] => [name, paths.rewrite(value)]);
     const env = environmentOf(this.#caller, {
-      HOME: createBelow(folder, 'home', 'folder'),
-      // controller-runtime looks for its webhook certificate below this folder.
-      TMPDIR: paths.folder('/tmp'),
       KUBECONFIG: kubeconfig,
       ...Object.fromEntries(own),
+      // The Pod's value, such as /root, may be the caller's home on this machine.
+      HOME: paths.folder(homeOf(container.env)),
+      // controller-runtime looks for its webhook certificate below this folder.
+      TMPDIR: paths.folder(resolve('/', container.env['TMPDIR'] || '/tmp')),
     });
     // A path of the caller's stays, even below a mount such as /tmp.
     const words = mapping.words.map((word) =>
@@ -94,9 +95,11 @@ export class SharedHost {
       env,
       cwd: paths.folder(resolve('/', workingDir)),
       temporaryDirectory: pod.serverFolder,
+      outputPath: join(folder, 'output'),
       onOutput: (output) => container.onOutput(Buffer.from(output)),
     });
-    return { command, pid: command.pid, warnings: warningsOf(paths, words) };
+    const warnings = [...warningsOf(paths, words), ...addressWarnings(pod, container)];
+    return { command, pid: command.pid, warnings };
   }
 }
 
@@ -115,6 +118,15 @@ function kubeconfigOf(pod: PodSetting, account: string | undefined): string {
     // The JavaScript client reads the second spelling.
     users: [{ name, user: { tokenFile: token, 'token-file': token } }],
   });
+}
+
+function addressWarnings({ identity: { ip } }: PodSetting, { args, env }: Container): string[] {
+  const addresses = [...args, ...Object.values(env)].join(' ').match(/[\d.]+(?=]?:\d)/g);
+  if (addresses?.some((each) => each === ip) !== true) return [];
+  return [
+    `Without bubblewrap, the process cannot listen on the Pod's address ${ip}. Let it listen on ` +
+      'all interfaces.',
+  ];
 }
 
 function warningsOf(paths: MountPaths, args: readonly string[]): readonly string[] {

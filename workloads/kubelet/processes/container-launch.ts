@@ -16,7 +16,7 @@ const PROBES = ['startupProbe', 'readinessProbe', 'livenessProbe'] as const;
 /** Names the Pod, and the workload of which it is a replica. */
 export function identityOf(pod: Pod): PodIdentity {
   const { namespace = '', name, uid, labels } = pod.metadata;
-  const identity = { namespace, name, uid, hostname: pod.spec.hostname };
+  const identity = { namespace, name, uid, hostname: pod.spec.hostname, ip: pod.status.podIP };
   const owner = pod.spec.restartPolicy === 'Always' ? controllerOf(pod) : undefined;
   const suffix = `-${labels?.['pod-template-hash'] ?? ''}`;
   if (owner?.kind === 'ReplicaSet' && owner.name.endsWith(suffix))
