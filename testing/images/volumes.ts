@@ -44,7 +44,6 @@ const DATA = '..data';
 export class Volumes {
   readonly #folder: string;
   readonly #volumes = new Map<string, Volume>();
-  #copies = 0;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -83,8 +82,12 @@ export class Volumes {
     if (stats === undefined) createBelow(folder, subPath, 'folder');
     const isFile = stats?.isDirectory() === false;
     // k8s: a `subPath` file does not follow its source. A link to it would.
-    const copy = isFile && written.files && join(this.#folder, `..copy-${++this.#copies}`);
-    if (copy) cpSync(source, copy, { dereference: true });
+    const copy = isFile && written.files && join(this.#folder, '..copies', volume, subPath);
+    if (copy) {
+      // A new file at the same path: a running container keeps its mount, and a restart its link.
+      remove(copy);
+      cpSync(source, copy, { dereference: true });
+    }
     return {
       target,
       source: copy || source,
