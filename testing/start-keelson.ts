@@ -4,6 +4,7 @@ import { isOptions, isRecord } from '../base/arguments/check-fields';
 import { readFields } from '../base/arguments/read-fields';
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
+import { startWatchdog } from './command/watchdog';
 import { controlApi } from './control/control-api';
 import type { Keelson, WebhookServing } from './keelson';
 import {
@@ -66,6 +67,9 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
     if (thread.failure !== undefined) throw thread.failure;
   };
   const clients = new ApiClients(info.url, checkRunning);
+  // As with the files of Pods, none is left if this process is killed.
+  const watchdog = info.imageLevel && startWatchdog();
+  watchdog?.assign({ temporaryDirectory: clients.folder.path });
   const control = new ControlClient({ url: info.url, tls: info.admin });
   const shutDown = async (): Promise<void> => {
     try {
@@ -73,6 +77,7 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
     } finally {
       await thread.release(id);
       await clients.close();
+      watchdog?.dismiss();
       control.close();
     }
   };

@@ -1,10 +1,11 @@
 /** The commands of `images`, and the test kit's use of them. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync } from 'node:fs';
+import { chmodSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { findKubectl } from '../../cluster-test/process/kubectl';
@@ -112,6 +113,16 @@ void t.test('a server without images loads none of their code', (t) => {
     Object.keys(require.cache).filter((path) => path.includes('/testing/images/')).join()`;
   t.equal(String(execFileSync(process.execPath, ['-p', script, ...modules.map(builtPath)])), '\n');
   t.end();
+});
+
+void t.test('a kit with images leaves no file when it is killed', async (t) => {
+  const TMPDIR = t.testdir();
+  const script = `require(process.argv[1]).startKeelson({ images: {}, imageLevel: 'shared' })
+    .then(() => { console.log(fs.readdirSync(os.tmpdir()).length); process.kill(process.pid, 9); })`;
+  const words = ['-e', script, builtPath('testing/index.ts')];
+  t.equal(String(spawnSync(process.execPath, words, { env: { TMPDIR } }).stdout), '1\n');
+  // The test's timeout bounds this.
+  while (readdirSync(TMPDIR).length > 0) await sleep(10);
 });
 
 async function logOfScript(k: Keelson, script: string) {
