@@ -166,6 +166,7 @@ t.test('keywords that OpenAPI v2 lacks are omitted (K61)', (t) => {
         'x-kubernetes-preserve-unknown-fields': true,
       },
       map: { type: 'object', additionalProperties: ref },
+      untyped: { properties: { a: ref }, 'x-kubernetes-preserve-unknown-fields': true },
     },
   };
   const document = openapiV2Document([{ components: { schemas: { a: schema } } }]);
@@ -179,6 +180,7 @@ t.test('keywords that OpenAPI v2 lacks are omitted (K61)', (t) => {
       other: { description: 'd', $ref: '#/definitions/a' },
       free: { additionalProperties: true, 'x-kubernetes-preserve-unknown-fields': true },
       map: { type: 'object', additionalProperties: { $ref: '#/definitions/a' } },
+      untyped: { 'x-kubernetes-preserve-unknown-fields': true },
     },
   });
   t.end();

@@ -92,7 +92,8 @@ function schemaOf(schema: JsonObject): JsonObject {
     return { ...result, $ref: definitionsPrefix + reference.slice(componentsPrefix.length) };
   }
   // Omitting the type allows any value, including null and unknown fields.
-  const isOpen = isTrueAt(schema, IS_OPEN) && ['object', 'array'].includes(textAt(schema, 'type'));
+  const isOpen =
+    isTrueAt(schema, IS_OPEN) && ['object', 'array', ''].includes(textAt(schema, 'type'));
   const isUntyped = isOpen || isTrueAt(schema, 'nullable');
   if (textAt(schema, 'format') === 'int-or-string') return { ...result, type: 'string' };
   const { properties, items, additionalProperties } = schema;
