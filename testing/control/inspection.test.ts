@@ -263,6 +263,19 @@ t.test('an object names its owners and what blocks its deletion', async (t) => {
   });
   const { blockers } = await page.get('object', { resource: 'ns', name: 'default' });
   t.match(JSON.stringify(blockers), /finalizer kubernetes.*Its secrets \(1\)/);
+  const url = '/api/v1/namespaces/stuck';
+  await send(k, 'POST', '/api/v1/namespaces', { metadata: { name: 'stuck' } });
+  await k.waitFor({ resource: 'sa', namespace: 'stuck', name: 'default' }, () => true);
+  await send(k, 'POST', `${url}/pods`, {
+    metadata: { name: 'p', finalizers: ['example.com/hold'] },
+    spec: { containers: [{ name: 'c', image: 'i' }] },
+  });
+  await send(k, 'DELETE', url);
+  const stuck = await page.get('object', { resource: 'ns', name: 'stuck' });
+  t.same(
+    stuck.blockers.filter(({ type }) => type === 'content').map(({ message }) => message),
+    ['Its pods (1) must be deleted first.'],
+  );
 });
 
 t.test('a watch that is held back has a lag', async (t) => {

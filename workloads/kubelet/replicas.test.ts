@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import {
   Client,
   isPodReady,
+  NAMESPACES,
   NODES,
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,
   PERSISTENT_VOLUMES as VOLUMES,
@@ -211,4 +212,35 @@ t.test('Pods that no kubelet will end are collected', async (t) => {
     status: { phase: 'Failed', conditions: [{ reason: 'DeletionByPodGC' }] },
   });
   t.ok(await sim.exists('early'));
+});
+
+t.test('a namespace is deleted although its controllers outlive their Pods', async (t) => {
+  const sim = await startPodSimulation(t, { controllers: SIMULATED_CONTROLLER_NAMES });
+  const post = (path: string, body: object) =>
+    sim.client.send({ method: 'POST', path, body: { ...body } });
+  await post('/api/v1/namespaces', { metadata: { name: 'n' } });
+  await sim.rule({ action: 'run', match: { namespace: 'n' } });
+  await sim.rule({ action: 'slow-stop', ms: 25_000, match: { name: ['d-*', 's-1'] } });
+  const workload = (name: string, more: object = {}) => ({
+    metadata: { name },
+    spec: {
+      selector: { matchLabels: { name } },
+      template: { metadata: { labels: { name } }, spec: { containers: [APP] } },
+      ...more,
+    },
+  });
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claim }];
+  const apps = '/apis/apps/v1/namespaces/n';
+  await post(`${apps}/deployments`, workload('d'));
+  await post(`${apps}/daemonsets`, workload('e'));
+  await post(`${apps}/statefulsets`, workload('s', { replicas: 2, volumeClaimTemplates }));
+  const template = { spec: { containers: [APP], restartPolicy: 'Never' } };
+  await post('/apis/batch/v1/namespaces/n/jobs', { metadata: { name: 'j' }, spec: { template } });
+  await sim.idle();
+  t.equal((await sim.client.list(PODS)).filter(isPodReady).length, 7);
+  await sim.client.delete(NAMESPACES, { metadata: { name: 'n' } });
+  await sim.advance(30_000);
+  t.equal(await sim.client.get(NAMESPACES, 'n'), undefined);
+  t.same(sim.warnings, []);
 });

@@ -34,7 +34,10 @@ export function blockersOf(
     const what = `${dependents.count} ${dependents.count === 1 ? 'dependent' : 'dependents'}`;
     add('dependents', `Foreground deletion waits for ${what} with blockOwnerDeletion.`, dependents);
   }
+  const waitsForPods = isNamespace && isTerminating && content.has('pods');
   for (const [resource, sample] of content) {
+    // The deletion of the other content begins only once the Pods are gone.
+    if (waitsForPods && resource !== 'pods') continue;
     add('content', `Its ${resource} (${sample.count}) must be deleted first.`, sample);
   }
   const seconds = numberAt(object, 'metadata', 'deletionGracePeriodSeconds') ?? 0;

@@ -9,6 +9,7 @@ import type { Logger } from '../../../base/ports/logger';
 import { isApiError } from '../../machinery/status';
 import type { Activity } from './activity';
 import { Lanes } from './lanes';
+import { isNamespaceTerminating } from './pod-control';
 
 /** Asks for another run of a key. It stands until a later run of the key has ended. */
 export interface Requeue {
@@ -158,7 +159,8 @@ export class WorkQueue {
       const isRace = RACE_REASONS.some((reason) => isApiError(error, reason));
       const backoffMs = Math.min(RETRY_MS_MIN * 2 ** (failures - 1), this.#retry.msMax);
       this.#runAgain(key, isRace && failures === 1 ? 0 : backoffMs, this.#retry.clock);
-      if (isRace) return;
+      // A workload outlives its Pods in a terminating namespace, and cannot replace them.
+      if (isRace || isNamespaceTerminating(error)) return;
       const cause = error instanceof Error ? error.message : String(error);
       const level = isApiError(error) && nowMs - sinceMs < QUIET_MS ? 'debug' : 'warn';
       logger[level]('reconcile failed; retrying', { name, key, failures, cause });
