@@ -9,7 +9,8 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { observeMarks } from '../../../base/mark';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
-import type { CommandBody } from '../../command';
+import type { AuthChange } from '../../auth';
+import type { Command, CommandBody } from '../../command';
 import { MemoryEngine, readAll } from '../../engine';
 import type { Compare, KeyRange, Operation, Revision, Txn, WatchEvent } from '../../kv';
 import { decodeMetaCounter, META_KEYS, NAMESPACE } from '../../mvcc';
@@ -27,12 +28,44 @@ t.setTimeout(isLongRun ? 1_200_000 : 300_000);
 class Commands {
   readonly #random: SeededRandom;
   revision = 1;
+  #sequence = 0;
 
   constructor(random: SeededRandom) {
     this.#random = random;
   }
 
-  next(): CommandBody {
+  /** Opens the session of {@link next} as entry 1, and lets a user write the lower keys. */
+  setUp(): CommandBody[] {
+    const permission = { kind: 'readWrite', range: { ...ALL, end: keyOf(KEYS - 8) } } as const;
+    const changes = ['root', 'user'].flatMap((name): AuthChange[] => [
+      { kind: 'userAdd', user: name, passwordHash: '' },
+      { kind: 'roleAdd', role: name },
+      { kind: 'userGrantRole', user: name, role: name },
+    ]);
+    changes.push({ kind: 'roleGrantPermission', role: 'user', permission });
+    changes.push({ kind: 'enable', tokenSecret: 'ab'.repeat(32) });
+    return [
+      { kind: 'openSession', token: 7, sessionsMax: 4 },
+      ...changes.map((change) => ({ kind: 'auth', change }) as const),
+    ];
+  }
+
+  /** Some writes are repeated or expired, lack permission, or meet an alarm. */
+  next(authRevision: number): CommandBody & Pick<Command, 'caller' | 'writeId'> {
+    const random = this.#random;
+    if (random.below(12) === 0) {
+      const alarm = { kind: 'noSpace', memberId: CONF.voters[0]! } as const;
+      return { kind: 'alarm', alarm, isRaised: random.below(5) === 0 };
+    }
+    const body = this.#body();
+    if (body.kind !== 'txn') return body;
+    const sequence = Math.max(1, ++this.#sequence - random.pick([0, 0, 0, 0, 0, 0, 1, 9]));
+    const writeId = { sessionId: 1, token: 7, sequence, firstPending: Math.max(1, sequence - 4) };
+    const caller = { user: 'user', authRevision };
+    return { ...body, ...random.pick([{}, { writeId }, { writeId }, { writeId, caller }]) };
+  }
+
+  #body(): CommandBody {
     const random = this.#random;
     const leaseId = random.pick(LEASES);
     const choice = random.below(20);
@@ -200,7 +233,9 @@ async function runSeed(seed: number): Promise<void> {
   let sliced = await Bench.open(new MemoryEngine(), options);
   const log: StateEntry[] = [];
   for (let step = 0; step < 60; step++) {
-    const bodies = Array.from({ length: 1 + random.below(3) }, () => commands.next());
+    const next = () => commands.next(whole.store.auth().revision);
+    const bodies =
+      step === 0 ? commands.setUp() : Array.from({ length: 1 + random.below(3) }, next);
     const entries = whole.entries(bodies);
     const before = whole.store.revision();
     const wanted = await whole.store.apply(entries, CONF);
@@ -213,7 +248,8 @@ async function runSeed(seed: number): Promise<void> {
       wanted.results,
     );
     const [[body], [result]] = [bodies, wanted.results];
-    if (body?.kind === 'txn' && result?.kind === 'txn' && bodies.length === 1) {
+    const isReadable = bodies.length === 1 && before >= wanted.compactRevision;
+    if (body?.kind === 'txn' && result?.kind === 'txn' && isReadable) {
       expectSame('reevaluate', await evaluateTxnAt(body.txn, before, sliced.store), result.result);
     }
     for (let slices = random.pick([0, 0, 1, 2, 30]); slices > 0; slices--) {
@@ -230,6 +266,7 @@ async function runSeed(seed: number): Promise<void> {
     }
     await compareReads(commands, random, [sliced.store, whole.store]);
   }
+  expectSame('permissions apply', whole.store.auth().isEnabled, true);
   expectSame('records', await recordsOf(sliced), await recordsOf(whole));
   await sliced.store.upkeep.scrub(() => Promise.resolve());
   await Bench.open(sliced.engine.fork());
