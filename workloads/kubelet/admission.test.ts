@@ -6,6 +6,8 @@ import {
   NODES,
   PODS,
   REPLICA_SETS,
+  STATEFUL_SETS,
+  type Pod,
   type PodSpec,
 } from '../../apiserver/controllers';
 import type { Json } from '../../apiserver/machinery/object';
@@ -56,6 +58,46 @@ t.test('a Pod that names its Node is rejected if it does not fit', async (t) => 
   t.same(sim.warnings, []);
 });
 
+t.test('a Pod is not refused for what a kubelet would not check', async (t) => {
+  const sim = await startPodSimulation(t, { controllers: ['kubelet'] });
+  const labels = { 'keelson.dev/simulated': 'true' };
+  await sim.client.create(NODES, { metadata: { name: 'own', labels } });
+  const securityContext = { seccompProfile: { type: 'Localhost' as const, localhostProfile: 'a' } };
+  const app = (more: object) => ({ containers: [{ ...APP, ...more }] });
+  const mount = { name: 'v', mountPath: '/v', subPathExpr: '$(KUBERNETES_SERVICE_HOST)' };
+  const cases: Record<string, Partial<PodSpec>> = {
+    unsized: app({ resources: { requests: { cpu: '1' } } }),
+    privileged: { securityContext, ...app({ securityContext: { privileged: true } }) },
+    overridden: {
+      securityContext,
+      ...app({ securityContext: { seccompProfile: { type: 'Unconfined' } } }),
+    },
+    linked: { volumes: [{ name: 'v', emptyDir: {} }], ...app({ volumeMounts: [mount] }) },
+  };
+  for (const [name, spec] of Object.entries(cases)) {
+    t.ok(isPodReady(await sim.run(name, { nodeName: 'own', ...spec })), name);
+  }
+});
+
+t.test("a StatefulSet's rejected Pod comes ever more slowly, and says why it waits", async (t) => {
+  const sim = await startPodSimulation(t, { controllers: SIMULATED_CONTROLLER_NAMES });
+  const labels = { app: 'a' };
+  const securityContext = { sysctls: [{ name: 'net.core.somaxconn', value: '1' }] };
+  const template = { metadata: { labels }, spec: { containers: [APP], securityContext } };
+  await sim.client.create(STATEFUL_SETS, {
+    metadata: { namespace, name: 'a' },
+    spec: { selector: { matchLabels: labels }, template },
+  });
+  await sim.advance(20_000);
+  const waiting = await sim.pod('a-0');
+  await sim.advance(5000);
+  t.equal((await sim.pod('a-0')).metadata.uid, waiting.metadata.uid);
+  t.match(conditionOf(waiting, 'PodReadyToStartContainers')?.message, /^SysctlForbidden/);
+  const metadata = { annotations: { 'keelson.dev/provides': 'net.core.*' } };
+  await sim.client.patch(NODES, { metadata: { name: waiting.spec.nodeName } }, { metadata });
+  t.ok(isPodReady(await sim.pod('a-0')), 'the remedy applies at once');
+});
+
 t.test('the rejected Pods of a ReplicaSet come ever more slowly', async (t) => {
   const sim = await startPodSimulation(t, { controllers: SIMULATED_CONTROLLER_NAMES });
   const labels = { app: 'a' };
@@ -67,6 +109,7 @@ t.test('the rejected Pods of a ReplicaSet come ever more slowly', async (t) => {
   await sim.advance(15_000);
   const phases = (await sim.client.list(PODS)).map(({ status }) => status.phase).sort();
   t.same(phases, ['Failed', 'Failed', 'Failed', 'Failed', 'Pending']);
+  t.equal((await sim.client.list(REPLICA_SETS, { fieldSelector: 'status.replicas=1' })).length, 1);
 });
 
 t.test('a resize waits for room, and restarts a container if its policy says so', async (t) => {
@@ -112,6 +155,46 @@ t.test('a resize waits for room, and restarts a container if its policy says so'
   t.same(sim.warnings, []);
 });
 
+t.test('a container that has never started is resized like any other', async (t) => {
+  const sim = await startPodSimulation(t, { workloads: { nodes: { count: 1, cpu: '4' } } });
+  const sized = (cpu: string) => ({ containers: [{ ...APP, resources: { requests: { cpu } } }] });
+  const resize = (pod: Pod, cpu: string) =>
+    sim.client.patch(PODS, pod, { spec: sized(cpu) }, { subresource: 'resize' });
+  const pending = async () => conditionOf(await sim.pod('late'), 'PodResizePending')?.reason;
+  const other = await sim.run('other', sized('2'));
+  const removeRule = await sim.rule({ action: 'pull-error', match: { name: 'late' } });
+  const late = await sim.run('late', sized('1'));
+  await resize(late, '2');
+  t.equal(await pending(), undefined);
+  await resize(late, '3');
+  t.equal(await pending(), 'Deferred');
+  await removeRule();
+  const [status] = (await sim.pod('late')).status.containerStatuses ?? [];
+  t.match(status, { ready: true, allocatedResources: { cpu: '2' } });
+  await sim.client.delete(PODS, other);
+  t.equal(await pending(), undefined);
+});
+
+t.test('a resize beyond the size of its Node is infeasible', async (t) => {
+  const sim = await startPodSimulation(t, { controllers: ['kubelet'] });
+  const metadata = { name: 'own', labels: { 'keelson.dev/simulated': 'true' } };
+  const node = await sim.client.create(NODES, { metadata, status: { capacity: { cpu: '4' } } });
+  const sized = (cpu: string) => ({
+    nodeName: 'own',
+    containers: [{ ...APP, resources: { requests: { cpu } } }],
+  });
+  await sim.run('other', sized('1'));
+  const pod = await sim.run('a', sized('1'));
+  await sim.client.patch(PODS, pod, { spec: sized('4') }, { subresource: 'resize' });
+  const status = { allocatable: { cpu: '3' } };
+  await sim.client.patch(NODES, node, { status }, { subresource: 'status' });
+  t.match(conditionOf(await sim.pod('a'), 'PodResizePending'), {
+    reason: 'Infeasible',
+    message: "Node didn't have enough capacity: cpu, requested: 4000, capacity: 3000",
+  });
+  t.match((await sim.story('a')).at(-1), /^ResizeInfeasible/);
+});
+
 t.test('a resize that restarts a process is complete once that has stopped', async (t) => {
   const sim = await startProcessSimulation(t);
   const resizePolicy = [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' as const }];
@@ -130,9 +213,10 @@ t.test('a resize that restarts a process is complete once that has stopped', asy
     { spec: sized('2') },
     { subresource: 'resize' },
   );
-  t.same(await state(), ['2', '1', 0, 0]);
+  const progress = async () => conditionOf(await sim.pod('op'), 'PodResizeInProgress')?.status;
+  t.same([await state(), await progress()], [['2', '1', 0, 0], 'True']);
   sim.runtime.last.exit(0);
-  t.same(await state(), ['2', '2', 1, 1]);
+  t.same([await state(), await progress()], [['2', '2', 1, 1], undefined]);
 });
 
 t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) => {

@@ -60,8 +60,10 @@ export function shortageOf(pod: Pod, { node, used }: Occupancy): Refusal | undef
   const allocatable = amountsAt(node.status, 'allocatable');
   for (const name of new Set([...CHECKED_FIRST, ...requests.keys()])) {
     const requested = requests.get(name);
-    // k8s: an extended resource that the Node does not know may belong to the whole cluster.
-    if (requested === undefined || (name.includes('/') && !allocatable.has(name))) continue;
+    // A user's Node may not have reported its size yet, and an extended resource that it does not
+    // know may belong to the whole cluster.
+    const isKnown = allocatable.has(name) || name.startsWith('hugepages-');
+    if (requested === undefined || !isKnown) continue;
     const [taken, capacity] = [used(name), allocatable.get(name)?.nanos ?? 0n];
     if (requested + taken <= capacity) continue;
     const amounts = `requested: ${inUnits(name, requested)}, used: ${inUnits(name, taken)}, capacity: ${inUnits(name, capacity)}`;

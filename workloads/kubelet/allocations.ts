@@ -5,32 +5,41 @@
  */
 import {
   conditionOf,
-  controllerOf,
   isPodTerminal,
   keyOf,
   NODES,
   PODS,
   watch,
+  watchChanges,
   type Lister,
   type Node,
   type Pod,
+  type PodCondition,
+  type PodSpec,
   type Watch,
 } from '../../apiserver/controllers';
-import { formatTime, parseTime } from '../../apiserver/machinery/time';
+import { formatTime } from '../../apiserver/machinery/time';
 import type { SimulationContext } from '../context';
 import { withConditions } from '../pod-conditions';
 import { requestsOf } from '../scheduler';
 import { rejectionOf, type Occupancy, type Refusal } from './admission';
 import { normalizedStatus } from './normalized-status';
 import type { PodStep } from './pod-step';
-import { asAllocated, compareResizes, RESIZE_PENDING, resizeEvents, resizeRefusal } from './resize';
-import { REPLICA_LIFE_MS_MIN } from './simulated-container';
+import { RejectionPace } from './rejection-pace';
+import {
+  asAllocated,
+  compareResizes,
+  RESIZE_IN_PROGRESS,
+  RESIZE_PENDING,
+  resizeEvents,
+  resizeRefusal,
+} from './resize';
 
 /** Computes the next status of a Pod whose spec has the resources that it was granted. */
 type Run = (allocated: Pod) => PodStep | undefined;
 type Requests = ReadonlyMap<string, bigint>;
 
-const REJECTION_DELAY_MS_MAX = 60_000;
+const RESIZE_CONDITIONS = [RESIZE_PENDING, RESIZE_IN_PROGRESS];
 
 export class Allocations {
   readonly watches: readonly Watch[];
@@ -39,6 +48,9 @@ export class Allocations {
   readonly #nodes: Lister<Node>;
   /** The uids of the Pods whose spec has been granted, while their status is being written. */
   readonly #granted = new Set<string>();
+  /** By uid, the granted spec of each Pod with a container that has never started. */
+  readonly #unstarted = new Map<string, PodSpec>();
+  readonly #pace = new RejectionPace();
   readonly #requests = new WeakMap<Pod, { wanted: Requests; allocated: Requests }>();
 
   constructor(context: SimulationContext) {
@@ -52,11 +64,17 @@ export class Allocations {
     this.watches = [
       watch(PODS, ({ spec }) => retried(spec.nodeName)),
       watch(NODES, ({ metadata }) => retried(metadata.name)),
+      watchChanges(PODS, (previous, current) => {
+        const { uid = '' } = previous?.metadata ?? {};
+        if (uid !== current?.metadata.uid) this.#unstarted.delete(uid);
+        return [];
+      }),
     ];
   }
 
   /** The Pod's next step, which is that of `run` unless the Pod is rejected. */
   step(pod: Pod, run: Run): PodStep | undefined {
+    this.#granted.delete(pod.metadata.uid);
     const isDeleted = pod.metadata.deletionTimestamp !== undefined;
     const isNew = !isAdmitted(pod) && !isDeleted;
     const step = isNew ? this.#admit(pod, run) : this.#resize(pod, run);
@@ -65,7 +83,13 @@ export class Allocations {
 
   /** To be called when the lister shows the outcome of the status write. */
   release(pod: Pod): void {
-    this.#granted.delete(pod.metadata.uid);
+    const { uid } = pod.metadata;
+    const isGranted = this.#granted.delete(uid);
+    const hasStarted = pod.status.containerStatuses?.every((each) => each.resources !== undefined);
+    const isGone = this.#pods.get(keyOf(pod))?.metadata.uid !== uid;
+    if (hasStarted === true || isGone) this.#unstarted.delete(uid);
+    else if (isGranted || !this.#unstarted.has(uid)) this.#unstarted.set(uid, pod.spec);
+    this.#requests.delete(pod);
   }
 
   #admit(pod: Pod, run: Run): PodStep | undefined {
@@ -80,8 +104,13 @@ export class Allocations {
 
   #reject(pod: Pod, { reason, message }: Refusal): PodStep {
     const nowMs = this.#context.clock.wallMs();
-    const dueMs = this.#rejectionMs(pod);
-    if (nowMs < dueMs) return { status: pod.status, containers: [], events: [], dueMs };
+    const dueMs = this.#pace.dueMs(pod, nowMs);
+    if (nowMs < dueMs) {
+      const cause = { status: 'False', message: `${reason}: ${message}` };
+      const sandbox = { type: 'PodReadyToStartContainers', ...cause };
+      const conditions = withConditions(pod, [sandbox], formatTime(nowMs));
+      return { status: { ...pod.status, conditions }, containers: [], events: [], dueMs };
+    }
     const status = {
       phase: 'Failed',
       reason,
@@ -94,32 +123,25 @@ export class Allocations {
     return { status, containers: [], events, dueMs: Infinity };
   }
 
-  /** A ReplicaSet keeps its failed Pods and replaces each at once, so each takes twice as long. */
-  #rejectionMs(pod: Pod): number {
-    const owner = controllerOf(pod);
-    if (owner === undefined || pod.spec.restartPolicy !== 'Always') return 0;
-    const failures = this.#pods.ownedBy(owner.uid).filter(isPodTerminal).length;
-    const delayMs = Math.min(REPLICA_LIFE_MS_MIN * 2 ** failures, REJECTION_DELAY_MS_MAX);
-    return (parseTime(pod.metadata.creationTimestamp) ?? 0) + delayMs;
-  }
-
   #resize(pod: Pod, run: Run): PodStep | undefined {
-    const allocated = asAllocated(pod);
+    const allocated = this.#asAllocated(pod);
     const isAsked = allocated !== pod && pod.metadata.deletionTimestamp === undefined;
     const occupancy = isAsked ? this.#occupancy(pod, 'resize') : undefined;
-    const refusal = occupancy && resizeRefusal(pod, occupancy);
+    const refusal = occupancy && resizeRefusal(pod, allocated, occupancy);
     const isGranted = isAsked && refusal === undefined;
     const step = run(isGranted ? pod : allocated);
     if (step === undefined) return undefined;
     if (isGranted) this.#granted.add(pod.metadata.uid);
     const next = { ...pod, status: step.status };
     const now = formatTime(this.#context.clock.wallMs());
-    const conditions =
-      refusal === undefined || isPodTerminal(next)
-        ? step.status.conditions?.filter(({ type }) => type !== RESIZE_PENDING)
-        : withConditions(next, [{ type: RESIZE_PENDING, status: 'True', ...refusal }], now);
     // A process that must restart first completes the resize in a later step.
     const isDecided = isAsked && (refusal !== undefined || asAllocated(next) === next);
+    const type = refusal === undefined ? RESIZE_IN_PROGRESS : RESIZE_PENDING;
+    const isOpen = (refusal !== undefined || (isAsked && !isDecided)) && !isPodTerminal(next);
+    const open: PodCondition[] = isOpen ? [{ type, status: 'True', ...refusal }] : [];
+    const conditions = withConditions(next, open, now).filter(
+      (each) => !RESIZE_CONDITIONS.includes(each.type) || each.type === open[0]?.type,
+    );
     const events = [...(isDecided ? resizeEvents(pod, refusal) : []), ...step.events];
     return { ...step, status: { ...step.status, conditions }, events };
   }
@@ -150,10 +172,14 @@ export class Allocations {
     return { node, others, used };
   }
 
+  #asAllocated(pod: Pod): Pod {
+    return asAllocated(pod, this.#unstarted.get(pod.metadata.uid));
+  }
+
   #requestsOf(pod: Pod): { wanted: Requests; allocated: Requests } {
     let requests = this.#requests.get(pod);
     if (requests === undefined) {
-      requests = { wanted: requestsOf(pod), allocated: requestsOf(asAllocated(pod)) };
+      requests = { wanted: requestsOf(pod), allocated: requestsOf(this.#asAllocated(pod)) };
       this.#requests.set(pod, requests);
     }
     return requests;

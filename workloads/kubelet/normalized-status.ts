@@ -6,12 +6,13 @@ import {
   type PodCondition,
   type PodStatus,
 } from '../../apiserver/controllers';
-import { RESIZE_PENDING, restartsToResize } from './resize';
+import { RESIZE_IN_PROGRESS, RESIZE_PENDING, restartsToResize } from './resize';
 import type { SimulatedContainer } from './simulated-container';
 
 /** The kubelet's conditions, which follow all others. */
 const OWN_CONDITIONS = [
   RESIZE_PENDING,
+  RESIZE_IN_PROGRESS,
   'PodReadyToStartContainers',
   'Initialized',
   'Ready',

@@ -8,6 +8,7 @@ import {
   type ContainerStatus,
   type Pod,
   type PodCondition,
+  type PodSpec,
 } from '../../apiserver/controllers';
 import { amountsAt } from '../../apiserver/machinery/amounts';
 import { requestsOf } from '../scheduler';
@@ -16,15 +17,22 @@ import { containerStatusOf, type PodEvent } from './simulated-container';
 
 /** The condition of a resize that has not been granted. */
 export const RESIZE_PENDING = 'PodResizePending';
+/** The condition of a granted resize whose process has yet to restart. */
+export const RESIZE_IN_PROGRESS = 'PodResizeInProgress';
 
 const RESIZABLE = ['memory', 'cpu'];
 
-/** The Pod with the resources that it was granted; the same object if it asks for no others. */
-export function asAllocated(pod: Pod): Pod {
+/**
+ * The Pod with the resources that it was granted; the same object if it asks for no others. The
+ * status of a container that has never started has none, so they come from `granted`.
+ */
+export function asAllocated(pod: Pod, granted?: PodSpec): Pod {
+  const known = [...(granted?.initContainers ?? []), ...(granted?.containers ?? [])];
   const allocated = (spec: Container): Container => {
-    const status = containerStatusOf(pod, spec.name);
-    const isResized = status !== undefined && resizedResources(spec, status).length > 0;
-    return isResized ? { ...spec, resources: status.resources } : spec;
+    const before = known.find(({ name }) => name === spec.name);
+    const resources =
+      containerStatusOf(pod, spec.name)?.resources ?? (before && (before.resources ?? {}));
+    return resizedResources(spec, { resources }).length > 0 ? { ...spec, resources } : spec;
   };
   const { containers, initContainers } = pod.spec;
   if ([...containers, ...(initContainers ?? [])].every((each) => allocated(each) === each)) {
@@ -46,8 +54,8 @@ export function restartsToResize(spec: Container, status: ContainerStatus): bool
 }
 
 /** `Infeasible` if the Node is too small for the Pod's spec, `Deferred` if it is too full. */
-export function resizeRefusal(pod: Pod, occupancy: Occupancy): Refusal | undefined {
-  const [wanted, granted] = [requestsOf(pod), requestsOf(asAllocated(pod))];
+export function resizeRefusal(pod: Pod, allocated: Pod, occupancy: Occupancy): Refusal | undefined {
+  const [wanted, granted] = [requestsOf(pod), requestsOf(allocated)];
   const grown = RESIZABLE.filter((name) => (wanted.get(name) ?? 0n) > (granted.get(name) ?? 0n));
   if (grown.length === 0) return undefined;
   const allocatable = amountsAt(occupancy.node.status, 'allocatable');
@@ -100,7 +108,10 @@ export function compareResizes(a: Pod, b: Pod): number {
   );
 }
 
-function resizedResources(spec: Container, { resources }: ContainerStatus): readonly string[] {
+function resizedResources(
+  spec: Container,
+  { resources }: Pick<ContainerStatus, 'resources'>,
+): readonly string[] {
   if (resources === undefined) return [];
   const differs = (name: string, list: 'requests' | 'limits'): boolean =>
     spec.resources?.[list]?.[name] !== resources[list]?.[name] &&

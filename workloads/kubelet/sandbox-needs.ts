@@ -155,10 +155,12 @@ function hostnameProblem({ metadata, spec }: Pod): string | undefined {
 }
 
 function profileProblem({ spec }: Pod, node: Node): string | undefined {
-  const name = [spec, ...(spec.initContainers ?? []), ...spec.containers]
-    .flatMap(({ securityContext = {} }) => [
-      securityContext.seccompProfile?.localhostProfile ?? [],
-      securityContext.appArmorProfile?.localhostProfile ?? [],
+  const name = [...(spec.initContainers ?? []), ...spec.containers]
+    .map(({ securityContext }) => ({ ...spec.securityContext, ...securityContext }))
+    // The runtime confines no privileged container with seccomp.
+    .flatMap(({ privileged, seccompProfile, appArmorProfile }) => [
+      (privileged === true ? undefined : seccompProfile?.localhostProfile) ?? [],
+      appArmorProfile?.localhostProfile ?? [],
     ])
     .flat()
     .find((each) => !provides(node, each));

@@ -18,6 +18,9 @@ const DIGEST = /(?:sha256:[\da-f]{64}|sha384:[\da-f]{96}|sha512:[\da-f]{128})/.s
 /** A missing Helm value typically leaves one of the parts empty. */
 const IMAGE_REFERENCE = new RegExp(`^(?:${REGISTRY}/)?${PATH}(?::${TAG})?(?:@${DIGEST})?$`);
 
+/** The variables that a kubelet adds for Services, such as `KUBERNETES_SERVICE_HOST`. */
+const SERVICE_VARIABLE = /_SERVICE_(?:HOST|PORT)|^KUBERNETES_PORT|_PORT_\d+_/;
+
 /** The first problem that the kubelet would meet. */
 export function startProblem(
   container: SimulatedContainer,
@@ -91,6 +94,7 @@ function subPathProblem({ spec }: SimulatedContainer): string | undefined {
   const { env = [], envFrom = [], volumeMounts = [] } = spec;
   if (envFrom.length > 0) return undefined;
   const isSet = (name: string): boolean =>
+    SERVICE_VARIABLE.test(name) ||
     env.some((each) => each.name === name && (each.value ?? each.valueFrom ?? '') !== '');
   const missing = volumeMounts
     .flatMap(({ subPathExpr = '' }) => [...subPathExpr.matchAll(/\$\$|\$\(([^)]*)\)/g)])
