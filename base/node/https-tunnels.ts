@@ -9,6 +9,8 @@ import { formatAddress } from './address';
 /** The request's own connection, or undefined if `host` and `port` are to be dialed. */
 export async function openTunnel(request: HttpsRequest): Promise<Duplex | undefined> {
   if (request.connect === undefined) return undefined;
+  // The port cannot name the class.
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- see above
   const opening = request.connect() as Promise<Duplex>;
   try {
     return await abortable(opening, request.signal);

@@ -58,5 +58,5 @@ export async function writeStatus(
   const status = { ...fields, conditions: [condition] };
   if (sameJson(object['status'], status)) return;
   const draft = { ...object, status };
-  await client.updateStatus(kind, draft as Parameters<Client['updateStatus']>[1]);
+  await client.updateStatus(kind, draft);
 }
