@@ -52,12 +52,19 @@ export class CleanRuns {
     this.#baseline = learnBaseline(this.#scenario, [...runs, run]);
   }
 
-  /** Runs the scenario with the timing of a plan, but without its disturbance. */
-  async control({ step }: Plan): Promise<void> {
+  /**
+   * Runs the scenario with the timing of a plan, but without its disturbance. A disturbance also
+   * delays the operator, so in one of these runs the response to the plan's write is late.
+   */
+  async control(plan: Plan): Promise<void> {
+    const { step, disturbance } = plan;
     const earlier = this.#controls.get(step);
-    const runs = Array.from({ length: earlier === undefined ? CONTROL_RUNS : 1 }, () =>
-      this.#pool.use('check', async (run) => this.add(await run(this.#request(step)))),
-    );
+    const runs = Array.from({ length: earlier === undefined ? CONTROL_RUNS : 1 }, (_, index) => {
+      const delay = index === 0 && 'point' in disturbance ? { plan, isDelayOnly: true } : {};
+      return this.#pool.use('check', async (run) =>
+        this.add(await run({ ...this.#request(step), ...delay })),
+      );
+    });
     const all = Promise.all([earlier, ...runs]);
     this.#controls.set(step, all);
     await all;

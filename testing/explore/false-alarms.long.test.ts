@@ -77,6 +77,10 @@ t.test('what clean runs show too is a race, and no finding', async (t) => {
   );
 });
 
+t.test('so is what a late response alone leads to', async (t) => {
+  allPassed(t, await search('witness', writeScenario(t, APPLY), { plans: ['kill'] }), 2);
+});
+
 t.test('what a timer changes during the long wait of a replay is no finding', async (t) => {
   const report = await search('timer', writeScenario(t, APPLY, { retryDelay: '3s' }));
   t.same(report.findings, [], formatReport(report));

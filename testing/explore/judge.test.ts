@@ -221,3 +221,28 @@ t.test('the report says what was not compared', (t) => {
   ]);
   t.end();
 });
+
+t.test('a condition that has lapsed to False may be absent, but no other', (t) => {
+  const history = (...statuses: string[]): Recording => {
+    const versions = statuses.map((status) => {
+      const own = status === '' ? [] : [{ type: 'Progressing', status }];
+      return object('Site', 'a', {
+        status: { conditions: [{ type: 'Ready', status: 'True' }, ...own] },
+      });
+    });
+    const recording = recordingOf(versions);
+    return { ...recording, changes: recording.changes.map((each) => ({ ...each, key: 'a' })) };
+  };
+  const scenario = { steps: [{ number: 1 }], ignore: new Set(), manifests: [], images: {} };
+  const differs = (clean: Recording, actual: Recording): boolean => {
+    const baseline = learnBaseline(scenario as unknown as Scenario, [clean, clean]);
+    return judgeState(actual, { baseline, states: baseline.states[1]!, maySkip: false }).length > 0;
+  };
+  t.notOk(differs(history('True', 'False'), history('')));
+  t.notOk(differs(history(''), history('True', 'False')));
+  t.notOk(differs(history('True', 'False'), history('False')));
+  t.ok(differs(history('False'), history('')), 'it was never True');
+  t.ok(differs(history('True', 'False'), history('True')));
+  t.ok(differs(history('True'), history('')));
+  t.end();
+});

@@ -114,15 +114,24 @@ t.test('an object that was created and deleted again still counts', (t) => {
   t.end();
 });
 
-t.test('an object that was created for a deleted owner does not count', (t) => {
+t.test('an object that was created for a deleted owner does not count, nor its dependent', (t) => {
   const withOrphans = (count: number): Recording => {
     const recording = run();
     const created = recording.changes.at(-1)!;
     const ownerReferences = [{ kind: 'Backup', name: 'b', uid: created.current!.metadata.uid! }];
     const orphans = Array.from({ length: count }, () => {
       const current = { kind: 'Job', metadata: { name: 'late', uid: uid(), ownerReferences } };
-      return { ...created, key: 'late', current };
-    });
+      const owners = [{ kind: 'Job', name: 'late', uid: current.metadata.uid }];
+      const child = {
+        kind: 'Job',
+        metadata: { name: 'child', uid: uid(), ownerReferences: owners },
+      };
+      return [current, child].map((each) => ({
+        ...created,
+        key: each.metadata.name,
+        current: each,
+      }));
+    }).flat();
     const removal = (change: ObjectChange) => ({
       ...change,
       previous: change.current,

@@ -54,6 +54,11 @@ export class IdleTimer {
     return this.#idleMs < LONG_IDLE.afterMs ? INTERVAL_MS : LONG_IDLE.intervalMs;
   }
 
+  /** Whether a sample with this count would end the idle time. */
+  isActivity(activityCount: number): boolean {
+    return activityCount !== this.#last?.activityCount;
+  }
+
   add(sample: Sample): void {
     const last = this.#last;
     this.#last = sample;

@@ -3,6 +3,7 @@ import type { Finding } from '../../../apiserver/control';
 import type { Baseline } from './baseline';
 import { describeFields } from './describe-fields';
 import { formatPath, isIgnored, pairObjects, type IgnoredFields, type Tolerance } from './fields';
+import { withoutLapsed } from './lapsed-conditions';
 import { objectOf, type Recording, type Symptom } from './recording';
 import { alignStates, stateAfter, type Group, type Identity, type State } from './state';
 
@@ -51,10 +52,11 @@ function toleranceOf({ label }: Identity, { variations, scenarioIgnores }: Basel
 }
 
 function compareObjects(
-  { identity, objects }: Group,
+  actual: Group,
   expected: readonly Group[],
   isTolerated: Tolerance,
 ): readonly Symptom[] {
+  const { identity, objects } = actual;
   const wanted = expected.map((group) => group.objects.length);
   if (!wanted.includes(objects.length)) {
     const [count = 0] = wanted;
@@ -63,9 +65,11 @@ function compareObjects(
   }
   const [closest = []] = expected
     .filter((group) => group.objects.length === objects.length)
-    .map((group) =>
-      pairObjects(identity.kind, { expected: group.objects, actual: objects }, isTolerated),
-    )
+    .map((group) => ({
+      expected: withoutLapsed(group, actual),
+      actual: withoutLapsed(actual, group),
+    }))
+    .map((sides) => pairObjects(identity.kind, sides, isTolerated))
     .map((pairs) => [...new Map(pairs.flatMap((pair) => [...describeFields(pair)]))])
     .sort((a, b) => a.length - b.length);
   return closest.map(([path, text]) => symptomOf('field', identity, text, path));

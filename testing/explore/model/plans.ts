@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Baseline } from './baseline';
 import { editedFields, formatPath } from './fields';
-import { describePoint, findPoints, type Point } from './points';
+import { describePoint, findPoints, type Point, type RecordedPoint } from './points';
 import type { ObjectChange, Recording } from './recording';
 import { describeStep, type Scenario } from './scenario';
 
@@ -60,14 +60,32 @@ function planOf(disturbance: Disturbance, step: number, rest: Partial<Plan> = {}
 
 function pointPlans(baseline: Baseline): readonly Plan[] {
   const watched = watchedResources(baseline.runs);
-  return findPoints(baseline).flatMap(({ point, step, isConditional, isUsual }) => {
+  const points = findPoints(baseline);
+  const repeats = repeatsAtStart(points);
+  return points.flatMap(({ point, step, isConditional, isUsual }) => {
     const kinds: PointDisturbance['kind'][] = ['kill', 'timeout', 'error'];
     if (isConditional) kinds.push('conflict');
     if (watched.has(point.resource)) kinds.push('stale');
     // A write during a wait is a reaction to the step before.
     const cause = baseline.writingSteps.findLast((each) => each <= step) ?? 0;
-    return kinds.map((kind) => planOf({ kind, point }, cause, { isRare: !isUsual }));
+    return kinds.map((kind) =>
+      planOf({ kind, point }, cause, { isRare: !isUsual || repeats.has(point) }),
+    );
   });
+}
+
+/**
+ * A start often makes the same edit to many objects, such as a CA to each CRD. The first and the last
+ * stand for the others.
+ */
+function repeatsAtStart(points: readonly RecordedPoint[]): ReadonlySet<Point> {
+  const byEdit = new Map<string, readonly Point[]>();
+  for (const { point, step, isUsual } of points) {
+    if (step > 0 || !isUsual || point.fields.length === 0) continue;
+    const edit = JSON.stringify([point.verb, point.resource, point.subresource, point.fields]);
+    byEdit.set(edit, [...(byEdit.get(edit) ?? []), point]);
+  }
+  return new Set([...byEdit.values()].flatMap((same) => same.slice(1, -1)));
 }
 
 function watchedResources(runs: readonly Recording[]): ReadonlySet<string> {

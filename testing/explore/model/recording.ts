@@ -76,6 +76,8 @@ export interface RunRequest {
   readonly plan?: Plan;
   /** Adds `retryDelay` to the patience, once the plan has disturbed the run. */
   readonly isReplay?: boolean;
+  /** Makes it a clean run, in which the response to the plan's write is merely late. */
+  readonly isDelayOnly?: boolean;
   /** Gives a clean run the timing of the plans that disturb this step. */
   readonly focusStep?: number;
   /** Ends a clean run in this step, after as long a wait as a replay's. */

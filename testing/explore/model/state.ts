@@ -2,6 +2,7 @@
 import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
 import { Aliases, type NameRules } from './aliases';
+import { trueConditionsIn } from './lapsed-conditions';
 import { normalize } from './normalize';
 import { objectOf, type ObjectChange } from './recording';
 
@@ -19,6 +20,8 @@ export interface Group {
   readonly identity: Identity;
   /** Those that exist, normalized. */
   readonly objects: readonly JsonObject[];
+  /** The types of the conditions that have been True at some time. */
+  readonly trueConditions: readonly string[];
   readonly creates: number;
   readonly deletes: number;
   /** What existed before the run, for a comparison with runs that did not touch it. */
@@ -67,6 +70,7 @@ export function stateAfter(changes: readonly ObjectChange[], rules: StateRules):
     state.set(identity.label, {
       identity,
       objects: [...group.objects, ...normalized(history.at(-1)?.current)],
+      trueConditions: [...group.trueConditions, ...trueConditionsIn(history)],
       creates: group.creates + counted.filter(({ previous }) => previous === undefined).length,
       deletes: group.deletes + counted.filter(({ current }) => current === undefined).length,
       initial: [...group.initial, ...normalized(first.previous)],
@@ -76,8 +80,8 @@ export function stateAfter(changes: readonly ObjectChange[], rules: StateRules):
 }
 
 /**
- * The uids of objects whose owner was already gone. Any operator with a cache creates these until
- * it sees the deletion, and the garbage collector removes them.
+ * The uids of objects whose owner was already gone, and of their own dependents. Any operator with a
+ * cache creates these until it sees the deletion, and the garbage collector removes them.
  */
 function createdForDeletedOwners(changes: readonly ObjectChange[]): ReadonlySet<unknown> {
   const deleted = new Set<unknown>();
@@ -87,7 +91,8 @@ function createdForDeletedOwners(changes: readonly ObjectChange[]): ReadonlySet<
     if (change.current === undefined) deleted.add(metadata.uid);
     if (change.previous !== undefined) continue;
     const owners = objectsAt(metadata, 'ownerReferences');
-    if (owners.some((owner) => deleted.has(owner['uid']))) orphans.add(metadata.uid);
+    if (owners.some((owner) => deleted.has(owner['uid']) || orphans.has(owner['uid'])))
+      orphans.add(metadata.uid);
   }
   return orphans;
 }
@@ -101,5 +106,5 @@ export function alignStates(states: readonly State[]): readonly (readonly Group[
 }
 
 function untouched(identity: Identity, initial: readonly JsonObject[]): Group {
-  return { identity, objects: initial, creates: 0, deletes: 0, initial };
+  return { identity, objects: initial, trueConditions: [], creates: 0, deletes: 0, initial };
 }

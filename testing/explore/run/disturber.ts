@@ -30,6 +30,8 @@ export interface DisturberParts {
   readonly testbed: Testbed;
   readonly recorder: Recorder;
   readonly operator: Operator;
+  /** See `RunRequest`. The run is `hiding` while the response is held. */
+  readonly isDelayOnly?: boolean;
   /** The start-up that the run begins after. */
   readonly skipped: StartUp | undefined;
 }
@@ -67,11 +69,11 @@ export class Disturber {
     const changes = fields.length > 0 ? fields : (true as const);
     const past = skipped === undefined ? 0 : countWrites(disturbance.point, skipped);
     const schedule = { changes, after: Math.max(0, occurrence - 1 - past), times: 1 };
-    const action = POINT_ACTIONS[disturbance.kind];
+    const action = POINT_ACTIONS[this.#parts.isDelayOnly === true ? 'kill' : disturbance.kind];
     this.#pointFault = await this.#addFault({ ...action, ...schedule, match });
   }
 
-  /** Makes the rest of the run a clean one. Call it only while it is `waiting`. */
+  /** Makes the rest of the run a clean one. Call it only before any disturbance. */
   async cancel(): Promise<void> {
     if (this.#isCanceled) return;
     this.#isCanceled = true;
@@ -113,6 +115,7 @@ export class Disturber {
     const { testbed, recorder, operator } = this.#parts;
     const disturbance = this.#disturbance;
     this.phase = 'over';
+    if (this.#parts.isDelayOnly === true) return this.cancel();
     if (this.#silenceFault === undefined) {
       await recorder.note('keelson', 'starts the operator');
       return operator.start();
@@ -132,7 +135,8 @@ export class Disturber {
   ): Promise<void> {
     const { recorder, operator } = this.#parts;
     this.phase = 'over';
-    if (kind === 'kill') {
+    if (this.#parts.isDelayOnly === true) this.phase = 'hiding';
+    else if (kind === 'kill') {
       await operator.kill();
       await release();
       await recorder.note(

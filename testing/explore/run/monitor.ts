@@ -103,9 +103,10 @@ export class Monitor {
       const message = `The operator ${exit} during ${this.stepName}`;
       throw failure('exit', message, operator.launcher.lastLines);
     }
-    const isBusy = operator.launcher.isBusy || this.running?.process?.isBusy === true;
     // The wait for a start is no part of any later one.
     const activityCount = recorder.activityCount + (operator.isReady ? 0.5 : 0);
+    // Reading the state of each thread is the most expensive part of a sample.
+    const isBusy = this.timer.isActivity(activityCount) || this.#isBusy();
     this.timer.add({ timeMs: clock.monotonicMs(), activityCount, isBusy });
     this.#notePause();
     const isStarting = operator.isUp && !operator.hasConnected;
@@ -113,7 +114,7 @@ export class Monitor {
     if (isWaiting !== this.#isWaiting) onIdle((this.#isWaiting = isWaiting));
     const changeCount = recorder.changes.length - this.#stepStart.changes;
     if (this.stepMs > this.#limitMs() || changeCount > STEP_CHANGES_MAX) {
-      throw await this.#overdue(isBusy);
+      throw await this.#overdue();
     }
     return this.timer.idleMs;
   }
@@ -128,6 +129,10 @@ export class Monitor {
     const { whyUnready = 'it has made no request', launcher } = this.#parts.operator;
     const message = `The operator does not become ready in ${this.stepName}: ${whyUnready}`;
     return failure('busy', message, launcher.lastLines);
+  }
+
+  #isBusy(): boolean {
+    return this.#parts.operator.launcher.isBusy || this.running?.process?.isBusy === true;
   }
 
   #notePause(): void {
@@ -156,7 +161,7 @@ export class Monitor {
     return timeoutOfStep(scenario, recorder.step) + 2 * waitedMs;
   }
 
-  async #overdue(isBusy: boolean): Promise<RunFailure> {
+  async #overdue(): Promise<RunFailure> {
     const { scenario, testbed, operator, recorder } = this.#parts;
     const { quietMs } = scenario.timing;
     const limit = `${timeoutOfStep(scenario, recorder.step) / 1000} s`;
@@ -169,7 +174,8 @@ export class Monitor {
     if (this.running !== undefined && (churn === undefined || this.timer.idleMs >= quietMs)) {
       return this.stepFailure(`does not complete within ${limit}`);
     }
-    const why = churn ?? (isBusy ? 'it keeps using the CPU' : `it is still active after ${limit}`);
+    const why =
+      churn ?? (this.#isBusy() ? 'it keeps using the CPU' : `it is still active after ${limit}`);
     return failure('busy', `The operator never goes quiet in ${this.stepName}: ${why}`);
   }
 }

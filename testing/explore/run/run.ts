@@ -151,7 +151,8 @@ class Run {
         const idleMs = await monitor.sample();
         // The step may be waiting for the operator.
         if (this.#disturber?.phase === 'hiding') {
-          if (idleMs >= scenario.timing.quietMs) await this.#disturber.reveal();
+          if (this.#hasHiddenEnough(idleMs, scenario.timing.quietMs))
+            await this.#disturber.reveal();
         } else if (this.#isReady(idleMs) && this.#isOutOfPatience(idleMs - allowedMs)) {
           throw await monitor.stepFailure('never completes');
         }
@@ -167,11 +168,11 @@ class Run {
 
   /** Waits for the step's consequences, and judges them. */
   async #settle(): Promise<void> {
-    const { baseline, plan, focusStep = Infinity } = this.#options;
+    const { baseline, focusStep = Infinity } = this.#options;
     const { step } = this.#recorder;
     while (!(await this.#isSettled(await this.#monitor.sample())));
     if (this.#disturber?.phase === 'hiding') return;
-    this.#hasRecovered = plan === undefined ? step >= focusStep : this.#isDisturbed();
+    this.#hasRecovered = this.#disturber ? this.#disturber.phase === 'over' : step >= focusStep;
     this.#watched.set(step, await this.#recorder.watched());
     const symptoms = baseline?.checkpoints.has(step) === true ? this.#judge() : [];
     if (symptoms.length === 0) return;
@@ -187,7 +188,7 @@ class Run {
     const quietMs = quietMsOf(step, baseline?.runs ?? [], scenario.timing);
     const briefMs = BRIEF_SHARE * scenario.timing.quietMs;
     if (disturber?.phase === 'hiding') {
-      if (idleMs < (this.#operator.isUp ? quietMs : briefMs)) return false;
+      if (!this.#hasHiddenEnough(idleMs, this.#operator.isUp ? quietMs : briefMs)) return false;
       if (disturber.hidesBeyond(step)) return true;
       await disturber.reveal();
       return false;
@@ -197,6 +198,13 @@ class Run {
     if (baseline === undefined || step === lingerStep) return false;
     if (idleMs < (this.#isCritical() ? quietMs : briefMs)) return false;
     return (await this.#isWatching()) && this.#judge().length === 0;
+  }
+
+  /** A late response stands for a restart, during which a short Job can run to its end. */
+  #hasHiddenEnough(idleMs: number, quietMs: number): boolean {
+    const { isDelayOnly = false, scenario } = this.#options;
+    const mayWait = isDelayOnly && idleMs < scenario.timing.patienceMs / 2;
+    return idleMs >= quietMs && !(mayWait && this.#monitor.hasPendingTimer);
   }
 
   /** Throws if the operator has been idle for too long without becoming ready. */
@@ -227,7 +235,8 @@ class Run {
   }
 
   #isDisturbed(): boolean {
-    return this.#disturber !== undefined && this.#disturber.phase !== 'waiting';
+    const { phase = 'waiting' } = this.#disturber ?? {};
+    return phase !== 'waiting' && this.#options.isDelayOnly !== true;
   }
 
   /** Whether the operator may be about to do something that no clean run has shown. */

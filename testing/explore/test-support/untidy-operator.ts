@@ -6,6 +6,7 @@
  * - `bootstrap` watches at once, but works and serves only after a pause.
  * - `race` ends with another value in every second start after the first three.
  * - `timer` adds a value after 2.2 s, and after a 500 it retries only later than that.
+ * - `witness` notes in the status whether it got there within 140 ms, as if a Pod still ran then.
  * - `eager` says that it is ready before it works.
  * - `install` creates a ConfigMap with a random value at its first start.
  * - `port` listens on the port in the variable `PORT`.
@@ -39,6 +40,7 @@ function enqueue(name: string): void {
 async function reconcile(name: string): Promise<void> {
   const [site, map] = [await get(`${SITES}/${name}`), await get(`${MAPS}/${name}`)];
   if (site === undefined) return;
+  const startMs = performance.now();
   if (map === undefined) await call('POST', MAPS, { metadata: { name }, data });
   else if (map.data?.['late'] !== data['late'])
     await call('PUT', `${MAPS}/${name}`, { ...map, data });
@@ -46,7 +48,8 @@ async function reconcile(name: string): Promise<void> {
   if (has('forgetful') && !created.has(name)) return;
   const conditions = [{ type: 'Ready', status: 'True' }];
   if (site.status === undefined) {
-    await call('PUT', `${SITES}/${name}/status`, { ...site, status: { conditions } });
+    const wasInTime = !has('witness') || (map === undefined && performance.now() - startMs < 140);
+    await call('PUT', `${SITES}/${name}/status`, { ...site, status: { conditions, wasInTime } });
   } else if (has('batch') && site.status['count'] === undefined) {
     await sleep(400);
     await call('PUT', `${SITES}/${name}/status`, { ...site, status: { conditions, count: 1 } });
