@@ -53,6 +53,11 @@ export const JUDGE_MUTANTS: readonly Mutant[] = [
     `isIgnored(formatPath(field.path), scenarioIgnores)`,
     `isIgnored(formatPath(field.path), new Set([...variations.values()].flatMap((each) => each.paths)))`,
   ),
+  mutantsOf('judge')(
+    "a controller's replacements are counted",
+    `!keys.some((key) => managed.has(key))`,
+    `false`,
+  ),
   operator("the operator's restarts are compared", `return isReplica &&`, `return false &&`),
   operator(
     'a Pod of another namespace is left out',

@@ -144,6 +144,26 @@ t.test('objects with one generated name are paired, in any order', (t) => {
   t.end();
 });
 
+t.test('creations count only for the objects that the operator itself creates or deletes', (t) => {
+  /** The operator creates the first Pod, and a controller of the cluster the second. */
+  const replacing = (...indexes: number[]): Recording => {
+    const recording = recordingOf([object('Pod', 'own', {}), object('Pod', 'other', {})]);
+    const again = indexes.flatMap((index) => {
+      const created = { ...recording.changes[index]!, revision: 2 };
+      return [{ ...created, previous: created.current, current: undefined }, created];
+    });
+    const operatorWrites = new Map([[0, { verb: 'create' }]]);
+    return { ...recording, changes: [...recording.changes, ...again], operatorWrites } as never;
+  };
+  const baseline = baselineOf(() => replacing().changes.map(({ current }) => current!));
+  const expectation = { baseline, states: baseline.states[1]!, maySkip: false };
+  t.same(
+    judgeState(replacing(0, 1), expectation).map(({ message }) => message),
+    ['Pod own was created twice instead of once', 'Pod own was deleted once instead of 0 times'],
+  );
+  t.end();
+});
+
 t.test('a condition or a missing item takes one line', (t) => {
   const ready = { type: 'Ready', status: 'True', reason: 'Done', message: 'a', since: 'b' };
   const of = (...conditions: JsonObject[]) =>
@@ -154,8 +174,8 @@ t.test('a condition or a missing item takes one line', (t) => {
     `${start}: False (Busy) instead of True (Done)`,
   ]);
   t.same(of({ ...ready, message: 'c', since: 'd' }), [`${start}.message: "c" instead of "a"`]);
-  t.same(change('Site', { spec: { items: [{ name: 'x', a: 1 }] } }, { spec: {} }), [
-    'Site a has spec.items[x]: nothing instead of {"a":1,"name":"x"}',
+  t.same(change('Site', { spec: { items: [{ name: 'x', a: [{ b: 1 }] }] } }, { spec: {} }), [
+    'Site a has spec.items[x]: nothing instead of {"a":[{"b":1}],"name":"x"}',
   ]);
   t.end();
 });

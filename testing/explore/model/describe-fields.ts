@@ -1,6 +1,6 @@
 /** Puts the differences between two objects into words: one line for a field or list item. */
 import { textAt, valueAt } from '../../../apiserver/machinery/fields';
-import { stringifyJson } from '../../../apiserver/machinery/json';
+import { isJsonObject, stringifyJson } from '../../../apiserver/machinery/json';
 import type { Json } from '../../../apiserver/machinery/object';
 import { formatPath, type FieldDifference, type FieldPath, type Pair } from './fields';
 
@@ -55,6 +55,16 @@ function describeValue({ path, expected, actual }: FieldDifference): string {
 function showValue([kind, field]: FieldPath, value: Json | undefined): string {
   if (value === undefined) return 'nothing';
   if (kind === 'Secret' && field !== 'metadata') return '***';
-  const text = stringifyJson(value);
+  const text = stringifyJson(withLists(value));
   return text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX)}...` : text;
+}
+
+/** A normalized list of objects is a map with keys in brackets. */
+function withLists(value: Json): Json {
+  if (!isJsonObject(value)) return value;
+  const entries = Object.entries(value).map(
+    ([key, each = null]) => [key, withLists(each)] as const,
+  );
+  const isList = entries.length > 0 && entries.every(([key]) => key.startsWith('['));
+  return isList ? entries.map(([, each]) => each) : Object.fromEntries(entries);
 }

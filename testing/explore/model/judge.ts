@@ -4,7 +4,7 @@ import type { Baseline } from './baseline';
 import { describeFields } from './describe-fields';
 import { formatPath, isIgnored, pairObjects, type IgnoredFields, type Tolerance } from './fields';
 import { withoutLapsed } from './lapsed-conditions';
-import { objectOf, type Recording, type Symptom } from './recording';
+import type { Recording, Symptom } from './recording';
 import { alignStates, stateAfter, type Group, type Identity, type State } from './state';
 
 /** What a run's state is compared with. */
@@ -21,28 +21,29 @@ export function judgeState(
   run: Pick<Recording, 'changes' | 'operatorWrites'>,
   { baseline, states, maySkip }: Expectation,
 ): readonly Symptom[] {
-  const counted = kindsCreatedOrDeleted([run, ...baseline.runs]);
+  const managed = keysCreatedOrDeleted([run, ...baseline.runs]);
   const aligned = alignStates([stateAfter(run.changes, baseline.names), ...states]);
   return aligned.flatMap(([first, ...expected]) => {
     const actual = first as Group;
     if (baseline.unstable.has(actual.identity.label)) return [];
     const symptoms = compareObjects(actual, expected, toleranceOf(actual.identity, baseline));
-    if (symptoms.length > 0 || !counted.has(actual.identity.kind)) return symptoms;
+    const keys = [actual, ...expected].flatMap((group) => group.keys);
+    if (symptoms.length > 0 || !keys.some((key) => managed.has(key))) return symptoms;
     return compareCounts(actual, expected, maySkip);
   });
 }
 
 /** How often the cluster's own controllers replace an object is not the operator's doing. */
-function kindsCreatedOrDeleted(
+function keysCreatedOrDeleted(
   runs: readonly Pick<Recording, 'changes' | 'operatorWrites'>[],
-): ReadonlySet<string | undefined> {
+): ReadonlySet<string> {
   const changes = runs.flatMap(({ changes, operatorWrites }) =>
     changes.filter(({ revision, previous }) => {
       const verb = operatorWrites.get(revision)?.verb;
       return verb !== undefined && (previous === undefined || verb.startsWith('delete'));
     }),
   );
-  return new Set(changes.map((change) => objectOf(change).kind));
+  return new Set(changes.map(({ key }) => key));
 }
 
 function toleranceOf({ label }: Identity, { variations, scenarioIgnores }: Baseline): Tolerance {

@@ -22,6 +22,8 @@ export interface Group {
   readonly objects: readonly JsonObject[];
   /** The types of the conditions that have been True at some time. */
   readonly trueConditions: readonly string[];
+  /** In the store, of all that have existed. */
+  readonly keys: readonly string[];
   readonly creates: number;
   readonly deletes: number;
   /** What existed before the run, for a comparison with runs that did not touch it. */
@@ -71,6 +73,7 @@ export function stateAfter(changes: readonly ObjectChange[], rules: StateRules):
       identity,
       objects: [...group.objects, ...normalized(history.at(-1)?.current)],
       trueConditions: [...group.trueConditions, ...trueConditionsIn(history)],
+      keys: [...group.keys, first.key],
       creates: group.creates + counted.filter(({ previous }) => previous === undefined).length,
       deletes: group.deletes + counted.filter(({ current }) => current === undefined).length,
       initial: [...group.initial, ...normalized(first.previous)],
@@ -106,5 +109,13 @@ export function alignStates(states: readonly State[]): readonly (readonly Group[
 }
 
 function untouched(identity: Identity, initial: readonly JsonObject[]): Group {
-  return { identity, objects: initial, trueConditions: [], creates: 0, deletes: 0, initial };
+  return {
+    identity,
+    objects: initial,
+    trueConditions: [],
+    keys: [],
+    creates: 0,
+    deletes: 0,
+    initial,
+  };
 }
