@@ -246,9 +246,7 @@ t.test('a condition that has lapsed to False may be absent, but no other', (t) =
   const history = (...statuses: string[]): Recording => {
     const versions = statuses.map((status) => {
       const own = status === '' ? [] : [{ type: 'Progressing', status }];
-      return object('Site', 'a', {
-        status: { conditions: [{ type: 'Ready', status: 'True' }, ...own] },
-      });
+      return object('Site', 'a', { status: { conditions: own } });
     });
     const recording = recordingOf(versions);
     return { ...recording, changes: recording.changes.map((each) => ({ ...each, key: 'a' })) };

@@ -31,7 +31,16 @@ export function withoutLapsed(own: Side, other: Side): readonly JsonObject[] {
     const all = conditionsOf(object);
     const lapsed = lacking.filter((key) => textAt(all, key, 'status') === 'False');
     if (lapsed.length === 0) return object;
-    const conditions = withoutFields(all, ...lapsed);
-    return { ...object, status: { ...objectAt(object, 'status'), conditions } };
+    const status = withField(
+      objectAt(object, 'status'),
+      'conditions',
+      withoutFields(all, ...lapsed),
+    );
+    return withField(object, 'status', status);
   });
+}
+
+/** A map that is left empty would differ from an absent one. */
+function withField(map: JsonObject, name: string, value: JsonObject): JsonObject {
+  return Object.keys(value).length === 0 ? withoutFields(map, name) : { ...map, [name]: value };
 }
