@@ -12,6 +12,7 @@ export * from './kinds';
 export type { Lister } from './lister';
 export * from './objects';
 export { Pacer } from './pacer';
+export { isNamespaceTerminating } from './namespace-terminating';
 export * from './pod-control';
 export { runTerm } from './term';
 export { watch, watchChanges, type Watch } from './watches';

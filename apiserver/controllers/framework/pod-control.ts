@@ -4,6 +4,7 @@ import type { Client } from './client';
 import type { EventRecorder } from './event-recorder';
 import type { Pod, PodTemplateSpec } from './generated/objects';
 import { PODS, type Draft, type StoredObject } from './kinds';
+import { isNamespaceTerminating } from './namespace-terminating';
 import { controllerRef } from './objects';
 
 /** A Pod that `owner` controls, with a name that the server generates from the owner's. */
@@ -58,10 +59,4 @@ export async function deletePod(
       events.warning(owner, 'FailedDelete', `Error deleting: ${error.message}`);
     throw error;
   }
-}
-
-/** Whether a creation failed because its namespace is being deleted. */
-export function isNamespaceTerminating(error: unknown): boolean {
-  const causes = isApiError(error) ? error.status.details?.causes : undefined;
-  return causes?.some(({ reason }) => reason === 'NamespaceTerminating') ?? false;
 }

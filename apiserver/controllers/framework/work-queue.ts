@@ -9,7 +9,7 @@ import type { Logger } from '../../../base/ports/logger';
 import { isApiError } from '../../machinery/status';
 import type { Activity } from './activity';
 import { Lanes } from './lanes';
-import { isNamespaceTerminating } from './pod-control';
+import { isNamespaceTerminating } from './namespace-terminating';
 
 /** Asks for another run of a key. It stands until a later run of the key has ended. */
 export interface Requeue {
