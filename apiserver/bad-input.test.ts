@@ -63,8 +63,8 @@ const ROWS: readonly Row[] = [
   ['a label selector', `${CM}?labelSelector=a+in+(b`, 400, /unable to parse requirement/],
   ['a field selector', `${CM}?fieldSelector=x%3Dy`, 400, /^field label not supported: x$/],
   [
-    'a field that Deployments cannot be selected by',
-    '/apis/apps/v1/deployments?fieldSelector=status.replicas%3D1',
+    'a field that only ReplicationControllers have',
+    '/apis/apps/v1/replicasets?fieldSelector=status.replicas%3D1',
     400,
     /status\.replicas/,
   ],

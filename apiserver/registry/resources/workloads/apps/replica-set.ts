@@ -57,8 +57,6 @@ export const replicaSetKind: BuiltinKind = {
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: replicaSetStatusErrors,
   warnings: nameAndTemplateWarnings,
-  // kube-apiserver rejects this selector, but released versions of keelson serve it.
-  selectableFields: [pathField('status.replicas', { absent: '0' })],
   printer: printer(replicaColumns, replicaCells, templateColumns, templateCells),
 };
 
