@@ -201,6 +201,20 @@ t.test('proxy', async (t) => {
     t.match(await api.get(`${base}/old`), { status: 302, headers: { location: `${base}/new` } });
   });
 
+  await t.test('to a Service passes over Ready replicas that have no process', async (t) => {
+    const [name, podIP] = ['standby', '198.18.0.7'];
+    const { json } = await api.post(`${CORE}/pods`, { ...podOf('real'), metadata: { name } });
+    await api.put(`${CORE}/pods/${name}/status`, { ...json, status: { podIP } });
+    const addresses = [
+      { ip: podIP, targetRef: { name } },
+      { ip: PROCESS_IP, targetRef: { name: 'real' } },
+    ];
+    const subsets = [{ addresses, ports: [{ port: 8080 }] }];
+    await api.post(`${CORE}/endpoints`, { metadata: { name: 'replicas' }, subsets });
+    const answers = Array.from({ length: 20 }, () => api.get(`${CORE}/services/replicas/proxy/`));
+    t.same([...new Set((await Promise.all(answers)).map(({ status }) => status))], [200]);
+  });
+
   await t.test('fails as in a cluster, and reaches nothing else', async (t) => {
     for (const [path, code, message] of [
       [

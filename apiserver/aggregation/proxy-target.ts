@@ -55,7 +55,9 @@ export async function proxyTarget(
     const why = 'keelson simulates this Pod; to run it, start keelson with --image';
     throw notImplemented(`${resource}/proxy is not supported: ${why}`);
   }
-  const picked = random.pick(real);
+  // At the shared level, a replica is Ready although only another one has a process.
+  const running = real.filter(({ pod }) => pods.hasProcess(textAt(pod, 'status', 'podIP')));
+  const picked = random.pick(running.length > 0 ? running : real);
   const host = textAt(picked.pod, 'status', 'podIP');
   if (host === '') throw badRequest('address not allowed');
   return { endpoint: podEndpoint(pods, { host, port: picked.port }), isPlain };
