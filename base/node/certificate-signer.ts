@@ -93,13 +93,14 @@ export function signSpec(
   ca: CertifiedKey | undefined,
 ): string {
   const { digitalSignature, keyEncipherment, keyCertSign } = x509.KeyUsageFlags;
-  const subject = nameOf(spec.commonName, spec.organizations);
+  const subject = new x509.Name(spec.subject.map(({ type, text }) => attribute(type, text)));
+  const issuer = ca && contentOf(ca);
   const keyInfo = keyInfoOf(keys.publicKey);
   const usage = new x509.KeyUsage(
     digitalSignature | keyEncipherment | (spec.isCa ? keyCertSign : 0),
   );
   const constraints = new x509.BasicConstraints({ cA: spec.isCa });
-  const purposes = new x509.ExtendedKeyUsage(spec.usages.map((each) => USAGES[each]));
+  const purposes = new x509.ExtendedKeyUsage([...spec.purposes]);
   const names = new x509.SubjectAlternativeName([
     ...spec.dnsNames.map((dNSName) => new x509.GeneralName({ dNSName })),
     ...spec.ipAddresses.map((iPAddress) => new x509.GeneralName({ iPAddress })),
@@ -108,17 +109,27 @@ export function signSpec(
   ]);
   return signed(ca === undefined ? keys.privateKey : createPrivateKey(ca.key), {
     subject,
-    issuer: ca === undefined ? subject : contentOf(ca).subject,
+    issuer: issuer?.subject ?? subject,
     validity: validityOf(spec),
     subjectPublicKeyInfo: keyInfo,
     extensions: new x509.Extensions([
       extension(x509.id_ce_basicConstraints, constraints, { critical: true }),
       extension(x509.id_ce_keyUsage, usage, { critical: true }),
       extension(x509.id_ce_subjectKeyIdentifier, keyIdOf(keyInfo)),
+      ...authorityKeyOf(issuer),
       ...(purposes.length === 0 ? [] : [extension(x509.id_ce_extKeyUsage, purposes)]),
       ...(names.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, names)]),
     ]),
   });
+}
+
+/** Strict verifiers require it, and OpenSSL does if the subject equals the issuer. */
+function authorityKeyOf(issuer: x509.TBSCertificate | undefined): x509.Extension[] {
+  const own = issuer?.extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier);
+  if (own === undefined) return [];
+  const keyIdentifier = AsnConvert.parse(own.extnValue, x509.KeyIdentifier);
+  const value = new x509.AuthorityKeyIdentifier({ keyIdentifier });
+  return [extension(x509.id_ce_authorityKeyIdentifier, value)];
 }
 
 function contentOf({ certificate }: CertifiedKey): x509.TBSCertificate {
@@ -167,7 +178,10 @@ function attribute(type: string, text: string): x509.RelativeDistinguishedName {
   return new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type, value })]);
 }
 
-function validityOf({ nowMs, validDays }: AuthorityRequest): x509.Validity {
+function validityOf({
+  nowMs,
+  validDays,
+}: Pick<AuthorityRequest, 'nowMs' | 'validDays'>): x509.Validity {
   return new x509.Validity({
     notBefore: new Date(nowMs - BACKDATE_MS),
     notAfter: new Date(nowMs + validDays * DAY_MS),

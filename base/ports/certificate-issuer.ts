@@ -17,14 +17,14 @@ export interface KeySpec {
 
 /** What a certificate says. */
 export interface CertificateSpec {
-  readonly commonName: string;
-  readonly organizations: readonly string[];
+  /** The attributes of the name, in order, each with the OID of its type. */
+  readonly subject: readonly { readonly type: string; readonly text: string }[];
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
   readonly uris: readonly string[];
   readonly emailAddresses: readonly string[];
-  /** Without any, the certificate serves every purpose. */
-  readonly usages: readonly ('server' | 'client')[];
+  /** The OIDs of extended key usages. Without any, the certificate serves every purpose. */
+  readonly purposes: readonly string[];
   readonly isCa: boolean;
   readonly key: KeySpec;
   readonly validDays: number;
@@ -33,8 +33,10 @@ export interface CertificateSpec {
 
 /** Generates keys and signs certificates. */
 export interface CertificateIssuer {
-  /** Generates a key and a certificate for it, which is self-signed unless there is a CA. */
-  issue(spec: CertificateSpec, ca: KeyPair | undefined): Promise<KeyPair>;
+  /** Certifies `key`, or else a new one. The certificate is self-signed unless there is a CA. */
+  issue(spec: CertificateSpec, ca: KeyPair | undefined, key?: string): Promise<KeyPair>;
   /** Undefined unless both parts can be read and belong together. */
   inspect(pair: KeyPair): { readonly isCa: boolean; readonly notAfterMs: number } | undefined;
+  /** Whether a private key has this algorithm and size. Undefined if it cannot be read. */
+  fits(key: string, spec: KeySpec): boolean | undefined;
 }

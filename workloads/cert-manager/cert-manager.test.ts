@@ -88,6 +88,56 @@ t.test('the stand-in for cert-manager', async (t) => {
     t.ok(middle.verify((await parsed('leaf', 'ca.crt')).publicKey));
     t.ok((await file('leaf')).endsWith(await file('middle')));
     t.same(leaf.keyUsage, ['1.3.6.1.5.5.7.3.1']);
+    await addCertificate('namesake', { issuerRef: { name: 'middle' }, commonName: 'middle' });
+    const namesake = await parsed('namesake');
+    t.ok(namesake.checkIssued(middle));
+    t.ok(namesake.raw.includes(Buffer.from('0603551d23', 'hex')), "it names the CA's key");
+  });
+
+  await t.test(
+    'certifies the whole subject and each purpose, and skips empty fields',
+    async (t) => {
+      await addCertificate('full', {
+        subject: {
+          organizationalUnits: ['db'],
+          countries: ['DE'],
+          organizations: ['o'],
+          serialNumber: '7',
+        },
+        usages: ['digital signature', 'client auth', 'any'],
+        otherNames: [],
+        literalSubject: '',
+        keystores: { jks: { create: false, alias: 'a' } },
+      });
+      const { subject, keyUsage } = await parsed('full');
+      t.equal(subject, 'C=DE\nO=o\nOU=db\nCN=full\nserialNumber=7');
+      t.same(keyUsage, ['1.3.6.1.5.5.7.3.2', '2.5.29.37.0']);
+      await t.rejects(addCertificate('typo', { usages: ['server-auth'] }), /Unsupported value/);
+    },
+  );
+
+  await t.test('keeps the certificate and the key for as long as it can', async (t) => {
+    const change = (spec: JsonObject) => send('PATCH', `${CERTIFICATES}/kept`, { spec });
+    await addCertificate('kept');
+    const [certificate, key] = [await file('kept'), await file('kept', 'tls.key')];
+    await change({
+      secretTemplate: { labels: { chart: 'v2' } },
+      duration: '2160h0m0s',
+      renewBefore: '1h',
+      issuerRef: { kind: 'Issuer' },
+      privateKey: { rotationPolicy: 'Never' },
+    });
+    t.equal(await file('kept'), certificate);
+    t.same((await client.get(SECRETS, 'default/kept'))?.metadata.labels, { chart: 'v2' });
+    t.match(await ready(`${CERTIFICATES}/kept`), { status: 'True', observedGeneration: 2 });
+    await change({ dnsNames: ['other'] });
+    t.equal((await parsed('kept')).subjectAltName, 'DNS:other');
+    t.equal(await file('kept', 'tls.key'), key);
+    await change({ privateKey: { size: 384 } });
+    t.match(await ready(`${CERTIFICATES}/kept`), { reason: 'CannotRegenerateKey' });
+    await send('PATCH', `${SECRET_PATH}/kept`, { immutable: true });
+    await change({ privateKey: { rotationPolicy: 'Always' } });
+    t.match(await ready(`${CERTIFICATES}/kept`), { status: 'False', reason: 'SecretRejected' });
   });
 
   await t.test('what it cannot do is not Ready, and says why', async (t) => {
@@ -101,10 +151,15 @@ t.test('the stand-in for cert-manager', async (t) => {
       [{ issuerRef: { name: '../issuers/self' } }, /does not exist/],
       [{ secretName: 'web' }, /belongs to Certificate "web"/],
       [{ secretName: 'A/b' }, /spec.secretName/],
-      [{ keystores: {} }, /does not support spec.keystores/],
+      [{ keystores: { jks: { create: true } } }, /does not support spec.keystores/],
       [{ dnsNames: [] }, /needs one of/],
       [{ ipAddresses: ['x'] }, /no IP address/],
       [{ duration: '90d' }, /spec.duration/],
+      [{ renewBefore: '30d' }, /spec.renewBefore/],
+      [{ duration: '24h', renewBefore: '24h' }, /spec.renewBefore/],
+      [{ commonName: 'a'.repeat(65) }, /at most 64 bytes/],
+      [{ dnsNames: ['bücher.example'] }, /must be ASCII/],
+      [{ secretTemplate: { labels: { a: 'b c' } } }, /metadata.labels: Invalid value/],
       [{ privateKey: { size: 12 } }, /must be one of 2048/],
     ];
     for (const [index, [spec, message]] of cases.entries()) {

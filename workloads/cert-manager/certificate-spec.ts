@@ -6,6 +6,7 @@ import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
 import { quoted } from '../../apiserver/machinery/status';
 import { parseDurationNanos } from '../../base/encoding/go-duration';
 import type { CertificateSpec, KeySpec } from '../../base/ports/certificate-issuer';
+import { PURPOSES, SUBJECT_TYPES } from './certificate-terms';
 
 /** A certificate without these would not be the one that was asked for. */
 const UNSUPPORTED = [
@@ -19,13 +20,14 @@ const UNSUPPORTED = [
 /** The default comes first. */
 const KEY_SIZES = { RSA: [2048, 3072, 4096, 8192], ECDSA: [256, 384, 521], Ed25519: [0] };
 const HOUR_NANOS = 3_600_000_000_000;
+const COMMON_NAME_BYTES_MAX = 64;
 
 /** What to issue, or a message that says what is wrong with the spec. */
 export function certificateSpecOf({
   metadata,
   spec,
 }: KubernetesObject): Omit<CertificateSpec, 'nowMs'> | string {
-  const unsupported = UNSUPPORTED.find((field) => valueAt(spec, field) !== undefined);
+  const unsupported = UNSUPPORTED.find((field) => isSet(valueAt(spec, field)));
   if (unsupported !== undefined) {
     return `keelson's stand-in for cert-manager does not support spec.${unsupported}`;
   }
@@ -43,21 +45,50 @@ export function certificateSpecOf({
   }
   const badAddress = names.ipAddresses.find((ip) => !isIpv4(ip) && !isIpv6(ip));
   if (badAddress !== undefined) return `spec.ipAddresses: ${quoted(badAddress)} is no IP address`;
-  const hours = Number(parseDurationNanos(textAt(spec, 'duration') || '2160h') ?? 0) / HOUR_NANOS;
+  // Go would refuse to parse the certificate.
+  const foreign = Object.values(names)
+    .flat()
+    .find((name) => /\P{ASCII}/u.test(name));
+  if (foreign !== undefined) return `spec: the name ${quoted(foreign)} must be ASCII`;
+  if (Buffer.byteLength(commonName) > COMMON_NAME_BYTES_MAX) {
+    return `spec.commonName must have at most ${COMMON_NAME_BYTES_MAX} bytes`;
+  }
+  const hours = hoursOf(textAt(spec, 'duration') || '2160h');
   if (hours < 1) return 'spec.duration must be a duration of at least 1h';
+  const renewalHours = hoursOf(textAt(spec, 'renewBefore') || '5m');
+  if (renewalHours < hoursOf('5m') || renewalHours >= hours) {
+    return 'spec.renewBefore must be a duration of at least 5m, and less than spec.duration';
+  }
   const key = keySpecOf(valueAt(spec, 'privateKey'));
   if (typeof key === 'string') return key;
-  const usages = textsAt(spec, 'usages');
   return {
     ...names,
     // OpenSSL cannot build a chain to an issuer with an empty name.
-    commonName: commonName || (metadata.name ?? ''),
-    organizations: textsAt(spec, 'subject', 'organizations'),
-    usages: (['server', 'client'] as const).filter((each) => usages.includes(`${each} auth`)),
+    subject: subjectOf(valueAt(spec, 'subject'), commonName || (metadata.name ?? '')),
+    purposes: [...new Set(textsAt(spec, 'usages').flatMap((usage) => PURPOSES[usage] ?? []))],
     isCa: isTrueAt(spec, 'isCA'),
     key,
     validDays: hours / 24,
   };
+}
+
+/** Templates leave empty values behind, and keystores with `create: false`. */
+function isSet(value: Json | undefined): boolean {
+  if (typeof value !== 'object' || value === null) return Boolean(value);
+  return valueAt(value, 'create') !== false && Object.values(value).some(isSet);
+}
+
+/** Zero if the text is no duration. */
+function hoursOf(text: string): number {
+  return Number(parseDurationNanos(text) ?? 0) / HOUR_NANOS;
+}
+
+function subjectOf(subject: Json | undefined, commonName: string): CertificateSpec['subject'] {
+  return Object.entries(SUBJECT_TYPES).flatMap(([field, type]) => {
+    const texts =
+      field === 'commonName' ? [commonName] : [textAt(subject, field), ...textsAt(subject, field)];
+    return texts.filter((text) => text !== '').map((text) => ({ type, text }));
+  });
 }
 
 function keySpecOf(privateKey: Json | undefined): KeySpec | string {

@@ -4,12 +4,11 @@
  */
 import { SECRETS } from '../../apiserver/controllers';
 import { objectAt, textAt } from '../../apiserver/machinery/fields';
-import { canonicalJson } from '../../apiserver/machinery/json';
-import type { KubernetesObject } from '../../apiserver/machinery/object';
-import { quoted } from '../../apiserver/machinery/status';
+import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
+import { isApiError, quoted } from '../../apiserver/machinery/status';
 import { formatTime } from '../../apiserver/machinery/time';
-import type { KeyPair } from '../../base/ports/certificate-issuer';
-import { digestOf } from '../kubelet/container-id';
+import { hexDigest } from '../../base/digest';
+import type { CertificateSpec, KeyPair } from '../../base/ports/certificate-issuer';
 import { certificateSpecOf } from './certificate-spec';
 import { CERTIFICATES, CLUSTER_ISSUERS, ISSUERS } from './definitions';
 import { signerOf, type Signer } from './issuers';
@@ -20,6 +19,15 @@ const CERTIFICATE_NAME = 'cert-manager.io/certificate-name';
 const ISSUED_FOR = 'keelson.dev/issued-for';
 
 const READY: Readiness = { status: 'True', reason: 'Ready', message: 'The Secret is up to date' };
+
+const OTHER_KEY = notReady(
+  'CannotRegenerateKey',
+  "The Secret's key differs from spec.privateKey, whose rotationPolicy is Never",
+);
+
+type SecretMetadata = Readonly<
+  Record<'namespace' | 'name', string> & Record<'labels' | 'annotations', Record<string, string>>
+>;
 
 /** Issues a certificate if the Secret needs one, and writes the status. */
 export async function reconcileCertificate(step: Step, object: KubernetesObject): Promise<void> {
@@ -35,14 +43,20 @@ export async function reconcileCertificate(step: Step, object: KubernetesObject)
   }
   const nowMs = step.realClock.wallMs();
   const notAfterMs = step.pki.inspect(keyPairOf(secret))?.notAfterMs ?? 0;
-  if (secret?.metadata.annotations?.[ISSUED_FOR] === hashOf(object) && notAfterMs > nowMs) {
+  const metadata = secretMetadata(object, spec);
+  const issuedFor = secret?.metadata.annotations?.[ISSUED_FOR];
+  if (secret && issuedFor === metadata.annotations[ISSUED_FOR] && notAfterMs > nowMs) {
+    if (!hasMetadata(secret, metadata)) return writeSecret(step, object, secret, { metadata });
     return writeStatus(step, subject, READY, { notAfter: formatTime(notAfterMs) });
   }
   const { readiness, ca } = await issuerOf(step, object);
   if (readiness.status === 'False') return writeStatus(step, subject, readiness);
-  const pair = await step.pki.issue({ ...spec, nowMs }, ca && keyPairOf(ca));
-  // This write causes another reconcile, which makes the Certificate Ready.
-  await writeSecret(step, object, secret, filesOf(pair, ca));
+  const keepsKey = textAt(object, 'spec', 'privateKey', 'rotationPolicy') === 'Never';
+  const { key } = keyPairOf(secret);
+  const fits = keepsKey ? step.pki.fits(key, spec.key) : undefined;
+  if (fits === false) return writeStatus(step, subject, OTHER_KEY);
+  const pair = await step.pki.issue({ ...spec, nowMs }, ca && keyPairOf(ca), fits && key);
+  await writeSecret(step, object, secret, { metadata, stringData: filesOf(pair, ca) });
 }
 
 /** Two Certificates with one Secret would replace each other's content forever. */
@@ -57,10 +71,16 @@ async function otherOwner(
   return textAt(other, 'spec', 'secretName') === secret?.metadata.name ? owner : undefined;
 }
 
+function issuerRefOf(spec: Json | undefined): Record<'name' | 'kind' | 'group', string> {
+  return {
+    name: textAt(spec, 'issuerRef', 'name'),
+    kind: textAt(spec, 'issuerRef', 'kind') || ISSUERS.kind,
+    group: textAt(spec, 'issuerRef', 'group') || ISSUERS.group,
+  };
+}
+
 async function issuerOf(step: Step, { metadata, spec }: KubernetesObject): Promise<Signer> {
-  const name = textAt(spec, 'issuerRef', 'name');
-  const kindName = textAt(spec, 'issuerRef', 'kind') || ISSUERS.kind;
-  const group = textAt(spec, 'issuerRef', 'group') || ISSUERS.group;
+  const { name, kind: kindName, group } = issuerRefOf(spec);
   const kind = [ISSUERS, CLUSTER_ISSUERS].find((each) => each.kind === kindName);
   const pending = (why: string): Signer => ({
     readiness: notReady('Pending', `${kindName} ${quoted(name)} ${why}`),
@@ -83,30 +103,45 @@ function filesOf(
   return { 'tls.crt': certificate + (chain === root ? '' : chain), 'tls.key': key, 'ca.crt': root };
 }
 
+/** This write causes another reconcile, which makes the Certificate Ready. */
 async function writeSecret(
-  { client }: Step,
-  certificate: KubernetesObject,
+  step: Step,
+  object: KubernetesObject,
   existing: KubernetesObject | undefined,
-  stringData: Record<string, string>,
+  content: { readonly metadata: SecretMetadata; readonly stringData?: Record<string, string> },
 ): Promise<void> {
-  const { namespace = '', name = '' } = certificate.metadata;
-  const template = (field: string): Record<string, string> =>
-    objectAt(certificate, 'spec', 'secretTemplate', field) as Record<string, string>;
-  const metadata = {
-    namespace,
-    name: textAt(certificate, 'spec', 'secretName'),
-    labels: template('labels'),
-    annotations: {
-      ...template('annotations'),
-      [CERTIFICATE_NAME]: name,
-      [ISSUED_FOR]: hashOf(certificate),
-    },
-  };
-  await (existing === undefined
-    ? client.create(SECRETS, { metadata, type: 'kubernetes.io/tls', stringData })
-    : client.patch(SECRETS, existing, { metadata, stringData }));
+  try {
+    await (existing === undefined
+      ? step.client.create(SECRETS, { ...content, type: 'kubernetes.io/tls' })
+      : step.client.patch(SECRETS, existing, content));
+  } catch (error) {
+    const isFinal = isApiError(error, 'Invalid');
+    if (isFinal || isApiError(error, 'Forbidden')) {
+      const readiness = notReady('SecretRejected', error.message);
+      await writeStatus(step, { kind: CERTIFICATES, object }, readiness);
+    }
+    if (!isFinal) throw error;
+  }
 }
 
-function hashOf({ spec = null }: KubernetesObject): string {
-  return digestOf(canonicalJson(spec)).slice(0, 16);
+/** The hash covers only what is certified, since a new key would break a running server's trust. */
+function secretMetadata(
+  { metadata: { namespace = '', name = '' }, spec }: KubernetesObject,
+  certified: Omit<CertificateSpec, 'nowMs'>,
+): SecretMetadata {
+  const template = (field: string): Record<string, string> =>
+    objectAt(spec, 'secretTemplate', field) as Record<string, string>;
+  const hash = hexDigest('sha256', JSON.stringify([certified, issuerRefOf(spec)])).slice(0, 16);
+  return {
+    namespace,
+    name: textAt(spec, 'secretName'),
+    labels: template('labels'),
+    annotations: { ...template('annotations'), [CERTIFICATE_NAME]: name, [ISSUED_FOR]: hash },
+  };
+}
+
+function hasMetadata({ metadata }: KubernetesObject, wanted: SecretMetadata): boolean {
+  return (['labels', 'annotations'] as const).every((field) =>
+    Object.entries(wanted[field]).every(([key, value]) => metadata[field]?.[key] === value),
+  );
 }

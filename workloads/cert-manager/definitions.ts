@@ -1,6 +1,7 @@
 /** The kinds of cert-manager that the stand-in serves. Their schemas cover what it reads. */
 import { kindOf, type Kind } from '../../apiserver/controllers';
 import type { JsonObject, KubernetesObject } from '../../apiserver/machinery/object';
+import { SUBJECT_TYPES, USAGES } from './certificate-terms';
 
 const GROUP = 'cert-manager.io';
 
@@ -17,22 +18,29 @@ const TEXT_MAP = { type: 'object', additionalProperties: TEXT };
 
 const ISSUER_SPEC = open({ selfSigned: open({}), ca: open({ secretName: TEXT }, ['secretName']) });
 
+const SUBJECT_LISTS = Object.keys(SUBJECT_TYPES).filter((field) => field.endsWith('s'));
+
 const CERTIFICATE_SPEC = open(
   {
     secretName: TEXT,
     issuerRef: open({ name: TEXT, kind: TEXT, group: TEXT }, ['name']),
     commonName: TEXT,
-    subject: open({ organizations: TEXTS }),
+    subject: open({
+      ...Object.fromEntries(SUBJECT_LISTS.map((field) => [field, TEXTS])),
+      serialNumber: TEXT,
+    }),
     dnsNames: TEXTS,
     ipAddresses: TEXTS,
     uris: TEXTS,
     emailAddresses: TEXTS,
-    usages: TEXTS,
+    usages: { type: 'array', items: { ...TEXT, enum: USAGES } },
     duration: TEXT,
+    renewBefore: TEXT,
     isCA: { type: 'boolean' },
     privateKey: open({
       algorithm: { ...TEXT, enum: ['RSA', 'ECDSA', 'Ed25519'] },
       encoding: { ...TEXT, enum: ['PKCS1', 'PKCS8'] },
+      rotationPolicy: { ...TEXT, enum: ['Never', 'Always'] },
       size: { type: 'integer' },
     }),
     secretTemplate: open({ labels: TEXT_MAP, annotations: TEXT_MAP }),
