@@ -13,10 +13,17 @@ import {
 } from '../apiserver/controllers';
 import { claimKeysOf, usersOfClaims } from './claim-users';
 
-/** Lookups between Pods, the volumes that must be attached for them, and their attachments. */
+/**
+ * Lookups between Pods, the volumes that must be attached for them, and their attachments. Volumes
+ * with the same driver and handle are one disk, so they share their Pods and attachments.
+ */
 export interface Attachments {
   /** The Pod's bound CSI volumes, unless their CSIDriver needs no attachment. */
   readonly neededBy: (pod: Pod) => readonly PersistentVolume[];
+  /** The same for one claim, by its key. */
+  readonly neededFor: (claimKey: string) => readonly PersistentVolume[];
+  /** The name of a volume, and those of the others on its disk. */
+  readonly aliasesOf: (volume: string | PersistentVolume) => readonly string[];
   /** The Pods that need a volume to be attached, wherever and in whatever state they are. */
   readonly podsOf: (volume: string) => readonly Pod[];
   readonly of: (volume: string) => readonly VolumeAttachment[];
@@ -34,14 +41,31 @@ export function attachmentsIn({ lister }: ControllerContext): Attachments {
     if (claim?.status.phase !== 'Bound' || volume?.spec.csi === undefined) return [];
     return drivers.get(volume.spec.csi.driver)?.spec.attachRequired === false ? [] : [volume];
   };
+  const onDisk = volumes.index('disk', diskOf);
+  const aliasesOf: Attachments['aliasesOf'] = (given) => {
+    const [name, volume] =
+      typeof given === 'string' ? [given, volumes.get(given)] : [keyOf(given), given];
+    return [...new Set([name, ...diskOf(volume).flatMap(onDisk).map(keyOf)])];
+  };
+  const attachmentsNaming = lister(VOLUME_ATTACHMENTS).index('volume', (each) => [
+    volumeNameOf(each),
+  ]);
   return {
     neededBy: (pod) => claimKeysOf(pod).flatMap(volumeOf),
+    neededFor: volumeOf,
+    aliasesOf,
     podsOf: (volume) =>
-      claimsNaming(volume)
+      aliasesOf(volume)
+        .flatMap(claimsNaming)
         .map(keyOf)
         .flatMap((key) => (volumeOf(key).length === 0 ? [] : usersOf(key))),
-    of: lister(VOLUME_ATTACHMENTS).index('volume', (each) => [volumeNameOf(each)]),
+    of: (volume) => aliasesOf(volume).flatMap(attachmentsNaming),
   };
+}
+
+function diskOf(volume: PersistentVolume | undefined): string[] {
+  const csi = volume?.spec.csi;
+  return csi === undefined ? [] : [`${csi.driver}^${csi.volumeHandle}`];
 }
 
 /** Empty for the attachment of an inline volume. */

@@ -8,6 +8,7 @@ import type {
   Secret,
   Volume,
 } from '../../apiserver/controllers';
+import { usedVolumes } from '../claim-users';
 import { claimsOf, ownershipProblem, type ClaimUse } from '../scheduler';
 
 /** Looks up objects in the Pod's namespace. */
@@ -113,8 +114,21 @@ function claimProblem(
   }
   return (
     ownershipProblem(pod, use, claim) ??
-    (claim.status.phase === 'Bound' ? undefined : 'PVC is not bound')
+    (claim.status.phase === 'Bound' ? modeProblem(pod, use, claim) : 'PVC is not bound')
   );
+}
+
+function modeProblem(
+  { spec: { initContainers = [], containers } }: Pod,
+  { volume }: ClaimUse,
+  { spec: { volumeMode = 'Filesystem' } }: PersistentVolumeClaim,
+): string | undefined {
+  const wrong = volumeMode === 'Block' ? 'volumeMounts' : 'volumeDevices';
+  return [...initContainers, ...containers].some((each) =>
+    each[wrong]?.some(({ name }) => name === volume),
+  )
+    ? `volume ${volume} has volumeMode ${volumeMode}, but is specified in ${wrong}`
+    : undefined;
 }
 
 function firstProblem(
@@ -143,14 +157,6 @@ function podNeeds(pod: Pod): readonly Need[] {
     ...[...initContainers, ...containers, ...ephemeralContainers].flatMap(environmentNeeds),
     ...usedVolumes(pod).flatMap(volumeNeeds),
   ];
-}
-
-/** k8s: a volume that no container uses is not mounted. */
-export function usedVolumes({ spec }: Pod): readonly Volume[] {
-  const uses = [...(spec.initContainers ?? []), ...spec.containers].flatMap(
-    ({ volumeMounts = [], volumeDevices = [] }) => [...volumeMounts, ...volumeDevices],
-  );
-  return (spec.volumes ?? []).filter(({ name }) => uses.some((use) => use.name === name));
 }
 
 function environmentNeeds({ envFrom = [], env = [] }: Configured): readonly Need[] {

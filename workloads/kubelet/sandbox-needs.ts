@@ -20,10 +20,10 @@ import {
   type Volume,
   type Watch,
 } from '../../apiserver/controllers';
+import { usedVolumes } from '../claim-users';
 import type { SimulationContext } from '../context';
 import type { Refusal } from './admission';
 import { howToProvide, provides } from './node-provisions';
-import { usedVolumes } from './references';
 
 type ResourceClaim = StoredObject & {
   readonly status?: { readonly reservedFor?: readonly { readonly uid: string }[] };

@@ -1,8 +1,9 @@
-/** Whether a Pod can mount its bound volumes: they must be attached, and not be another Pod's. */
+/** Whether a Pod can mount its bound volumes: each must be attached, in reach, and free. */
 import {
   conditionOf,
   CSI_DRIVERS,
   isPodTerminal,
+  keyIn,
   keyOf,
   NODES,
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,
@@ -10,12 +11,15 @@ import {
   PODS,
   VOLUME_ATTACHMENTS,
   watch,
+  type Node,
+  type PersistentVolume,
   type Pod,
   type Watch,
 } from '../../apiserver/controllers';
 import { attachmentsIn, isAttached, volumeNameOf } from '../attachments';
-import { claimKeysOf, usersOfClaims } from '../claim-users';
+import { mountedClaimKeysOf, usersOfClaims } from '../claim-users';
 import type { SimulationContext } from '../context';
+import { matchesNodeSelector } from '../scheduler';
 import { servesManyNodes } from '../volume-matching';
 
 /** With it, a Node leaves attaching to a real kube-controller-manager. */
@@ -36,18 +40,18 @@ export interface VolumeAccess {
 /** Builds the check on the shared listers. */
 export function volumeAccess(context: SimulationContext): VolumeAccess {
   const [pods, claims] = [context.lister(PODS), context.lister(CLAIMS)];
-  const nodes = context.lister(NODES);
+  const [nodes, volumes] = [context.lister(NODES), context.lister(VOLUMES)];
   const [attachments, usersOf] = [attachmentsIn(context), usersOfClaims(pods)];
   const hasController = context.workloads.controllers?.includes('attach-detach') !== false;
   const exclusiveClaims = (pod: Pod): readonly string[] =>
-    claimKeysOf(pod).filter((key) =>
+    mountedClaimKeysOf(pod).filter((key) =>
       claims.get(key)?.spec.accessModes?.includes('ReadWriteOncePod'),
     );
 
   const attachProblem = (pod: Pod): AccessProblem | undefined => {
     const node = pod.spec.nodeName ?? '';
     if (!hasController && nodes.get(node)?.metadata.annotations?.[MANAGED] !== 'true') return;
-    for (const volume of attachments.neededBy(pod)) {
+    for (const volume of mountedClaimKeysOf(pod).flatMap(attachments.neededFor)) {
       const all = attachments.of(keyOf(volume));
       if (all.some((each) => each.spec.nodeName === node && isAttached(each))) continue;
       const holder = all.find(({ spec }) => spec.nodeName !== node)?.spec.nodeName;
@@ -61,7 +65,9 @@ export function volumeAccess(context: SimulationContext): VolumeAccess {
   // The scheduler prevents this, unless a Pod names its Node.
   const sharingProblem = (pod: Pod): AccessProblem | undefined => {
     const key = exclusiveClaims(pod).find((each) =>
-      usersOf(each).some((rival) => precedes(rival, pod)),
+      usersOf(each).some(
+        (rival) => mountedClaimKeysOf(rival).includes(each) && precedes(rival, pod),
+      ),
     );
     if (key === undefined) return undefined;
     const message =
@@ -70,15 +76,38 @@ export function volumeAccess(context: SimulationContext): VolumeAccess {
     return { reason: 'FailedMount', message };
   };
   const podsOf = (volume: string): string[] => attachments.podsOf(volume).map(keyOf);
+  const volumesOf = (pod: Pod): PersistentVolume[] =>
+    mountedClaimKeysOf(pod).flatMap(
+      (key) => volumes.get(claims.get(key)?.spec.volumeName ?? '') ?? [],
+    );
   return {
-    problemOf: (pod) => attachProblem(pod) ?? sharingProblem(pod),
+    problemOf: (pod) =>
+      affinityProblem(volumesOf(pod), nodes.get(pod.spec.nodeName ?? '')) ??
+      attachProblem(pod) ??
+      sharingProblem(pod),
     watches: [
       watch(VOLUME_ATTACHMENTS, (attachment) => podsOf(volumeNameOf(attachment))),
-      watch(VOLUMES, (volume) => podsOf(keyOf(volume))),
+      watch(VOLUMES, ({ spec: { claimRef } }) =>
+        usersOf(keyIn(claimRef?.namespace, claimRef?.name ?? '')).map(keyOf),
+      ),
       watch(CSI_DRIVERS, () => pods.all().map(keyOf)),
       watch(PODS, (pod) => exclusiveClaims(pod).flatMap(usersOf).map(keyOf)),
     ],
   };
+}
+
+/** The scheduler prevents this, unless a Pod names its Node. */
+function affinityProblem(
+  volumes: readonly PersistentVolume[],
+  node: Node | undefined,
+): AccessProblem | undefined {
+  const volume = volumes.find(
+    ({ spec }) => node && !matchesNodeSelector(spec.nodeAffinity?.required, node),
+  );
+  if (volume === undefined) return undefined;
+  const check = `${volume.spec.volumeMode === 'Block' ? 'Map' : 'Mount'}Volume.NodeAffinity check`;
+  const message = `${check} failed for volume "${keyOf(volume)}" : no matching NodeSelectorTerms`;
+  return { reason: 'FailedMount', message };
 }
 
 /** Whether another Pod on the same Node has started, or else is older. */

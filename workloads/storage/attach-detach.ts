@@ -46,8 +46,8 @@ export function attachDetachController(context: SimulationContext): Controller {
   const reconciler = new AttachDetach(context, attachments);
   const volumesOf = (pod: Pod): string[] => attachments.neededBy(pod).map(keyOf);
   return {
-    for: VOLUMES,
     watches: [
+      watch(VOLUMES, attachments.aliasesOf),
       watch(PODS, volumesOf),
       watch(CLAIMS, ({ spec }) => (spec.volumeName === undefined ? [] : [spec.volumeName])),
       watch(CSI_DRIVERS, () => volumes.all().map(keyOf)),
@@ -57,7 +57,7 @@ export function attachDetachController(context: SimulationContext): Controller {
       ]),
       watchChanges(VOLUME_ATTACHMENTS, (previous, current) => {
         if (previous !== undefined) reconciler.attachmentChanged(previous, current);
-        return [volumeNameOf(current ?? (previous as VolumeAttachment))];
+        return attachments.aliasesOf(volumeNameOf(current ?? (previous as VolumeAttachment)));
       }),
     ],
     reconcile: (name) => reconciler.sync(name),
@@ -131,10 +131,12 @@ class AttachDetach {
     const { client } = this.#context;
     const { name } = volume.metadata;
     const reported = new Set<string>();
-    for (const [node, pods] of needs) {
+    const isUser = (pod: Pod): boolean => this.#attachments.neededBy(pod).map(keyOf).includes(name);
+    for (const [node, all] of needs) {
+      const pods = all.filter(isUser);
       const existing = this.#attachments.of(name);
       const holders = existing.map(({ spec }) => spec.nodeName);
-      if (holders.includes(node)) continue;
+      if (pods.length === 0 || holders.includes(node)) continue;
       if (holders.length === 0 || servesManyNodes(volume)) {
         await client.create(VOLUME_ATTACHMENTS, attachmentOf(volume, node));
         continue;

@@ -24,7 +24,7 @@ import {
   type StorageClass,
 } from '../../apiserver/controllers';
 import { formatTime } from '../../apiserver/machinery/time';
-import { claimKeysOf, usersOfClaims } from '../claim-users';
+import { claimKeysOf, mountedClaimKeysOf, usersOfClaims } from '../claim-users';
 import type { SimulationContext } from '../context';
 import { announceOnce } from '../notices';
 import { referenceTo } from '../references';
@@ -132,7 +132,8 @@ function resizing(context: SimulationContext): (claim: PersistentVolumeClaim) =>
       const node = nodes.get(pod.spec.nodeName ?? '');
       const hasSandbox = conditionOf(pod, 'PodReadyToStartContainers')?.status === 'True';
       const hasStarted = pod.status.phase === 'Running' || (hasSandbox && !isPodTerminal(pod));
-      return hasStarted && node !== undefined && !hasFailed(node);
+      const isMounted = hasStarted && mountedClaimKeysOf(pod).includes(keyOf(claim));
+      return isMounted && node !== undefined && !hasFailed(node);
     })?.spec.nodeName;
   return async (claim) => {
     const volume = volumes.get(claim.spec.volumeName ?? '');

@@ -1,6 +1,6 @@
 /**
- * Binder and resizer plan one write at a time, and each write causes the next reconcile. So any state that
- * a crash or a conflict leaves behind is one that the plans handle anyway.
+ * Binder and resizer plan one write at a time, and each write causes the next reconcile. So any
+ * state that a crash or a conflict leaves behind is one that the plans handle anyway.
  */
 import {
   PERSISTENT_VOLUME_CLAIMS as CLAIMS,

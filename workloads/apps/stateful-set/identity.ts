@@ -62,7 +62,7 @@ export function withClaims(
   return [...claimed, ...others];
 }
 
-/** Whether the Pod has a volume for each claim template. One adopted from an earlier set may not. */
+/** Whether the Pod has a volume for each claim template. An adopted one may not. */
 export function hasAllClaims(set: StatefulSet, { metadata, spec }: Pod): boolean {
   return (set.spec.volumeClaimTemplates ?? []).every((template) => {
     const volume = spec.volumes?.find(({ name }) => name === template.metadata.name);
