@@ -86,14 +86,9 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
   }
 
   async kill(filter: ProcessFilter = () => true): Promise<void> {
-    const doomed = this.#runs().filter(
-      ({ pod, run }) => run.hasProcess && filter(namesOf(pod, run.spec)),
+    await Promise.all(
+      this.#pods().map((each) => each.kill((spec) => filter(namesOf(each.pod, spec)))),
     );
-    for (const { run } of doomed) {
-      run.wasKilled = true;
-      run.kill();
-    }
-    await Promise.all(doomed.map(({ run }) => run.ended));
   }
 
   hold(filter: ProcessFilter = () => true): () => void {

@@ -65,6 +65,8 @@ export class PodProcesses {
   #cancelRetry: Cancel | undefined;
   /** What last made a container a standby. */
   #rival: ReplicaRunningError | undefined;
+  /** The start in progress, which resolves with its run. */
+  #starting: Promise<ContainerRun | undefined> | undefined;
 
   constructor(pod: Pod, parts: PodParts) {
     this.pod = pod;
@@ -83,6 +85,24 @@ export class PodProcesses {
 
   /** Begins a run, or gives a standby its process. A failure becomes the container's problem. */
   async start(container: SimulatedContainer, restartCount: number): Promise<void> {
+    this.#starting = this.#start(container, restartCount).then(
+      () => this.containers.get(container.spec.name)?.runs[0],
+    );
+    await this.#starting.finally(() => (this.#starting = undefined));
+  }
+
+  /** See `ProcessControl.kill`. It includes a process that is still starting. */
+  async kill(isWanted: (spec: Container) => boolean): Promise<void> {
+    const end = async (run: ContainerRun | undefined): Promise<void> => {
+      if (run?.hasProcess !== true || !isWanted(run.spec)) return;
+      run.wasKilled = true;
+      run.kill();
+      await run.ended;
+    };
+    await Promise.all([...this.runs.map(end), this.#starting?.then(end)]);
+  }
+
+  async #start(container: SimulatedContainer, restartCount: number): Promise<void> {
     const { context, onChange } = this.#parts;
     const { spec } = container;
     const history = this.containers.get(spec.name) ?? {

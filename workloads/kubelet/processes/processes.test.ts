@@ -189,6 +189,20 @@ t.test('exits lead to restarts with a backoff, which a kill by a test skips', as
   t.match((await crash()).state?.waiting?.message, /back-off 20s/, 'the kill did not count');
 });
 
+t.test('a kill includes a process that is still starting', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { runtime, control } = sim;
+  let killed: Promise<void> | undefined;
+  runtime.duringStart = () => {
+    control.hold();
+    killed = control.kill();
+    return Promise.resolve();
+  };
+  await sim.run('op', { containers: [OPERATOR] });
+  await killed;
+  t.has(control.list(), [{ pid: undefined, exitCode: 137, wasKilled: true }]);
+});
+
 t.test('init containers, sidecars and the end of a Job keep their order', async (t) => {
   const sim = await startProcessSimulation(t);
   const { runtime } = sim;
