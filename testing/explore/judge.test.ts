@@ -226,6 +226,21 @@ t.test("the operator's own Pods are not compared, but those that it manages are"
   t.end();
 });
 
+t.test("a Pod with the operator's labels is its own only if its workload owns it", (t) => {
+  const labels = { ...LABELS, 'pod-template-hash': 'x' };
+  const objects: Objects = (run) =>
+    ['ReplicaSet manager-x', 'ReplicaSet web-x', 'Site a'].map((owner) => {
+      const [kind = '', name = ''] = owner.split(' ');
+      const status = { restarts: Number(run === 4) };
+      return object('Pod', name, { status }, { labels, ownerReferences: [{ kind, name }] });
+    });
+  t.same(judge(objects, SHIPPED), [
+    'Pod web-x has status.restarts: 1 instead of 0',
+    'Pod a has status.restarts: 1 instead of 0',
+  ]);
+  t.end();
+});
+
 t.test('the report says what was not compared', (t) => {
   const objects: Objects = (run) => {
     const webhooks = ['x', 'y'].map((name) => ({ name, caBundle: `ca${run}` }));

@@ -45,6 +45,8 @@ export function operatorObjects(scenario: Pick<Scenario, 'manifests' | 'images'>
       return serviceNames.has(`Service ${namespaceOf(object)}/${service}`);
     }
     const isReplica = ['Pod', 'ReplicaSet', 'ControllerRevision'].includes(object.kind ?? '');
+    // What the operator creates may have its labels too.
+    if (!ownersOf(object).every((owner) => names.has(owner))) return false;
     return isReplica && neighboursOf(object).some((wanted) => selects(wanted, labels));
   };
   const accounts = workloads.map((each) => ({
@@ -64,6 +66,17 @@ function namespaceOf({ metadata }: KubernetesObject): string {
 
 function nameOf(object: KubernetesObject, kind = object.kind ?? ''): string {
   return `${kind} ${namespaceOf(object)}/${object.metadata.name ?? ''}`;
+}
+
+/** A Deployment stands for its ReplicaSets. */
+function ownersOf(object: KubernetesObject): readonly string[] {
+  const suffix = `-${textAt(object.metadata, 'labels', 'pod-template-hash')}`;
+  return objectsAt(object.metadata, 'ownerReferences').map((owner) => {
+    const [kind, name] = [textAt(owner, 'kind'), textAt(owner, 'name')];
+    return kind === 'ReplicaSet' && name.endsWith(suffix)
+      ? `Deployment ${namespaceOf(object)}/${name.slice(0, -suffix.length)}`
+      : `${kind} ${namespaceOf(object)}/${name}`;
+  });
 }
 
 function selects(selector: JsonObject, labels: JsonObject): boolean {
