@@ -1,6 +1,6 @@
 /** Collects what runs without a disturbance show, so that none of it is blamed on one. */
 import { learnBaseline, type Baseline } from './model/baseline';
-import { judgeFindings, judgeState } from './model/judge';
+import { commonFindings, judgeFindings, judgeState } from './model/judge';
 import type { Plan } from './model/plans';
 import type { Recording, RunRequest, Symptom } from './model/recording';
 import { describeStep, type Scenario } from './model/scenario';
@@ -19,6 +19,8 @@ export class CleanRuns {
   readonly #pool: Pick<RunPool, 'use'>;
   readonly #races: Race[] = [];
   readonly #raceKeys = new Set<string>();
+  /** The races that explain nothing yet: they have ended one run, which was no control. */
+  readonly #accidentKeys = new Set<string>();
   readonly #controls = new Map<number, Promise<unknown>>();
   readonly #lingered = new Map<number, Promise<void>>();
   #baseline: Baseline;
@@ -27,6 +29,11 @@ export class CleanRuns {
     this.#baseline = baseline;
     this.#scenario = scenario;
     this.#pool = pool;
+    const common = commonFindings(baseline.runs).map(({ signature }) => signature);
+    for (const { findings, lastStep } of baseline.runs) {
+      const rare = judgeFindings(findings, []).filter((each) => !common.includes(each.signature));
+      this.#addRace(lastStep, rare, false);
+    }
   }
 
   /** It gains each complete clean run that differs from it. */
@@ -38,8 +45,15 @@ export class CleanRuns {
     return this.#races;
   }
 
-  /** Learns from a run that was not disturbed. */
-  add(run: Recording): void {
+  /**
+   * Learns from a run that was not disturbed. All crashes in a step look alike, as do all hangs, so
+   * one that load has caused must not excuse the others.
+   */
+  add(run: Recording, { isControl } = { isControl: false }): void {
+    for (const key of run.symptoms.map((each) => keyOf(run.lastStep, each))) {
+      if (isControl || this.#raceKeys.has(key)) this.#accidentKeys.delete(key);
+      else this.#accidentKeys.add(key);
+    }
     const { runs } = this.#baseline;
     const isComplete = run.symptoms.length === 0 && run.lastStep === this.#scenario.steps.length;
     const findings = isComplete ? judgeFindings(run.findings, runs) : [];
@@ -62,7 +76,7 @@ export class CleanRuns {
     const runs = Array.from({ length: earlier === undefined ? CONTROL_RUNS : 1 }, (_, index) => {
       const delay = index === 0 && 'point' in disturbance ? { plan, isDelayOnly: true } : {};
       return this.#pool.use('check', async (run) =>
-        this.add(await run({ ...this.#request(step), ...delay })),
+        this.add(await run({ ...this.#request(step), ...delay }), { isControl: true }),
       );
     });
     const all = Promise.all([earlier, ...runs]);
@@ -87,7 +101,10 @@ export class CleanRuns {
   unexplained(run: Recording, plan: Plan): readonly Symptom[] {
     const { symptoms, lastStep } = run;
     const maySkip = !('point' in plan.disturbance);
-    const isRace = (symptom: Symptom): boolean => this.#raceKeys.has(keyOf(lastStep, symptom));
+    const isRace = (symptom: Symptom): boolean => {
+      const key = keyOf(lastStep, symptom);
+      return this.#raceKeys.has(key) && !this.#accidentKeys.has(key);
+    };
     // The state after a failed step only illustrates that failure.
     if (symptoms.some((each) => each.type === 'step' && isRace(each))) return [];
     return this.#stillDiffering(run, lastStep, symptoms, maySkip).filter((each) => !isRace(each));

@@ -7,9 +7,9 @@ import { RealClock, systemRandom } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { CleanRuns } from './clean-runs';
-import { judgeFindings } from './model/judge';
+import { commonFindings } from './model/judge';
 import { makePlans, type Plan } from './model/plans';
-import type { Recording } from './model/recording';
+import type { Symptom } from './model/recording';
 import type { Scenario } from './model/scenario';
 import { checkSelection, selectPlans, type Selection } from './model/selection';
 import { readScenario } from './read-scenario';
@@ -156,16 +156,18 @@ class Exploration {
       if (!hooks.signal.aborted) throw error;
     });
     const results = plans.map((plan) => trials.resultOf(plan));
+    // In a short search, every plan starts before the first is known to be unstable.
+    const isUnstable = this.#hasGivenUp || isMostlyUnstable(results);
     return {
       scenario: scenario.file,
       findings: [
-        ...commonFindings(first.runs),
+        ...commonFindings(first.runs).map(findingOfCleanRuns),
         ...trials.findings(plans, (plan) => replayCommand(options, plan)),
       ],
       races: clean.races,
       plans: results,
       baseline: baselineSummary(clean.baseline),
-      ...(this.#hasGivenUp && { stopped: explainInstability(results, scenario) }),
+      ...(isUnstable && { stopped: explainInstability(results, scenario) }),
       warnings: this.#allWarnings(results),
       durationMs: this.#elapsedMs(),
     };
@@ -219,14 +221,9 @@ class Exploration {
 }
 
 /** What every clean run shows is confirmed already. */
-function commonFindings(runs: readonly Recording[]): readonly ExploreFinding[] {
-  const [first = [], ...others] = runs.map((run) => judgeFindings(run.findings, []));
+function findingOfCleanRuns(symptom: Symptom): ExploreFinding {
   const trigger = 'Every clean run shows this.';
-  return first
-    .filter(({ signature }) =>
-      others.every((run) => run.some((each) => each.signature === signature)),
-    )
-    .map((each) => ({ plans: [], trigger, symptoms: [each], timeline: [], replay: undefined }));
+  return { plans: [], trigger, symptoms: [symptom], timeline: [], replay: undefined };
 }
 
 function replayCommand({ scenario, command = [], cwd }: ExploreOptions, { id }: Plan): string {

@@ -63,6 +63,13 @@ t.test("a step that a stopped operator's webhook rejects is tried again", async 
   allPassed(t, report, 3);
 });
 
+t.test('so is a delete, although its first object is gone by then', async (t) => {
+  const secret = JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' } });
+  const steps = `\n  - apply: [${secret}, site.json]\n  - delete: [secret/a, site/a]`;
+  const scenario = writeScenario(t, steps, { manifests: ['crd.json', WEBHOOK], webhooks: true });
+  allPassed(t, await search('', scenario, { plans: ['down'], steps: [2] }), 1);
+});
+
 t.test('webhooks that lead nowhere name the fields that connect them', async (t) => {
   const scenario = writeScenario(t, APPLY, { manifests: ['crd.json', WEBHOOK] });
   await t.rejects(search('', scenario), /add "images" or "webhooks" to the scenario/);
@@ -98,6 +105,13 @@ t.test('a search whose plans are mostly unstable stops, and says what helps', as
   const report = await search('', writeScenario(t, steps), { plans: [], jobs: 1 });
   t.match(report.stopped, /^\d plans were unstable. Most often: Step 1 .* set "ready"/);
   t.match(report.plans.at(-1), { status: 'skipped' });
+});
+
+t.test('so does one whose plans have all started by then', async (t) => {
+  const steps = `\n  - run: echo >> runs; test $(wc -l < runs) -le 3${APPLY}`;
+  const plans = ['kill', 'timeout', 'error'];
+  const report = await search('', writeScenario(t, steps), { plans, jobs: 1 });
+  t.match(report.stopped, /^6 plans were unstable/);
 });
 
 function podScenario(t: Test, ...habits: string[]): string {

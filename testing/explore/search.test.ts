@@ -8,6 +8,8 @@ import type { Plan } from './model/plans';
 import type { Recording, RunRequest, Symptom } from './model/recording';
 import type { Scenario } from './model/scenario';
 import { checkSelection, selectPlans } from './model/selection';
+import { isMostlyUnstable } from './report/instability';
+import type { PlanResult } from './report/report';
 import { RunPool, type RunKind } from './run/pool';
 import { Trials } from './trials';
 
@@ -46,7 +48,7 @@ function recordingOf(word: string, { plan, isReplay = false }: RunRequest): Reco
 }
 
 /** Tries one plan. A disturbed run takes the next of `runs`, which must all be used. */
-async function outcomeOf(runs: string, cleanRuns = '') {
+async function outcomeOf(runs: string, cleanRuns = '', earlier: readonly string[] = []) {
   const [words, cleanWords] = [runs.split(' '), cleanRuns.split(' ')];
   const run = (request: RunRequest) => {
     const word = request.plan ? words.shift()! : cleanWords.shift() || '0';
@@ -55,6 +57,7 @@ async function outcomeOf(runs: string, cleanRuns = '') {
   };
   const pool = new RunPool({ size: 1, activeMax: 1, runnerOf: () => run });
   const clean = new CleanRuns(learnBaseline(SCENARIO, [CLEAN]), SCENARIO, pool);
+  for (const word of earlier) clean.add(recordingOf(word, { scenario: SCENARIO }));
   const parts = { scenario: SCENARIO, clock: new RealClock(), onReplay: () => undefined };
   const disturbance = { kind: 'down', firstStep: 1, lastStep: 1 } as const;
   const plan: Plan = { id: 'down-0', disturbance, step: 1, isRare: false, unseenSteps: [] };
@@ -75,6 +78,34 @@ t.test('a failure must recur, outlast late retries, and be absent from clean run
   t.same(await outcomeOf('missing missing 0', '0 missing'), ['passed', undefined, 1]);
   t.same(await outcomeOf('missing missing missing missing', 'missing'), ['unstable', 'missing', 1]);
   t.same(await outcomeOf('missing missing missing!', 'extra'), ['failed', 'missing', 1]);
+});
+
+t.test('one crash without a disturbance excuses no other, unless it recurs', async (t) => {
+  t.same(await outcomeOf('exit exit exit!', '', ['exit']), ['failed', 'exit', 1]);
+  t.same(await outcomeOf('exit exit exit', '', ['exit', 'exit']), ['unstable', 'exit', 1]);
+  t.same(await outcomeOf('exit exit exit exit', 'exit', ['exit']), ['unstable', 'exit', 1]);
+});
+
+t.test('a finding of the server that only some of the first runs have is a race', (t) => {
+  const runs = ['always', 'always once', 'always'].map((kinds) => {
+    const findings = kinds.split(' ').map((kind) => ({ kind, message: kind }));
+    return { ...CLEAN, findings } as unknown as Recording;
+  });
+  const { races } = new CleanRuns(learnBaseline(SCENARIO, runs), SCENARIO, undefined as never);
+  t.same(
+    races.flatMap(({ symptoms }) => symptoms.map(({ message }) => message)),
+    ['once'],
+  );
+  t.end();
+});
+
+t.test('a short search is mostly unstable too, whatever its budget has skipped', (t) => {
+  const plans = (...counts: number[]) =>
+    ['unstable', 'passed', 'skipped'].flatMap((status, index) =>
+      Array<PlanResult>(counts[index] ?? 0).fill({ status } as PlanResult),
+    );
+  t.same([plans(4, 2, 9), plans(3, 3), plans(3, 0, 9)].map(isMostlyUnstable), [true, false, false]);
+  t.end();
 });
 
 t.test('runs start while others wait, and long ones leave room for plans', async (t) => {
@@ -120,6 +151,8 @@ t.test('any prefix of the plans is spread over steps and writes, and the start i
   t.same(select().slice(0, 3), ['kill 1 pods', 'error 1 jobs', 'kill 3 pods']);
   t.same(select().slice(-2), ['kill 0 secrets', 'error 0 secrets']);
   t.same(select(0, 4), ['kill 3 pods', 'error 3 pods', 'kill 0 secrets', 'error 0 secrets']);
+  const lateStart = { plans: [], steps: [0] };
+  t.throws(() => selectPlans([], lateStart, { writingSteps: [] }), /nothing to disturb in step 0/);
   t.throws(() => checkSelection({ plans: [], steps: [2] }, SCENARIO), /no step 2: expected 1 to 1/);
   t.end();
 });

@@ -134,6 +134,14 @@ export function judgeFindings(
     }));
 }
 
+/** The server's findings that all of these runs have, as symptoms. */
+export function commonFindings(runs: readonly Pick<Recording, 'findings'>[]): readonly Symptom[] {
+  const [first = [], ...others] = runs.map((run) => judgeFindings(run.findings, []));
+  return first.filter(({ signature }) =>
+    others.every((run) => run.some((each) => each.signature === signature)),
+  );
+}
+
 /** Whether a finding about an object of `kind` is ignored. A missing permission never is. */
 export function isIgnoredFinding(finding: Finding, kind: string, ignore: IgnoredFields): boolean {
   if (finding.kind === 'rbac-denied') return false;

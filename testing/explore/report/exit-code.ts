@@ -14,7 +14,7 @@ export function lacksVerdict({ status }: { readonly status: PlanStatus }): boole
  */
 export function whyInconclusive({ findings, plans, stopped }: ExploreReport): string | undefined {
   if (findings.length > 0) return undefined;
-  if (stopped !== undefined) return 'The search stopped early, because most plans were unstable.';
+  if (stopped !== undefined) return 'The search has no result, because most plans were unstable.';
   if (plans.length === 0 || !plans.every(lacksVerdict)) return undefined;
   const statuses = [...new Set(plans.map(({ status }) => status))].join(' or ');
   return `Nothing was tested: every plan was ${statuses}.`;

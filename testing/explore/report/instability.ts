@@ -8,7 +8,8 @@ const PLANS_MIN = 6;
 
 /** Whether most of the plans so far have no verdict, because clean runs differ too. */
 export function isMostlyUnstable(plans: readonly PlanResult[]): boolean {
-  return plans.length >= PLANS_MIN && unstableOf(plans).length > plans.length / 2;
+  const { length } = plans.filter(({ status }) => status !== 'skipped');
+  return length >= PLANS_MIN && unstableOf(plans).length > length / 2;
 }
 
 /** Names the most frequent difference, and the setting against it. */

@@ -27,13 +27,13 @@ interface Suite {
 
 /** A document with one suite. A search that has tested nothing has a case with an error. */
 export function formatJunit(report: ExploreReport): string {
-  const { scenario, findings, plans, durationMs, baseline, warnings } = report;
+  const { scenario, findings, plans, durationMs, baseline, stopped, warnings } = report;
   const ofCleanRuns = findings.filter((each) => each.plans.length === 0);
   const problem = whyInconclusive(report);
   const cases = [
     { name: 'clean runs', durationMs: 0, outcomes: ofCleanRuns.map((f) => failureOf(f, plans)) },
     ...plans.map((plan) => caseOf(plan, report)),
-    ...(problem === undefined ? [] : [errorCase(problem)]),
+    ...(problem === undefined ? [] : [errorCase(`${problem}\n${stopped ?? ''}`.trim())]),
   ];
   const output = [
     ...[...notComparedLines(baseline.notCompared), ...baseline.unstable].map(

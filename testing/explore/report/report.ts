@@ -81,7 +81,7 @@ export interface ExploreReport {
     /** The varying fields by object, and what else is left out. */
     readonly notCompared: readonly NotCompared[];
   };
-  /** Set if the search ended early because most plans were unstable: what varied, and what helps. */
+  /** Set if most plans were unstable, which ends the search: what varied, and what helps. */
   readonly stopped?: string;
   readonly warnings: readonly string[];
   readonly durationMs: number;

@@ -32,7 +32,7 @@ export function formatReport(report: ExploreReport): string {
       baseline.unstable,
     ),
     section('Not compared:', notComparedLines(baseline.notCompared), Infinity),
-    stopped === undefined ? [] : [`Stopped early: ${stopped}`],
+    stopped === undefined ? [] : [`Stopped: ${stopped}`],
     warnings.map((warning) => `Warning: ${warning}`),
     [summaryOf(report)],
   ];

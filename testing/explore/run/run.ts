@@ -81,8 +81,9 @@ class Run {
       await this.#runSteps();
       return await this.#recording([]);
     } catch (error) {
+      // With a finding, the baseline would learn from it as from a clean run.
       if (error instanceof RunAbandoned)
-        return { ...(await this.#recording([])), wasDisturbed: false };
+        return { ...(await this.#recording([])), findings: [], wasDisturbed: false };
       if (!(error instanceof RunFailure)) throw error;
       // The state usually shows why a step has failed.
       const isOfStep = error.symptoms[0]?.type === 'step' && this.#isDisturbed();
@@ -120,7 +121,7 @@ class Run {
   async #perform(step: Step): Promise<void> {
     const monitor = this.#monitor;
     const writesBefore = this.#recorder.stepWrites.size;
-    for (let why = await this.#act(step); why !== undefined; why = await this.#act(step)) {
+    for (let why = await this.#act(step); why !== undefined; why = await this.#act(step, true)) {
       const failure = await monitor.stepFailure(`fails: ${why}`);
       const text = [why, ...(failure.symptoms[0]?.details ?? [])].join('\n');
       if (!WEBHOOK_FAILURE.test(text)) throw failure;
@@ -138,7 +139,7 @@ class Run {
   }
 
   /** Resolves when the step's action is over, with the reason if it has failed. */
-  async #act(step: Step): Promise<string | undefined> {
+  async #act(step: Step, isRetry = false): Promise<string | undefined> {
     const { scenario, testbed, env, plan, baseline, signal } = this.#options;
     const monitor = this.#monitor;
     const usualMs = baseline?.runs.map((run) => run.durationsMs.get(step.number) ?? 0) ?? [];
@@ -146,7 +147,7 @@ class Run {
     const context = { testbed, recorder: this.#recorder, scenarioFile: scenario.file, env };
     try {
       monitor.running = undefined;
-      const running = (monitor.running = await beginStep(step, context));
+      const running = (monitor.running = await beginStep(step, { ...context, isRetry }));
       while (!(await running.isDone())) {
         const idleMs = await monitor.sample();
         // The step may be waiting for the operator.

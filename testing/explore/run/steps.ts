@@ -34,6 +34,8 @@ export interface StepContext {
   readonly recorder: Recorder;
   readonly scenarioFile: string;
   readonly env: NodeJS.ProcessEnv;
+  /** Whether an earlier try may have made some of the step's writes. */
+  readonly isRetry: boolean;
 }
 
 interface Wait {
@@ -103,7 +105,9 @@ async function beginDelete(
     const definition = parts.resources.ofKind(target.apiVersion, item.object.kind ?? '');
     return definition?.isNamespaced === true && namespace ? { ...target, namespace } : target;
   });
-  const uids = (await Promise.all(targets.map((target) => objects.get(target)))).map(uidOf);
+  const read = (target: ObjectTarget): Promise<AnyObject | undefined> =>
+    context.isRetry ? orMissing(objects.get(target), { wasServed: true }) : objects.get(target);
+  const uids = (await Promise.all(targets.map(read))).map(uidOf);
   // The deletion of one may take the next with it.
   for (const target of targets) {
     await orMissing(objects.delete(target, { propagationPolicy: 'Background' }), {
