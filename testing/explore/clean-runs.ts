@@ -2,7 +2,8 @@
 import { learnBaseline, type Baseline } from './model/baseline';
 import { commonFindings, judgeFindings, judgeState } from './model/judge';
 import type { Plan } from './model/plans';
-import type { Recording, RunRequest, Symptom } from './model/recording';
+import type { Recording, Symptom } from './model/recording';
+import type { RunRequest } from './model/run-request';
 import { describeStep, type Scenario } from './model/scenario';
 import type { Race } from './report/report';
 import type { RunPool } from './run/pool';

@@ -11,7 +11,8 @@ import type { Clock } from '../../base/ports/clock';
 import type { CleanRuns } from './clean-runs';
 import { causeOf, judgeFindings, judgeState } from './model/judge';
 import { describePlan, type Plan } from './model/plans';
-import type { Recording, RunScenario } from './model/recording';
+import type { Recording } from './model/recording';
+import type { RunScenario } from './model/run-request';
 import { describeStep, type Scenario } from './model/scenario';
 import { stateAfter } from './model/state';
 import { shortTimeline, type ExploreFinding, type PlanResult } from './report/report';
@@ -88,8 +89,8 @@ export class Trials {
   }
 
   /**
-   * Withdraws each cause that does not recur while no other operator runs, and returns whether there
-   * was one. Operators may share something outside the API.
+   * Withdraws each cause that does not recur while no other operator runs, and returns whether
+   * there was one. Operators may share something outside the API.
    */
   async reviewAlone(): Promise<boolean> {
     const { size } = this.#failures;
@@ -204,7 +205,7 @@ export class Trials {
     if (hasRecurred) await this.#clean.control(plan);
     const checked = this.#reassessed(plan, first);
     if (checked.status !== 'failed') return checked;
-    // The first run may have ended before a late retry, so the replay's result is the one to report.
+    // The first run may have ended before a late retry, so the replay's result is reported.
     // That retry may go wrong in another way, which then has to recur itself.
     for (let count = 0; hasRecurred && count < REPEATS_MAX; count++) {
       const outcome = await this.#replayBesideCleanRun(plan, first);

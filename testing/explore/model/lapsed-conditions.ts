@@ -1,6 +1,6 @@
 /**
- * Many operators add a condition such as `Progressing` only when it becomes true, and later set it to
- * False. One that has not seen the passing state lacks the condition, which says the same.
+ * Many operators add a condition such as `Progressing` only when it becomes true, and later set it
+ * to False. One that has not seen the passing state lacks the condition, which says the same.
  */
 import { objectAt, objectsAt, textAt, withoutFields } from '../../../apiserver/machinery/fields';
 import type { JsonObject } from '../../../apiserver/machinery/object';

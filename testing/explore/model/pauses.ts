@@ -1,4 +1,4 @@
-/** Learns how long an operator may be idle in a step before it writes again, as one that batches. */
+/** Learns how long an operator that batches may be idle in a step before it writes again. */
 import type { Recording } from './recording';
 import type { Timing } from './scenario';
 

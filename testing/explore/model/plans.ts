@@ -75,8 +75,8 @@ function pointPlans(baseline: Baseline): readonly Plan[] {
 }
 
 /**
- * A start often makes the same edit to many objects, such as a CA to each CRD. The first and the last
- * stand for the others.
+ * A start often makes the same edit to many objects, such as a CA to each CRD. The first and the
+ * last stand for the others.
  */
 function repeatsAtStart(points: readonly RecordedPoint[]): ReadonlySet<Point> {
   const byEdit = new Map<string, readonly Point[]>();

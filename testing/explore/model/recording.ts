@@ -1,9 +1,6 @@
 /** What happened in one run of a scenario. */
 import type { Finding, LoggedRequest } from '../../../apiserver/control';
 import type { KubernetesObject } from '../../../apiserver/machinery/object';
-import type { Baseline } from './baseline';
-import type { Plan } from './plans';
-import type { Scenario } from './scenario';
 
 /** One write to the store. Objects are in their stored version. */
 export interface ObjectChange {
@@ -66,26 +63,6 @@ export interface Recording {
   /** The operator's last lines. */
   readonly output: readonly string[];
 }
-
-/** How to run a scenario. */
-export interface RunRequest {
-  readonly scenario: Scenario;
-  /** Without one, the run waits out the patience after each step. */
-  readonly baseline?: Baseline;
-  /** Absent in a clean run. */
-  readonly plan?: Plan;
-  /** Adds `retryDelay` to the patience, once the plan has disturbed the run. */
-  readonly isReplay?: boolean;
-  /** Makes it a clean run, in which the response to the plan's write is merely late. */
-  readonly isDelayOnly?: boolean;
-  /** Gives a clean run the timing of the plans that disturb this step. */
-  readonly focusStep?: number;
-  /** Ends a clean run in this step, after as long a wait as a replay's. */
-  readonly lingerStep?: number;
-}
-
-/** Runs a scenario once, on one job's server. */
-export type RunScenario = (request: RunRequest) => Promise<Recording>;
 
 /** The latest known state of the changed object. */
 export function objectOf({ previous, current }: ObjectChange): KubernetesObject {

@@ -83,8 +83,8 @@ export function stateAfter(changes: readonly ObjectChange[], rules: StateRules):
 }
 
 /**
- * The uids of objects whose owner was already gone, and of their own dependents. Any operator with a
- * cache creates these until it sees the deletion, and the garbage collector removes them.
+ * The uids of objects whose owner was already gone, and of their own dependents. Any operator with
+ * a cache creates these until it sees the deletion, and the garbage collector removes them.
  */
 function createdForDeletedOwners(changes: readonly ObjectChange[]): ReadonlySet<unknown> {
   const deleted = new Set<unknown>();

@@ -1,6 +1,6 @@
 /** Gives each job a server of its own, and runs the operator on it. */
 import type { ServiceContext } from '../../../runtime/service';
-import type { RunScenario } from '../model/recording';
+import type { RunScenario } from '../model/run-request';
 import type { Scenario } from '../model/scenario';
 import { CommandLauncher } from './command-launcher';
 import type { Origin } from './origin';

@@ -1,4 +1,4 @@
-/** The local processes of one server, if the scenario has `images`. None runs until it is released. */
+/** The local processes of one server with `images`. None runs until it is released. */
 import type { Duplex } from 'node:stream';
 import type { ProcessControl } from '../../../apiserver/workloads';
 import { fromUtf8 } from '../../../base/encoding/bytes';

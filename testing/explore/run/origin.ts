@@ -1,4 +1,4 @@
-/** The server with the scenario's manifests, on which nothing runs. Each testbed is a fork of it. */
+/** The server with the scenario's manifests, on which nothing runs. Each testbed forks it. */
 import { dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import type { CertifiedKey } from '../../../base/node';

@@ -1,4 +1,4 @@
-/** Runs an operator that is the Pods of the scenario's `images`. A kill restarts their containers. */
+/** Runs an operator that is the Pods of the scenario's `images`. A kill restarts them all. */
 import { dirname } from 'node:path';
 import { isPodTerminal, type Pod } from '../../../apiserver/controllers';
 import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
@@ -23,7 +23,7 @@ export interface PodLaunch {
   readonly clock: Clock;
 }
 
-/** A container may exit during its start and rely on the kubelet, but more often is a crash loop. */
+/** A container may exit during its start and rely on the kubelet. More exits are a crash loop. */
 const START_CRASHES_MAX = 2;
 
 /** Serves one run. */

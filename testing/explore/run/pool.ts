@@ -2,7 +2,7 @@
  * Decides which run starts next, and as which job. Runs mostly wait, so the pool can hold more of
  * them than may be active at once.
  */
-import type { RunScenario } from '../model/recording';
+import type { RunScenario } from '../model/run-request';
 
 /** A plan's first run, a run that checks a result, or one that waits out `retryDelay`. */
 export type RunKind = 'plan' | 'check' | 'long';

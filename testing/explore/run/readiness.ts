@@ -40,20 +40,20 @@ async function whyScriptFails(
   { cwd, env, testbed }: ReadyOptions,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const process = await Process.start({
+  const shell = await Process.start({
     command: ['sh', '-ec', script],
     cwd,
     env: { ...env, KUBECONFIG: testbed.adminKubeconfig },
     temporaryDirectory: testbed.directory,
   });
-  await Promise.race([process.exited, whenAborted(signal)]);
-  await process.kill();
-  const exit = await process.exited;
+  await Promise.race([shell.exited, whenAborted(signal)]);
+  await shell.kill();
+  const exit = await shell.exited;
   if (exit.code === 0) return undefined;
-  return [`the "ready" command ${describeExit(exit)}`, ...process.lastLines.slice(-1)].join(': ');
+  return [`the "ready" command ${describeExit(exit)}`, ...shell.lastLines.slice(-1)].join(': ');
 }
 
-/** Whether a TLS server is there. A handshake, unlike a bare connection, leaves no error in its log. */
+/** Whether a TLS server is there. Unlike a bare connection, a handshake logs no error there. */
 export async function servesTls(target: ConnectionOptions, signal: AbortSignal): Promise<boolean> {
   const socket = connect({ ...target, rejectUnauthorized: false });
   socket.on('error', () => undefined);

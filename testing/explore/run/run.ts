@@ -2,14 +2,15 @@
  * One run of a scenario. Every wait is a condition on what its monitor has seen.
  *
  * The first clean run ends a step only after `patienceMs` without activity, so its states are
- * settled. A later run ends it as soon as the operator is quiet in the expected state, and otherwise
- * waits just as long. A short wait can thus never cause a finding.
+ * settled. A later run ends it as soon as the operator is quiet in the expected state, and
+ * otherwise waits just as long. A short wait can thus never cause a finding.
  */
 import { CommandError } from '../../../base/failure';
 import type { Clock } from '../../../base/ports/clock';
 import { judgeState } from '../model/judge';
 import { quietMsOf } from '../model/pauses';
-import type { Recording, RunRequest, Symptom } from '../model/recording';
+import type { Recording, Symptom } from '../model/recording';
+import type { RunRequest } from '../model/run-request';
 import type { Step } from '../model/scenario';
 import { Disturber } from './disturber';
 import { Monitor, RunFailure } from './monitor';

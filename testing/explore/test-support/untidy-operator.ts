@@ -1,6 +1,6 @@
 /**
- * A correct operator with the habits of real ones, which its arguments select. It sets the condition
- * `Ready` on each Site, and keeps a ConfigMap for it.
+ * A correct operator with the habits of real ones, which its arguments select. It sets the
+ * condition `Ready` on each Site, and keeps a ConfigMap for it.
  *
  * - `batch` writes a count to the status 400 ms after the rest.
  * - `bootstrap` watches at once, but works and serves only after a pause.
@@ -11,7 +11,7 @@
  * - `install` creates a ConfigMap with a random value at its first start.
  * - `port` listens on the port in the variable `PORT`.
  *
- * With `forgetful` it has a bug: only the process that has created the ConfigMap sets the condition.
+ * With `forgetful` it has a bug: only the process that created the ConfigMap sets the condition.
  */
 import { appendFileSync, readFileSync } from 'node:fs';
 import { createServer as createPlainServer, type RequestListener } from 'node:http';
