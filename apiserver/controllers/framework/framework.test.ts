@@ -68,6 +68,7 @@ async function start(
   t: Test,
   factory: ControllerFactory,
   wrap = (handle: ApiHandler): ApiHandler => handle,
+  logger = nullLogger,
 ): Promise<ControlledApi & { context: ControllerContext }> {
   const sim = await startControlledApi(t, { workloads: EMPTY_WORKLOADS });
   const { clock } = sim;
@@ -77,7 +78,7 @@ async function start(
   const stop = new AbortController();
   let context!: ControllerContext;
   const parts = {
-    ...{ loopback, resources, activity, clock, realClock: clock, logger: nullLogger },
+    ...{ loopback, resources, activity, clock, realClock: clock, logger },
     ...{ random: new SeededRandom('framework'), pacer: new Pacer(clock) },
   };
   const factories = new Map<string, ControllerFactory>([['own', (c) => factory((context = c))]]);
@@ -165,6 +166,23 @@ t.test('a stuck watch and lost responses cause no duplicate Pods', async (t) => 
   await sim.idle();
   t.equal(creates, 6);
   t.equal(sim.context.lister(PODS).size, 6);
+});
+
+t.test('a failing watch is a warning only if it lasts', async (t) => {
+  const warnings: string[] = [];
+  const sim = await start(
+    t,
+    replicas,
+    (handle) => async (request) => {
+      if (!request.query.has('watch')) return handle(request);
+      return { status: 503, headers: {}, body: new Uint8Array() };
+    },
+    { ...nullLogger, warn: (message) => warnings.push(message) },
+  );
+  await sim.advance(9_000);
+  t.same(warnings, []);
+  await sim.advance(2_000);
+  t.match(warnings, ['informer failed']);
 });
 
 t.test('each write is in the lister and its indexes when it resolves', async (t) => {

@@ -17,6 +17,7 @@ import { Expectations } from './expectations';
 import { keyOf } from './keys';
 import { asStored, type StoredObject } from './kinds';
 import type { ObjectCache } from './lister';
+import { QUIET_MS } from './work-queue';
 
 /** Receives the objects of many resources, without a cache. The callbacks must not block. */
 export interface Observer {
@@ -83,6 +84,7 @@ export class Informer {
   #interrupt: () => void = () => undefined;
   #resourceVersion = '0';
   #hasEnded = false;
+  #failingSinceMs: number | undefined;
 
   constructor(
     resource: ResourceDefinition,
@@ -126,23 +128,41 @@ export class Informer {
       try {
         if (mustList || this.#relists.length > 0) await this.#list(signal);
         mustList = false;
-        if (this.#relists.length === 0)
-          await this.#interruptibly(signal, (own) => this.#watch(own));
+        if (this.#relists.length === 0) await this.#watchOnce(signal);
+        this.#failingSinceMs = undefined;
       } catch (error) {
         if (isAborted(signal)) break;
         if (isApiError(error, 'Expired')) {
           mustList = true;
           continue;
         }
-        const cause = error instanceof Error ? error.message : String(error);
-        const { resource } = this.#resource;
-        this.#parts.logger.warn('informer failed to list or watch', { resource, cause });
+        this.#logFailure(error);
         await delay(this.#parts.realClock, RETRY_MS, signal);
       }
     }
     this.#hasEnded = true;
     this.#expectations.close();
     for (const resolve of [this.#listed, ...this.#relists]) resolve();
+  }
+
+  /** A watch that has lasted ends a series of failures, even if it fails in the end. */
+  async #watchOnce(signal: AbortSignal): Promise<void> {
+    const { realClock } = this.#parts;
+    const startMs = realClock.monotonicMs();
+    try {
+      await this.#interruptibly(signal, (own) => this.#watch(own));
+    } finally {
+      if (realClock.monotonicMs() - startMs >= QUIET_MS) this.#failingSinceMs = undefined;
+    }
+  }
+
+  #logFailure(error: unknown): void {
+    const { logger, realClock } = this.#parts;
+    const nowMs = realClock.monotonicMs();
+    this.#failingSinceMs ??= nowMs;
+    const level = isApiError(error) && nowMs - this.#failingSinceMs < QUIET_MS ? 'debug' : 'warn';
+    const cause = error instanceof Error ? error.message : String(error);
+    logger[level]('informer failed to list or watch', { resource: this.#resource.resource, cause });
   }
 
   async #interruptibly(

@@ -44,7 +44,7 @@ export interface WorkLimits {
 const RETRY_MS_MIN = 5;
 const RETRY_MS_MAX = 5_000;
 /** A rejection often heals, as when a ServiceAccount is applied after its Deployment. */
-const QUIET_MS = 10_000;
+export const QUIET_MS = 10_000;
 const RACE_REASONS: readonly string[] = ['Conflict', 'NotFound', 'AlreadyExists'];
 
 /** A queue and its workers. */
