@@ -88,8 +88,12 @@ export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
     runsImage: (image) => options.runtime?.runs(image) === true,
     routes: (loopback) => (require('./rules') as typeof import('./rules')).ruleRoutes(loopback),
     podLogs: (loopback, clock) => kubelet().simulatedLogs(loopback, clock, local?.serveLog),
-    findings: (reader) =>
-      (require('./findings') as typeof import('./findings')).judgeWorkloads(reader, local?.list()),
+    findings: (reader, withDeleted) =>
+      (require('./findings') as typeof import('./findings')).judgeWorkloads(
+        reader,
+        withDeleted,
+        local?.list(),
+      ),
   };
 }
 

@@ -7,6 +7,7 @@ export type { FaultStatus, HeldRequest } from './faults/fault';
 export type { FaultSpec } from './faults/spec';
 export { changesField } from './faults/write-faults';
 export type * from './findings/finding';
+export { FINDINGS_PER_KIND_MAX } from './findings/finding-list';
 export type { ClusterReader, WorkloadFinding, WorkloadJudge } from './findings/workload-findings';
 export type { RequestMatch } from './match';
 export type { FollowEvent } from './observation/follow';

@@ -1,5 +1,9 @@
 /** PodDisruptionBudgets that reject every eviction, even while all their Pods are healthy. */
-import { selectorMatcher, type PodDisruptionBudget } from '../../apiserver/controllers';
+import {
+  conditionOf,
+  selectorMatcher,
+  type PodDisruptionBudget,
+} from '../../apiserver/controllers';
 import type { ClusterState } from './cluster-state';
 import { listed, nameOf, observe, type Observation } from './observation';
 import type { Workload } from './workloads';
@@ -19,8 +23,22 @@ export function blockedDrains(state: ClusterState): readonly Observation[] {
       return [observe(budget, { text, remedy: 'Narrow one of the selectors.' }, 'spec.selector')];
     }
     const total = workloads.reduce((sum, { replicas }) => sum + replicas, 0);
-    const { desiredHealthy = 0, expectedPods = 0 } = budget.status;
-    if (total === 0 || desiredHealthy < Math.max(total, expectedPods)) return [];
+    if (total === 0) return [];
+    const { desiredHealthy = 0, currentHealthy = 0, expectedPods = 0 } = budget.status;
+    const failure = conditionOf(budget, 'DisruptionAllowed');
+    if (failure?.reason === 'SyncFailed') {
+      const remedy = 'Narrow the selector to Pods of workloads that can be scaled.';
+      return [
+        observe(
+          budget,
+          { text: `blocks every drain: ${failure.message}`, remedy },
+          'spec.selector',
+        ),
+      ];
+    }
+    // k8s: for a plain minAvailable, expectedPods includes the Pods that have ended.
+    const others = typeof budget.spec.minAvailable === 'number' ? currentHealthy : expectedPods;
+    if (desiredHealthy < Math.max(total, others)) return [];
     const field = budget.spec.maxUnavailable === undefined ? 'minAvailable' : 'maxUnavailable';
     const names = listed(workloads.map(({ object }) => nameOf(object)));
     const pods = `${total} ${total === 1 ? 'Pod' : 'Pods'}`;

@@ -26,18 +26,20 @@ export class Objects<T extends StoredObject> {
 
 type Role = StoredObject & Pick<api.ClusterRole, 'rules'>;
 
-/** A mutating or validating webhook configuration. */
-export type WebhookConfiguration = StoredObject & {
-  readonly webhooks?: readonly {
-    readonly name: string;
-    readonly clientConfig: {
-      readonly service?: {
-        readonly namespace: string;
-        readonly name: string;
-        readonly port?: number;
-      };
+interface Webhook {
+  readonly clientConfig?: {
+    readonly service?: {
+      readonly namespace: string;
+      readonly name: string;
+      readonly port?: number;
     };
-  }[];
+  };
+}
+
+/** A mutating or validating webhook configuration, or a CRD with a conversion webhook. */
+export type WebhookConfiguration = StoredObject & {
+  readonly webhooks?: readonly Webhook[];
+  readonly spec?: { readonly conversion?: { readonly webhook?: Webhook } };
 };
 
 /** The input of every check. */
@@ -56,6 +58,8 @@ export interface ClusterState extends Pick<ClusterReader, 'hasAddress'> {
   /** Only those that a Pod which is not ready refers to. */
   readonly secrets: Objects<api.Secret>;
   readonly configMaps: Objects<api.ConfigMap>;
+  /** cert-manager's. */
+  readonly certificates: Objects<StoredObject>;
   /** Warnings, and all Events of claims and Jobs. Oldest first. */
   readonly events: Objects<api.Event>;
   readonly eventsOf: (uid: string) => readonly api.Event[];
@@ -69,6 +73,15 @@ const ADMISSION = 'admissionregistration.k8s.io/v1';
 const WEBHOOK_KINDS = ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'].map(
   (kind) => kindOf<WebhookConfiguration>(ADMISSION, kind, `${kind.toLowerCase()}s`),
 );
+const CRDS = kindOf<WebhookConfiguration>(
+  'apiextensions.k8s.io/v1',
+  'CustomResourceDefinition',
+  'customresourcedefinitions',
+);
+const CERTIFICATES = kindOf('cert-manager.io/v1', 'Certificate', 'certificates');
+/** Charts often include these custom resources, from which no Pod or Service comes. */
+const PASSIVE_KIND =
+  /^(Certificate|CertificateRequest|Issuer|VirtualService)$|(Monitor|Rule|Route|Secret|Policy)$/;
 const ROLES = kindOf<Role>('rbac.authorization.k8s.io/v1', 'Role', 'roles');
 const OWNER_KINDS: readonly Kind[] = [
   api.DEPLOYMENTS,
@@ -82,6 +95,7 @@ const OWNER_KINDS: readonly Kind[] = [
 const EVENT_MARKS = ['"Warning"', '"PersistentVolumeClaim"', '"Job"'].map((text) =>
   Buffer.from(text),
 );
+const CONVERSION_MARK = Buffer.from('"conversionReviewVersions":[');
 const DEFAULT_ROLE_MARK = Buffer.from('"kubernetes.io/bootstrapping"');
 
 /** The kinds are read one after another, so it is no snapshot of a cluster that is changing. */
@@ -113,14 +127,18 @@ export async function readCluster(
     volumes: new Objects(await reader.list(api.PERSISTENT_VOLUMES)),
     ingresses: await reader.list(api.INGRESSES),
     budgets: new Objects(await reader.list(api.POD_DISRUPTION_BUDGETS)),
-    webhooks: await listAll(WEBHOOK_KINDS),
+    webhooks: [
+      ...(await listAll(WEBHOOK_KINDS)),
+      ...(await reader.list(CRDS, (crd) => crd.includes(CONVERSION_MARK))),
+    ],
+    certificates: new Objects(await reader.list(CERTIFICATES)),
     roles: new Objects<Role>([...(await reader.list(ROLES)), ...added]),
     secrets: new Objects(await reader.list(api.SECRETS, ({ path }) => wanted.has(path))),
     configMaps: new Objects(configMaps),
     events: new Objects(events),
     eventsOf: indexed(events, ({ involvedObject }) => involvedObject.uid),
     rules: decodeRules(configMaps.find((each) => keyOf(each) === rulesKey)).rules,
-    customNamespaces: await reader.customNamespaces(),
+    customNamespaces: await reader.customNamespaces((kind) => !PASSIVE_KIND.test(kind)),
     hasAddress: (namespace, name) => reader.hasAddress(namespace, name),
   };
 }

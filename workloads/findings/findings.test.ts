@@ -4,10 +4,22 @@ import type { FindingPage } from '../../apiserver/control';
 import { kindOf, NAMESPACES, STATEFUL_SETS, type StoredObject } from '../../apiserver/controllers';
 import { confinedHttpsClient } from '../../apiserver/test-support/webhook-server';
 import { SIMULATED_CONTROLLER_NAMES } from '..';
+import {
+  app,
+  claim,
+  crd,
+  job,
+  mounting,
+  RECREATE,
+  service,
+  template,
+  web,
+  withClaim,
+  workload,
+  type Manifest,
+} from '../test-support/manifests';
 import { OPERATOR, startProcessSimulation } from '../test-support/processes';
 import { APP, startPodSimulation, type PodSimulation } from '../test-support/pods';
-
-type Manifest = readonly [apiVersion: string, kind: string, name: string, rest: object];
 
 let sim: PodSimulation;
 let lastNamespace = 0;
@@ -47,43 +59,6 @@ async function finds(t: Test, manifests: readonly Manifest[], ...expected: (stri
   t.equal(found.length, expected.length, found.join('\n'));
   if (expected.length > 0) t.match(found, expected);
 }
-
-const template = (spec: object) => ({
-  metadata: { labels: { app: 'web' } },
-  spec: { containers: [APP], ...spec },
-});
-const workload = (kind: string, pod: object = {}, spec: object = {}): Manifest => [
-  'apps/v1',
-  kind,
-  'web',
-  { spec: { selector: { matchLabels: { app: 'web' } }, template: template(pod), ...spec } },
-];
-const web = (pod?: object, spec?: object) => workload('Deployment', pod, spec);
-const app = (container: object) => ({ containers: [{ ...APP, ...container }] });
-const job = (name: string, pod: object = {}, spec: object = {}): Manifest => [
-  'batch/v1',
-  'Job',
-  name,
-  { spec: { template: template({ restartPolicy: 'Never', ...pod }), ...spec } },
-];
-const mounting = (source: object) => ({
-  ...app({ volumeMounts: [{ name: 'v', mountPath: '/v' }] }),
-  volumes: [{ name: 'v', ...source }],
-});
-const withClaim = mounting({ persistentVolumeClaim: { claimName: 'data' } });
-const claim = (mode = 'ReadWriteOnce', spec: object = {}): Manifest => [
-  'v1',
-  'PersistentVolumeClaim',
-  'data',
-  { spec: { accessModes: [mode], resources: { requests: { storage: '1Gi' } }, ...spec } },
-];
-const service = (selector: object, port: object = {}, name = 'web'): Manifest => [
-  'v1',
-  'Service',
-  name,
-  { spec: { selector, ports: [{ name: 'http', port: 80, ...port }] } },
-];
-const RECREATE = { strategy: { type: 'Recreate' } };
 
 t.test('what is not Ready names its root cause and a remedy', async (t) => {
   const secretKeyRef = (name: string) => ({
@@ -235,25 +210,19 @@ t.test('a Service without Pods, unless something may supply them', async (t) => 
   ];
   await finds(t, [web(), leader, role('patch')]);
   await finds(t, [web(), service({ app: 'wbe' }), role('patch')], 'service-without-pods');
-  await finds(t, [web(), service({ app: 'worker' }), role('create')]);
+  await finds(t, [web(), service({ app: 'worker' }, {}, 'worker'), role('create')]);
+  await finds(t, [web(), service({ app: 'wbe' }), role('create')], 'service-without-pods');
   await finds(t, [
     web({}, { replicas: 0 }),
     service({ app: 'web', 'statefulset.kubernetes.io/pod-name': 'web-3' }),
   ]);
-  await finds(t, [service({ app: 'alone' })]);
+  await finds(t, [service({ app: 'alone' })], 'service-without-pods');
   t.notMatch((await findingsOf([service({ app: 'x' }, {}, 'local')], 'default')).join(), 'Service');
 
-  const names = { kind: 'Database', plural: 'databases' };
-  const schema = { openAPIV3Schema: { type: 'object' } };
-  const versions = [{ name: 'v1', served: true, storage: true, schema }];
-  const spec = { group: 'a.io', scope: 'Namespaced', names, versions };
-  await create(undefined, [
-    'apiextensions.k8s.io/v1',
-    'CustomResourceDefinition',
-    'databases.a.io',
-    { spec },
-  ]);
-  await finds(t, [web(), service({ app: 'db' }), ['a.io/v1', 'Database', 'db', {}]]);
+  for (const kind of ['Database', 'ServiceMonitor']) await create(undefined, crd(kind, 'a.io'));
+  const db = service({ app: 'db' }, {}, 'db');
+  await finds(t, [web(), db, ['a.io/v1', 'Database', 'db', {}]]);
+  await finds(t, [web(), db, ['a.io/v1', 'ServiceMonitor', 'db', {}]], 'service-without-pods');
 });
 
 t.test('a port name that no container declares', async (t) => {
@@ -288,6 +257,7 @@ t.test('a headless Service may list a port that is turned off', async (t) => {
     { spec: { clusterIP: 'None', selector: { app: 'web' }, ports } },
   ];
   await finds(t, [web(app({ ports: [{ name: 'cql', containerPort: 1 }] })), headless]);
+  await finds(t, [web(), headless], 'port cql', 'port tls');
 });
 
 t.test('an Ingress or webhook without its Service or port', async (t) => {
@@ -382,6 +352,8 @@ t.test('a budget that allows no eviction of healthy Pods', async (t) => {
     'two budgets',
   );
   await finds(t, [two, budget({ minAvailable: 1 })]);
+  await finds(t, [web(), job('hook'), budget({ minAvailable: 1 })], 'minAvailable is 1');
+  await finds(t, [two, job('hook'), budget({ maxUnavailable: 1 })], /every drain: .*hook-.*Narrow/);
   await finds(t, [web({}, { replicas: 0 }), budget({ minAvailable: 1 })]);
   await finds(
     t,

@@ -3,6 +3,7 @@ import type { ClusterReader, WorkloadFinding, WorkloadKind } from '../../apiserv
 import type { ProcessInfo } from '../../apiserver/workloads';
 import { blockedDrains } from './blocked-drains';
 import { readCluster, type ClusterState } from './cluster-state';
+import { deletedWorkloads } from './deleted-workloads';
 import { missingBackends } from './missing-backends';
 import { missingReferences } from './missing-references';
 import { notReady } from './not-ready';
@@ -22,13 +23,20 @@ const CHECKS: Readonly<Record<WorkloadKind, (state: ClusterState) => readonly Ob
   'blocked-drain': blockedDrains,
 };
 
+function notReadyOrDeleted(state: ClusterState): readonly Observation[] {
+  const present = notReady(state);
+  return present.length > 0 ? present : deletedWorkloads(state);
+}
+
 /** Reads the cluster, and runs every check. */
 export async function judgeWorkloads(
   reader: ClusterReader,
+  withDeleted: boolean,
   processes: readonly ProcessInfo[] = [],
 ): Promise<readonly WorkloadFinding[]> {
   const state = await readCluster(reader, processes);
-  return Object.entries(CHECKS).flatMap(([kind, check]) =>
+  const checks = withDeleted ? { ...CHECKS, 'not-ready': notReadyOrDeleted } : CHECKS;
+  return Object.entries(checks).flatMap(([kind, check]) =>
     check(state).map((observation) => ({ kind: kind as WorkloadKind, ...observation })),
   );
 }

@@ -1,4 +1,4 @@
-/** Ingresses and admission webhooks that refer to a Service or port that does not exist. */
+/** Ingresses and webhooks that refer to a Service or port that does not exist. */
 import type { Ingress, StoredObject } from '../../apiserver/controllers';
 import type { ClusterState, WebhookConfiguration } from './cluster-state';
 import { listed, observe, type Observation } from './observation';
@@ -53,7 +53,10 @@ function ingressBackends(owner: Ingress): readonly Backend[] {
 }
 
 function webhookBackends(owner: WebhookConfiguration): readonly Backend[] {
-  return (owner.webhooks ?? []).flatMap(({ clientConfig: { service } }) =>
-    service === undefined ? [] : [{ owner, field: 'webhooks', port: 443, ...service }],
+  const conversion = owner.spec?.conversion?.webhook;
+  const field = conversion ? 'spec.conversion' : 'webhooks';
+  return (conversion ? [conversion] : (owner.webhooks ?? [])).flatMap(
+    ({ clientConfig: { service } = {} }) =>
+      service === undefined ? [] : [{ owner, field, port: 443, ...service }],
   );
 }

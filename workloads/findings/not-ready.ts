@@ -1,6 +1,8 @@
 /** The workloads and claims that `helm install --wait` would wait for, each with its root cause. */
+import { FINDINGS_PER_KIND_MAX } from '../../apiserver/control';
 import {
   conditionOf,
+  controllerOf,
   isPodActive,
   isPodReady,
   keyIn,
@@ -25,12 +27,35 @@ const ROLLOUT_COUNTS: Readonly<Record<string, readonly string[]>> = {
 
 /** The `not-ready` check. */
 export function notReady(state: ClusterState): readonly Observation[] {
-  const workloads = state.workloads.flatMap((workload) => {
+  const workloads: Observation[] = [];
+  const superseded = supersededJobs(state);
+  for (const workload of state.workloads) {
     const { object } = workload;
+    // A cause may take a pass over the namespace, and no more than these are reported.
+    if (workloads.length > FINDINGS_PER_KIND_MAX) break;
+    if (superseded.has(object)) continue;
     const found = object.kind === 'Job' ? jobTrouble(workload, state) : trouble(workload, state);
-    return found === undefined ? [] : [observe(object, found)];
-  });
+    if (found !== undefined) workloads.push(observe(object, found));
+  }
   return [...workloads, ...unusedClaims(state)];
+}
+
+/** A CronJob keeps a failed Job as history, after later ones have completed. */
+function supersededJobs({ workloads }: ClusterState): ReadonlySet<object> {
+  const jobs = workloads
+    .map(({ object }) => object as Job)
+    .filter((job) => job.kind === 'Job' && controllerOf(job)?.kind === 'CronJob')
+    .toSorted((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp));
+  const lastSuccess = new Map(
+    jobs.flatMap((job, index) =>
+      job.status.completionTime ? [[controllerOf(job)?.uid, index] as const] : [],
+    ),
+  );
+  return new Set(
+    jobs.filter(
+      (job, index) => !job.status.active && index < (lastSuccess.get(controllerOf(job)?.uid) ?? 0),
+    ),
+  );
 }
 
 function trouble(workload: Workload, state: ClusterState): Cause | undefined {

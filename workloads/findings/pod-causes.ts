@@ -23,6 +23,8 @@ const PLAIN_WAITS = ['ContainerCreating', 'PodInitializing'];
 /** These do not hold up a Pod that has a Node. */
 const HARMLESS = ['FailedScheduling', 'NotSimulated', 'ProcessLimitation', MISSING_REFERENCE];
 const OUTPUT_LINES = 10;
+/** What follows are a program's own words, which may resemble those of a controller. */
+const OWN_WORDS = /^container \S+ (exited|keeps exiting|runs)/;
 const MISSING_OBJECT = /(secret|configmap) ".*" not found|non-existent \w+ key|couldn't find key/;
 
 /** The first obstacle on the way from scheduling to readiness. */
@@ -35,7 +37,7 @@ export function podCause(pod: Pod, state: ClusterState): Cause {
   const text = kubeletText(pod, state);
   const missing = MISSING_OBJECT.test(text) ? referenceCause(pod, state) : undefined;
   if (missing !== undefined) return missing;
-  const cause = causeFrom(text);
+  const cause = OWN_WORDS.test(text) ? { text, remedy: '' } : causeFrom(text);
   const remedy = cause.remedy || (ruleRemedy(pod, state) ?? '');
   return { text: cause.text, remedy, evidence: lastOutput(pod, state) };
 }
@@ -155,5 +157,5 @@ function referenceCause(pod: Pod, state: ClusterState): Cause | undefined {
       ? `${describeNeed(need)} is missing`
       : `${need.kind} ${need.name} has no key ${need.keys.join(', ')}`,
   );
-  return { text: texts.join('; '), remedy: referenceRemedy(namespace, unmet, state) };
+  return { text: texts.join('; '), remedy: referenceRemedy(pod, unmet, state) };
 }

@@ -1,5 +1,6 @@
 /** What a user can do about a cause. A cause that is not known here is reported without one. */
 import type { Pod } from '../../apiserver/controllers';
+import { textAt } from '../../apiserver/machinery/fields';
 import { PodRules } from '../rules';
 import type { ClusterState } from './cluster-state';
 import { listed, type Cause } from './observation';
@@ -40,6 +41,10 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
     'Give each Pod its own claim, use ReadWriteMany, or for one replica the strategy Recreate.',
   ],
   [
+    /Insufficient \S+\/|OutOf\S+\//,
+    "Add the extended resource to a Node's status.capacity and status.allocatable.",
+  ],
+  [
     /Insufficient|Too many pods|OutOf/,
     "Lower the Pod's requests, or raise --nodes, --node-cpu, --node-memory or --node-pods.",
   ],
@@ -48,6 +53,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
     /node affinity\/selector|NodeAffinity/,
     "Label a Node with `kubectl label node`, or correct the Pod's selector.",
   ],
+  [/(secret|configmap) ".*" not found/, 'Create it, or run `keelson pod-rule add ignore-missing`.'],
   [/untolerated taint|were unschedulable/, 'Add a toleration, or remove the taint or cordon.'],
   [/InvalidImageName/, 'Correct the image. An unset Helm value often leaves a part of it empty.'],
   [/non-root policy/, 'Set runAsUser to another user than 0, or remove runAsNonRoot.'],
@@ -62,10 +68,13 @@ export function causeFrom(message: string): Cause {
   return { text, remedy: REMEDIES.find(([pattern]) => pattern.test(text))?.[1] ?? '' };
 }
 
-/** Names the newest rule that matches the Pod. */
+/** Names the newest rule that can hold up the Pod. */
 export function ruleRemedy(pod: Pod, { rules }: ClusterState): string | undefined {
+  const isStopping = pod.metadata.deletionTimestamp !== undefined;
+  const holdsUp = (action: string): boolean =>
+    action === 'manual' || (action !== 'ignore-missing' && isStopping === (action === 'slow-stop'));
   const rule = rules.findLast(
-    ({ spec }) => spec.action !== 'ignore-missing' && new PodRules([spec]).matches(pod),
+    ({ spec }) => holdsUp(spec.action) && new PodRules([spec]).matches(pod),
   );
   if (rule === undefined) return undefined;
   const { id, spec } = rule;
@@ -74,18 +83,29 @@ export function ruleRemedy(pod: Pod, { rules }: ClusterState): string | undefine
 
 /** For missing Secrets and ConfigMaps. */
 export function referenceRemedy(
-  namespace: string | undefined,
-  missing: readonly { readonly name: string }[],
+  pod: Pod,
+  missing: readonly { readonly kind: string; readonly name: string }[],
   state: ClusterState,
 ): string {
-  const mentioning = state.workloadsIn(namespace).filter(({ object, template }) => {
+  const { namespace } = pod.metadata;
+  const certificate = state.certificates
+    .in(namespace)
+    .find((each) =>
+      missing.some(
+        ({ kind, name }) => kind === 'Secret' && name === textAt(each, 'spec', 'secretName'),
+      ),
+    );
+  if (certificate !== undefined) {
+    return `The Certificate ${certificate.metadata.name} is meant to create it. Pass --cert-manager, or else check its status.`;
+  }
+  const mentioning = state.workloadsIn(namespace).filter(({ object, template, pods }) => {
+    if (object.kind !== 'Job' || pods.includes(pod)) return false;
     const inputs = containersIn(template.spec).flatMap(({ command = [], args = [], env = [] }) => [
       ...command,
       ...args,
       ...env.map(({ value = '' }) => value),
     ]);
-    const isMentioned = missing.some(({ name }) => inputs.some((text) => text.includes(name)));
-    return object.kind === 'Job' && isMentioned;
+    return missing.some(({ name }) => inputs.some((text) => text.includes(name)));
   });
   // Helm deletes most hook Jobs, but their Events remain.
   const completed = state.events

@@ -52,16 +52,23 @@ function mayGetPods(service: Service, state: ClusterState): boolean {
     const lacking = differences(selector, template);
     return lacking.length < selector.length && lacking.every(([key]) => !(key in template.labels));
   });
+  const mayBeCreated =
+    state.customNamespaces.has(namespace) ||
+    grants(state.roles.in(namespace), ['create'], POD_SOURCES);
+  // A Service with a workload's name is meant for it, though an operator may add a label.
+  const hasNamesake = workloads.some(
+    ({ object, template }) =>
+      object.metadata.name === name &&
+      differences(selector, template).some(([key]) => key in template.labels),
+  );
   return (
     deletionTimestamp !== undefined ||
     ownerReferences.length > 0 ||
     // A cluster's own components run there.
     namespace === 'kube-system' ||
-    workloads.length === 0 ||
     selector.every(([key]) => ADDED_LABEL.test(key)) ||
     state.hasAddress(namespace, name) ||
-    state.customNamespaces.has(namespace) ||
-    grants(state.roles.in(namespace), ['create'], POD_SOURCES) ||
+    (mayBeCreated && !hasNamesake) ||
     (mayBeLabelled &&
       grants(
         [...state.roles.in(namespace), ...state.roles.in(undefined)],

@@ -34,14 +34,12 @@ function unknownProbePorts(workload: Workload): readonly Observation[] {
 function unknownTargetPorts(service: Service, state: ClusterState): readonly Observation[] {
   const { namespace = '', name } = service.metadata;
   const named = (service.spec.ports ?? []).filter((each) => typeof each.targetPort === 'string');
-  // Clients of a headless Service connect to its Pods directly, whatever its ports say.
-  if (service.spec.clusterIP === 'None') return [];
   if (named.length === 0 || state.hasAddress(namespace, name)) return [];
   const workloads = selectedBy(service, state);
   const [first] = workloads;
   if (first === undefined) return [];
   const declared = portsOf(workloads.flatMap(containersOf));
-  return named.flatMap(({ port, targetPort, protocol = 'TCP' }) => {
+  const unknown = named.flatMap(({ port, targetPort, protocol = 'TCP' }) => {
     const names = declared
       .filter((each) => (each.protocol ?? 'TCP') === protocol)
       .flatMap((each) => each.name ?? []);
@@ -50,6 +48,9 @@ function unknownTargetPorts(service: Service, state: ClusterState): readonly Obs
     const remedy = `Set targetPort to a number or a declared name (${listed(names)}), or remove the port.`;
     return [observe(service, { text, remedy }, 'spec.ports')];
   });
+  // Clients of a headless Service connect to its Pods directly, so charts list optional ports.
+  const { clusterIP, ports = [] } = service.spec;
+  return clusterIP === 'None' && unknown.length < ports.length ? [] : unknown;
 }
 
 function containersOf(workload: Workload): readonly Container[] {

@@ -99,12 +99,13 @@ export class Findings {
     return {
       method: 'GET',
       path: 'findings',
-      query: ['acrossResets', 'finalizerMs', 'workloads', 'settleMs'],
+      query: ['acrossResets', 'finalizerMs', 'workloads', 'settleMs', 'deleted'],
       handle: async ({ query, signal }): Promise<FindingPage> => {
         const acrossResets = booleanQuery(query, 'acrossResets');
         const finalizerMs = integerQuery(query, 'finalizerMs') ?? FINALIZER_MS;
         const settleMs = rangeQuery(query, 'settleMs', { min: 0, max: 60_000 }) ?? SETTLE_MS;
         const withWorkloads = booleanQuery(query, 'workloads');
+        const withDeleted = booleanQuery(query, 'deleted');
         for (const each of this.#scope.detectors) await each.refresh?.(this.#dependencies.kv);
         const list = new FindingList();
         if (acrossResets) list.include(this.#beforeReset);
@@ -112,7 +113,7 @@ export class Findings {
         const { items, truncated } = list.page();
         if (!withWorkloads) return { items, truncated };
         // Afterwards, or its wait would count against a finalizer.
-        const judged = await workloads.read(settleMs, signal);
+        const judged = await workloads.read(settleMs, signal, withDeleted);
         return { items, workloads: judged.items, truncated: [...judged.truncated, ...truncated] };
       },
     };

@@ -16,8 +16,8 @@ export interface ClusterReader {
     kind: Kind<T>,
     accepts?: (object: Pick<Scanned, 'path' | 'includes'>) => boolean,
   ): Promise<readonly T[]>;
-  /** The namespaces that hold a custom resource. */
-  customNamespaces(): Promise<ReadonlySet<string>>;
+  /** The namespaces that hold a custom resource of an accepted kind. */
+  customNamespaces(accepts: (kind: string) => boolean): Promise<ReadonlySet<string>>;
   /** Whether `--service-address` names the Service. */
   hasAddress(namespace: string, name: string): boolean;
 }
@@ -27,7 +27,11 @@ export type WorkloadFinding = Omit<Finding, 'clients' | 'count' | 'timeMs'>;
 
 /** The simulation of a server. */
 export interface WorkloadJudge {
-  readonly judge: (reader: ClusterReader) => Promise<readonly WorkloadFinding[]>;
+  /** With `withDeleted`, deleted objects explain a failure that no present one does. */
+  readonly judge: (
+    reader: ClusterReader,
+    withDeleted: boolean,
+  ) => Promise<readonly WorkloadFinding[]>;
   /** See `ApiServer.idle`. */
   readonly idle: (signal: AbortSignal) => Promise<void>;
 }
@@ -50,7 +54,7 @@ export class WorkloadFindings {
   }
 
   /** Empty without simulated workloads: no Pod runs then, and tests create partial objects. */
-  async read(settleMs: number, signal: AbortSignal): Promise<FindingPage> {
+  async read(settleMs: number, signal: AbortSignal, withDeleted = false): Promise<FindingPage> {
     const list = new FindingList();
     if (this.#simulation === undefined) return list.page();
     const { clock } = this.#dependencies;
@@ -61,7 +65,7 @@ export class WorkloadFindings {
       cancel();
       settling.end();
     }
-    const found = await translated(this.#simulation.judge(this.#reader(signal)));
+    const found = await translated(this.#simulation.judge(this.#reader(signal), withDeleted));
     for (const finding of found) {
       const message = clipped(finding.message, MESSAGE_LENGTH_MAX);
       const evidence = finding.evidence.map((line) => clipped(line));
@@ -94,10 +98,10 @@ export class WorkloadFindings {
         });
         return objects;
       },
-      customNamespaces: async () => {
+      customNamespaces: async (accepts) => {
         const namespaces = new Set<string>();
-        for (const { custom, isNamespaced, keySegment } of resources.all()) {
-          if (custom === undefined || !isNamespaced) continue;
+        for (const { custom, isNamespaced, keySegment, kind } of resources.all()) {
+          if (custom === undefined || !isNamespaced || !accepts(kind)) continue;
           await visit(keySegment, ({ path }) => namespaces.add(namespaceOfPath(path)));
         }
         return namespaces;

@@ -28,13 +28,14 @@ export async function runFindings(flags: FindingsFlags): Promise<void> {
 export async function fetchFindings(
   target: ControlTarget,
   { acrossResets, finalizerTimeout }: Pick<FindingsFlags, 'acrossResets' | 'finalizerTimeout'>,
+  deleted = false,
 ): Promise<FindingPage> {
   const client = new ControlClient(target);
   try {
     const query = { acrossResets, finalizerMs: finalizerTimeout };
     const read = (more: object): Promise<FindingPage> =>
       client.call<FindingPage>('GET', 'findings', { query: { ...query, ...more } });
-    return await read({ workloads: true }).catch((error: unknown) => {
+    return await read({ workloads: true, deleted }).catch((error: unknown) => {
       // An older server rejects the parameter.
       if (error instanceof ControlError && error.status === 400) return read({});
       throw error;

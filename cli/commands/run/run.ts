@@ -107,7 +107,7 @@ async function reportFindings(
   code: number,
 ): Promise<boolean> {
   try {
-    const all = await fetchFindings(target, { ...flags, acrossResets: true });
+    const all = await fetchFindings(target, { ...flags, acrossResets: true }, code !== 0);
     const hasFailed = isFailure(all, flags);
     // A run that passes may have left a Pod failing on purpose.
     const isShown = (kind: string): boolean => kind !== 'not-ready' || code !== 0 || hasFailed;
