@@ -330,6 +330,17 @@ for (const podManagementPolicy of ['OrderedReady', 'Parallel']) {
   });
 }
 
+t.test('OrderedReady creates no Pod above one that it cannot update', async (t) => {
+  const apps = await stateful(t, { replicas: 2 });
+  await apps.startPods();
+  const { spec } = await apps.get(STATEFUL_SETS);
+  await apps.remove(STATEFUL_SETS, 'web', { propagationPolicy: 'Orphan' });
+  await apps.remove(PODS, 'web-0');
+  await apps.create(STATEFUL_SETS, { spec: { ...spec, volumeClaimTemplates, replicas: 3 } });
+  await apps.startPods();
+  t.equal(await apps.members(), '0:v1 1:v1');
+});
+
 t.test('a StatefulSet that is being deleted reports its Pods, and creates none', async (t) => {
   const apps = await stateful(t, { podManagementPolicy: 'Parallel' });
   await apps.patch(PODS, { metadata: { finalizers: ['example.com/hold'] } }, 'web-1');

@@ -95,8 +95,12 @@ async function advance(members: Members, observed: Observation): Promise<void> {
   const { visits, surplus, deletions } = planPods(observed);
   const creation = visits.find(({ action }) => action === 'create');
   if (creation !== undefined && members.rejectsOversize(set, creation.ordinal)) return;
-  // As upstream, Pods that need nothing count in the batches, which decides how far a failure reaches.
-  await runAll(visits.map((each) => () => visit(members, observed, each)));
+  if (set.spec.podManagementPolicy === 'Parallel') {
+    // Pods that need nothing count in the batches, which decides the ordinals that a failure stops.
+    await runAll(visits.map((each) => () => visit(members, observed, each)));
+  } else {
+    for (const each of visits) await visit(members, observed, each);
+  }
   await runAll(surplus.map((pod) => () => members.handOverClaims(set, pod)));
   await runAll(deletions.map((pod) => () => members.delete(set, pod)));
 }
