@@ -56,7 +56,8 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   ];
   const rejections = nodes.map((node) => firstRejection(filters, node));
   const fitting = nodes.filter((_, i) => rejections[i] === undefined);
-  const [best] = costsOf(pod, view).reduce(cheapest, fitting);
+  const stays: Cost = ({ metadata }) => (metadata.name === view.reserved ? 0 : 1);
+  const [best] = [stays, ...costsOf(pod, view)].reduce(cheapest, fitting);
   if (best === undefined)
     return unschedulable(
       explain(rejections.filter((each) => each !== undefined)) + preemptionNote(pod),

@@ -14,6 +14,8 @@ export interface ClusterView {
   /** By name, in the order that breaks ties. */
   readonly nodes: ReadonlyMap<string, Node>;
   readonly placements: Placements;
+  /** The Node on which the Pod has waited for its volumes. */
+  readonly reserved?: string | undefined;
   readonly namespaceLabels: NamespaceLabels;
   readonly claim: (namespace: string, name: string) => PersistentVolumeClaim | undefined;
   readonly volume: (name: string) => PersistentVolume | undefined;

@@ -109,7 +109,7 @@ class Scheduler {
     const pod = this.#pods.get(key);
     if (pod === undefined || !isSchedulable(pod)) return;
     const reserved = this.#placements.delete(key);
-    const decision = chooseNode(pod, { ...this.#lookups, nodes: this.#nodesByName() });
+    const decision = chooseNode(pod, { ...this.#lookups, nodes: this.#nodesByName(), reserved });
     const node = decision.kind === 'chosen' ? decision.node : undefined;
     if (reserved !== undefined && reserved !== node) this.#context.queue.add(RETRY_ALL);
     if (decision.kind === 'unschedulable') {

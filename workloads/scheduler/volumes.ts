@@ -62,8 +62,15 @@ export function planVolumes(pod: Pod, view: ClusterView): VolumePlan {
   );
   const bound = claims.filter(hasVolume).map(({ spec }) => view.volume(spec.volumeName ?? ''));
   const reserve = reserver(unbound, view);
+  // k8s: zone labels count only for volumes that were bound before the Node was chosen.
+  const zoneRejection: Filter = (node) =>
+    node.metadata.name === view.reserved || bound.every((volume) => isInZoneOf(node, volume))
+      ? undefined
+      : [OTHER_ZONE];
   const filter: Filter = (node) =>
-    isTaken ? [IN_USE] : rejection(node, bound, reserve(node) !== undefined);
+    isTaken
+      ? [IN_USE]
+      : (rejection(node, bound, reserve(node) !== undefined) ?? zoneRejection(node));
   const isSettled = claims.every(({ status }) => status.phase === 'Bound');
   return { kind: 'possible', filter, reserve: isSettled ? () => undefined : reserve };
 }
@@ -109,8 +116,7 @@ function rejection(
     ...(unusable < 0 ? [] : [bound[unusable] === undefined ? NO_VOLUME : OTHER_NODE]),
     ...(canBind ? [] : [NOT_PROVISIONABLE]),
   ];
-  if (reasons.length > 0) return reasons;
-  return bound.every((volume) => isInZoneOf(node, volume)) ? undefined : [OTHER_ZONE];
+  return reasons.length > 0 ? reasons : undefined;
 }
 
 function isOn(node: Node, { spec }: PersistentVolume): boolean {

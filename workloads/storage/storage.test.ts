@@ -149,6 +149,8 @@ t.test(
     await addClaim('there', { storageClassName });
     const nodeAffinity = { required: on(HOST, node(1)) };
     await addVolume('local', '2Gi', { storageClassName, nodeAffinity });
+    const metadata = { name: 'local', labels: { [ZONE]: 'zone-c' } };
+    await sim.client.patch(VOLUMES, { metadata }, { metadata });
     await sim.run('nowhere', { ...using('here'), nodeSelector: { disk: 'none' } });
     t.same(await eventsOf('here'), [
       'ProvisioningFailed 1',
@@ -158,6 +160,7 @@ t.test(
     await sim.run('second', { ...using('there'), nodeSelector: { [HOST]: node(2) } });
     await sim.run('first', { ...using('here'), nodeSelector: { [HOST]: node(1) } });
     t.equal(await volumeOf('here'), 'local');
+    t.ok(await isReady('first'), 'a zone label counts only for later Pods');
     t.notOk((await claimOf('here'))?.metadata.annotations?.['volume.kubernetes.io/selected-node']);
     const volume = await sim.client.get(VOLUMES, (await volumeOf('there')) ?? '');
     t.same(volume?.spec.nodeAffinity, { required: on(ZONE, 'zone-b') });
