@@ -15,7 +15,7 @@ import { encodeJson, parseTrustedJson } from './machinery/json';
 import type { Json, KubernetesObject } from './machinery/object';
 import { ApiError, type Status } from './machinery/status';
 
-const PATCH_TYPES = {
+export const PATCH_TYPES = {
   merge: 'application/merge-patch+json',
   strategic: 'application/strategic-merge-patch+json',
   json: 'application/json-patch+json',

@@ -19,10 +19,12 @@ import {
   type Invariant,
 } from './invariants';
 import {
+  claimTemplates,
   create,
   deleteAll,
   LABELS,
   patch,
+  PORTS,
   remove,
   SELECTOR,
   template,
@@ -33,7 +35,6 @@ import {
 /** The number of simulated Nodes. */
 const NODES = 3;
 const IMAGES = ['app:1', 'app:2', 'app:3', 'app:4'];
-const PORTS = [{ name: 'http', port: 80, targetPort: 'http' }];
 
 function other<T>(random: Random, values: readonly T[], current: T): T {
   return random.pick(values.filter((value) => value !== current));
@@ -105,7 +106,6 @@ export function* statefulSet(random: Random): Iterable<Step> {
   const podManagementPolicy = random.pick(['OrderedReady', 'OrderedReady', 'Parallel']);
   const inOrder = podManagementPolicy === 'Parallel' ? [] : [createdInOrder, deletedInReverse];
   const retention = (): string => random.pick(['Retain', 'Delete']);
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   let [replicas, image, partition] = [2 + random.below(2), 'app:1', 0];
   const spec = {
     replicas,
@@ -113,7 +113,7 @@ export function* statefulSet(random: Random): Iterable<Step> {
     serviceName: 'web',
     selector: SELECTOR,
     template: template(image),
-    volumeClaimTemplates: random.pick([[], [{ metadata: { name: 'data' }, spec: claim }]]),
+    volumeClaimTemplates: claimTemplates(random.pick([[], ['data']])),
     persistentVolumeClaimRetentionPolicy: { whenDeleted: retention(), whenScaled: retention() },
   };
   yield together(
@@ -133,6 +133,31 @@ export function* statefulSet(random: Random): Iterable<Step> {
       yield patch(STATEFUL_SETS, { updateStrategy: { rollingUpdate: { partition } } }, ...rolling);
     } else {
       yield deleteAll(PODS, 'apps.kubernetes.io/pod-index=0');
+    }
+  }
+}
+
+/** A StatefulSet adopts the Pods of one with other claim templates, and a user deletes some. */
+export function* adoptingStatefulSet(random: Random): Iterable<Step> {
+  const set = (claims: readonly string[], image: string): Step =>
+    create(STATEFUL_SETS, {
+      replicas: 2 + random.below(2),
+      podManagementPolicy: random.pick(['OrderedReady', 'Parallel']),
+      selector: SELECTOR,
+      template: template(image),
+      volumeClaimTemplates: claimTemplates(claims),
+      persistentVolumeClaimRetentionPolicy: { whenDeleted: random.pick(['Retain', 'Delete']) },
+    });
+  yield set(random.pick([[], ['data']]), 'app:1');
+  for (const image of ['app:2', 'app:3']) {
+    yield remove(STATEFUL_SETS, 'Orphan');
+    yield set(random.pick([['data'], ['data', 'wal'], ['wal']]), image);
+    for (const ordinal of random.pick([
+      [0, 1],
+      [1, 0],
+      [2, 0],
+    ])) {
+      yield deleteAll(PODS, `apps.kubernetes.io/pod-index=${ordinal}`);
     }
   }
 }

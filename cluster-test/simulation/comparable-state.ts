@@ -2,8 +2,16 @@
  * The state of a namespace without what differs between two correct runs: uids, times, addresses,
  * generated names, template hashes, the choice among equal Nodes, and the number of steps taken.
  */
-import { stringify } from 'yaml';
-import { EVENTS, type Job, type Pod, type StoredObject } from '../../apiserver/controllers';
+import {
+  EVENTS,
+  isControlledBy,
+  PERSISTENT_VOLUME_CLAIMS as CLAIMS,
+  STATEFUL_SETS,
+  type Event,
+  type Job,
+  type Pod,
+  type StoredObject,
+} from '../../apiserver/controllers';
 import { textAt, valueAt } from '../../apiserver/machinery/fields';
 import { canonicalJson, isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../apiserver/machinery/object';
@@ -11,22 +19,27 @@ import { ObjectSet, type Change } from './recorded-cluster';
 
 const MASKS: readonly (readonly [RegExp, string])[] = [
   [/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UID'],
+  [/csi-[\da-f]{64}/g, 'csi-HASH'],
   [/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME'],
-  [/\b\d+(\.\d+){3}\b/g, 'IP'],
+  [/\b198\.1[89](\.\d+){2}\b/g, 'IP'],
   [/kube-api-access-\w{5}/g, 'kube-api-access'],
   [/-\w{5}" is forbidden/g, '-*" is forbidden'],
   // Preemption is not simulated.
   [/ (no new claims to deallocate, )?preemption: .*/g, ''],
+  // The real scheduler appends this error of its attempt to preempt.
+  [/(?<=\.) not found$/g, ''],
 ];
+/** For a scenario that leaves the choice among Nodes to the scheduler. */
+const PLACES = /keelson-node-\d+|zone-[abc]/g;
 const IGNORED_FIELDS = [
   'resourceVersion',
   'generation',
-  'zone',
-  'topology.kubernetes.io/zone',
   'endpoints.kubernetes.io/last-change-trigger-time',
 ];
 /** Lists whose order has no meaning. */
 const SETS = ['addresses', 'notReadyAddresses', 'endpoints', 'subsets', 'conditions', 'finalizers'];
+/** Those that a controller writes or reads. */
+const POD_CONDITIONS = ['PodScheduled', 'Ready', 'DisruptionTarget'];
 /** These report a race between two controllers, which either side may or may not run into. */
 const RACY_REASONS = [
   'FailedToUpdateEndpoint',
@@ -37,37 +50,58 @@ const RACY_REASONS = [
   'BackOff',
   // The real CronJob controller may miss a Job that it has deleted itself.
   'MissingJob',
+  // The real StatefulSet controller sets the owner of a new claim at once, or by a later update.
+  'SuccessfulUpdate',
 ];
 
 const RACY_MESSAGES = [
-  /unbound immediate|persistentvolumeclaim ".*" not found/,
+  /unbound immediate|(persistentvolumeclaim|storageclass\S*) ".*" not found/,
   /skip schedule deleting pod|Binding rejected|running Bind plugin/,
   /object has been modified/,
+  // The real StatefulSet controller deletes a Pod again if its cache lags.
+  /failed error: pods ".*" not found/,
+  // A successor came to another Node before the volume was detached.
+  /already exclusively attached/,
 ];
 
-/** YAML with sorted keys and objects, so that two states can be compared as text. */
-export function comparableState(changes: readonly Change[]): string {
+/** The objects and the reasons of Events, both sorted. */
+export function comparableState(changes: readonly Change[], comparesNodes: boolean): Json {
   const state = new ObjectSet(changes);
   const names = stableNames(changes.map(({ object }) => object));
   const mask = (text: string): string => {
     const named = names.reduce((result, [from, to]) => result.replaceAll(from, to), text);
-    return MASKS.reduce((result, [pattern, to]) => result.replace(pattern, to), named);
+    const placed = comparesNodes ? named : named.replace(PLACES, 'PLACE');
+    return MASKS.reduce((result, [pattern, to]) => result.replace(pattern, to), placed);
   };
   const objects = state
     .all()
-    .filter(({ kind }) => kind !== EVENTS.kind)
+    .filter((object) => object.kind !== EVENTS.kind && !isRevivedRevision(object, state))
     .map((object) => normalized(withoutChance(object), mask));
   const reasons = state
     .of(EVENTS)
     .filter(({ reason = '', message = '' }) => !RACY_REASONS.includes(reason) && !isRace(message))
+    .filter((event) => !isChanceOfResync(event, state))
     .map(({ involvedObject, type = '', reason = '' }) =>
       [involvedObject.kind, type, reason].join(' '),
     );
   const nameOf = (object: Json): string =>
     `${textAt(object, 'kind')} ${textAt(object, 'metadata', 'name')} ${canonicalJson(object)}`;
   const sorted = objects.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
-  const options = { sortMapEntries: true, lineWidth: 0, aliasDuplicateObjects: false };
-  return stringify({ events: [...new Set(reasons)].sort(), objects: sorted }, options);
+  return { events: [...new Set(reasons)].sort(), objects: sorted };
+}
+
+/** The binder reports what a claim waits for at each resync, so only a lasting wait is certain. */
+function isChanceOfResync({ reason, involvedObject }: Event, state: ObjectSet): boolean {
+  if (reason !== 'WaitForPodScheduled') return false;
+  const claim = state.of(CLAIMS).find(({ metadata }) => metadata.uid === involvedObject.uid);
+  return claim?.status.phase !== 'Pending';
+}
+
+/** Kubernetes stores the revision of a deleted StatefulSet again, racing its garbage collector. */
+function isRevivedRevision(object: StoredObject, state: ObjectSet): boolean {
+  if (object.kind !== 'ControllerRevision') return false;
+  const owner = state.of(STATEFUL_SETS).find((set) => isControlledBy(object, set));
+  return owner?.metadata.deletionTimestamp !== undefined;
 }
 
 function isRace(message: string): boolean {
@@ -97,8 +131,15 @@ function withoutChance(object: StoredObject): JsonObject {
   if (object.kind === 'Pod') {
     // Both sides have the same kubelet, which writes the rest of the status.
     const { phase, conditions = [] } = (object as Pod).status;
-    const kept = conditions.filter(({ type }) => type === 'PodScheduled' || type === 'Ready');
-    return { ...object, status: { phase, conditions: kept } };
+    const kept = conditions.filter(({ type }) => POD_CONDITIONS.includes(type));
+    // Kubernetes takes the volumes of a StatefulSet's claims from a Go map, in random order.
+    const { spec } = object as Pod;
+    const volumes = spec.volumes?.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return { ...object, spec: { ...spec, volumes }, status: { phase, conditions: kept } };
+  }
+  if (object.kind === 'EndpointSlice') {
+    // Kubernetes' mirroring drops it in some updates of a slice, and restores it in others.
+    return { ...object, metadata: { ...object.metadata, generateName: undefined } };
   }
   if (object.kind === 'Job' && valueAt(object, 'spec', 'successPolicy') !== undefined) {
     // The real controller counts the Pods that it stops, if they end before it releases them.
@@ -115,7 +156,7 @@ function withoutChance(object: StoredObject): JsonObject {
 }
 
 function normalized(value: Json, mask: (text: string) => string, field = ''): Json {
-  if (typeof value === 'string') return field === 'nodeName' ? 'NODE' : mask(value);
+  if (typeof value === 'string') return mask(value);
   if (isJsonArray(value)) {
     const items = value.map((item) => normalized(item, mask));
     if (!SETS.includes(field)) return items;

@@ -2,93 +2,98 @@
  * Runs seeded scenarios on two servers: one with the simulated controllers, and one with the real
  * kube-controller-manager and kube-scheduler beside the simulated kubelet. After each step both
  * must settle in the same state, and both must have kept the step's invariants at every revision.
- * `KEELSON_SEEDS=from..to` chooses other seeds.
+ * `KEELSON_SEEDS=from..to` chooses other seeds, and `KEELSON_SCENARIOS=pattern` some scenarios.
  */
-import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createTwoFilesPatch } from 'diff';
 import t, { type Test } from 'tap';
-import { NAMESPACES, NODES } from '../../apiserver/controllers';
+import { stringify } from 'yaml';
+import { NAMESPACES, NODES, SERVICE_ACCOUNTS, settleAll } from '../../apiserver/controllers';
+import { sameJson } from '../../apiserver/machinery/json';
 import { inParallel } from '../../base/async/in-parallel';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
-import { startKeelson, type Keelson } from '../../testing';
+import { nodeName } from '../../workloads/simulated-node';
 import * as apps from './apps-scenarios';
 import * as batch from './batch-scenarios';
 import { comparableState } from './comparable-state';
+import { DELETION_SCENARIOS } from './deletion-scenarios';
 import { violations } from './invariants';
 import { LONG_SCENARIOS } from './long-scenarios';
-import { missingRealControllers, runRealControllers } from './real-controllers';
-import { ObjectSet, RecordedCluster } from './recorded-cluster';
-import { POD_RULES, type Scenario, type Step } from './scenario';
+import * as nodeScenarios from './node-scenarios';
+import { missingRealControllers } from './real-controllers';
+import { ObjectSet, type RecordedCluster } from './recorded-cluster';
+import type { Scenario, Step } from './scenario';
+import * as services from './service-scenarios';
+import { startSides, type Sides } from './sides';
+import * as volumes from './volume-scenarios';
 
-const SCENARIOS: Record<string, Scenario> = {
-  ...(isLongRun && LONG_SCENARIOS),
-  ...apps,
-  ...batch,
-};
-const STEPS = isLongRun ? 10 : 3;
+/** Scenarios that run at the same time on one pair of servers. */
+interface Group {
+  readonly scenarios: Readonly<Record<string, Scenario>>;
+  /** Whether each has three Nodes to itself. Only then is it compared where Pods run. */
+  readonly hasOwnNodes: boolean;
+  readonly concurrency: number;
+}
+
+const GROUPS: readonly Group[] = [
+  {
+    scenarios: {
+      ...(isLongRun && LONG_SCENARIOS),
+      ...apps,
+      ...batch,
+      ...services,
+      ...DELETION_SCENARIOS,
+    },
+    hasOwnNodes: false,
+    concurrency: 16,
+  },
+  {
+    scenarios: { ...nodeScenarios, ...volumes },
+    hasOwnNodes: true,
+    concurrency: isLongRun ? 8 : 4,
+  },
+];
+const WANTED = new RegExp(process.env['KEELSON_SCENARIOS'] ?? '');
+const STEPS = isLongRun ? 10 : 4;
 const [FROM = 0, TO = isLongRun ? 6 : 1] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
 
 /** The real Job controller batches for a second, and creation times must differ between steps. */
 const QUIET_MS = 1_200;
-const QUIET_TIMEOUT_MS = 15_000;
+/** The real scheduler refreshes its messages every 30 s, and under load real Events come late. */
+const AGREEMENT_TIMEOUT_MS = 90_000;
 /** The longest timer that a step waits for is a CronJob's next minute. */
 const UNTIL_MS_MAX = 90_000;
 
-/** What neither real program does. Garbage collection and quotas are keelson's on both sides. */
-const SHARED_PARTS = ['nodes', 'kubelet', 'storage-class', 'volume-provisioner', 'volume-attacher'];
-const REAL_CONTROLLERS = [
-  ...['deployment', 'replicaset', 'statefulset', 'daemonset', 'job', 'ttl-after-finished'],
-  ...['endpoint', 'endpointslice', 'persistentvolume-binder', 'attachdetach'],
-  ...(isLongRun ? ['cronjob', 'replicationcontroller'] : []),
-];
-
-interface Sides {
-  readonly ours: RecordedCluster;
-  readonly real: RecordedCluster;
-  /** Resolves when the simulated controllers are idle. */
-  readonly idle: () => Promise<unknown>;
-}
-
-async function startSide(t: Test, workloads: true | string[]): Promise<[RecordedCluster, Keelson]> {
-  const server = await startKeelson({ workloads });
-  t.teardown(() => server.stop());
-  for (const rule of POD_RULES) await server.pods.add(rule);
-  const cluster = new RecordedCluster(server);
-  const stop = new AbortController();
-  setMaxListeners(0, stop.signal);
-  const recording = cluster.record(stop.signal);
-  t.teardown(() => {
-    stop.abort();
-    return recording;
-  });
-  return [cluster, server];
-}
-
-async function startSides(t: Test): Promise<Sides> {
-  const [real, { kubeconfigPath }] = await startSide(t, SHARED_PARTS);
-  for (const node of await real.client.list(NODES)) {
-    const annotations = { 'volumes.kubernetes.io/controller-managed-attach-detach': 'true' };
-    await real.client.patch(NODES, node, { metadata: { annotations } });
-  }
-  runRealControllers(t, kubeconfigPath, REAL_CONTROLLERS);
-  const [ours, { clock }] = await startSide(t, true);
-  return { ours, real, idle: () => clock.advance(0) };
+/** One scenario with one seed. */
+interface Run {
+  readonly sides: Sides;
+  readonly namespace: string;
+  readonly nodes: readonly string[];
+  readonly hasOwnNodes: boolean;
 }
 
 /** The real side does not tell when it has settled, so both must be quiet and agree. */
-async function difference({ ours, real }: Sides, namespace: string): Promise<string[]> {
-  const quietMs = (): number => Math.min(ours.quietMs(namespace), real.quietMs(namespace));
-  const deadlineMs = performance.now() + 4 * QUIET_TIMEOUT_MS;
-  for (;;) {
-    await sleep(200);
-    const isLate = quietMs() > QUIET_TIMEOUT_MS || performance.now() > deadlineMs;
-    if (quietMs() < QUIET_MS && !isLate) continue;
-    const [a = '', b = ''] = [real, ours].map((side) => comparableState(side.changes(namespace)));
-    if (a === b && quietMs() >= QUIET_MS) return [];
-    if (isLate) return [createTwoFilesPatch('real', 'ours', a, b, '', '', { context: 8 })];
+async function difference({ sides, namespace, hasOwnNodes }: Run, step: Step): Promise<string[]> {
+  const both = [sides.real, sides.ours];
+  const deadlineMs = performance.now() + AGREEMENT_TIMEOUT_MS;
+  for (let pauseMs = 200; ;) {
+    await sleep(pauseMs);
+    const isQuiet = both.every((side) => side.quietMs(namespace) >= QUIET_MS);
+    const isLate = performance.now() > deadlineMs;
+    if (!isQuiet && !isLate) continue;
+    const states = both.map((side) => comparableState(side.changes(namespace), hasOwnNodes));
+    const isSame = sameJson(states[0], states[1]);
+    if (isSame && isQuiet) return [];
+    if (isSame && isLate) return ['the sides agree, but one keeps writing'];
+    if (isLate) {
+      const options = { sortMapEntries: true, lineWidth: 0, aliasDuplicateObjects: false };
+      const [a = '', b = ''] = states.map((state) => stringify(state, options));
+      return [createTwoFilesPatch('real', 'ours', a, b, '', '', { context: 8 })];
+    }
+    for (const { client } of both) await step.refresh?.(client, namespace);
+    pauseMs = 1_000;
   }
 }
 
@@ -105,13 +110,18 @@ async function reaches(
   return true;
 }
 
-async function runStep(sides: Sides, namespace: string, step: Step): Promise<string[]> {
+async function runStep(run: Run, step: Step): Promise<string[]> {
+  const { sides, namespace } = run;
   const runs = Object.entries({ ours: sides.ours, real: sides.real }).map(([name, side]) => ({
     name,
     side,
     from: side.changes(namespace).length,
   }));
-  await Promise.all(runs.map(({ side }) => step.run(side.client, namespace)));
+  const [ours, real] = await Promise.all(
+    runs.map(({ side }) => step.run(side.client, namespace).then(() => 'ok', String)),
+  );
+  if (ours !== real) return [`the step's result is ${ours}, but ${real} on the real side`];
+  if (ours !== 'ok' && step.mayFail !== true) return [`the step failed: ${ours}`];
   // On a busy machine, two sides that have not begun would be quiet and agree too.
   await Promise.all([sides.idle(), sleep(Math.max(step.waitMs ?? 0, QUIET_MS))]);
   const missed = await Promise.all(
@@ -121,7 +131,7 @@ async function runStep(sides: Sides, namespace: string, step: Step): Promise<str
   );
   return [
     ...missed.flat(),
-    ...(await difference(sides, namespace)),
+    ...(await difference(run, step)),
     ...runs.flatMap(({ name, side, from }) =>
       violations(side.changes(namespace), from, step.invariants ?? []).map(
         (text) => `${name}, ${text}`,
@@ -130,34 +140,59 @@ async function runStep(sides: Sides, namespace: string, step: Step): Promise<str
   ];
 }
 
-async function runScenario(t: Test, sides: Sides, name: string, seed: number): Promise<void> {
-  const namespace = `${name.toLowerCase()}-${seed}`;
-  for (const { client } of [sides.ours, sides.real]) {
+async function runScenario(t: Test, run: Run, scenario: Scenario, title: string): Promise<void> {
+  const { sides, namespace, nodes } = run;
+  const clients = [sides.ours.client, sides.real.client];
+  for (const client of clients) {
+    const metadata = { name: 'default', namespace };
     await client.create(NAMESPACES, { metadata: { name: namespace } });
+    // Pods need it, and the controller that creates it may be late.
+    const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata };
+    await client.patch(SERVICE_ACCOUNTS, account, account, { type: 'apply' });
   }
   const titles: string[] = [];
   let problems: string[] = [];
-  for (const step of SCENARIOS[name]!(new SeededRandom(namespace))) {
+  for (const step of scenario(new SeededRandom(namespace), nodes)) {
     titles.push(step.title);
-    problems = await runStep(sides, namespace, step);
+    problems = await runStep(run, step);
     if (problems.length > 0 || titles.length === STEPS) break;
   }
-  const title = `${name}, KEELSON_SEEDS=${seed}..${seed + 1}: ${titles.length} steps`;
   const details = { steps: titles.join('\n'), problems: problems.join('\n') };
-  t.ok(problems.length === 0 && sides.real.changes(namespace).length > 1, title, details);
+  const isRecorded = sides.real.changes(namespace).length > 1;
+  t.ok(problems.length === 0 && isRecorded, `${title}: ${titles.length} steps`, details);
   // Frees the Nodes for later scenarios.
-  for (const { client } of [sides.ours, sides.real]) {
+  for (const client of clients) {
     await client.delete(NAMESPACES, { metadata: { name: namespace } });
+    for (const name of run.hasOwnNodes ? nodes : []) {
+      const spec = { taints: null, unschedulable: false };
+      await client.patch(NODES, { metadata: { name } }, { spec });
+    }
   }
 }
 
-const timeout = 1_200_000;
+async function runGroup(t: Test, { scenarios, hasOwnNodes, concurrency }: Group): Promise<void> {
+  const wanted = Object.entries(scenarios).filter(([name]) => WANTED.test(name));
+  if (wanted.length === 0) return;
+  const sides = await startSides(t, hasOwnNodes ? 3 * concurrency : 3);
+  const free = Array.from({ length: concurrency }, (_, index) =>
+    [1, 2, 3].map((number) => nodeName(number + (hasOwnNodes ? 3 * index : 0))),
+  );
+  const seeds = Array.from({ length: TO - FROM }, (_, index) => FROM + index);
+  const runs = seeds.flatMap((seed) =>
+    wanted.map(([name, scenario]) => ({ name, scenario, seed })),
+  );
+  await inParallel(runs, concurrency, async ({ name, scenario, seed }) => {
+    const nodes = free.pop() ?? [];
+    const run = { sides, namespace: `${name.toLowerCase()}-${seed}`, nodes, hasOwnNodes };
+    await runScenario(t, run, scenario, `${name}, KEELSON_SEEDS=${seed}..${seed + 1}`);
+    free.push(nodes);
+  });
+}
+
+const timeout = Math.max(1_200_000, (TO - FROM) * 100_000);
 t.setTimeout(timeout);
 const skip = missingRealControllers();
 
-t.test('workloads settle as with the real controllers', { skip, timeout }, async (t) => {
-  const sides = await startSides(t);
-  const seeds = Array.from({ length: TO - FROM }, (_, index) => FROM + index);
-  const runs = seeds.flatMap((seed) => Object.keys(SCENARIOS).map((name) => ({ name, seed })));
-  await inParallel(runs, 16, ({ name, seed }) => runScenario(t, sides, name, seed));
-});
+t.test('workloads settle as with the real controllers', { skip, timeout }, (t) =>
+  settleAll(GROUPS.map((group) => runGroup(t, group))),
+);

@@ -18,12 +18,14 @@ export function runRealControllers(
   owner: Owner,
   kubeconfig: string,
   controllers: readonly string[],
+  binderResyncSeconds = 1,
 ): void {
-  runScheduler(owner, kubeconfig, UNLIMITED);
+  // Refreshes the message of an unschedulable Pod every 30 s, instead of every five minutes.
+  runScheduler(owner, kubeconfig, [...UNLIMITED, '--pod-max-in-unschedulable-pods-duration=1s']);
   runControllerManager(owner, kubeconfig, [
     ...UNLIMITED,
     `--controllers=${controllers.join()}`,
-    '--pvclaimbinder-sync-period=1s',
+    `--pvclaimbinder-sync-period=${binderResyncSeconds}s`,
     // On by default in the version that keelson serves.
     '--feature-gates=DeploymentReplicaSetTerminatingReplicas=true',
   ]);

@@ -3,6 +3,8 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import * as kinds from '../../apiserver/controllers';
 import { asStored, Client, collectionPath, type StoredObject } from '../../apiserver/controllers';
+import { PATCH_TYPES } from '../../apiserver/loopback';
+import { textAt } from '../../apiserver/machinery/fields';
 import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
 import { ApiError } from '../../apiserver/machinery/status';
 import type { ApiAccess } from '../../testing';
@@ -29,7 +31,11 @@ const RECORDED: readonly kinds.Kind[] = [
   kinds.REPLICA_SETS,
   REPLICATION_CONTROLLERS,
   kinds.STATEFUL_SETS,
+  kinds.VOLUME_ATTACHMENTS,
 ];
+
+/** On a volume that a scenario creates: the scenario's namespace. */
+export const SCENARIO_LABEL = 'example.com/scenario';
 
 /** One write. */
 export interface Change {
@@ -43,13 +49,16 @@ export class RecordedCluster {
   readonly client: Client;
   readonly #api: ApiAccess;
   readonly #changes = new Map<string, Change[]>();
+  readonly #volumeNamespaces = new Map<string, string>();
+  readonly #eventTopics = new Set<string>();
   readonly #changedMs = new Map<string, number>();
 
   constructor(api: ApiAccess) {
     this.#api = api;
-    this.client = new Client(async ({ method, path, query, body }) => {
+    this.client = new Client(async ({ method, path, query, body, patchType }) => {
       const url = `${path}?${new URLSearchParams(query).toString()}`;
-      const response = await api.fetch(url, { method, body: JSON.stringify(body) });
+      const headers = { 'content-type': patchType ? PATCH_TYPES[patchType] : 'application/json' };
+      const response = await api.fetch(url, { method, headers, body: JSON.stringify(body) });
       const json = (await response.json()) as Json;
       if (response.ok) return json;
       throw new ApiError(json as unknown as ConstructorParameters<typeof ApiError>[0]);
@@ -65,7 +74,7 @@ export class RecordedCluster {
     }
   }
 
-  /** The changes in a namespace, in the store's order. A volume belongs to that of its claim. */
+  /** The changes in a namespace, in the store's order. */
   changes(namespace: string): readonly Change[] {
     return (this.#changes.get(namespace) ?? []).toSorted((a, b) => a.revision - b.revision);
   }
@@ -75,6 +84,16 @@ export class RecordedCluster {
     return performance.now() - (this.#changedMs.get(namespace) ?? 0);
   }
 
+  /** A volume and its attachments belong to the namespace of its scenario or claim. */
+  #namespaceOf(object: StoredObject): string {
+    const attached = textAt(object, 'spec', 'source', 'persistentVolumeName');
+    if (attached !== '') return this.#volumeNamespaces.get(attached) ?? '';
+    const { name, labels = {} } = object.metadata;
+    const namespace = labels[SCENARIO_LABEL] ?? textAt(object, 'spec', 'claimRef', 'namespace');
+    this.#volumeNamespaces.set(name, namespace);
+    return namespace;
+  }
+
   async #follow(kind: kinds.Kind, signal: AbortSignal): Promise<void> {
     const path = `${collectionPath(kind)}?watch=true&timeoutSeconds=86400`;
     const { body } = await this.#api.fetch(path, { signal });
@@ -82,12 +101,15 @@ export class RecordedCluster {
     for await (const line of createInterface({ input })) {
       const event = JSON.parse(line) as { type: Change['type']; object: KubernetesObject };
       const object = asStored(kind, event.object);
-      const { claimRef } = (object as Partial<kinds.PersistentVolume>).spec ?? {};
-      const namespace = object.metadata.namespace ?? claimRef?.namespace ?? '';
+      const namespace = object.metadata.namespace ?? this.#namespaceOf(object);
       const changes = this.#changes.get(namespace) ?? [];
       changes.push({ revision: Number(object.metadata.resourceVersion), type: event.type, object });
       this.#changes.set(namespace, changes);
-      this.#changedMs.set(namespace, performance.now());
+      // Kubernetes repeats the Event of a waiting object at each resync or retry.
+      const topic = `${namespace} ${textAt(object, 'reason')}`;
+      const isRepetition = kind === kinds.EVENTS && this.#eventTopics.has(topic);
+      if (kind === kinds.EVENTS) this.#eventTopics.add(topic);
+      if (!isRepetition) this.#changedMs.set(namespace, performance.now());
     }
     throw new Error(`The watch of ${kind.resource} has ended`);
   }
