@@ -103,7 +103,7 @@ function jobLimits(
   if (hasFixedPort && (jobs ?? 1) > 1) {
     throw new CommandError(
       images === undefined
-        ? 'Several jobs cannot share one webhook port. Use "webhooks: true" and $KEELSON_WEBHOOK_PORT.'
+        ? 'Jobs cannot share a webhook port. Use "webhooks: true" and $KEELSON_WEBHOOK_PORT.'
         : `Several jobs would share the ports of the Pods, because ${images.reason ?? ''}.`,
     );
   }

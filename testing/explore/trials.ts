@@ -261,6 +261,8 @@ export class Trials {
     if (plan.unseenSteps.length === 0) return false;
     if (run.symptoms.some(({ object }) => object === undefined)) return false;
     const reference = await this.#runWithoutUnseenSteps(plan);
+    // A run that has ended early shows no correct state.
+    if (reference.symptoms.length > 0 && reference.lastStep <= run.lastStep) return false;
     const { baseline } = this.#clean;
     const changes = reference.changes.filter(({ step }) => step <= run.lastStep);
     const states = [stateAfter(changes, baseline.names)];

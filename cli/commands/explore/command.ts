@@ -36,8 +36,8 @@ export function registerExplore(program: Command): void {
     .command('explore')
     .description(
       "Find an operator's bugs by disturbing each write.\n\n" +
-        'Runs the scenario many times on an in-memory server, and each time starts the command with ' +
-        "its own KUBECONFIG, or the Pods of the scenario's images. " +
+        'Runs the scenario many times on an in-memory server. Each time it starts the command ' +
+        "with its own KUBECONFIG, or the Pods of the scenario's images. " +
         'Side effects outside the Kubernetes API repeat on every run.',
     )
     .usage('[options] <scenario> [-- <command...>]')

@@ -30,7 +30,8 @@ function unstableOf(plans: readonly PlanResult[]): readonly PlanResult[] {
 
 function adviceFor({ type, object }: Symptom, { ready, images }: Scenario): string {
   if (object !== undefined) {
-    return `If it settles later, add a "wait" step or raise "patience". If it is free to vary, add ${object.kind} or its field to "ignore".`;
+    const ignore = `If it is free to vary, add ${object.kind} or its field to "ignore".`;
+    return `If it settles later, add a "wait" step or raise "patience". ${ignore}`;
   }
   if (type === 'busy') return 'Raise "timeout", or add what keeps changing to "ignore".';
   if (type === 'exit') return 'If operators cannot run at once, use --jobs 1.';
