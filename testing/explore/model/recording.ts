@@ -64,6 +64,12 @@ export interface Recording {
   readonly output: readonly string[];
 }
 
+/** What has happened by the end of the operator's first start. */
+export interface StartUp extends Pick<Recording, 'changes' | 'operatorWrites'> {
+  /** The paths of the Leases that it has written. */
+  readonly leases: ReadonlySet<string>;
+}
+
 /** The latest known state of the changed object. */
 export function objectOf({ previous, current }: ObjectChange): KubernetesObject {
   return (current ?? previous) as KubernetesObject;

@@ -10,8 +10,9 @@ import type { FaultSpec, FaultStatus, RequestMatch } from '../../../apiserver/co
 import { groupResourceName } from '../../../apiserver/machinery/object';
 import type { Disturbance, PointDisturbance } from '../model/plans';
 import { countWrites } from '../model/points';
+import type { StartUp } from '../model/recording';
 import type { Operator } from './operator';
-import type { Recorder, StartUp } from './recorder';
+import type { Recorder } from './recorder';
 import type { Testbed } from './testbed';
 
 const POINT_ACTIONS = {

@@ -13,18 +13,13 @@ import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import type { KeyValue, Revision, WatchEvent } from '../../../store';
 import { changesOnly, type IgnoredFields } from '../model/fields';
 import { isIgnoredFinding } from '../model/judge';
-import type { ObjectChange, Recording, TimelineEntry } from '../model/recording';
+import type { ObjectChange, Recording, StartUp, TimelineEntry } from '../model/recording';
 import type { Testbed } from './testbed';
 
 const LEASES = 'leases.coordination.k8s.io';
 
 /** They say nothing about the result. An IPAddress only mirrors the address of a Service. */
 const NOISE = new Set([LEASES, 'events', 'events.events.k8s.io', 'ipaddresses.networking.k8s.io']);
-
-/** What a recorder has seen by the end of the operator's first start. */
-export interface StartUp extends Pick<Recording, 'changes' | 'operatorWrites'> {
-  readonly leases: ReadonlySet<string>;
-}
 
 /** The parts of a recording that the server tells. */
 export class Recorder {

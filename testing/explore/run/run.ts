@@ -9,13 +9,13 @@ import { CommandError } from '../../../base/failure';
 import type { Clock } from '../../../base/ports/clock';
 import { judgeState } from '../model/judge';
 import { quietMsOf } from '../model/pauses';
-import type { Recording, Symptom } from '../model/recording';
+import type { Recording, StartUp, Symptom } from '../model/recording';
 import type { RunRequest } from '../model/run-request';
 import type { Step } from '../model/scenario';
 import { Disturber } from './disturber';
 import { Monitor, RunFailure } from './monitor';
 import { Operator, type Launcher } from './operator';
-import { Recorder, type StartUp } from './recorder';
+import { Recorder } from './recorder';
 import { beginStep } from './steps';
 import type { Testbed } from './testbed';
 

@@ -13,11 +13,11 @@ import type { MemoryServer } from '../../../runtime/memory/start-memory-server';
 import { ObjectClient, type Send } from '../../../runtime/client/objects/object-client';
 import { ADMIN_PROFILE } from '../../../runtime/pki/profiles';
 import type { ServiceContext } from '../../../runtime/service';
+import type { StartUp } from '../model/recording';
 import type { Scenario } from '../model/scenario';
 import { OperatorPods } from './operator-pods';
 import type { Origin } from './origin';
 import { preparePorts, type JobPorts } from './ports';
-import type { StartUp } from './recorder';
 
 interface TestbedParts {
   readonly origin: Origin;
