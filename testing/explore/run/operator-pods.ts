@@ -27,7 +27,6 @@ export class OperatorPods {
     this.processes = processes;
     this.#sandboxes = sandboxes;
     this.#release = processes.hold();
-    PODS_BY_CONTROL.set(processes, this);
   }
 
   release(): void {
@@ -57,7 +56,9 @@ export function heldRuntime(
     return {
       level: runtime.level,
       skipsReadinessDelay: true,
-      onControl: (processes) => void new OperatorPods(processes, sandboxes),
+      onControl: (processes) => {
+        PODS_BY_CONTROL.set(processes, new OperatorPods(processes, sandboxes));
+      },
       runs: (image) => runtime.runs(image),
       openPod: async (pod) => {
         const sandbox = await runtime.openPod(pod);

@@ -48,11 +48,12 @@ export class PodLauncher implements Launcher {
   get lastLines(): readonly string[] {
     const crashed = [...this.#crashes.values()].slice(-1);
     const runs = crashed.length > 0 ? crashed : this.#list();
-    return runs.flatMap(({ pod, output }) =>
-      output(OUTPUT_LINES_MAX)
+    return runs.flatMap((run) =>
+      run
+        .output(OUTPUT_LINES_MAX)
         .split('\n')
         .filter((line) => line.trim() !== '')
-        .map((line) => (runs.length > 1 ? `${pod}: ${line}` : line)),
+        .map((line) => (runs.length > 1 ? `${run.pod}: ${line}` : line)),
     );
   }
 

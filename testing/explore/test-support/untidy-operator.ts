@@ -77,12 +77,20 @@ async function main(): Promise<void> {
     const { length } = readFileSync('starts');
     data['winner'] = length > 3 && length % 2 === 0 ? 'b' : 'a';
   }
-  if (has('timer')) setTimeout(() => ((data['late'] = 'yes'), enqueue('a')), 2200);
+  if (has('timer')) {
+    setTimeout(() => {
+      data['late'] = 'yes';
+      enqueue('a');
+    }, 2200);
+  }
   createPlainServer((_, response) =>
     response.writeHead(isWorking || has('eager') ? 200 : 503).end(),
   ).listen(Number(env[has('port') ? 'PORT' : 'KEELSON_PORT']), '127.0.0.1');
   if (has('install')) {
-    const install = { metadata: { name: 'install' }, data: { id: String(Math.random()) } };
+    const install = {
+      metadata: { name: 'install' },
+      data: { id: String(process.hrtime.bigint()) },
+    };
     while ((await get(`${MAPS}/install`)) === undefined)
       await call('POST', MAPS, install).catch(() => undefined);
   }
