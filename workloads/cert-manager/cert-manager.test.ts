@@ -105,11 +105,13 @@ t.test('the stand-in for cert-manager', async (t) => {
           serialNumber: '7',
         },
         usages: ['digital signature', 'client auth', 'any'],
+        ipAddresses: ['::ffff:1.2.3.4'],
         otherNames: [],
         literalSubject: '',
         keystores: { jks: { create: false, alias: 'a' } },
       });
-      const { subject, keyUsage } = await parsed('full');
+      const { subject, keyUsage, subjectAltName } = await parsed('full');
+      t.equal(subjectAltName, 'DNS:full.default.svc, IP Address:1.2.3.4');
       t.equal(subject, 'C=DE\nO=o\nOU=db\nCN=full\nserialNumber=7');
       t.same(keyUsage, ['1.3.6.1.5.5.7.3.2', '2.5.29.37.0']);
       await t.rejects(addCertificate('typo', { usages: ['server-auth'] }), /Unsupported value/);

@@ -1,4 +1,5 @@
 /** Reads the spec of a Certificate, with cert-manager's defaults. */
+import * as ipaddr from 'ipaddr.js';
 import { isIpv4, isIpv6 } from '../../apiserver/machinery/addresses';
 import { isTrueAt, numberAt, textAt, textsAt, valueAt } from '../../apiserver/machinery/fields';
 import { dnsSubdomainProblems } from '../../apiserver/machinery/name-validation';
@@ -63,6 +64,8 @@ export function certificateSpecOf({
   if (typeof key === 'string') return key;
   return {
     ...names,
+    // The ASN.1 library misreads an IPv6 address that ends in dotted decimals.
+    ipAddresses: names.ipAddresses.map((ip) => ipaddr.process(ip).toString()),
     // OpenSSL cannot build a chain to an issuer with an empty name.
     subject: subjectOf(valueAt(spec, 'subject'), commonName || (metadata.name ?? '')),
     purposes: [...new Set(textsAt(spec, 'usages').flatMap((usage) => PURPOSES[usage] ?? []))],
