@@ -19,7 +19,8 @@ import {
 // The runs mostly wait.
 t.jobs = 4;
 
-const QUICK_BUGS = ['kill', 'stale', 'relist'];
+/** Confirming a finding takes ten runs. The full searches in CI find the other bugs. */
+const QUICK_BUGS = ['kill'];
 const bugs = PLANTED_BUGS.filter(({ bug }) => isLongRun || QUICK_BUGS.includes(bug));
 
 for (const { bug, plan, steps, result } of bugs) {

@@ -1,6 +1,7 @@
 /** One correct operator for each cause of a false alarm that a real operator has shown. */
 import { dirname } from 'node:path';
 import t, { type Test } from 'tap';
+import { builtPath } from '../../base/node/package-info';
 import { freePort } from '../worker/webhook-serving';
 import { explore, type ExploreOptions } from './explore';
 import type { ExploreReport } from './report/report';
@@ -23,6 +24,12 @@ function search(habit: string, scenario: string, options: Partial<ExploreOptions
   return explore({ scenario, command, env, cwd: dirname(scenario), plans: ['error'], ...options });
 }
 
+/** A step that fails unless the promise in this JavaScript resolves with a true value. */
+function check(promise: string): string {
+  const script = `${process.execPath} -e '${promise}.then((ok) => process.exit(ok ? 0 : 1))'`;
+  return `\n  - run: ${JSON.stringify(script)}`;
+}
+
 function allPassed(t: Test, report: ExploreReport, count: number): void {
   const statuses = report.plans.map(({ status }) => status);
   t.same(statuses, Array(count).fill('passed'), formatReport(report));
@@ -37,17 +44,24 @@ t.test('a write that is batched for longer than quiet belongs to the baseline', 
 t.test("so does what keelson's own timer changes after the patience", async (t) => {
   const labels = { app: 'web' };
   const template = { metadata: { labels }, spec: { containers: [{ name: 'a', image: 'a' }] } };
-  const spec = { minReadySeconds: 2, selector: { matchLabels: labels }, template };
+  const spec = { minReadySeconds: 8, selector: { matchLabels: labels }, template };
   const web = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web' }, spec };
-  const steps = `\n  - apply: [site.json, ${JSON.stringify(web)}]`;
-  const scenario = writeScenario(t, steps, { workloads: true, patience: '900ms' });
+  const isAvailable = check(`require("${builtPath('testing/explore/test-support/kube-client.ts')}")
+    .get("/apis/apps/v1/namespaces/default/deployments/web")
+    .then(({ status }) => status.availableReplicas)`);
+  const steps = `\n  - apply: [site.json, ${JSON.stringify(web)}]${isAvailable}`;
+  const scenario = writeScenario(t, steps, { workloads: true, patience: '3s' });
   const report = await search('', scenario, { plans: ['down'] });
   allPassed(t, report, 1);
   t.same([report.races, report.baseline.varying], [[], []]);
 });
 
 t.test('each start waits for ready, although the operator looks quiet', async (t) => {
-  const scenario = writeScenario(t, APPLY, { ready: 'http://127.0.0.1:$KEELSON_PORT/readyz' });
+  const isReady = check(
+    'fetch("http://127.0.0.1:" + process.env.KEELSON_PORT).then(({ ok }) => ok)',
+  );
+  const fields = { ready: 'http://127.0.0.1:$KEELSON_PORT/readyz', patience: '300ms' };
+  const scenario = writeScenario(t, isReady + APPLY, fields);
   allPassed(t, await search('bootstrap', scenario, { plans: ['kill'] }), 2);
 });
 
