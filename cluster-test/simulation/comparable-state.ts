@@ -56,6 +56,8 @@ const RACY_REASONS = [
 
 const RACY_MESSAGES = [
   /unbound immediate|(persistentvolumeclaim|storageclass\S*) ".*" not found/,
+  // A claim was deleted just before the Pod that waited for it.
+  /persistentvolumeclaim ".*" is being deleted/,
   /skip schedule deleting pod|Binding rejected|running Bind plugin/,
   /object has been modified/,
   // The real StatefulSet controller deletes a Pod again if its cache lags.

@@ -354,3 +354,14 @@ t.test('a StatefulSet of two billion replicas fails at once', async (t) => {
   t.match(await apps.messages(STATEFUL_SETS), [/^FailedCreate: .* at most 20000 Pods/]);
   t.equal(await apps.members(), '');
 });
+
+t.test('a StatefulSet that has orphaned its Pods keeps its last status', async (t) => {
+  const apps = await stateful(t);
+  await apps.startPods();
+  const { status } = await apps.get(STATEFUL_SETS);
+  await apps.patch(STATEFUL_SETS, { metadata: { finalizers: ['example.com/hold'] } });
+  await apps.remove(STATEFUL_SETS, 'web', { propagationPolicy: 'Orphan' });
+  t.notOk((await apps.list(PODS)).some(({ metadata }) => metadata.ownerReferences?.length));
+  t.ok(status.replicas > 0);
+  t.strictSame((await apps.get(STATEFUL_SETS)).status, status);
+});

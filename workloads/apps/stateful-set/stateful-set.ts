@@ -6,6 +6,8 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
   sameStatus,
+  selectorMatcher,
+  selectorOf,
   STATEFUL_SETS,
   watch,
   type Controller,
@@ -36,6 +38,17 @@ export function statefulSetController(context: ControllerContext): Controller {
   const members = new Members(context);
   const setsWithClaims = sets.index('claim-prefix', claimPrefixes);
 
+  /** k8s: a deleted set cannot adopt its orphaned revisions, which fails every sync. */
+  function isOrphaning(set: StatefulSet): boolean {
+    const { deletionTimestamp, finalizers = [], namespace } = set.metadata;
+    if (deletionTimestamp === undefined) return false;
+    const matches = selectorMatcher(selectorOf(set));
+    const orphans = revisions.orphansIn(namespace);
+    return (
+      finalizers.includes('orphan') || orphans.some(({ metadata }) => matches(metadata.labels))
+    );
+  }
+
   async function report(before: Observation): Promise<void> {
     const { set } = before;
     const observed = { ...before, pods: byOrdinal(set, pods.ownedBy(set.metadata.uid)) };
@@ -56,7 +69,7 @@ export function statefulSetController(context: ControllerContext): Controller {
     async reconcile(key) {
       await collectChanges(context.realClock, sets.get(key)?.status.replicas ?? 0);
       const set = sets.get(key);
-      if (set === undefined) return undefined;
+      if (set === undefined || isOrphaning(set)) return undefined;
       const history = await recordTemplate(
         { client, revisions },
         set,
