@@ -67,13 +67,14 @@ function parameterToProto(parameter: JsonObject): Given<proto.ParametersItem> {
 }
 
 function schemaToProto(schema: JsonObject): Given<proto.Schema> {
-  const { additionalProperties, type, items, properties } = schema;
+  const { default: initial, additionalProperties, type, items, properties } = schema;
   return {
     ref: textAt(schema, '$ref'),
     format: textAt(schema, 'format'),
     title: textAt(schema, 'title'),
     description: textAt(schema, 'description'),
     pattern: textAt(schema, 'pattern'),
+    default: initial === undefined ? undefined : anyToProto(initial),
     required: textsAt(schema, 'required'),
     enum: listAt(schema, 'enum').map(anyToProto),
     additionalProperties:
