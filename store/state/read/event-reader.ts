@@ -124,7 +124,9 @@ export class EventReader {
       const { revision: currentRevision, compactRevision, snapshot } = view;
       const revision = wanted === 0 ? currentRevision : wanted;
       const key = revisionLogKey(revision, 0);
-      const value = this.#engine.getSync(key, { snapshot });
+      // A full store compacts even its latest revision, whose log members then delete at any time.
+      const isKept = revision >= compactRevision;
+      const value = isKept ? this.#engine.getSync(key, { snapshot }) : undefined;
       // Revisions up to the cluster's base revision were never logged.
       const record = value && decodeRevisionLog(this.#engine.location, key, value);
       return { revision, hash: record?.head?.fold ?? 0, currentRevision, compactRevision };

@@ -149,6 +149,19 @@ t.test('sweeps change no result, read or event, and leave the same records (S9)'
   t.ok(count('sweep finished') > SEEDS, `${count('sweep finished')} finished`);
 });
 
+t.test('the history hash of a full store does not depend on how far compaction is', async (t) => {
+  const bench = await Bench.open();
+  const { store } = bench;
+  await bench.apply(put('k', 'v'));
+  const alarm = { kind: 'noSpace', memberId: CONF.voters[0]! } as const;
+  await bench.apply({ kind: 'alarm', alarm, isRaised: true });
+  await bench.apply({ kind: 'compact', revision: store.revision() });
+  const before = await store.events.historyHash(at(0));
+  while (await store.compactSlice());
+  const reopened = await Bench.open(bench.engine.fork());
+  t.strictSame(await reopened.store.events.historyHash(at(0)), before);
+});
+
 const LIMITS = { keysMax: 8, bytesMax: 8_000 };
 
 /** A hundred keys of 1,000 bytes, and the most that any later batch has written. */
