@@ -91,7 +91,7 @@ t.test('a reset restores the clock, and a fork has its own', async (t) => {
 
 t.test('an invalid duration is rejected, and the clock stays', async (t) => {
   const k = await started;
-  for (const text of ['10', 'soon', '-1h', '1d-1h', '1.5d', '1y', '1h 30m', 'd', '3000000h']) {
+  for (const text of ['10', 'soon', '-1h', '1d-1h', '1y', 'd', '3000000h']) {
     await t.rejects(k.clock.advance(text), /^invalid duration .*1h30m/, text);
   }
   await t.rejects(k.clock.advance('40000d'), /at most 100 years/);

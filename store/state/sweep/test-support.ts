@@ -38,7 +38,7 @@ export class Commands {
   next(authRevision: number): CommandBody & Pick<Command, 'caller' | 'writeId'> {
     const random = this.#random;
     if (random.below(12) === 0) {
-      const alarm = { kind: 'noSpace', memberId: CONF.voters[0]! } as const;
+      const alarm = { kind: 'noSpace', memberId: CONF.voters[0] ?? NO_ID } as const;
       return { kind: 'alarm', alarm, isRaised: random.below(5) === 0 };
     }
     const body = this.#body();
@@ -138,5 +138,5 @@ export class Commands {
 
 /** Keys that share prefixes, in the order of their numbers. */
 export function keyOf(number: number): Uint8Array {
-  return Uint8Array.of(1 + (number >> 2), ...[[], [0], [0, 0], [255]][number & 3]!);
+  return Uint8Array.of(1 + (number >> 2), ...([[], [0], [0, 0], [255]][number & 3] ?? []));
 }
