@@ -109,7 +109,7 @@ t.test('the rejected Pods of a ReplicaSet come ever more slowly', async (t) => {
   await sim.advance(15_000);
   const phases = (await sim.client.list(PODS)).map(({ status }) => status.phase).sort();
   t.same(phases, ['Failed', 'Failed', 'Failed', 'Failed', 'Pending']);
-  t.equal((await sim.client.list(REPLICA_SETS, { fieldSelector: 'status.replicas=1' })).length, 1);
+  t.equal((await sim.client.list(REPLICA_SETS))[0]?.status.replicas, 1);
 });
 
 t.test('a resize waits for room, and restarts a container if its policy says so', async (t) => {
