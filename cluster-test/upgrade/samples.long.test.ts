@@ -24,6 +24,8 @@ const STUBS = {
   'bin/pytest': '#!/bin/sh\nkubectl get namespaces\n',
   'bin/cargo': '#!/bin/sh\nkubectl get namespaces\n',
   'bin/go': '#!/bin/sh\n"$KUBEBUILDER_ASSETS/kube-apiserver" --help\n',
+  'bin/manager': '#!/bin/sh\necho started\nexec sleep 600\n',
+  'e2e-tests': '#!/bin/sh\nuntil kubectl logs deployment/operator | grep started; do :; done\n',
   'operator.mjs': `import { spawnSync } from 'node:child_process';
     const kubectl = (line, input) => spawnSync('kubectl', line.split(' '), { input }).status === 0;
     const path = '/api/v1/namespaces/default/configmaps';
