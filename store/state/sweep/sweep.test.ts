@@ -86,7 +86,8 @@ async function compareReads(commands: Commands, random: SeededRandom, stores: St
   if (revision > 1 && random.below(5) === 0) await both('events', (s) => eventsOf(s, revision));
 }
 
-async function runSeed(seed: number): Promise<void> {
+/** With `isGuarded` many writes are rejected, so fewer sweeps overlap. */
+async function runSeed(seed: number, isGuarded: boolean): Promise<void> {
   const random = new SeededRandom(`sweep ${seed}`);
   const commands = new Commands(random);
   const batchLimits = { keysMax: random.pick([1, 3, 8]), bytesMax: random.pick([60, 400, 1e6]) };
@@ -100,9 +101,11 @@ async function runSeed(seed: number): Promise<void> {
   let sliced = await Bench.open(new MemoryEngine(), options);
   const log: StateEntry[] = [];
   for (let step = 0; step < 60; step++) {
-    const next = () => commands.next(whole.store.auth().revision);
+    const next = () => (isGuarded ? commands.next(whole.store.auth().revision) : commands.body());
     const bodies =
-      step === 0 ? commands.setUp() : Array.from({ length: 1 + random.below(3) }, next);
+      isGuarded && step === 0
+        ? commands.setUp()
+        : Array.from({ length: 1 + random.below(3) }, next);
     const entries = whole.entries(bodies);
     const before = whole.store.revision();
     const wanted = await whole.store.apply(entries, CONF);
@@ -133,7 +136,7 @@ async function runSeed(seed: number): Promise<void> {
     }
     await compareReads(commands, random, [sliced.store, whole.store]);
   }
-  expectSame('permissions apply', whole.store.auth().isEnabled, true);
+  expectSame('permissions apply', whole.store.auth().isEnabled, isGuarded);
   expectSame('records', await recordsOf(sliced), await recordsOf(whole));
   await sliced.store.upkeep.scrub(() => Promise.resolve());
   await Bench.open(sliced.engine.fork());
@@ -143,7 +146,10 @@ t.test('sweeps change no result, read or event, and leave the same records (S9)'
   const marks: string[] = [];
   const previous = observeMarks((name) => marks.push(name));
   t.teardown(() => void observeMarks(previous));
-  for (let seed = 0; seed < SEEDS; seed++) await t.resolves(runSeed(seed), `seed ${seed}`);
+  for (let seed = 0; seed < SEEDS; seed++) {
+    await t.resolves(runSeed(seed, false), `seed ${seed}`);
+    if (seed % 2 === 0) await t.resolves(runSeed(seed, true), `seed ${seed}, guarded`);
+  }
   const count = (name: string): number => marks.filter((each) => each === name).length;
   t.ok(count('large command streamed') > 10 * SEEDS, `${count('large command streamed')} streamed`);
   t.ok(count('sweep finished') > SEEDS, `${count('sweep finished')} finished`);

@@ -41,7 +41,7 @@ export class Commands {
       const alarm = { kind: 'noSpace', memberId: CONF.voters[0] ?? NO_ID } as const;
       return { kind: 'alarm', alarm, isRaised: random.below(5) === 0 };
     }
-    const body = this.#body();
+    const body = this.body();
     if (body.kind !== 'txn') return body;
     const sequence = Math.max(1, ++this.#sequence - random.pick([0, 0, 0, 0, 0, 0, 1, 9]));
     const writeId = { sessionId: 1, token: 7, sequence, firstPending: Math.max(1, sequence - 4) };
@@ -49,7 +49,8 @@ export class Commands {
     return { ...body, ...random.pick([{}, { writeId }, { writeId }, { writeId, caller }]) };
   }
 
-  #body(): CommandBody {
+  /** A command that no session, permission or alarm concerns. */
+  body(): CommandBody {
     const random = this.#random;
     const leaseId = random.pick(LEASES);
     const choice = random.below(20);
