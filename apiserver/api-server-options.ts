@@ -12,6 +12,7 @@ import type { BootstrapStep } from './bootstrap';
 import type { CacherLimits } from './cacher';
 import type { ControlOptions } from './control';
 import type { ControllerName, Leadership, WhenPopulated } from './controllers';
+import type { FeatureGates, FeatureSettings } from './features';
 import type { AuditLog } from './http';
 import type { ApiServerLimits } from './limits';
 import type { GroupResource } from './machinery/object';
@@ -27,6 +28,7 @@ export interface ApiServerParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
+  readonly gates: FeatureGates;
   /** The objects of a built-in resource, through the watch cache; fails for an unknown one. */
   readonly storageOf: (resource: GroupResource) => Storage;
   /** Runs a loop from when the storages are ready until the server closes. */
@@ -40,7 +42,7 @@ export interface ApiServerParts {
 /** A task that runs until the signal aborts. Its failure stops the server. */
 export type Loop = (signal: AbortSignal) => Promise<void>;
 
-export interface ApiServerOptions {
+export interface ApiServerOptions extends FeatureSettings {
   readonly kv: Kv;
   readonly clock: Clock;
   /**

@@ -19,6 +19,7 @@ import {
   ResourceTable,
   type ControllersOptions,
 } from './controllers';
+import { featureGatesOf } from './features';
 import { apiMetrics, OpenWatches } from './http';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from './limits';
 import { Loopback } from './loopback';
@@ -84,7 +85,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
   const storages = openStorages(options, { kv, keyPrefix, definitions, metrics });
   const loops: Loop[] = [];
-  const parts = createParts(options, { metrics, storages, loops });
+  const parts = createParts(options, { metrics, storages, loops, types });
   const shutdown = new Shutdown(options.clock, limits);
   const watches = new OpenWatches();
   const loopback = new Loopback();
@@ -173,6 +174,7 @@ function createParts(
     readonly metrics: MetricsRegistry;
     readonly storages: Storages;
     readonly loops: Loop[];
+    readonly types: BuiltinTypes;
   },
 ): ApiServerParts {
   const storageOf: ApiServerParts['storageOf'] = (resource) => server.storages.of(resource);
@@ -190,6 +192,7 @@ function createParts(
     random,
     logger,
     metrics: server.metrics,
+    gates: server.types.gates,
     storageOf,
     runBeside: (loop) => server.loops.push(loop),
     services,
@@ -213,10 +216,10 @@ function createControllers(
   server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types'>,
 ): Controllers {
   const hasFaults = options.control?.faults === true;
-  const { kubernetesVersion } = server.types;
+  const { kubernetesVersion, gates } = server.types;
   return new Controllers({
     ...server,
-    simulated: options.workloads?.controllers({ hasFaults, kubernetesVersion }),
+    simulated: options.workloads?.controllers({ hasFaults, kubernetesVersion, gates }),
     clock: options.clusterClock ?? options.clock,
     realClock: options.clock,
     random: options.random.fork('reconciles'),
@@ -278,6 +281,7 @@ function loadTypes(options: ApiServerOptions): BuiltinTypes {
     resources: readJson(options, 'resources.json'),
     schemas: () => readJson(options, 'schemas.json'),
     messages: () => readJson(options, 'proto.json'),
+    gates: featureGatesOf(options),
   });
 }
 

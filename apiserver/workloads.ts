@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../base/ports/clock';
 import type { ControlRoute, WorkloadJudge } from './control';
 import type { ControllerFactory } from './controllers';
+import type { FeatureGates } from './features';
 import type { PodLogSource } from './http';
 import type { Loopback } from './loopback';
 
@@ -12,6 +13,7 @@ export interface WorkloadHost {
   readonly hasFaults: boolean;
   /** Such as `1.36`. */
   readonly kubernetesVersion: string;
+  readonly gates: FeatureGates;
 }
 
 /** The controllers, scheduler and kubelet that make Pods run without containers. */

@@ -107,6 +107,7 @@ export async function prepareNew(
     uid: newUid(parts.random),
     now: nowText(parts),
     user: context.user,
+    gates: parts.types.gates,
     warn: context.warn,
   });
   const errors = createErrors(definition, valid);

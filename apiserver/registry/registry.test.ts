@@ -9,6 +9,7 @@ import { newUid } from '../machinery/uid';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import type { ResourceDefinition } from './resource';
 import { applyScale, scaleOf } from './scale';
+import { featureGatesOf } from '../features';
 import { coreEventKind, jobKind } from './resources/kinds';
 import { strategyOf, type Strategy } from './strategy';
 import { validateMetadata } from './validate-metadata';
@@ -146,8 +147,11 @@ t.test('generation follows the spec and nothing else (K45, T17)', (t) => {
   const user = { name: 'jane', uid: '', groups: [], extra: {} };
   const old: KubernetesObject = { ...thing({ generation: 3, uid: 'u' }), spec: 'a', status: '1' };
   const generation = (change: Partial<KubernetesObject>, target: 'object' | 'status'): unknown =>
-    beforeUpdate(counted, { object: { ...old, ...change }, old, target }, { now: '', user })
-      .metadata.generation;
+    beforeUpdate(
+      counted,
+      { object: { ...old, ...change }, old, target },
+      { now: '', user, gates: featureGatesOf() },
+    ).metadata.generation;
   t.equal(generation({ spec: 'b' }, 'object'), 4);
   t.equal(generation({ spec: 'a' }, 'object'), 3);
   t.equal(generation({ status: '2' }, 'status'), 3);

@@ -4,6 +4,7 @@
  * argument: it returns the resulting object.
  */
 import type { UserInfo } from '../auth';
+import type { FeatureGates } from '../features';
 import type { FieldError } from '../machinery/field-error';
 import type { KubernetesObject } from '../machinery/object';
 import type { NameRule } from '../machinery/name-validation';
@@ -13,6 +14,7 @@ export interface StrategyContext {
   /** Now, RFC 3339 in whole seconds, for fields that record a time. */
   readonly now: string;
   readonly user: UserInfo;
+  readonly gates: FeatureGates;
   /** Adds a warning to the response to a create, even if the object is then rejected. */
   readonly warn?: (text: string) => void;
 }

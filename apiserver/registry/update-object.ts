@@ -174,7 +174,8 @@ async function owned(
     return trackOwners(parts, context, { old, object });
   }
   // Fields that the subresource ignores get no manager, but admission sees them as they were sent.
-  const written = target.prepare(object, old, { now: nowText(parts), user: context.user });
+  const writing = { now: nowText(parts), user: context.user, gates: parts.types.gates };
+  const written = target.prepare(object, old, writing);
   const { metadata } = await trackOwners(parts, context, { old, object: written });
   return withMetadata(object, { managedFields: metadata['managedFields'] });
 }
@@ -188,7 +189,7 @@ async function changed(
   const { definition } = parts;
   // A default introduced after the object was stored does not count as a change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
-  const writing = { now: nowText(parts), user: context.user };
+  const writing = { now: nowText(parts), user: context.user, gates: parts.types.gates };
   const proposed = await proposal(parts, change, stored, context);
   let sent = proposed.object;
   const old = definition.builtin?.stored.comparable(stored, sent) ?? stored;

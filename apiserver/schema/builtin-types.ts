@@ -4,6 +4,7 @@
  * module does no I/O.
  */
 import { assert } from '../../base/assert';
+import { featureGatesOf, type FeatureGates } from '../features';
 import type { GroupVersionKind } from '../machinery/object';
 import { GoTypes, type StructType, type TypeFacts } from './go-types';
 import type { StructuralSchema } from './structural-schema';
@@ -79,12 +80,15 @@ export interface BuiltinTypesSource {
   readonly resources: unknown;
   readonly schemas: () => unknown;
   readonly messages: () => unknown;
+  /** Selects the Kubernetes version; the default one if absent. */
+  readonly gates?: FeatureGates;
 }
 
 /** The resources, schemas and Go types of the built-in kinds. */
 export interface BuiltinTypes {
   /** `1.36` */
   readonly kubernetesVersion: string;
+  readonly gates: FeatureGates;
   readonly resources: readonly BuiltinResource[];
   readonly openapi: readonly BuiltinOpenapiDocument[];
   /** The definition with this name, as `$ref` gives it. */
@@ -119,8 +123,10 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
     (goTypes ??= new GoTypes(loadMessages().types)).struct(name);
   const byKind = new Map(Object.entries(file.subresourceSchemas));
   for (const each of file.resources) byKind.set(kindKey(each), each.schema);
+  const { gates = featureGatesOf() } = source;
   return {
-    kubernetesVersion: file.kubernetesVersion,
+    kubernetesVersion: gates.kubernetesVersion,
+    gates,
     resources: file.resources,
     openapi: file.openapi,
     definition: (name) => loadSchemas().definitions[name],

@@ -2,7 +2,6 @@
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
 import { whyUnusable } from '../etcd/etcd-oracle';
-import { allowanceFor } from './allowed-differences';
 import { loadSamples } from './cases/samples';
 import { sweep } from './cases/sweep';
 import { compare } from './compare';
@@ -46,24 +45,11 @@ t.test('the comparison masks what servers choose, and finds everything else', (t
   t.end();
 });
 
-t.test('a version difference is allowed only against an older server', (t) => {
-  const difference = {
-    aspect: 'warnings',
-    at: '"spec.externalIPs is deprecated"',
-    keelson: 'sent',
-    reference: '(absent)',
-  } as const;
-  t.ok(allowanceFor('service: post', difference, '1.34.3'));
-  t.notOk(allowanceFor('service: post', difference, '1.36.0'));
-  t.notOk(allowanceFor('pod: post', difference, '1.34.3'));
-  t.end();
-});
-
 const version = referenceVersion();
 const skip = version === undefined ? 'kube-apiserver is not on PATH' : whyUnusable('etcd');
 
 t.test('keelson responds as kube-apiserver does', { skip: skip ?? false }, async (t) => {
-  const keelson = await startKeelson();
+  const keelson = await startKeelson({ kubernetesVersion: version });
   const reference = new RecordedReference(version!);
   t.teardown(() => Promise.all([keelson.close(), reference.close()]));
   const samples = await loadSamples(keelson);

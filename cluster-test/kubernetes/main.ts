@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { packageRoot } from '../../base/node/package-info';
-import { featureGatesFor } from './allowed-differences';
 import { isolated, type Case, type Suite } from './cases/case';
 import { loadSamples, type Sample } from './cases/samples';
 import { sweep } from './cases/sweep';
@@ -15,6 +14,7 @@ import { isUnexplained, runSuites, type Finding } from './run';
 import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
 import { referenceVersion, startReference } from './servers/reference';
+import type { Server } from './servers/server';
 
 const USAGE = `Usage: npm run diff:kubernetes -- [options]
 
@@ -23,6 +23,7 @@ const USAGE = `Usage: npm run diff:kubernetes -- [options]
   --seed S         selects the mutations and their verbs, or the expressions (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
+  --enable A,B     feature gates to enable on both servers
   --replay FILE    run the cases of a JSON Lines file in place of a sweep
   --wording        list the differences in error messages too
   --cache DIR      where kube-apiserver's responses are kept (node_modules/.cache/kubernetes)
@@ -34,6 +35,7 @@ const OPTIONS = {
   seed: { type: 'string', default: String(randomInt(1e9)) },
   resource: { type: 'string' },
   grep: { type: 'string', default: '' },
+  enable: { type: 'string' },
   replay: { type: 'string' },
   wording: { type: 'boolean', default: false },
   cache: { type: 'string', default: join(packageRoot(), 'node_modules', '.cache', 'kubernetes') },
@@ -65,14 +67,20 @@ function select(samples: readonly Sample[], filter: string | undefined): readonl
   return [...new Set(selected ?? samples)];
 }
 
+function startKeelsonAs(kubernetesVersion: string, gates: readonly string[]): Promise<Server> {
+  const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
+  return startKeelson({ kubernetesVersion, featureGates });
+}
+
 /** Returns the exit code. These responses are not cached, because they depend on their batch. */
 async function compareCel(
   version: string,
+  gates: readonly string[],
   options: { readonly seed: string; readonly count: number; readonly hasWording: boolean },
 ): Promise<number> {
   const expressions = cel.generate(options.seed, options.count, version);
-  const reference = await startReference(featureGatesFor(version));
-  const keelson = await startKeelson();
+  const reference = await startReference(gates);
+  const keelson = await startKeelsonAs(version, gates);
   try {
     const results = await cel.compareExpressions(expressions, keelson, reference);
     console.log(
@@ -99,12 +107,14 @@ async function main(): Promise<number> {
     return 0;
   }
   console.log(`kube-apiserver ${version}, ${options.replay ?? `--seed ${options.seed}`}`);
+  const gates = options.enable?.split(',') ?? [];
   if (options.cel !== undefined) {
     const { seed, wording: hasWording } = options;
-    return compareCel(version, { seed, count: Number(options.cel), hasWording });
+    return compareCel(version, gates, { seed, count: Number(options.cel), hasWording });
   }
-  const reference = new RecordedReference(version, options['no-cache'] ? undefined : options.cache);
-  const keelson = await startKeelson();
+  const cache = options['no-cache'] ? undefined : options.cache;
+  const reference = new RecordedReference(version, cache, gates);
+  const keelson = await startKeelsonAs(version, gates);
   try {
     const samples = select(await loadSamples(keelson), options.resource);
     const scenarios = options.resource === undefined ? SCENARIOS : [];

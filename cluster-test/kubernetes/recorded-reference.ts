@@ -1,7 +1,6 @@
 /** The real server's responses, from a disk cache where possible. It starts on the first miss. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { featureGatesFor } from './allowed-differences';
 import type { Suite } from './cases/case';
 import { digest, play } from './play';
 import { startReference } from './servers/reference';
@@ -14,17 +13,19 @@ type Recording = Record<string, readonly Response[] | undefined>;
 export class RecordedReference {
   readonly version: string;
   readonly #directory: string | undefined;
+  readonly #gates: readonly string[];
   #server: Server | undefined;
 
   /** Without a directory nothing is cached. */
-  constructor(version: string, directory?: string) {
+  constructor(version: string, directory?: string, enabledGates: readonly string[] = []) {
+    this.#gates = enabledGates;
     this.version = version;
     this.#directory = directory;
   }
 
   /** The responses to each case's steps. */
   async play(suite: Suite): Promise<readonly (readonly Response[])[]> {
-    const gates = featureGatesFor(this.version);
+    const gates = this.#gates;
     if (suite.webhooks !== undefined) {
       // The responses depend on the handlers, which have no digest.
       return play((this.#server ??= await startReference(gates)), suite);

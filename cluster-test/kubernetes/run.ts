@@ -46,7 +46,7 @@ export async function runSuites(
           .map((each) => ({
             ...each,
             step,
-            allowance: allowanceFor(name, each, reference.version),
+            allowance: allowanceFor(name, each),
           }));
       });
       results.push({ name, isRejected: (expected.at(-1)?.code ?? 0) >= 400, findings });

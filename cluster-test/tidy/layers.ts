@@ -30,6 +30,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['store/backup/', 4],
   ['store/migrate/', 4],
   ['store/', 1],
+  ['apiserver/features/', 1],
   ['apiserver/machinery/', 1],
   ['apiserver/schema/', 1],
   ['apiserver/apply/', 2],

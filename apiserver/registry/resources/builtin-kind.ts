@@ -3,6 +3,7 @@
  * its types (K93). Plural, scope, verbs and subresources are generated. A member that is omitted
  * has the default behaviour. The values are those of k8s pkg/registry and pkg/kubeapiserver.
  */
+import type { FeatureGates } from '../../features';
 import type { SelectableField } from '../../machinery/field-selector';
 import { valueAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
@@ -62,6 +63,14 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
   readonly upgradeStored?: (object: KubernetesObject) => KubernetesObject;
   /** Escapes the JSON that is stored. */
   readonly escapeStored?: ValueFormat['escape'];
+}
+
+/** A kind whose defaults, validation, warnings or columns depend on gates. */
+export type GatedKind = (gates: FeatureGates) => BuiltinKind;
+
+/** The kind as a server with these gates has it. */
+export function kindWith(kind: BuiltinKind | GatedKind, gates: FeatureGates): BuiltinKind {
+  return typeof kind === 'function' ? kind(gates) : kind;
 }
 
 /** A version and its conversion. One that is no longer served has no `fromStored`. */

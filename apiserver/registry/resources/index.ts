@@ -6,7 +6,7 @@ import { compareVersions } from '../../crd/schema';
 import { apiVersionOf } from '../../machinery/object';
 import { KindCodec, type BuiltinResource, type BuiltinTypes } from '../../schema';
 import type { ResourceDefinition } from '../resource';
-import { builtinStrategy, otherVersion, type BuiltinKind } from './builtin-kind';
+import { builtinStrategy, kindWith, otherVersion, type BuiltinKind } from './builtin-kind';
 import * as kinds from './kinds';
 import { storedFormat } from './stored-format';
 
@@ -25,25 +25,27 @@ export {
 /** All built-in resources in discovery order: by group preference, version, name. */
 export function builtinResources(types: BuiltinTypes): readonly ResourceDefinition[] {
   const hashes = new Map(types.resources.map((each) => [idOf(each), each.storageVersionHash]));
+  const descriptions = Object.values(kinds).map((kind) => kindWith(kind, types.gates));
   return types.resources
-    .map((resource) => definitionOf(types, resource, hashes))
+    .map((resource) => definitionOf(types, resource, describe(descriptions, resource), hashes))
     .sort((a, b) => rankOf(a) - rankOf(b) || compareVersions(a.version, b.version));
 }
 
-const descriptions: readonly BuiltinKind[] = Object.values(kinds);
-
 /** Bindings and reviews have no description, because they have nothing of their own. */
-function describe({ group, kind }: BuiltinResource): BuiltinKind {
+function describe(
+  descriptions: readonly BuiltinKind[],
+  { group, kind }: BuiltinResource,
+): BuiltinKind {
   return descriptions.find((each) => each.kind === kind && each.group === group) ?? { group, kind };
 }
 
 function definitionOf(
   types: BuiltinTypes,
   found: BuiltinResource,
+  described: BuiltinKind,
   hashes: ReadonlyMap<string, string>,
 ): ResourceDefinition {
   const { group, version, resource, kind } = found;
-  const described = describe(found);
   const { printer, deprecation } = described;
   const storage = { ...found, ...described.storedAs };
   const { toStored, fromStored } = otherVersion(described, apiVersionOf(found)) ?? {};

@@ -3,16 +3,22 @@ import t from 'tap';
 import type { JsonObject } from '../../machinery/object';
 import type { BuiltinKind } from './builtin-kind';
 import { without } from './defaults/fill';
-import { dropping, gated } from './feature-gates';
+import { dropping, gated } from './gated-fields';
 import { listAt, objectAt, textAt } from './fields';
 import * as kinds from './kinds';
+import { kindWith } from './builtin-kind';
+import { featureGatesOf } from '../../features';
 import { complete, find, storedResources } from './validation/test-support/judge';
+
+const gates = featureGatesOf();
 
 t.test('each stored kind has one description, and each description a served kind', (t) => {
   const idOf = ({ group, kind }: { group: string; kind: string }) => `${group}/${kind}`;
   const stored = storedResources.map(idOf);
   t.strictSame(
-    Object.values(kinds).map(idOf).sort(),
+    Object.values(kinds)
+      .map((kind) => idOf(kindWith(kind, gates)))
+      .sort(),
     [...new Set(stored), '/ComponentStatus'].sort(),
   );
   t.end();
@@ -48,9 +54,9 @@ t.test('a gated field is dropped, unless its gate is on or the stored object has
     gated('RelaxedServiceNameValidation', without('on')),
   ]);
   const object = { metadata: {}, on: 1, off: 1 };
-  t.strictSame(drop(object), { metadata: {}, on: 1 });
-  t.strictSame(drop(object, { metadata: {} }), { metadata: {}, on: 1 });
-  t.strictSame(drop(object, { metadata: {}, off: 2 }), object);
+  t.strictSame(drop(object, undefined, { gates }), { metadata: {}, on: 1 });
+  t.strictSame(drop(object, { metadata: {} }, { gates }), { metadata: {}, on: 1 });
+  t.strictSame(drop(object, { metadata: {}, off: 2 }, { gates }), object);
   t.end();
 });
 

@@ -1,4 +1,4 @@
-/** Registers the description of each built-in kind: every export is a `BuiltinKind`. */
+/** Registers the description of each built-in kind: a `BuiltinKind` or a `GatedKind`. */
 export { certificateSigningRequestKind } from './access/certificate-requests';
 export { clusterRoleBindingKind, clusterRoleKind, roleBindingKind, roleKind } from './access/rbac';
 export { serviceAccountKind } from './access/service-accounts';

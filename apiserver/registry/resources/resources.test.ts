@@ -181,7 +181,7 @@ function createdObject(name: string, object: JsonObject): KubernetesObject {
   const decoded = decodeTyped(types, definition, object);
   if (decoded.kind === 'invalid') throw new Error(decoded.message);
   const complete = strategy.applyDefaults(decoded.object as KubernetesObject);
-  return strategy.prepareForCreate(complete, { now: created, user });
+  return strategy.prepareForCreate(complete, { now: created, user, gates: types.gates });
 }
 
 const template = {
@@ -288,7 +288,11 @@ t.test('a stored object that is sent back unchanged has the same bytes (K44, T11
     t.strictSame(again.unknownFields, [], `${name}: the server adds no unknown field`);
     const { strategy } = definition;
     const complete = strategy.applyDefaults(again.object as KubernetesObject);
-    const updated = strategy.prepareForUpdate(complete, stored, { now: created, user });
+    const updated = strategy.prepareForUpdate(complete, stored, {
+      now: created,
+      user,
+      gates: types.gates,
+    });
     t.equal(canonicalJson(updated), canonicalJson(stored), name);
     t.notOk(strategy.changesGeneration(updated, stored), name);
   }
@@ -304,7 +308,7 @@ t.test('generation grows with the spec, not with labels or status (K45, K46, T17
   t.ok(strategy.changesGeneration(more, old));
   t.notOk(strategy.changesGeneration(labelled, old));
   t.ok(strategy.changesGeneration(annotated, old), 'annotations of deployments count');
-  const context = { now: '', user };
+  const context = { now: '', user, gates: types.gates };
   const status = { replicas: 2 };
   const written = strategy.prepareForStatusUpdate({ ...more, status }, old, context);
   t.strictSame(written['spec'], old['spec'], 'a status write keeps the spec');

@@ -3,7 +3,6 @@ import t from 'tap';
 import { functionNames } from '../../../apiserver/cel';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { whyUnusable } from '../../etcd/etcd-oracle';
-import { featureGatesFor } from '../allowed-differences';
 import { startKeelson } from '../servers/keelson';
 import { referenceVersion, startReference } from '../servers/reference';
 import type { Evaluation } from './batch';
@@ -51,8 +50,8 @@ t.test(
   'generated expressions have the outcomes that they have in kube-apiserver',
   { skip },
   async (t) => {
-    const keelson = await startKeelson();
-    const reference = await startReference(featureGatesFor(version!));
+    const keelson = await startKeelson({ kubernetesVersion: version });
+    const reference = await startReference([]);
     t.teardown(() => Promise.all([keelson.close(), reference.close()]));
     const results = await compareExpressions(generate('test', 2000, version!), keelson, reference);
     t.same(describeDifferences(results), []);

@@ -8,6 +8,7 @@ import {
   unionAuthorizer,
   type Authenticator,
 } from '../../../apiserver/auth';
+import type { FeatureSettings } from '../../../apiserver/features';
 import type { ApiHandler } from '../../../apiserver/machinery/api-handler';
 import { requestEntityTooLarge } from '../../../apiserver/machinery/status';
 import { ModelKv } from '../../../apiserver/storage/test-support/model-kv';
@@ -28,11 +29,12 @@ const staticTokens: Authenticator = {
 };
 
 /** Starts an empty server with only the controllers that kube-apiserver itself runs. */
-export async function startKeelson(): Promise<Server> {
+export async function startKeelson(features: FeatureSettings = {}): Promise<Server> {
   const clock = new RealClock();
   const signingKey = createSigningKey();
   const tokens = new ServiceAccountTokens({ issuer: ISSUER, signingKey, acceptedKeys: [] });
   const server = createApiServer({
+    ...features,
     kv: new ModelKv(),
     clock,
     random: new SeededRandom('diff'),

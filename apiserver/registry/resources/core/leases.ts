@@ -2,7 +2,7 @@
 import { textAt } from '../../../machinery/fields';
 import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import { dropping, gated } from '../feature-gates';
+import { dropping, gated } from '../gated-fields';
 import { column, printer } from '../printers/columns';
 import { always } from '../validation/change';
 import { atLeast, fields, number } from '../validation/check';

@@ -15,7 +15,7 @@ import type { JsonObject } from '../../../machinery/object';
 import type { Strategy } from '../../strategy';
 import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import { dropping, gated } from '../feature-gates';
+import { dropping, gated } from '../gated-fields';
 import { column, none, printer, scalarText, unset } from '../printers/columns';
 import {
   allChanges,

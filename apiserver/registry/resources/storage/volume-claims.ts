@@ -1,12 +1,12 @@
 /** PersistentVolumeClaims (k8s: core/validation, api/persistentvolumeclaim). */
+import type { FeatureGates } from '../../../features';
 import { forbiddenField, invalidField, unsupportedField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt, valueAt, withoutFields } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
-import type { Json, KubernetesObject } from '../../../machinery/object';
+import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
-import { gated } from '../feature-gates';
 import { column, printer, scalarText, unset } from '../printers/columns';
 import {
   accessModesText,
@@ -59,20 +59,21 @@ function isClassicSource(source: Json | undefined): boolean {
   return CLASSIC_SOURCES.includes(`${textAt(source, 'apiGroup')}/${textAt(source, 'kind')}`);
 }
 
-/** Other kinds than the classic ones need `dataSourceRef`. */
-const dropUnsupportedSources = fill.all(
-  gated(
-    'CrossNamespaceVolumeDataSource',
-    fill.when(
-      (spec) => textAt(spec, 'dataSourceRef', 'namespace') !== '',
-      fill.without('dataSourceRef'),
-    ),
-  ),
-  fill.when(
-    (spec) => spec['dataSourceRef'] === undefined && !isClassicSource(spec['dataSource']),
-    fill.without('dataSource'),
-  ),
+const dropOtherNamespace = fill.when(
+  (spec) => textAt(spec, 'dataSourceRef', 'namespace') !== '',
+  fill.without('dataSourceRef'),
 );
+
+/** Other kinds than the classic ones need `dataSourceRef`. */
+const dropUnsupportedKind = fill.when(
+  (spec) => spec['dataSourceRef'] === undefined && !isClassicSource(spec['dataSource']),
+  fill.without('dataSource'),
+);
+
+function dropUnsupportedSources(spec: JsonObject, gates: FeatureGates): JsonObject {
+  const isCrossNamespace = gates.isEnabled('CrossNamespaceVolumeDataSource');
+  return dropUnsupportedKind(isCrossNamespace ? spec : dropOtherNamespace(spec));
+}
 
 /** Whether the update sets the class for the first time, in agreement with the old annotation. */
 function setsClass(claim: KubernetesObject, old: KubernetesObject): boolean {
@@ -200,12 +201,15 @@ export const persistentVolumeClaimKind: BuiltinKind = {
       fill.inside('allocatedResources', fill.roundedAmounts),
     ),
   ),
-  prepare(claim, old) {
+  prepare(claim, old, { gates }) {
     const spec = objectAt(claim, 'spec');
     const hadSource = ['dataSource', 'dataSourceRef'].some(
       (name) => valueAt(old, 'spec', name) !== undefined,
     );
-    return { ...claim, spec: mirrorDataSources(hadSource ? spec : dropUnsupportedSources(spec)) };
+    return {
+      ...claim,
+      spec: mirrorDataSources(hadSource ? spec : dropUnsupportedSources(spec, gates)),
+    };
   },
   initialStatus: () => ({ phase: 'Pending' }),
   validateUpdate: allChanges(

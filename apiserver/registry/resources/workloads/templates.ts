@@ -5,7 +5,7 @@ import { isJsonObject } from '../../../machinery/json';
 import { labelSelectorErrors, selectorMatches } from '../../../machinery/label-validation';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import { absent, inside, type Fill } from '../defaults/fill';
-import { dropping } from '../feature-gates';
+import { dropping } from '../gated-fields';
 import {
   all,
   alwaysOneOf,

@@ -2,10 +2,9 @@
 import { pathField } from '../../../../machinery/field-selector';
 import { textAt } from '../../../../machinery/fields';
 import type { JsonObject } from '../../../../machinery/object';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import type { Fill } from '../../defaults/fill';
 import * as fill from '../../defaults/fill';
-import { isEnabled } from '../../feature-gates';
 import { always } from '../../validation/change';
 import {
   all,
@@ -51,13 +50,13 @@ const completeSpec = fill.ofObject(
 );
 
 /** Cluster IPs and node ports are allocated afterwards, by `ServiceClaims`. */
-export const serviceKind: BuiltinKind = {
+export const serviceKind: GatedKind = (gates) => ({
   group: '',
   kind: 'Service',
   shortNames: ['svc'],
   categories: ['all'],
   keySegment: 'services/specs',
-  nameRule: isEnabled('RelaxedServiceNameValidation') ? 'dnsLabel' : 'dns1035Label',
+  nameRule: gates.isEnabled('RelaxedServiceNameValidation') ? 'dnsLabel' : 'dns1035Label',
   allowCreateOnUpdate: true,
   returnsDeletedObject: true,
   defaults: serviceDefaults,
@@ -76,4 +75,4 @@ export const serviceKind: BuiltinKind = {
   statusWarnings: loadBalancerWarnings,
   selectableFields: [pathField('spec.clusterIP'), pathField('spec.type')],
   printer: servicePrinter,
-};
+});

@@ -18,7 +18,11 @@ export const types = loadBuiltinTypes({
 /** Every resource whose objects are stored. */
 export const storedResources = builtinResources(types).filter((each) => each.strategy.isStored);
 
-const context = { now: '', user: { name: 'jane', uid: '', groups: [], extra: {} } };
+const context = {
+  now: '',
+  gates: types.gates,
+  user: { name: 'jane', uid: '', groups: [], extra: {} },
+};
 
 /** The resource of this plural name. */
 export function find(name: string): ResourceDefinition {

@@ -5,6 +5,7 @@ import { sameJson } from '../../../../machinery/json';
 import type { KubernetesObject } from '../../../../machinery/object';
 import { badRequest } from '../../../../machinery/status';
 import { withMetadata } from '../../../object-meta';
+import type { StrategyContext } from '../../../strategy';
 import type { BuiltinKind } from '../../builtin-kind';
 import { column, countAt, labelsText, printer } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
@@ -84,8 +85,12 @@ function firstGeneration(set: KubernetesObject): bigint {
   );
 }
 
-function prepare(sent: KubernetesObject, old: KubernetesObject | undefined): KubernetesObject {
-  const set = dropGatedTemplateFields(sent, old);
+function prepare(
+  sent: KubernetesObject,
+  old: KubernetesObject | undefined,
+  context: StrategyContext,
+): KubernetesObject {
+  const set = dropGatedTemplateFields(sent, old, context);
   if (old === undefined) return withTemplateGeneration(set, firstGeneration(set));
   const generation = templateGeneration(old) ?? 0n;
   return withTemplateGeneration(set, hasNewTemplate(set, old) ? generation + 1n : generation);
@@ -118,7 +123,8 @@ export const daemonSetKind: BuiltinKind = {
   generationFields: ['spec'],
   defaults: daemonSetDefaults,
   prepare,
-  prepareForStatusUpdate: (set, old) => prepare({ ...set, spec: old['spec'] }, old),
+  prepareForStatusUpdate: (set, old, context) =>
+    prepare({ ...set, spec: old['spec'] }, old, context),
   validate: ({ spec }, old) => daemonSetSpec(templateOptions(old))(spec, 'spec'),
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: daemonSetStatusErrors,

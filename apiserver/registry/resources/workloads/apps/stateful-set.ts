@@ -12,7 +12,7 @@ import { sameJson } from '../../../../machinery/json';
 import type { KubernetesObject } from '../../../../machinery/object';
 import type { BuiltinKind } from '../../builtin-kind';
 import { inside, without } from '../../defaults/fill';
-import { dropping, gated } from '../../feature-gates';
+import { dropping, gated } from '../../gated-fields';
 import { column, containerCells, printer } from '../../printers/columns';
 import { imageColumns, readyText } from '../../printers/templates';
 import {

@@ -4,7 +4,7 @@ import { invalidField, unsupportedField } from '../../../../machinery/field-erro
 import { listAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
 import type { BuiltinKind } from '../../builtin-kind';
-import { dropping } from '../../feature-gates';
+import { dropping } from '../../gated-fields';
 import { column, containerCells, none, printer, selectorText, since } from '../../printers/columns';
 import { templateColumns } from '../../printers/templates';
 import {

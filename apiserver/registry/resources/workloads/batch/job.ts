@@ -191,8 +191,8 @@ export const jobKind: BuiltinKind = {
   categories: ['all'],
   generationFields: ['spec'],
   defaults: jobDefaults,
-  prepare: (job, old) =>
-    dropGatedTemplateFields(old === undefined ? withGeneratedSelector(job) : job, old),
+  prepare: (job, old, context) =>
+    dropGatedTemplateFields(old === undefined ? withGeneratedSelector(job) : job, old, context),
   validate: (job, old) => [
     ...generatedSelectorErrors(job, old),
     ...specWithSelector(templateOptions(old))(job['spec'], 'spec'),

@@ -6,7 +6,7 @@ import { sameJson } from '../../../../machinery/json';
 import type { BuiltinKind } from '../../builtin-kind';
 import type { Fill } from '../../defaults/fill';
 import * as fill from '../../defaults/fill';
-import { dropping, gated } from '../../feature-gates';
+import { dropping, gated } from '../../gated-fields';
 import { column, printer } from '../../printers/columns';
 import { immutable } from '../../validation/change';
 import {
@@ -140,8 +140,8 @@ export const resourceSliceKind: BuiltinKind = {
   kind: 'ResourceSlice',
   returnsDeletedObject: true,
   generationFields: ['spec'],
-  prepare(sent, old, { now }) {
-    const slice = dropGatedSliceFields(sent, old);
+  prepare(sent, old, { now, gates }) {
+    const slice = dropGatedSliceFields(sent, old, { gates });
     // Earlier releases stored taints without a time; dating them alone is no new generation.
     if (sameJson(slice['spec'], old?.['spec'])) return slice;
     return { ...slice, spec: taintsAddedAt(now)(objectAt(slice, 'spec')) };

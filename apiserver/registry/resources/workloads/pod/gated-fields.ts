@@ -2,7 +2,7 @@
 import { valueAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import { all, each, inside, when, without, type Fill } from '../../defaults/fill';
-import { dropping, gated } from '../../feature-gates';
+import { dropping, gated, type GatedFields } from '../../gated-fields';
 import { containerLists, containerStatusLists } from './container-lists';
 
 const stopSignal = when(
@@ -22,8 +22,13 @@ const podSpecGates = [
 ];
 
 /** The gates of the pod spec at a path. */
-export function podSpecGatesAt(...path: readonly string[]): readonly Fill[] {
-  return podSpecGates.map((gate) => path.reduceRight((fill, name) => inside(name, fill), gate));
+export function podSpecGatesAt(...path: readonly string[]): readonly GatedFields[] {
+  return podSpecGates.map(({ gate, drop }) =>
+    gated(
+      gate,
+      path.reduceRight((fill, name) => inside(name, fill), drop),
+    ),
+  );
 }
 
 /** For a pod's spec. */

@@ -4,7 +4,7 @@ import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machine
 import type { KubernetesObject } from '../../../../machinery/object';
 import type { TablePrinter } from '../../../../machinery/table';
 import type { BuiltinKind } from '../../builtin-kind';
-import { dropping } from '../../feature-gates';
+import { dropping } from '../../gated-fields';
 import { column, containerCells, labelsText } from '../../printers/columns';
 import { isNewGeneration } from '../templates';
 import { podDefaults, templateDefaults } from './defaults';
@@ -49,7 +49,7 @@ export const podKind: BuiltinKind = {
   defaults: podDefaults,
   initialStatus,
   prepare: (pod, old, context) =>
-    old === undefined ? prepareNewPod(pod, context) : dropGatedPodFields(pod, old),
+    old === undefined ? prepareNewPod(pod, context) : dropGatedPodFields(pod, old, context),
   prepareForStatusUpdate: preparePodStatus,
   validate: podErrors,
   validateUpdate: podChangeErrors,

@@ -75,7 +75,7 @@ export function initialStatus(pod: KubernetesObject, { now }: StrategyContext): 
 
 /** A pod as it is to be created. */
 export function prepareNewPod(sent: KubernetesObject, context: StrategyContext): KubernetesObject {
-  const pod = dropGatedPodFields(sent);
+  const pod = dropGatedPodFields(sent, undefined, context);
   return { ...pod, spec: withLabelKeys(specWithAppArmor(pod, context), pod.metadata) };
 }
 
@@ -86,7 +86,11 @@ function keeping(name: string, old: Json | undefined): Fill {
 }
 
 /** A pod as it is to be written through `/status`. */
-export function preparePodStatus(pod: KubernetesObject, old: KubernetesObject): KubernetesObject {
+export function preparePodStatus(
+  pod: KubernetesObject,
+  old: KubernetesObject,
+  context: StrategyContext,
+): KubernetesObject {
   // Conditions of one type pair up in order.
   const oldConditions = new Map<string, Json[]>();
   for (const condition of listAt(old, 'status', 'conditions').toReversed()) {
@@ -102,5 +106,5 @@ export function preparePodStatus(pod: KubernetesObject, old: KubernetesObject): 
     ),
   )(objectAt(pod, 'status'));
   const metadata = { ...pod.metadata, ownerReferences: old.metadata['ownerReferences'] };
-  return dropGatedPodStatus({ ...old, metadata, status }, old);
+  return dropGatedPodStatus({ ...old, metadata, status }, old, context);
 }

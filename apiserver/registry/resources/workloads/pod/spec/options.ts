@@ -1,7 +1,6 @@
 /** What feature gates and the stored object allow in a pod spec (k8s: PodValidationOptions). */
 import { valueAt } from '../../../../../machinery/fields';
 import type { Json } from '../../../../../machinery/object';
-import { isEnabled } from '../../../feature-gates';
 import type { Check } from '../../../validation/check';
 
 /** The options of one validation. */
@@ -16,7 +15,7 @@ const RELAXED: PodOptions = { allowsMountOption: true };
 /** The options for a pod spec that replaces `oldSpec`, which is undefined on create. */
 export function podOptions(oldSpec: Json | undefined): PodOptions {
   const hadPolicy = valueAt(oldSpec, 'securityContext', 'seLinuxChangePolicy') !== undefined;
-  return isEnabled('SELinuxMount') || hadPolicy ? RELAXED : STRICT;
+  return hadPolicy ? RELAXED : STRICT;
 }
 
 /** Builds a check once per set of options, because building costs as much as running it. */

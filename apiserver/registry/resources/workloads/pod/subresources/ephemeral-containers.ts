@@ -11,10 +11,10 @@ import { dropGatedPodFields } from '../gated-fields';
 
 /** Writes the ephemeral containers of a pod, and nothing else. */
 export const ephemeralContainersPart: ObjectPart = {
-  prepare(pod, old) {
+  prepare(pod, old, context) {
     const ephemeralContainers = valueAt(pod, 'spec', 'ephemeralContainers');
     const spec = { ...objectAt(old, 'spec'), ephemeralContainers };
-    return dropGatedPodFields({ ...withOwnersOf(old, pod), spec }, old);
+    return dropGatedPodFields({ ...withOwnersOf(old, pod), spec }, old, context);
   },
 
   errors(pod, old) {

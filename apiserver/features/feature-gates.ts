@@ -1,0 +1,82 @@
+/**
+ * What a server does differently by its Kubernetes version. Code asks for a gate, never for a
+ * version number. A gate that no table lists has no branch: keelson implements its default.
+ */
+import { isOn, stateIn, type GateHistory } from './gate-history';
+import {
+  DEFAULT_KUBERNETES_VERSION,
+  isAtLeast,
+  parseKubernetesVersion,
+  type KubernetesVersion,
+} from './kubernetes-versions';
+import { CLUSTER_CHANGES, CLUSTER_GATES } from './tables/cluster';
+import { CONTROLLER_CHANGES, CONTROLLER_GATES } from './tables/controllers';
+import { EXTENSION_CHANGES, EXTENSION_GATES } from './tables/extensions';
+import { SERVER_CHANGES, SERVER_GATES } from './tables/server';
+import { WORKLOAD_CHANGES, WORKLOAD_GATES } from './tables/workloads';
+
+const GATES = {
+  ...CLUSTER_GATES,
+  ...CONTROLLER_GATES,
+  ...EXTENSION_GATES,
+  ...SERVER_GATES,
+  ...WORKLOAD_GATES,
+};
+
+const CHANGES = {
+  ...CLUSTER_CHANGES,
+  ...CONTROLLER_CHANGES,
+  ...EXTENSION_CHANGES,
+  ...SERVER_CHANGES,
+  ...WORKLOAD_CHANGES,
+};
+
+const HISTORIES = new Map<string, GateHistory>(Object.entries(GATES));
+
+/** The name of one of Kubernetes' feature gates, or of a change that it made without one. */
+export type FeatureGate = keyof typeof GATES | keyof typeof CHANGES;
+
+/** The gates of one server. */
+export interface FeatureGates {
+  /** For display and for the generated tables. */
+  readonly kubernetesVersion: KubernetesVersion;
+  isEnabled(gate: FeatureGate): boolean;
+}
+
+/** What a user chooses. */
+export interface FeatureSettings {
+  /** Such as `1.34`, `v1.34`, `1.34.3` or `1.34.x`; `1.36` by default. */
+  readonly kubernetesVersion?: string | undefined;
+  /** The gates that differ from that version's defaults. */
+  readonly featureGates?: Readonly<Record<string, boolean>> | undefined;
+}
+
+/** Throws a `RangeError` for an unknown version, or for a gate that cannot have its value. */
+export function featureGatesOf(settings: FeatureSettings = {}): FeatureGates {
+  const version = parseKubernetesVersion(settings.kubernetesVersion ?? DEFAULT_KUBERNETES_VERSION);
+  const enabled = new Map<string, boolean>();
+  for (const [name, history] of HISTORIES) enabled.set(name, isOn(stateIn(history, version)));
+  for (const [name, since] of Object.entries<KubernetesVersion>(CHANGES)) {
+    enabled.set(name, isAtLeast(version, since));
+  }
+  for (const [name, value] of Object.entries(settings.featureGates ?? {})) {
+    const problem = settingProblem(name, value, version);
+    if (problem !== undefined) throw new RangeError(`feature gate ${name} ${problem}`);
+    enabled.set(name, value);
+  }
+  return { kubernetesVersion: version, isEnabled: (gate) => enabled.get(gate) === true };
+}
+
+function settingProblem(
+  name: string,
+  value: boolean,
+  version: KubernetesVersion,
+): string | undefined {
+  const history = HISTORIES.get(name);
+  if (history === undefined) return 'is not one that keelson implements';
+  const state = stateIn(history, version);
+  if (state === undefined) return `does not exist in Kubernetes ${version}`;
+  if (state === 'on' || state === 'off' || value === isOn(state)) return undefined;
+  if (state === 'locked') return `is locked to true in Kubernetes ${version}`;
+  return `is implemented only as ${String(!value)} for Kubernetes ${version}`;
+}

@@ -1,0 +1,14 @@
+/** Kubernetes versions and their feature gates, as data (layer 1). */
+export {
+  featureGatesOf,
+  type FeatureGate,
+  type FeatureGates,
+  type FeatureSettings,
+} from './feature-gates';
+export {
+  DEFAULT_KUBERNETES_VERSION,
+  isAtLeast,
+  KUBERNETES_VERSIONS,
+  parseKubernetesVersion,
+  type KubernetesVersion,
+} from './kubernetes-versions';
