@@ -48,6 +48,8 @@ export const WORKLOAD_GATES = {
 
 /** Changes without a gate in Kubernetes. */
 export const WORKLOAD_CHANGES = {
+  /** An empty name of a CSI or DRA driver is not also reported as malformed. */
+  EmptyDriverNameOnlyRequired: '1.35',
   /** Pods have a `metadata.generation`. */
   PodGeneration: '1.33',
 } as const satisfies ChangeTable;

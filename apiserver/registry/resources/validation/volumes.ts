@@ -32,6 +32,7 @@ import {
   type Check,
 } from './check';
 import { dnsLabel, dnsSubdomain, pathWithoutBacksteps } from './formats';
+import type { OlderCause } from './older-causes';
 
 /** The name of a CSI or DRA driver, in any case. */
 export const driverName = required(
@@ -40,6 +41,13 @@ export const driverName = required(
     text((name) => dnsSubdomainProblems(name.toLowerCase())),
   ),
 );
+
+/** An empty {@link driverName} is also reported as malformed. */
+export const emptyDriverName: OlderCause = {
+  before: 'EmptyDriverNameOnlyRequired',
+  error: /(\.driver|\.attacher|\.drivers\[\d+\]\.name): Required/,
+  was: (error) => [error, ...text(dnsSubdomainProblems)('', error.field)],
+};
 
 const partition = present(between(1, 255));
 const lun = between(0, 255);
