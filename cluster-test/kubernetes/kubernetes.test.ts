@@ -1,9 +1,9 @@
 /** A short sweep with a fixed seed against the real server, and tests of the comparison itself. */
 import t from 'tap';
+import { featureGatesOf } from '../../apiserver/features';
 import { isLongRun } from '../../base/test-support/run-size';
-import { whyUnusable } from '../etcd/etcd-oracle';
 import { loadSamples } from './cases/samples';
-import { sweep } from './cases/sweep';
+import { servedSuites, sweep } from './cases/sweep';
 import { compare } from './compare';
 import { normalise } from './normalise';
 import { RecordedReference } from './recorded-reference';
@@ -11,9 +11,9 @@ import { describeGroups } from './report';
 import { isUnexplained, runSuites } from './run';
 import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
-import { referenceVersion } from './servers/reference';
+import { findReference, REFERENCE_VERSIONS } from './servers/reference';
 
-t.setTimeout(900_000);
+t.setTimeout(2_700_000);
 
 const response = (code: number, body: object, ...warnings: string[]) => ({
   code,
@@ -45,18 +45,39 @@ t.test('the comparison masks what servers choose, and finds everything else', (t
   t.end();
 });
 
-const version = referenceVersion();
-const skip = version === undefined ? 'kube-apiserver is not on PATH' : whyUnusable('etcd');
+for (const kubernetesVersion of isLongRun ? REFERENCE_VERSIONS : ['1.34']) {
+  const binary = findReference(kubernetesVersion);
+  const { skip } = binary;
+  t.test(`keelson responds as kube-apiserver ${kubernetesVersion} does`, { skip }, async (t) => {
+    const keelson = await startKeelson({ kubernetesVersion });
+    const reference = new RecordedReference(binary);
+    t.teardown(() => Promise.all([keelson.close(), reference.close()]));
+    const samples = await loadSamples(keelson, featureGatesOf({ kubernetesVersion }));
+    const suites = isLongRun
+      ? [...sweep(samples, 'test', 10_000), ...servedSuites(SCENARIOS, samples)]
+      : sweep(
+          samples.filter((_, i) => i % 6 === 0),
+          'test',
+          200,
+        );
+    const results = await runSuites(suites, keelson, reference);
+    t.same(describeGroups(results, isUnexplained), []);
+    const rejected = results.filter(({ isRejected }) => isRejected).length / results.length;
+    t.ok(rejected > 0.2 && rejected < 0.8, 'the cases are a mix of valid and invalid');
+  });
+}
 
-t.test('keelson responds as kube-apiserver does', { skip: skip ?? false }, async (t) => {
-  const keelson = await startKeelson({ kubernetesVersion: version });
-  const reference = new RecordedReference(version!);
+const latest = findReference('1.34');
+const skip = isLongRun ? latest.skip : 'only in a long run';
+
+t.test('the mutating policies of 1.36 are the beta ones of 1.34', { skip }, async (t) => {
+  const keelson = await startKeelson();
+  const reference = new RecordedReference(latest, undefined, ['MutatingAdmissionPolicy']);
   t.teardown(() => Promise.all([keelson.close(), reference.close()]));
   const samples = await loadSamples(keelson);
-  const chosen = isLongRun ? samples : samples.filter((_, i) => i % 6 === 0);
-  const suites = sweep(chosen, 'test', isLongRun ? 10_000 : 200);
-  const results = await runSuites([...suites, ...(isLongRun ? SCENARIOS : [])], keelson, reference);
-  t.same(describeGroups(results, isUnexplained), []);
-  const rejected = results.filter(({ isRejected }) => isRejected).length / results.length;
-  t.ok(rejected > 0.2 && rejected < 0.8, 'the cases are a mix of valid and invalid');
+  const policies = samples.filter(({ resource }) => resource.startsWith('mutatingadmission'));
+  const suites = [...sweep(policies, 'test', 1000), ...SCENARIOS].filter((suite) =>
+    JSON.stringify(suite).includes('/mutatingadmission'),
+  );
+  t.same(describeGroups(await runSuites(suites, keelson, reference), isUnexplained), []);
 });

@@ -3,18 +3,27 @@ import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import {
+  featureGatesOf,
+  parseKubernetesVersion,
+  type FeatureSettings,
+} from '../../apiserver/features';
 import { packageRoot } from '../../base/node/package-info';
 import { isolated, type Case, type Suite } from './cases/case';
 import { loadSamples, type Sample } from './cases/samples';
-import { sweep } from './cases/sweep';
+import { servedSuites, sweep } from './cases/sweep';
 import * as cel from './cel';
 import { RecordedReference } from './recorded-reference';
 import { describeGroups, describeTotals } from './report';
 import { isUnexplained, runSuites, type Finding } from './run';
 import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
-import { referenceVersion, startReference } from './servers/reference';
-import type { Server } from './servers/server';
+import {
+  findReference,
+  referenceVersion,
+  startReference,
+  type ReferenceBinary,
+} from './servers/reference';
 
 const USAGE = `Usage: npm run diff:kubernetes -- [options]
 
@@ -23,7 +32,9 @@ const USAGE = `Usage: npm run diff:kubernetes -- [options]
   --seed S         selects the mutations and their verbs, or the expressions (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
+  --against V      the version of kube-apiserver, in .cache/kubernetes-V (the one on PATH)
   --enable A,B     feature gates to enable on both servers
+  --as V           keelson serves this version, at its default gates (that of kube-apiserver)
   --replay FILE    run the cases of a JSON Lines file in place of a sweep
   --wording        list the differences in error messages too
   --cache DIR      where kube-apiserver's responses are kept (node_modules/.cache/kubernetes)
@@ -35,6 +46,8 @@ const OPTIONS = {
   seed: { type: 'string', default: String(randomInt(1e9)) },
   resource: { type: 'string' },
   grep: { type: 'string', default: '' },
+  against: { type: 'string' },
+  as: { type: 'string' },
   enable: { type: 'string' },
   replay: { type: 'string' },
   wording: { type: 'boolean', default: false },
@@ -61,26 +74,23 @@ function readCases(file: string): readonly Suite[] {
 function select(samples: readonly Sample[], filter: string | undefined): readonly Sample[] {
   const selected = filter?.split(',').flatMap((wanted) => {
     const found = samples.filter((each) => [each.name, each.file, each.resource].includes(wanted));
-    if (found.length === 0) throw new Error(`no resource, sample or file is named "${wanted}"`);
+    if (found.length === 0)
+      throw new Error(`no served resource, sample or file is named "${wanted}"`);
     return found;
   });
   return [...new Set(selected ?? samples)];
 }
 
-function startKeelsonAs(kubernetesVersion: string, gates: readonly string[]): Promise<Server> {
-  const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
-  return startKeelson({ kubernetesVersion, featureGates });
-}
-
 /** Returns the exit code. These responses are not cached, because they depend on their batch. */
 async function compareCel(
-  version: string,
+  { command, version }: ReferenceBinary,
   gates: readonly string[],
+  features: FeatureSettings,
   options: { readonly seed: string; readonly count: number; readonly hasWording: boolean },
 ): Promise<number> {
   const expressions = cel.generate(options.seed, options.count, version);
-  const reference = await startReference(gates);
-  const keelson = await startKeelsonAs(version, gates);
+  const reference = await startReference(gates, command);
+  const keelson = await startKeelson(features);
   try {
     const results = await cel.compareExpressions(expressions, keelson, reference);
     console.log(
@@ -101,23 +111,31 @@ async function main(): Promise<number> {
   if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
   if (!/^[1-9]\d*$/.test(options.cel ?? '1')) throw new Error('--cel must be a positive number');
   const pattern = new RegExp(options.grep);
-  const version = referenceVersion();
-  if (version === undefined) {
-    console.log('Skipped: no kube-apiserver on PATH (conda-forge has it in kubernetes-server).');
+  const binary = findReference(
+    parseKubernetesVersion(options.against ?? referenceVersion() ?? '1.34'),
+  );
+  const { version, skip } = binary;
+  if (skip !== false) {
+    console.log(`Skipped: ${skip}`);
     return 0;
   }
   console.log(`kube-apiserver ${version}, ${options.replay ?? `--seed ${options.seed}`}`);
   const gates = options.enable?.split(',') ?? [];
+  const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
+  const features =
+    options.as === undefined
+      ? { kubernetesVersion: version, featureGates }
+      : { kubernetesVersion: options.as };
   if (options.cel !== undefined) {
     const { seed, wording: hasWording } = options;
-    return compareCel(version, gates, { seed, count: Number(options.cel), hasWording });
+    return compareCel(binary, gates, features, { seed, count: Number(options.cel), hasWording });
   }
   const cache = options['no-cache'] ? undefined : options.cache;
-  const reference = new RecordedReference(version, cache, gates);
-  const keelson = await startKeelsonAs(version, gates);
+  const reference = new RecordedReference(binary, cache, gates);
+  const keelson = await startKeelson(features);
   try {
-    const samples = select(await loadSamples(keelson), options.resource);
-    const scenarios = options.resource === undefined ? SCENARIOS : [];
+    const samples = select(await loadSamples(keelson, featureGatesOf(features)), options.resource);
+    const scenarios = options.resource === undefined ? servedSuites(SCENARIOS, samples) : [];
     const suites =
       options.replay === undefined
         ? [...sweep(samples, options.seed, Number(options.cases)), ...scenarios]

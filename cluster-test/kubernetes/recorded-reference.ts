@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { dirname, join } from 'node:path';
 import type { Suite } from './cases/case';
 import { digest, play } from './play';
-import { startReference } from './servers/reference';
+import { startReference, type ReferenceBinary } from './servers/reference';
 import type { Response, Server } from './servers/server';
 
 /** Responses by the digest of a case's steps. */
@@ -11,31 +11,32 @@ type Recording = Record<string, readonly Response[] | undefined>;
 
 /** One cache file per suite, named by the server's version and gates and the suite's setup. */
 export class RecordedReference {
-  readonly version: string;
+  readonly #binary: ReferenceBinary;
   readonly #directory: string | undefined;
   readonly #gates: readonly string[];
   #server: Server | undefined;
 
   /** Without a directory nothing is cached. */
-  constructor(version: string, directory?: string, enabledGates: readonly string[] = []) {
+  constructor(binary: ReferenceBinary, directory?: string, enabledGates: readonly string[] = []) {
     this.#gates = enabledGates;
-    this.version = version;
+    this.#binary = binary;
     this.#directory = directory;
   }
 
   /** The responses to each case's steps. */
   async play(suite: Suite): Promise<readonly (readonly Response[])[]> {
     const gates = this.#gates;
+    const { command, version } = this.#binary;
     if (suite.webhooks !== undefined) {
       // The responses depend on the handlers, which have no digest.
-      return play((this.#server ??= await startReference(gates)), suite);
+      return play((this.#server ??= await startReference(gates, command)), suite);
     }
-    const name = `${digest([this.version, gates, suite.name, suite.setup])}.json`;
+    const name = `${digest([version, gates, suite.name, suite.setup])}.json`;
     const file = this.#directory === undefined ? undefined : join(this.#directory, name);
     const recording = file === undefined ? {} : read(file);
     const missing = suite.cases.filter(({ steps }) => !(digest(steps) in recording));
     if (missing.length > 0) {
-      this.#server ??= await startReference(gates);
+      this.#server ??= await startReference(gates, command);
       const results = await play(this.#server, { ...suite, cases: missing });
       for (const [i, { steps }] of missing.entries()) recording[digest(steps)] = results[i];
       if (file !== undefined) write(file, recording);

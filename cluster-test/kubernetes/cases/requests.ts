@@ -100,6 +100,13 @@ const SEQUENCES: Readonly<Record<string, readonly Step[]>> = {
       headers: PATCH_HEADERS.apply,
     },
   ],
+  'resources that only some versions serve': [
+    'admissionregistration.k8s.io/v1/mutatingadmissionpolicies',
+    'networking.k8s.io/v1/ipaddresses',
+    'networking.k8s.io/v1/servicecidrs',
+    'resource.k8s.io/v1/deviceclasses',
+    'storage.k8s.io/v1/volumeattributesclasses',
+  ].map((path) => ({ ...get(`/apis/${path}?limit=1`), setup: true })),
   'create twice': [createMap, createMap],
   'write options': ['dryRun=x', 'fieldValidation=x', `fieldManager=${'m'.repeat(129)}`].map(
     (query) => post(`${MAPS}?${query}`, named()),

@@ -1,14 +1,17 @@
 /**
- * Loads `samples/*.yaml`. Each file maps sample names to valid manifests. Three keys are
+ * Loads `samples/*.yaml`. Each file maps sample names to valid manifests. Four keys are
  * directives, not part of the manifest:
  *
  *   x-dry-run: true     the object is never stored, because the real server would act on it
  *   x-crd: SAMPLE       the CRD to create first
  *   x-selectors: [...]  field selectors to list with
+ *   x-gated:            by gate, the dotted paths that are removed while it is off, because the
+ *     GATE: [...]       sample would be invalid with them. Fields that are only dropped stay.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { featureGatesOf, type FeatureGate, type FeatureGates } from '../../../apiserver/features';
 import {
   isTrueAt,
   objectAt,
@@ -21,6 +24,7 @@ import type { Json, JsonObject } from '../../../apiserver/machinery/object';
 import { packageRoot } from '../../../base/node/package-info';
 import type { Server } from '../servers/server';
 import type { Step } from './case';
+import { mutate } from './mutations';
 
 /** A valid object and where it is served. */
 export interface Sample {
@@ -52,14 +56,21 @@ export function readManifests(file: string): Readonly<Record<string, JsonObject>
   return parse(text, { merge: true, maxAliasCount: -1 }) as Record<string, JsonObject>;
 }
 
-/** All samples; `server`'s discovery maps their kinds to resources. */
-export async function loadSamples(server: Server): Promise<readonly Sample[]> {
+/** The samples of the kinds that `server` serves, whose discovery maps them to resources. */
+export async function loadSamples(
+  server: Server,
+  gates = featureGatesOf(),
+): Promise<readonly Sample[]> {
   const samples: Sample[] = [];
   for (const file of readdirSync(DIRECTORY).map((name) => name.replace(/\.yaml$/, ''))) {
-    const manifests = readManifests(file);
+    const manifests = Object.fromEntries(
+      Object.entries(readManifests(file)).map(([name, each]) => [name, withoutGated(each, gates)]),
+    );
     for (const [name, manifest] of Object.entries(manifests)) {
       const crd = manifests[textAt(manifest, 'x-crd')];
-      const { resource, isNamespaced } = crd ? locationOf(crd) : await discover(server, manifest);
+      const location = crd ? locationOf(crd) : await discover(server, manifest);
+      if (location === undefined) continue;
+      const { resource, isNamespaced } = location;
       const scope = isNamespaced ? '/namespaces/$NS' : '';
       const collectionPath = `${versionPath(manifest)}${scope}/${resource}`;
       const object = objectOf(manifest);
@@ -87,6 +98,17 @@ export function storeSample(sample: Sample, status: Json | undefined): readonly 
   return [...sample.prerequisites, create, ...(status === undefined ? [] : [writeStatus])];
 }
 
+function withoutGated(manifest: JsonObject, gates: FeatureGates): JsonObject {
+  const paths = Object.keys(objectAt(manifest, 'x-gated') ?? {})
+    .filter((gate) => !gates.isEnabled(gate as FeatureGate))
+    .flatMap((gate) => textsAt(manifest, 'x-gated', gate))
+    .map((path) => path.split('.').map((key) => (/^\d+$/.test(key) ? Number(key) : key)));
+  return paths.reduce(
+    (rest, path) => mutate(rest, { path }) as JsonObject,
+    withoutFields(manifest, 'x-gated'),
+  );
+}
+
 function objectOf(manifest: JsonObject): JsonObject {
   const metadata = { name: 'x-$NS', ...objectAt(manifest, 'metadata') };
   return { ...withoutFields(manifest, 'status', 'x-dry-run', 'x-crd', 'x-selectors'), metadata };
@@ -111,13 +133,14 @@ function locationOf(crd: JsonObject): Location {
   };
 }
 
-async function discover(server: Server, manifest: JsonObject): Promise<Location> {
+async function discover(server: Server, manifest: JsonObject): Promise<Location | undefined> {
   const path = versionPath(manifest);
   const kind = textAt(manifest, 'kind');
-  const { text } = await server.send({ method: 'GET', path, headers: {}, body: '' });
+  const { code, text } = await server.send({ method: 'GET', path, headers: {}, body: '' });
+  if (code === 404) return undefined;
   const found = objectsAt(JSON.parse(text) as Json, 'resources').find(
     (each) => each['kind'] === kind && !textAt(each, 'name').includes('/'),
   );
-  if (found === undefined) throw new Error(`${path} does not serve the kind "${kind}"`);
+  if (found === undefined) return undefined;
   return { resource: textAt(found, 'name'), isNamespaced: isTrueAt(found, 'namespaced') };
 }

@@ -43,6 +43,16 @@ export function sweep(samples: readonly Sample[], seed: string, count: number): 
   return [...fixed, ...mutated];
 }
 
+/** Leaves out the suites that set up mutating policies, unless these are among the samples. */
+export function servedSuites(
+  suites: readonly Suite[],
+  samples: readonly Sample[],
+): readonly Suite[] {
+  const resource = 'mutatingadmissionpolicies';
+  if (samples.some((sample) => sample.resource === resource)) return suites;
+  return suites.filter(({ setup }) => !setup.some(({ path }) => path.endsWith(`/${resource}`)));
+}
+
 function candidates(sample: Sample, target: Target, seed: string): readonly Candidate[] {
   if (target !== 'create' && sample.isDryRunOnly) return [];
   if (target === 'status' && sample.status === undefined) return [];

@@ -1,8 +1,11 @@
-/** The real kube-apiserver and etcd from PATH, on loopback, without a controller manager. */
+/** The real kube-apiserver and etcd, on loopback, without a controller manager. */
 import { spawnSync } from 'node:child_process';
 import { Agent } from 'node:https';
+import { join } from 'node:path';
 import { open1, type Target } from '../../../apiserver/test-support/tls-client';
 import { systemCode } from '../../../base/node';
+import { packageRoot } from '../../../base/node/package-info';
+import { whyUnusable } from '../../etcd/etcd-oracle';
 import { startEtcd } from '../../etcd/etcd-process';
 import { prepareKubeApiserver } from '../../launch/kube-apiserver';
 import { writeFrontProxy } from './front-proxy';
@@ -10,14 +13,48 @@ import { headersOf, readText, USERS, type Request, type Response, type Server } 
 
 const ADMISSION_V1 = 'admissionregistration.k8s.io/v1';
 
-/** Such as `1.34.3`; undefined if there is no kube-apiserver on PATH. */
-export function referenceVersion(): string | undefined {
-  const { error, stdout } = spawnSync('kube-apiserver', ['--version'], { encoding: 'utf8' });
+const ON_PATH = 'kube-apiserver';
+
+/** The versions that conda-forge has. */
+export const REFERENCE_VERSIONS = ['1.32', '1.33', '1.34'] as const;
+
+/** A real kube-apiserver of one minor version. */
+export interface ReferenceBinary {
+  readonly command: string;
+  /** Such as `1.34.3`. */
+  readonly version: string;
+  /** Why it cannot run, for tap. */
+  readonly skip: string | false;
+}
+
+/** Looks on PATH and in `.cache/kubernetes-MINOR`. */
+export function findReference(minor: string): ReferenceBinary {
+  const prefix = `.cache/kubernetes-${minor}`;
+  for (const command of [join(packageRoot(), prefix, 'bin', ON_PATH), ON_PATH]) {
+    const version = referenceVersion(command);
+    if (version?.startsWith(`${minor}.`)) {
+      return { command, version, skip: whyUnusable('etcd') ?? false };
+    }
+  }
+  const install = `micromamba create -p ./${prefix} -c conda-forge kubernetes-server=${minor}`;
+  return {
+    command: ON_PATH,
+    version: minor,
+    skip: `kube-apiserver ${minor} is missing: ${install}`,
+  };
+}
+
+/** Such as `1.34.3`; undefined if there is no such program. */
+export function referenceVersion(command = ON_PATH): string | undefined {
+  const { error, stdout } = spawnSync(command, ['--version'], { encoding: 'utf8' });
   return error === undefined ? /\d+\.\d+\.\d+/.exec(stdout)?.[0] : undefined;
 }
 
 /** Starts an empty server with these feature gates enabled, and resolves when it is ready. */
-export async function startReference(featureGates: readonly string[]): Promise<Server> {
+export async function startReference(
+  featureGates: readonly string[],
+  command = ON_PATH,
+): Promise<Server> {
   const etcd = await startEtcd('etcd');
   const launch = await prepareKubeApiserver(USERS);
   const hasBetaPolicies = featureGates.includes('MutatingAdmissionPolicy');
@@ -45,7 +82,7 @@ export async function startReference(featureGates: readonly string[]): Promise<S
     },
   };
   try {
-    await launch.start(flags);
+    await launch.start(flags, { command });
     return server;
   } catch (error) {
     await server.close();
