@@ -1,8 +1,9 @@
 /** The cluster as its worker thread holds it: options become processes, calls become faults. */
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assert } from '../../base/assert';
+import { CommandError } from '../../base/failure';
 import { RealClock, type CertifiedKey } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import { apiUrl, LOCAL_DEFAULTS } from '../../runtime/cluster/options';
@@ -30,6 +31,10 @@ export interface ClusterInfo {
 
 const RECOVERY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 50;
+const START_ATTEMPTS = 3;
+const REPLICA_PORT_TAKEN = /Peers expect this member at that address/;
+
+type Settings = Parameters<typeof FaultyCluster.prepare>[0];
 
 /** One cluster. `stop` must be called, also after a failed `start`. */
 export class ClusterHost {
@@ -43,9 +48,10 @@ export class ClusterHost {
     const options = JSON.parse(optionsJson) as ClusterOptions;
     const dataDir = options.dataDir ?? this.#temporaryFolder();
     const settings = { ...LOCAL_DEFAULTS, ...options, dataDir };
-    this.#cluster = await FaultyCluster.prepare(settings, this.#guard);
-    const started = await this.#cluster.start();
-    assert(started?.api !== undefined, 'a started cluster has an API server');
+    const started = await (options.dataDir === undefined
+      ? this.#launchWhole(settings)
+      : this.#launch(settings));
+    assert(started?.api !== undefined && this.#cluster !== undefined, 'the cluster has started');
     const { apiAuthority, admin } = pkiPaths(dataPaths(dataDir).pki);
     const { certificate: cert, key } = readPair(admin);
     this.#info = {
@@ -106,6 +112,30 @@ export class ClusterHost {
       await this.#cluster?.close();
     } finally {
       await this.#guard.release();
+    }
+  }
+
+  async #launch(settings: Settings): ReturnType<FaultyCluster['start']> {
+    this.#cluster = await FaultyCluster.prepare(settings, this.#guard);
+    return this.#cluster.start();
+  }
+
+  /**
+   * Starts a new cluster with every replica running, since nothing would restart one. Tests in
+   * parallel can choose the same free port for a replica; the cluster is then created again.
+   */
+  async #launchWhole(settings: Settings): ReturnType<FaultyCluster['start']> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const started = await this.#launch(settings);
+        const [down] = this.#cluster?.faulty ?? [];
+        if (down === undefined) return started;
+        throw new CommandError(`${down} failed to start: ${this.#cluster?.whyDown(down)}`);
+      } catch (error) {
+        if (attempt === START_ATTEMPTS || !REPLICA_PORT_TAKEN.test(String(error))) throw error;
+        await this.#cluster?.close();
+        rmSync(settings.dataDir, { recursive: true, force: true });
+      }
     }
   }
 

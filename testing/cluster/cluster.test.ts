@@ -1,8 +1,10 @@
 /** `startCluster` and `connectStore`, on real processes. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, watch } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
+import type { ClusterFile } from '../../runtime/data-dir/data-directory';
 import { connectStore } from '../../runtime/store-entry';
 import { startCluster, type Cluster } from '../index';
 
@@ -63,7 +65,7 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
   await t.rejects(cluster.partition([]), /at least one member on each side/);
   await cluster.pause('replica-1');
   await cluster.partition(['replica-2']);
-  await t.rejects(cluster.leader({ timeoutMs: 0 }), /No leader has a quorum .*replica-1: down/);
+  await t.rejects(cluster.leader({ timeoutMs: 0 }), /No leader .*replica-1: down \(paused\)/);
   await t.rejects(cluster.waitFor({ resource: 'pods' }, undefined, { timeoutMs: 1 }), /Timed out/);
   await t.rejects(cluster.restart('apiserver-1', { timeoutMs: 1 }), /not ready .*needs a quorum/);
 
@@ -79,6 +81,22 @@ t.test('holdFormat reaches the replicas', async (t) => {
   await using cluster = await startCluster({ replicas: 1, holdFormat: true, controllers: false });
   await using store = connectStore({ dataDir: cluster.dataDir });
   t.match(await store.endpointStatus(), [{ status: { format: { version: 1, isHeld: true } } }]);
+});
+
+t.test('a cluster starts whole if another program takes the port of a replica', async (t) => {
+  const folder = t.testdir();
+  t.intercept(process, 'env', { value: { ...process.env, TMPDIR: folder } });
+  const other = createServer((socket) => socket.destroy());
+  t.teardown(() => void other.close());
+  const watcher = watch(folder, { recursive: true }, (_, file) => {
+    if (file?.endsWith('/cluster.json') !== true) return;
+    watcher.close();
+    const { members } = JSON.parse(readFileSync(join(folder, file), 'utf8')) as ClusterFile;
+    other.listen(Number(members[1]!.address.split(':')[1]), '127.0.0.1');
+  });
+  await using cluster = await startCluster({ replicas: 3, controllers: false });
+  t.ok(other.listening);
+  t.equal(pidsOf(cluster).length, 4);
 });
 
 t.test('bad options are rejected, and leave no file', async (t) => {

@@ -127,13 +127,24 @@ export class FaultyCluster {
       const leader = this.replicas.find((name) => this.#leadsQuorum(name, statuses));
       if (leader !== undefined) return leader;
       if (this.#clock.monotonicMs() >= deadlineMs) {
-        const roles = this.replicas.map((name) => `${name}: ${statuses.get(name)?.role ?? 'down'}`);
+        const roles = this.replicas.map(
+          (name) => `${name}: ${statuses.get(name)?.role ?? `down (${this.whyDown(name)})`}`,
+        );
         throw new CommandError(
           `No leader has a quorum after ${timeoutMs} ms (${roles.join(', ')}).`,
         );
       }
       await delay(this.#clock, LEADER_POLL_MS);
     }
+  }
+
+  /** Why a member does not respond: how its process ended, with its last message. */
+  whyDown(name: string): string {
+    const child = this.#cluster.child(name);
+    if (child === undefined) return 'removed';
+    if (child.pid !== undefined) return child.isPaused ? 'paused' : 'not responding';
+    const { how = 'not started', lastMessage } = child.lastEnd ?? {};
+    return lastMessage === undefined ? how : `${how}: ${lastMessage}`;
   }
 
   /** Kills all processes. Acknowledged writes are on disk already. */
