@@ -94,6 +94,7 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['replica --name a --cluster-id 12', /--cluster-id.*16 lower-case hex/],
     ['apiserver --listen 6443', /--listen.*host:port/],
     ['up --authorization-mode ABAC', /--authorization-mode.*Allowed choices are RBAC, AlwaysAllow/],
+    ['up --feature-gates A=true,B', /--feature-gates.*NAME=true or NAME=false, but got "B"/],
     ['up --anonymous-auth no', /--anonymous-auth.*Must be true or false/],
     ['apiserver --service-account-issuer a', /--service-account-issuer.*https URL/],
   ];

@@ -17,6 +17,7 @@ import { registerEtcd } from './commands/etcd/command';
 import { registerExplore } from './commands/explore/command';
 import { registerInit } from './commands/init/command';
 import { registerFault } from './commands/fault/command';
+import { registerFeatureGates } from './commands/feature-gates/command';
 import { registerFindings } from './commands/findings/command';
 import { registerHistory } from './commands/history/command';
 import { registerKv } from './commands/kv/command';
@@ -63,6 +64,7 @@ export function buildProgram(): Command {
   registerDemo(program);
   registerExplore(program);
   registerEnvtest(program);
+  registerFeatureGates(program);
   registerInit(program);
   registerServe(program);
   registerCerts(program);

@@ -7,6 +7,7 @@
  * `cluster` in `startCluster` alone, `envtest` in `keelson envtest`. `library` passes it on to the
  * option of `createApiServer`.
  */
+import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS } from '../apiserver/features';
 import type { Settings } from '../base/arguments/settings';
 
 /** The API server's port, as other local clusters have it. */
@@ -34,8 +35,26 @@ export const ACCESS_SETTINGS = {
   },
 } as const satisfies Settings;
 
-/** Which admission plugins and controllers run, and the addresses of Services. */
+/** Which version of Kubernetes is served. */
+export const VERSION_SETTINGS = {
+  /** Such as `'1.34'`, `'v1.34'`, `'1.34.3'` or `'1.34.x'`. A durable cluster remembers it. */
+  kubernetesVersion: {
+    kind: 'text',
+    placeholder: '<version>',
+    help: `Kubernetes version to serve, from ${KUBERNETES_VERSIONS[0]} (default for new data: ${DEFAULT_KUBERNETES_VERSION})`,
+    also: ['kit', 'envtest', 'library'],
+  },
+  /** The gates that differ from that version's defaults. */
+  featureGates: {
+    kind: 'toggles',
+    help: 'turn feature gates on or off; repeatable; `keelson feature-gates` lists them',
+    also: ['kit', 'envtest', 'library'],
+  },
+} as const satisfies Settings;
+
+/** The version, which admission plugins and controllers run, and the addresses of Services. */
 export const FEATURE_SETTINGS = {
+  ...VERSION_SETTINGS,
   enableAdmissionPlugins: {
     kind: 'list',
     help: 'comma-separated admission plugins to run in addition to the default ones',

@@ -60,20 +60,34 @@ export function featureGatesOf(settings: FeatureSettings = {}): FeatureGates {
     enabled.set(name, isAtLeast(version, since));
   }
   for (const [name, value] of Object.entries(settings.featureGates ?? {})) {
-    const problem = settingProblem(name, value, version);
+    const problem = gateProblem(name, value, version);
     if (problem !== undefined) throw new RangeError(`feature gate ${name} ${problem}`);
     enabled.set(name, value);
   }
   return { kubernetesVersion: version, isEnabled: (gate) => enabled.get(gate) === true };
 }
 
-function settingProblem(
+/** The gates that can have either value in a version, with their defaults, in order of name. */
+export function settableGates(version: KubernetesVersion): Readonly<Record<string, boolean>> {
+  const states = [...HISTORIES].map(
+    ([name, history]) => [name, stateIn(history, version)] as const,
+  );
+  return Object.fromEntries(
+    states
+      .filter(([, state]) => state === 'on' || state === 'off')
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([name, state]) => [name, isOn(state)]),
+  );
+}
+
+/** Why a gate cannot have this value, as a phrase after its name; undefined if it can. */
+export function gateProblem(
   name: string,
   value: boolean,
   version: KubernetesVersion,
 ): string | undefined {
   const history = HISTORIES.get(name);
-  if (history === undefined) return 'is not one that keelson implements';
+  if (history === undefined) return 'is not one that keelson can set; see `keelson feature-gates`';
   const state = stateIn(history, version);
   if (state === undefined) return `does not exist in Kubernetes ${version}`;
   if (state === 'on' || state === 'off' || value === isOn(state)) return undefined;

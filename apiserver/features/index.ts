@@ -1,6 +1,8 @@
 /** Kubernetes versions and their feature gates, as data (layer 1). */
 export {
   featureGatesOf,
+  gateProblem,
+  settableGates,
   type FeatureGate,
   type FeatureGates,
   type FeatureSettings,

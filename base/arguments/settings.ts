@@ -3,7 +3,7 @@
  * child process, and its check for callers without a type checker.
  */
 import { resolve } from 'node:path';
-import { BOOLEAN, isRecord, oneOf, STRING, STRINGS, type Rule } from './check-fields';
+import { BOOLEAN, isOptions, isRecord, oneOf, STRING, STRINGS, type Rule } from './check-fields';
 
 /** What each kind of setting holds. */
 interface Values {
@@ -22,6 +22,8 @@ interface Values {
   readonly selection: boolean | readonly string[];
   /** By name, a command line or its words. The flag is repeated, and takes `NAME=COMMAND`. */
   readonly commands: Readonly<Record<string, string | readonly string[]>>;
+  /** By name, on or off. The flag takes `A=true,B=false`, and may be repeated. */
+  readonly toggles: Readonly<Record<string, boolean>>;
   readonly integer: number;
   readonly bytes: number;
   /** In milliseconds. */
@@ -142,7 +144,15 @@ export function argumentsOf<Table extends Settings>(
   });
 }
 
+/** Toggles as their flag takes them: `A=true,B=false`. */
+export function formatToggles(toggles: object): string {
+  return Object.entries(toggles)
+    .map((pair) => pair.join('='))
+    .join();
+}
+
 function textOf(kind: keyof Values, value: Argument): string {
+  if (typeof value === 'object') return Array.isArray(value) ? value.join() : formatToggles(value);
   if (kind === 'selection' && typeof value === 'boolean') return termsOf(value).join();
   if (kind === 'file' && value !== '-') return resolve(String(value));
   return kind === 'interval' ? `${String(value)}ms` : String(value);
@@ -197,6 +207,11 @@ function ruleOf({ kind, choices, min = 0, max = Number.MAX_SAFE_INTEGER }: Setti
           Object.values(value)
             .flat()
             .every((word) => typeof word === 'string'),
+      };
+    case 'toggles':
+      return {
+        expected: 'an object of booleans',
+        accepts: (value) => isOptions(value) && Object.values(value).every(BOOLEAN.accepts),
       };
     case 'integer':
     case 'bytes':

@@ -192,6 +192,26 @@ export function namedCommands(
   return { ...before, [name]: command };
 }
 
+/** Reads `A=true`, with the spellings of a boolean that Go takes. Undefined if it is malformed. */
+export function toggleOf(text: string): readonly [name: string, isOn: boolean] | undefined {
+  const [, name, value] =
+    /^([^=\s]+)\s*=\s*([01tfTF]|true|True|TRUE|false|False|FALSE)$/.exec(text) ?? [];
+  return name === undefined || value === undefined ? undefined : [name, /^[1t]/i.test(value)];
+}
+
+/** Adds `A=true,B=false` to those before. The last value of a name counts. */
+export function toggles(
+  text: string,
+  before: Readonly<Record<string, boolean>> = {},
+): Readonly<Record<string, boolean>> {
+  const pairs = commaList(text).map((each) => {
+    const pair = toggleOf(each);
+    if (pair !== undefined) return pair;
+    throw new InvalidArgumentError(`Expected NAME=true or NAME=false, but got "${each}".`);
+  });
+  return { ...before, ...Object.fromEntries(pairs) };
+}
+
 /** Adds the comma-separated values of one flag to those before. An empty flag adds none. */
 export function commaList(text: string, before: readonly string[] = []): readonly string[] {
   const values = text.split(',').map((value) => value.trim());

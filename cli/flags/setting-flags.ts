@@ -31,6 +31,7 @@ function syntaxOf(setting: Flag): [placeholder: string, parser?: (text: string) 
     list: ['<names>', parsers.commaList],
     selection: ['<names>', parsers.commaList],
     commands: ['<name=command>', parsers.namedCommands],
+    toggles: ['<name=bool,...>', parsers.toggles],
     integer: ['<n>', parsers.wholeNumber(min, max)],
     bytes: ['<size>', parsers.byteSize(min)],
     interval: ['<time>', parsers.intervalMs],

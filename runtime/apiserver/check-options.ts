@@ -1,6 +1,7 @@
 /** Validates an API server's options and files, without starting anything. */
 import { selectPlugins } from '../../apiserver/admission';
 import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
+import { featureGatesOf } from '../../apiserver/features';
 import { parseClusterIpRanges } from '../../apiserver/registry';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
@@ -12,13 +13,14 @@ import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from './config-file';
 import { controllersOf, workloadsOf } from './selected-controllers';
 
-/** Throws a `CommandError` for an unknown plugin, controller or part, or an invalid value. */
+/** Throws a `CommandError` for an unknown version, gate, plugin or the like, or an invalid value. */
 export function checkApiFeatures(options: ApiFeatureOptions): void {
   const unmet = unmetRequirement(API_SETTINGS, options);
   if (unmet !== undefined) {
     throw new CommandError(`--${flagName(unmet.name)} requires --${flagName(unmet.requires)}.`);
   }
   try {
+    featureGatesOf(options);
     selectPlugins(options);
     controllersOf(options);
     workloadsOf(options);

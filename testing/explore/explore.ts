@@ -1,6 +1,7 @@
 /** `keelson explore`: records clean runs of a scenario, then disturbs the operator once per run. */
 import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
+import type { FeatureSettings } from '../../apiserver/features';
 import { quoteForShell } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
@@ -22,8 +23,8 @@ import { startOrigin, type Origin } from './run/origin';
 import { RunPool, type PoolOptions } from './run/pool';
 import { Trials } from './trials';
 
-/** What to explore, and how far. */
-export interface ExploreOptions {
+/** What to explore, and how far. A version or gate replaces that of the scenario. */
+export interface ExploreOptions extends FeatureSettings {
   /** The path of the scenario file. */
   readonly scenario: string;
   /** The operator: a program and its arguments. Not with the scenario's `images`. */
@@ -72,7 +73,7 @@ export async function explore(
 ): Promise<ExploreReport> {
   const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
   const { command = [], cwd, env, plans = [], steps = [] } = options;
-  const scenario = readScenario(options.scenario, env);
+  const scenario = readScenario(options.scenario, env, options);
   const selection = { plans, steps };
   checkSelection(selection, scenario);
   const ended = new AbortController();

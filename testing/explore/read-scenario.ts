@@ -1,6 +1,7 @@
 /** Reads and validates a scenario file, and the manifests that it names. */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { featureGatesOf, type FeatureSettings } from '../../apiserver/features';
 import { ConfigError, ConfigField } from '../../apiserver/machinery/config-field';
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import { parseYaml } from '../../apiserver/machinery/yaml';
@@ -10,6 +11,7 @@ import { CommandError } from '../../base/failure';
 import { checkApiFeatures } from '../../runtime/apiserver/check-options';
 import { lineOfField } from '../../runtime/memory/manifests/documents';
 import type { Scenario } from './model/scenario';
+import { featuresOf } from './read/features';
 import { ignoreOf } from './read/ignore';
 import { Kinds } from './read/kinds';
 import { imagesOf, readinessOf, serviceAccountOf, webhooksOf } from './read/operator';
@@ -17,6 +19,8 @@ import { stepOf } from './read/steps';
 import { durationMs, manifestsOf, reject, type Source } from './read/values';
 
 const FIELDS = [
+  'kubernetesVersion',
+  'featureGates',
   'manifests',
   'workloads',
   'controllers',
@@ -33,10 +37,13 @@ const FIELDS = [
 ] as const;
 
 /** Throws a `CommandError` that names the file and line. `env` has the `PATH` of `images`. */
-export function readScenario(file: string, env = process.env): Scenario {
+export function readScenario(
+  file: string,
+  env = process.env,
+  chosen: FeatureSettings = {},
+): Scenario {
   const text = readText(file);
   const locate = (field: string): string => `${file}:${lineOfField(text, field)}`;
-  const source: Source = { file, locate, kinds: new Kinds() };
   const parsed = parseYaml(utf8(text));
   if (parsed.kind === 'invalid') {
     const [prefix = '', line = '1'] = /^yaml: line (\d+): /.exec(parsed.message) ?? [];
@@ -49,13 +56,16 @@ export function readScenario(file: string, env = process.env): Scenario {
   }
   const [duplicate] = parsed.duplicateFields;
   if (duplicate !== undefined) {
-    throw invalid(source.locate(duplicate), `duplicate field "${duplicate}": is a "-" missing?`);
+    throw invalid(locate(duplicate), `duplicate field "${duplicate}": is a "-" missing?`);
   }
   if (!isJsonObject(parsed.value)) throw invalid(`${file}:1`, 'expected a map with "steps"');
   try {
-    return scenarioOf(new ConfigField('', parsed.value), source, env);
+    const fields = new ConfigField('', parsed.value).fields(...FIELDS);
+    const features = featuresOf(fields, text, chosen);
+    const source = { file, locate, kinds: new Kinds(featureGatesOf(features)) };
+    return { features, ...scenarioOf(fields, source, env) };
   } catch (error) {
-    throw error instanceof ConfigError ? invalid(source.locate(error.path), error.message) : error;
+    throw error instanceof ConfigError ? invalid(locate(error.path), error.message) : error;
   }
 }
 
@@ -71,8 +81,12 @@ function invalid(location: string, problem: string): CommandError {
   return new CommandError(`Invalid scenario ${location}: ${problem}`);
 }
 
-function scenarioOf(root: ConfigField, source: Source, env: NodeJS.ProcessEnv): Scenario {
-  const { manifests, workloads, controllers, steps, ...rest } = root.fields(...FIELDS);
+function scenarioOf(
+  fields: Readonly<Record<(typeof FIELDS)[number], ConfigField>>,
+  source: Source,
+  env: NodeJS.ProcessEnv,
+): Omit<Scenario, 'features'> {
+  const { manifests, workloads, controllers, steps, ...rest } = fields;
   if (steps.items().length === 0) reject(steps, 'at least one step is required');
   const images = imagesOf(rest.images, { cwd: resolve(dirname(source.file)), env });
   const hasImages = Object.keys(images).length > 0;

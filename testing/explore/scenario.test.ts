@@ -53,6 +53,21 @@ t.test('a duration is as in Go, with days and spaces', (t) => {
   t.end();
 });
 
+t.test('a Kubernetes version is read as it was typed', (t) => {
+  const versionOf = (text: string): string =>
+    read(`steps: [{ run: a }]\nkubernetesVersion: ${text}`).features.kubernetesVersion;
+  for (const text of ['1.33', '"1.33"', 'v1.33', '1.33.4', '1.33.x', '1.33 # old']) {
+    t.equal(versionOf(text), '1.33', text);
+  }
+  t.equal(readScenario(FILE, {}, { kubernetesVersion: '1.32' }).features.kubernetesVersion, '1.32');
+  t.equal(versionOf(''), '1.36');
+  t.throws(() => versionOf('1.30'), /s.yaml:3: .* version "1.30"; the known ones are 1.32, /);
+  t.throws(() => versionOf('1.330'), /unknown Kubernetes version "1.330"/);
+  t.throws(() => versionOf('1.33\nfeatureGates:\n  Warp: true'), /s.yaml:5: featureGates.Warp: /);
+  t.throws(() => versionOf('1.33\nfeatureGates: A=true'), /s.yaml:4: featureGates: .*be a map/);
+  t.end();
+});
+
 t.test('a step has a name and a timeout of its own', (t) => {
   const scenario = read('timeout: 1m30s\nsteps: [{ name: Go, timeout: 1h, run: a }, { run: b }]');
   t.same(

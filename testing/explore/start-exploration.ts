@@ -2,13 +2,15 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { checkFields, isRecord, STRING, STRINGS } from '../../base/arguments/check-fields';
+import { rulesOf, type GivenOptions } from '../../base/arguments/settings';
 import { builtPath } from '../../base/node/package-info';
+import { VERSION_SETTINGS } from '../../runtime/settings';
 import type { ExploreReport } from './report/report';
 import { CallThread } from '../../base/node/thread/call-thread';
 import type { ExploreCalls } from './worker';
 
 /** Options of {@link explore}. Most are named after the flags of `keelson explore`. */
-export interface ExploreOptions {
+export interface ExploreOptions extends GivenOptions<typeof VERSION_SETTINGS> {
   /** The scenario file. */
   readonly scenario: string | URL;
   /** The operator: a program and its arguments. No shell is involved. Not with `images`. */
@@ -77,6 +79,7 @@ function checkOptions(options: ExploreOptions): void {
       accepts: (value) =>
         isRecord(value) && Object.values(value).every((each) => typeof each === 'string'),
     },
+    ...rulesOf(VERSION_SETTINGS),
     plans: STRINGS,
     steps: {
       expected: 'an array of step numbers, with 0 for the start',

@@ -1,6 +1,7 @@
 /** Translates the honoured flags of kube-apiserver, with upstream's defaults, into options. */
 import { isIP } from 'node:net';
 import { parseDuration } from '../../../apiserver/cel';
+import { gateProblem, type KubernetesVersion } from '../../../apiserver/features';
 import type { ApiServerLimits } from '../../../apiserver/limits';
 import { CommandError } from '../../../base/failure';
 import { formatAddress } from '../../../base/node';
@@ -8,6 +9,7 @@ import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
 import type { ApiServerStandInOptions } from '../../../testing/envtest/start-apiserver';
 import type { AccessOptions, ApiFileOptions, LogOptions } from '../../../runtime/options';
 import type { GoFlags } from '../../flags/go/go-flags';
+import { toggleOf } from '../../flags/parsers';
 
 type Warn = (message: string) => void;
 
@@ -47,6 +49,23 @@ export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOp
       etcdKeyfile: flags.text('etcd-keyfile'),
     }),
   };
+}
+
+/** The part of `--feature-gates` that keelson implements. The rest is a warning, not an error. */
+export function honouredGates(
+  flags: GoFlags,
+  version: KubernetesVersion,
+  warn: Warn,
+): Readonly<Record<string, boolean>> {
+  const honoured: Record<string, boolean> = {};
+  const ignored: string[] = [];
+  for (const text of flags.all('feature-gates')) {
+    const pair = toggleOf(text.replace(/^(kube)?:/, ''));
+    if (pair === undefined || gateProblem(...pair, version) !== undefined) ignored.push(text);
+    else honoured[pair[0]] = pair[1];
+  }
+  if (ignored.length > 0) warn(`--feature-gates without effect: ${ignored.join(', ')}`);
+  return honoured;
 }
 
 /** Reads `-v` and `--logging-format`. By klog's convention, debug output starts at level 4. */

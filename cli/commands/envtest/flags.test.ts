@@ -78,7 +78,7 @@ t.test('every honoured flag of kube-apiserver changes the options', (t) => {
   };
   const base = '--authorization-mode=RBAC';
   for (const [name, type] of Object.entries(APISERVER_FLAGS.honoured)) {
-    if (['help', 'version', 'v', 'logging-format'].includes(name)) continue;
+    if (['help', 'version', 'v', 'logging-format', 'feature-gates'].includes(name)) continue;
     t.notSame(optionsOf(`${base} --${name}=${values[type]}`), optionsOf(base), name);
   }
   t.end();

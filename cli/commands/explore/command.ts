@@ -1,7 +1,9 @@
 /** `keelson explore`: its flags and help. */
 import type { Command } from 'commander';
+import { VERSION_SETTINGS } from '../../../runtime/settings';
 import { outputOption } from '../../flags/flags';
 import { commaList, intervalMs, wholeNumber } from '../../flags/parsers';
+import { flagsOf } from '../../flags/setting-flags';
 import { requireOptionsFirst } from '../run/options-first';
 import type { ExploreFlags } from './explore';
 
@@ -32,7 +34,7 @@ function stepList(text: string, before: readonly number[] = []): readonly number
 
 /** Adds the command. */
 export function registerExplore(program: Command): void {
-  program
+  const explore = program
     .command('explore')
     .description(
       "Find an operator's bugs by disturbing each write.\n\n" +
@@ -66,4 +68,5 @@ export function registerExplore(program: Command): void {
         flags,
       );
     });
+  for (const option of flagsOf(VERSION_SETTINGS)) explore.addOption(option);
 }

@@ -1,5 +1,6 @@
 /** `keelson explore`: shows progress, prints the report and sets the exit code. */
 import { writeFileSync } from 'node:fs';
+import type { FeatureSettings } from '../../../apiserver/features';
 import { whenAborted } from '../../../base/async/abortable';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { quoteForShell } from '../../../base/encoding/shell';
@@ -14,7 +15,7 @@ import { reportFailure } from '../../output/failure';
 import { print, printJson } from '../../output/print';
 
 /** The command's flags. */
-export interface ExploreFlags {
+export interface ExploreFlags extends FeatureSettings {
   readonly plan?: readonly string[];
   readonly hold?: boolean;
   readonly step?: readonly number[];
@@ -36,7 +37,14 @@ export async function runExplore(
   const interrupt = new AbortController();
   const { signal } = interrupt;
   for (const name of SIGNALS) process.on(name, () => interrupt.abort(name));
-  const { plan: plans, step: steps, jobs, budget: budgetMs } = flags;
+  const {
+    plan: plans,
+    step: steps,
+    jobs,
+    budget: budgetMs,
+    kubernetesVersion,
+    featureGates,
+  } = flags;
   const hooks: ExploreHooks = {
     signal,
     onProgress: showProgress,
@@ -50,7 +58,7 @@ export async function runExplore(
     // An unwritable path should not cost a whole exploration.
     writeJunit(flags, formatJunitError(scenario, 'The search did not finish.'));
     const options = { scenario, command, env: process.env, plans, steps, jobs, budgetMs };
-    const report = await explore(options, hooks);
+    const report = await explore({ ...options, kubernetesVersion, featureGates }, hooks);
     if (flags.hold !== true) deliver(report, flags);
     if (signal.aborted && flags.hold !== true) throw signal.reason;
   } catch (error) {

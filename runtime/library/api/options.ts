@@ -90,8 +90,6 @@ const RULES: Readonly<Record<keyof ApiServerOptions, LenientRule>> = {
   undecodable: oneOf('reject', 'report', 'allow'),
   auditLog: essential(OBJECT, 'auditLogPath'),
   flags: OBJECT,
-  kubernetesVersion: TEXT,
-  featureGates: OBJECT,
   ...rulesOf(offeredBy(API_SETTINGS, 'library')),
 };
 

@@ -63,6 +63,10 @@ export type Readiness =
 /** A validated scenario. */
 export interface Scenario {
   readonly file: string;
+  readonly features: {
+    readonly kubernetesVersion: string;
+    readonly featureGates: Readonly<Record<string, boolean>>;
+  };
   readonly manifests: readonly Manifest[];
   readonly workloads: boolean | readonly string[];
   readonly controllers: boolean | readonly string[];

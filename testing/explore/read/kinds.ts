@@ -1,8 +1,13 @@
 /** The kinds that a scenario can name, built in or from its CRDs, and the fields that they have. */
+import type { FeatureGates } from '../../../apiserver/features';
 import { objectsAt, textAt, textsAt, valueAt } from '../../../apiserver/machinery/fields';
 import type { KubernetesObject } from '../../../apiserver/machinery/object';
 import { builtinResources } from '../../../apiserver/registry';
-import { loadBuiltinTypes, type StructuralSchema } from '../../../apiserver/schema';
+import {
+  loadBuiltinTypes,
+  type BuiltinTypes,
+  type StructuralSchema,
+} from '../../../apiserver/schema';
 import { readApiFile } from '../../../base/node';
 
 /** One version of a kind. */
@@ -24,17 +29,23 @@ const readJson = (name: string): unknown => JSON.parse(readApiFile(name));
 
 /** A kind that the operator or a `run` step installs is not among them. */
 export class Kinds {
-  readonly #types = loadBuiltinTypes({
-    resources: readJson('resources.json'),
-    schemas: () => readJson('schemas.json'),
-    messages: () => readJson('proto.json'),
-  });
-  readonly #all: KnownKind[] = builtinResources(this.#types).map((each) => ({
-    kind: each.kind,
-    group: each.group,
-    names: [each.resource, each.singular, ...each.shortNames],
-    schema: { $ref: this.#types.schemaName(each) ?? '' },
-  }));
+  readonly #types: BuiltinTypes;
+  readonly #all: KnownKind[];
+
+  constructor(gates: FeatureGates) {
+    this.#types = loadBuiltinTypes({
+      resources: readJson('resources.json'),
+      schemas: () => readJson('schemas.json'),
+      messages: () => readJson('proto.json'),
+      gates,
+    });
+    this.#all = builtinResources(this.#types).map((each) => ({
+      kind: each.kind,
+      group: each.group,
+      names: [each.resource, each.singular, ...each.shortNames],
+      schema: { $ref: this.#types.schemaName(each) ?? '' },
+    }));
+  }
 
   /** Adds the kinds of the CRDs among these objects. */
   add(objects: readonly KubernetesObject[]): void {

@@ -41,7 +41,7 @@ export async function startOrigin(
   { command, env, onOutput }: OriginOptions,
   context: ServiceContext,
 ): Promise<Origin> {
-  const { controllers, workloads } = scenario;
+  const { controllers, workloads, features } = scenario;
   const { accounts } = operatorObjects(scenario);
   checkOperator(scenario, command, accounts);
   const caller = { env, cwd: dirname(scenario.file) };
@@ -59,7 +59,7 @@ export async function startOrigin(
   const podRuntime = images && heldRuntime(images, onOutput);
   const certManager = images !== undefined && needsCertManager(scenario);
   const options = { pki, manifests, controllers, workloads, podRuntime, certManager };
-  const server = await startMemoryServer(options, context);
+  const server = await startMemoryServer({ ...options, ...features }, context);
   const operatorUsers =
     images === undefined ? [user.name] : accounts.map((each) => userOf(each).name);
   return { server, pki, images, operator, operatorUsers };
