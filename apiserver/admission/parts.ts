@@ -4,6 +4,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import type { Authorizer } from '../auth';
+import type { FeatureGates } from '../features';
 import type { GroupResource, Json, JsonObject, KubernetesObject } from '../machinery/object';
 import type { Storage } from '../storage';
 import type { WebhookClient } from '../webhook';
@@ -31,6 +32,7 @@ export type ParameterReader = (
 export interface AdmissionParts {
   readonly storageOf: (resource: GroupResource) => Storage;
   readonly authorizer: Authorizer;
+  readonly gates: FeatureGates;
   readonly clock: Clock;
   readonly random: Random;
   readonly readParameters: ParameterReader;

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { featureGatesOf } from '../features';
 import {
   compileExpression,
   CostExceeded,
@@ -11,6 +12,8 @@ import {
   type Origin,
   type Type,
 } from './index';
+
+const gates = featureGatesOf();
 
 const string = typeNamed('string');
 const self: Type = {
@@ -40,7 +43,7 @@ const types = new Map([['self', self]]);
 const values = new Map([['self', mapValue(fields)]]);
 
 function evaluate(text: string, origin: Origin = 'new', budget = 1_000_000): CelValue {
-  const compiled = compileExpression(text, types, origin, { hasBindings: true });
+  const compiled = compileExpression(text, types, origin, { gates, hasBindings: true });
   if (compiled instanceof Error) throw compiled;
   return new Evaluator(budget).evaluate(compiled, values);
 }
@@ -248,7 +251,8 @@ t.test('an expression with a low cost runs quickly', (t) => {
   t.end();
 });
 
-const isValid = (text: string) => !(compileExpression(text, types, 'new') instanceof Error);
+const isValid = (text: string) =>
+  !(compileExpression(text, types, 'new', { gates }) instanceof Error);
 
 t.test('the grammar is that of cel-go', (t) => {
   const expressions = [

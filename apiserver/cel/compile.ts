@@ -1,14 +1,21 @@
 /** Parses, checks and plans an expression. */
+import type { FeatureGates } from '../features';
 import { checkExpression, type CheckedExpression, type CheckOptions } from './checker/check';
 import type { TypeScope } from './checker/inference';
 import { literalProblems } from './checker/literals';
+import { missingNames } from './library-versions';
 import { parseExpression } from './parser';
 import { planExpression } from './program/plan';
 import type { Step } from './program/step';
 import { ExpressionError, type Dialect, type Problem } from './syntax';
 
-/** Whether an expression is being written, or is read from the store in order to run. */
-export type Origin = 'new' | 'stored';
+/** Whether an expression is written, is kept by an update, or is read from the store to run. */
+export type Origin = 'new' | 'unchanged' | 'stored';
+
+/** Where an expression is compiled. */
+export interface CompileOptions extends Pick<CheckOptions, 'hasBindings'> {
+  readonly gates: FeatureGates;
+}
 
 /** An expression that an `Evaluator` can run. */
 export interface CompiledExpression extends CheckedExpression {
@@ -16,36 +23,43 @@ export interface CompiledExpression extends CheckedExpression {
 }
 
 /**
- * A new expression must pass all checks of Kubernetes. Earlier releases of keelson had fewer, so a
- * stored one needs only names that exist, and its other mistakes show when it runs.
+ * An expression that is written must pass all checks of its version of Kubernetes. Earlier releases
+ * of keelson had fewer, and a server of a later version may share the store. So a stored one needs
+ * only names that exist in some version, and its other mistakes show when it runs.
  */
 export function compileExpression(
   text: string,
   names: TypeScope,
   origin: Origin,
-  options: CheckOptions = {},
+  { gates, hasBindings = false }: CompileOptions,
 ): CompiledExpression | ExpressionError {
-  if (origin === 'stored') return compileStored(text, names);
-  const checked = check(text, 'kubernetes', names, options);
+  if (origin === 'stored') return compileStored(text, names, gates);
+  const missing = missingNames(gates, origin === 'new');
+  const dialect = gates.isEnabled('CelSurrogateEscapesRejected') ? 'kubernetes' : 'surrogates';
+  const checked = check(text, dialect, names, { hasBindings, missing });
   if (checked instanceof ExpressionError) return checked;
   const problems = checked.problems.length > 0 ? checked.problems : literalProblems(checked);
   if (problems.length > 0) return errorOf(problems);
-  const { run, failure } = planExpression(checked);
+  const { run, failure } = planExpression(checked, gates);
   return failure ?? { ...checked, run };
 }
 
 /** The grammars differ in precedence, so the reading with fewer type errors is the intended one. */
-function compileStored(text: string, names: TypeScope): CompiledExpression | ExpressionError {
+function compileStored(
+  text: string,
+  names: TypeScope,
+  gates: FeatureGates,
+): CompiledExpression | ExpressionError {
   const read = (dialect: Dialect): CheckedExpression | ExpressionError =>
     check(text, dialect, names, { hasBindings: true });
   const problemCount = (result: CheckedExpression | ExpressionError): number =>
     result instanceof ExpressionError ? Infinity : result.problems.length;
-  const current = read('kubernetes');
+  const current = read('surrogates');
   const legacy = problemCount(current) === 0 ? current : read('legacy');
   const checked = problemCount(legacy) < problemCount(current) ? legacy : current;
   if (checked instanceof ExpressionError) return checked;
   if (checked.hasUndeclared) return errorOf(checked.problems);
-  return { ...checked, run: planExpression(checked).run };
+  return { ...checked, run: planExpression(checked, gates).run };
 }
 
 function check(

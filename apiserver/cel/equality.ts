@@ -101,7 +101,10 @@ function equalObjects(a: CelMap, schema: MapSchema, b: CelValue, spend: Spend): 
   if (!isMap(b)) return undefined;
   if (a.keys.length !== b.keys.length) return false;
   return allEqual(a.keys, (key) => {
-    if (schema.declares(key)) return equalIfPresent(a.get(key), b.get(key), spend);
+    if (schema.declares(key)) {
+      if (!schema.hasNullEquality && b.get(key) === undefined) return false;
+      return equalIfPresent(a.get(key), b.get(key), spend);
+    }
     const [ours, theirs] = [schema.plain(), b.schema?.plain() ?? null];
     if (!isMap(ours) || !isMap(theirs)) return undefined;
     // k8s compares a preserved field only if both sides have it.

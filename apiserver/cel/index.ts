@@ -2,7 +2,12 @@
 export { admissionScope, variableType, type AdmissionEnvironment } from './admission-scope';
 export { dyn, fullTypeText, objectType, typeNamed, typeText, type Type } from './cel-type';
 export { withSchema } from './collections';
-export { compileExpression, type CompiledExpression, type Origin } from './compile';
+export {
+  compileExpression,
+  type CompiledExpression,
+  type CompileOptions,
+  type Origin,
+} from './compile';
 export { estimateCost } from './cost';
 export { Evaluator } from './evaluate';
 export { functionNames } from './functions';

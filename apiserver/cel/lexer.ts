@@ -64,7 +64,7 @@ function readQuoted(source: string, opening: RegExpExecArray, dialect: Dialect):
     end += character === '\\' && canEscapeQuote ? 2 : 1;
   }
   const body = source.slice(start + prefix.length, end).replace(/\r\n?/g, '\n');
-  const bytes = isRaw ? Buffer.from(body) : unescaped(body, { isBytes, start });
+  const bytes = isRaw ? Buffer.from(body) : unescaped(body, dialect, { isBytes, start });
   const value = isBytes ? Uint8Array.from(bytes) : bytes.toString('utf8');
   return { kind: 'quoted', text: source.slice(start, end + quote.length), start, value };
 }
@@ -72,23 +72,25 @@ function readQuoted(source: string, opening: RegExpExecArray, dialect: Dialect):
 /** A numeric escape is a byte in a bytes literal, and a code point in a string. */
 function unescaped(
   body: string,
+  dialect: Dialect,
   { isBytes, start }: { readonly isBytes: boolean; readonly start: number },
 ): Buffer {
   const parts = body.split(ESCAPE).map((part) => {
     if (!part.startsWith('\\')) return Buffer.from(part);
-    const code = codeOf(part.slice(1));
+    const code = codeOf(part.slice(1), dialect);
     if (code === undefined || (isBytes && /^\\u/i.test(part))) throw unrecognized(part, start);
     return isBytes ? Buffer.of(code) : Buffer.from(String.fromCodePoint(code));
   });
   return Buffer.concat(parts);
 }
 
-function codeOf(escape: string): number | undefined {
+function codeOf(escape: string, dialect: Dialect): number | undefined {
   if ('\\?"\'`'.includes(escape)) return escape.charCodeAt(0);
   if (escape.length === 1) return CONTROL_CODES[escape];
   if (/^\d/.test(escape)) return Number.parseInt(escape, 8);
   const code = Number.parseInt(escape.slice(1), 16);
   const isSurrogate = code >= 0xd800 && code <= 0xdfff;
+  if (isSurrogate && dialect === 'surrogates') return 0xfffd;
   return isSurrogate || code > 0x10ffff ? undefined : code;
 }
 

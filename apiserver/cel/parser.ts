@@ -31,12 +31,15 @@ interface Grammar {
   readonly depthMax: number;
 }
 
+const CEL_GO: Grammar = {
+  levels: [['||'], ['&&'], ['==', '!=', '<', '<=', '>', '>=', 'in'], ['+', '-'], ['*', '/', '%']],
+  lengthMax: 100_000,
+  depthMax: 250,
+};
+
 const GRAMMARS: Readonly<Record<Dialect, Grammar>> = {
-  kubernetes: {
-    levels: [['||'], ['&&'], ['==', '!=', '<', '<=', '>', '>=', 'in'], ['+', '-'], ['*', '/', '%']],
-    lengthMax: 100_000,
-    depthMax: 250,
-  },
+  kubernetes: CEL_GO,
+  surrogates: CEL_GO,
   legacy: {
     levels: [
       ['||'],

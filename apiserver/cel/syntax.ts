@@ -3,9 +3,10 @@ import type { Unsigned } from './values';
 
 /**
  * `legacy` is the looser language that keelson 0.1.0 accepted, for what it stored: `cel.bind`, null
- * in place of any type, a lower precedence of `==`, and a few more spellings.
+ * in place of any type, a lower precedence of `==`, and a few more spellings. `surrogates` is
+ * the language of Kubernetes before cel-go 0.23, which reads the escape of a surrogate as U+FFFD.
  */
-export type Dialect = 'kubernetes' | 'legacy';
+export type Dialect = 'kubernetes' | 'surrogates' | 'legacy';
 
 /** An operator between two operands. */
 export type BinaryOperator =

@@ -54,6 +54,8 @@ export interface SchemaView {
 export interface MapSchema extends SchemaView {
   /** False for a field that is only preserved. Expressions cannot select it, but it is compared. */
   declares(key: CelValue): boolean;
+  /** Whether a field that is null here equals one that is null in another object. */
+  readonly hasNullEquality: boolean;
 }
 
 /** A point in time, in nanoseconds since 1970. */

@@ -1,5 +1,6 @@
 /** kube-apiserver's results and costs for expressions at the edges of the language. */
 import t from 'tap';
+import { featureGatesOf } from '../features';
 import {
   admissionScope,
   compileExpression,
@@ -15,7 +16,7 @@ const names = admissionScope({ hasParams: false });
 const values = new Map([['object', null]]);
 
 function compile(text: string) {
-  const compiled = compileExpression(text, names, 'new');
+  const compiled = compileExpression(text, names, 'new', { gates: featureGatesOf() });
   if (compiled instanceof ExpressionError) throw new Error(failureText(text, compiled));
   return compiled;
 }

@@ -11,6 +11,7 @@ import {
   type CompiledExpression,
 } from '../../cel';
 import { valueForRules } from '../../crd/schema';
+import type { FeatureGates } from '../../features';
 import { textAt } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
 import { quoted } from '../../machinery/status';
@@ -93,7 +94,8 @@ export class Expressions {
   }
 
   #run(text: string): CelValue | Error {
-    const expression = this.#budget < 0 ? new CostExceeded(OUT_OF_BUDGET) : compile(text);
+    if (this.#budget < 0) return new CostExceeded(OUT_OF_BUDGET);
+    const expression = compile(text, this.#request.parts.gates);
     if (expression instanceof Error) return expression;
     const evaluator = new Evaluator(EXPRESSION_COST_MAX);
     let result: CelValue | Error;
@@ -114,7 +116,7 @@ export class Expressions {
     const values = { object, oldObject, request, params, namespaceObject };
     const scope = new Map<string, CelValue>();
     for (const [name, value] of Object.entries(values)) {
-      scope.set(name, valueForRules(value ?? null, undefined));
+      scope.set(name, valueForRules(value ?? null, undefined, this.#request.parts.gates));
     }
     if (hasAuthorizer) scope.set('authorizer', authorizerFor(this.#request));
     return scope.set('variables', this.#lazyVariables(variables));
@@ -149,13 +151,14 @@ export class Expressions {
 /** Which names an expression may use was checked when it was written. */
 const TYPES = admissionScope({ hasParams: true, hasPatchTypes: true }).set('variables', dyn);
 const COMPILED_MAX = 10_000;
-const compiled = new Map<string, CompiledExpression | Error>();
+const caches = new WeakMap<FeatureGates, Map<string, CompiledExpression | Error>>();
 
-function compile(text: string): CompiledExpression | Error {
+function compile(text: string, gates: FeatureGates): CompiledExpression | Error {
+  const compiled = caches.get(gates) ?? new Map<string, CompiledExpression | Error>();
   const known = compiled.get(text);
   if (known !== undefined) return known;
-  const result = compileExpression(text, TYPES, 'stored');
+  const result = compileExpression(text, TYPES, 'stored', { gates });
   if (compiled.size >= COMPILED_MAX) compiled.clear();
-  compiled.set(text, result);
+  caches.set(gates, compiled.set(text, result));
   return result;
 }

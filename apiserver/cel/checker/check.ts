@@ -4,7 +4,7 @@
  * are known. What passes can still fail with a value.
  */
 import { patchTypeNamed } from '../admission-scope';
-import { dyn, errorType, typeNamed, typesByName, type Type } from '../cel-type';
+import { dyn, typeNamed, typesByName, type Type } from '../cel-type';
 import { callOf, type Overload } from '../functions';
 import {
   ExpressionError,
@@ -40,6 +40,8 @@ export interface CheckedExpression {
 export interface CheckOptions {
   /** Whether `cel.bind` exists. Kubernetes enables it in device selectors only. */
   readonly hasBindings?: boolean;
+  /** The functions and macros that its version lacks. */
+  readonly missing?: readonly string[];
 }
 
 const bool = typeNamed('bool');
@@ -48,9 +50,13 @@ const bool = typeNamed('bool');
 export function checkExpression(
   node: Node,
   names: TypeScope,
-  { hasBindings = false }: CheckOptions = {},
+  { hasBindings = false, missing = [] }: CheckOptions = {},
 ): CheckedExpression {
-  const checker = new Checker(hasBindings, names.get('JSONPatch')?.name === 'type');
+  const hasPatchTypes = names.get('JSONPatch')?.name === 'type';
+  const absent = new Set(missing);
+  if (!hasBindings) absent.add('.bind');
+  if (!hasPatchTypes) absent.add('jsonpatch.escapeKey');
+  const checker = new Checker(absent, hasPatchTypes);
   const { inference, types, overloads, typeNames } = checker;
   checker.typeOf(node, names);
   for (const [part, type] of types) types.set(part, inference.resolve(type, dyn));
@@ -64,11 +70,11 @@ class Checker {
   readonly types = new Map<Node, Type>();
   readonly overloads = new Map<Node, readonly Overload[]>();
   readonly typeNames = new Map<Node, string>();
-  readonly #hasBindings: boolean;
+  readonly #missing: ReadonlySet<string>;
   readonly #hasPatchTypes: boolean;
 
-  constructor(hasBindings: boolean, hasPatchTypes: boolean) {
-    this.#hasBindings = hasBindings;
+  constructor(missing: ReadonlySet<string>, hasPatchTypes: boolean) {
+    this.#missing = missing;
     this.#hasPatchTypes = hasPatchTypes;
   }
 
@@ -183,10 +189,12 @@ class Checker {
     return type;
   }
 
-  #callOrMacro(node: Node, names: TypeScope): Type {
+  #callOrMacro(node: NodeWith<'call' | 'rcall'>, names: TypeScope): Type {
     const { inference, typeOf } = this;
     const macro = macroOf(node);
-    if (macro !== undefined && (macro.name !== 'bind' || this.#hasBindings)) {
+    if (macro !== undefined) {
+      const suffix = macro.variables.length === 2 ? '/2' : '';
+      if (this.#missing.has(`.${macro.name}${suffix}`)) return this.#missingCall(node, names);
       return macroType(macro, { node, names, inference, typeOf });
     }
     const { name, args } = callOf(node) ?? { name: '', args: [] };
@@ -197,11 +205,15 @@ class Checker {
       this.types.set(field, this.#selection(field, names, node));
       return bool;
     }
-    if (name === 'jsonpatch.escapeKey' && !this.#hasPatchTypes) {
-      inference.undeclared('jsonpatch', node);
-      return errorType;
-    }
+    if (this.#missing.has(name)) return this.#missingCall(node, names);
     return this.#call(name, args, node, names);
+  }
+
+  /** Its namespace and a macro's variables are then ordinary names, and are undeclared too. */
+  #missingCall(node: NodeWith<'call' | 'rcall'>, names: TypeScope): Type {
+    const operands = node.op === 'call' ? node.args[1] : [node.args[1], ...node.args[2]];
+    for (const operand of operands) this.typeOf(operand, names);
+    return this.inference.undeclared(node.args[0], node);
   }
 
   #call(name: string, args: readonly Node[], node: Node, names: TypeScope): Type {

@@ -3,6 +3,7 @@
  * checker/cost.go). Kubernetes rejects rules by this number, so it must match even where cel-go is
  * wrong: a member of a computed value counts as being as large as `self`.
  */
+import type { FeatureGates } from '../../features';
 import { dyn, typeNamed, type Type } from '../cel-type';
 import type { CheckedExpression } from '../checker/check';
 import { callOf } from '../functions';
@@ -17,8 +18,15 @@ type Variable = Partial<Pick<Part, 'size' | 'itemSize' | 'place'>>;
 type Variables = ReadonlyMap<string, Variable>;
 
 /** The most that an expression can cost; `self` is the type whose bounds hold. */
-export function estimateCost(expression: CheckedExpression, self: Type): number {
-  return new Estimator(expression, self).part(expression.node, new Map()).cost;
+export function estimateCost(
+  expression: CheckedExpression,
+  self: Type,
+  gates: FeatureGates,
+): number {
+  return new Estimator(expression, self, gates.isEnabled('CelSizeTracking')).part(
+    expression.node,
+    new Map(),
+  ).cost;
 }
 
 /** What a loop costs besides its range: once, and for each item besides the macro's own parts. */
@@ -37,8 +45,11 @@ const loops: Readonly<Record<string, { readonly once: number; readonly each: num
 class Estimator {
   readonly #expression: CheckedExpression;
   readonly #self: Type;
+  /** If false, only the schema and the results of functions give a value its size. */
+  readonly #tracksSizes: boolean;
 
-  constructor(expression: CheckedExpression, self: Type) {
+  constructor(expression: CheckedExpression, self: Type, tracksSizes: boolean) {
+    this.#tracksSizes = tracksSizes;
     this.#expression = expression;
     this.#self = self;
   }
@@ -96,7 +107,8 @@ class Estimator {
   /** A part that the schema describes, or a variable for one. */
   #placed(node: Node, cost: number, place: Type | undefined): Part {
     const type = this.#expression.types.get(node) ?? dyn;
-    return { node, type, cost, size: declaredSize(place) ?? typeSize(type), place };
+    const fixed = this.#tracksSizes || type.name !== 'optional' ? typeSize(type) : undefined;
+    return { node, type, cost, size: declaredSize(place) ?? fixed, place };
   }
 
   /** A part whose value the expression computes. */
@@ -121,7 +133,7 @@ class Estimator {
       return this.#made(node, cost);
     }
     const part = this.#placed(node, cost, this.#below(container, itemPlace));
-    return { ...part, size: container.itemSize ?? part.size };
+    return this.#tracksSizes ? { ...part, size: container.itemSize ?? part.size } : part;
   }
 
   #literal(node: Node, cost: number, items: readonly Part[]): Part {
@@ -149,7 +161,8 @@ class Estimator {
     }
     const parts = args.map((each) => this.part(each, variables));
     const [value] = parts;
-    if (name !== 'dyn' || value === undefined) return this.#call(node, name, parts);
+    if (name !== 'dyn' || value === undefined || !this.#tracksSizes)
+      return this.#call(node, name, parts);
     return { ...this.#made(node, value.cost + 1, value.size), itemSize: value.itemSize };
   }
 
@@ -181,6 +194,8 @@ class Estimator {
     switch (name) {
       case 'bind': {
         const cost = LIST_COST + range.cost + result.cost;
+        // It expands into a loop over an empty list.
+        if (!this.#tracksSizes) return this.#made(node, cost, exactly(0));
         return { ...this.#made(node, cost, result.size), itemSize: result.itemSize };
       }
       // The optional is evaluated twice: to test for a value, and to get it.
@@ -205,6 +220,8 @@ class Estimator {
       const sorting = callCost('.sort', [typeNamed('list', result.type)], [range]);
       return this.#made(node, cost + LIST_COST + 2 + sorting.cost, sorting.size);
     }
+    // Even a bool is then as large as the range.
+    if (!this.#tracksSizes) return this.#made(node, cost, size);
     const part = this.#made(node, cost);
     if (part.type.name !== 'list') return part.type.name === 'map' ? { ...part, size } : part;
     const { max } = name === 'filter' ? this.#itemSize(range) : sizeOf(result);
@@ -218,11 +235,12 @@ class Estimator {
 
   #variablesOf({ name, variables }: Macro, range: Part): readonly (readonly [string, Variable])[] {
     const [first = '', second] = variables;
-    if (name === 'bind') return [[first, range]];
-    if (name.startsWith('opt')) return [[first, {}]];
+    const isBinding = name === 'bind' || name.startsWith('opt');
+    if (isBinding) return this.#tracksSizes ? [[first, name === 'bind' ? range : {}]] : [];
+    if (!this.#tracksSizes && !['list', 'map'].includes(range.type.name)) return [[first, {}]];
     const keys = { place: this.#below(range, keyPlace) };
     const items = { place: this.#below(range, itemPlace) };
-    if (second !== undefined)
+    if (second !== undefined && this.#tracksSizes)
       return [
         [first, keys],
         [second, items],

@@ -2,6 +2,7 @@
  * What a call costs when it runs (k8s: apiserver/pkg/cel/library/cost.go; cel-go:
  * interpreter/runtimecost.go). One that is not in the tables costs 1.
  */
+import type { FeatureGates } from '../../features';
 import type { Overload } from '../functions';
 import {
   characterCount,
@@ -141,8 +142,19 @@ const BY_OVERLOAD: ReadonlyMap<string, RunCost> = new Map([
 ]);
 
 /** The cost of a call for which the checker found these overloads. */
-export function runCost(name: string, overloads: readonly Overload[]): RunCost {
+export function runCost(
+  name: string,
+  overloads: readonly Overload[],
+  gates: FeatureGates,
+): RunCost {
   const last = overloads[0]?.parameters.at(-1)?.name ?? '';
   const own = BY_OVERLOAD.get(name) ?? BY_OVERLOAD.get(`${name}(${last})`);
-  return BY_NAME.get(name) ?? (overloads.length === 1 ? own : undefined) ?? unit;
+  const cost = BY_NAME.get(name) ?? (overloads.length === 1 ? own : undefined) ?? unit;
+  if (gates.isEnabled('CelSizeTracking') || !/^_[=!]=_$/.test(name)) return cost;
+  // An optional counts as one item, whatever it holds.
+  return (args, ...rest) =>
+    cost(
+      args.map((arg) => (isKind(arg, 'optional') ? null : arg)),
+      ...rest,
+    );
 }

@@ -3,6 +3,7 @@
  * computes constant lists, maps and conversions once. They cost nothing afterwards, and one that
  * fails makes the expression invalid.
  */
+import type { FeatureGates } from '../../features';
 import type { CheckedExpression } from '../checker/check';
 import { isHashable, MapBuilder, unhashable } from '../collections';
 import { contains, equals, type Equality } from '../equality';
@@ -33,11 +34,14 @@ const PATTERN_FUNCTIONS = /^(\.?matches|\.find|\.findAll)$/;
 const HASHED_KINDS = ['bool', 'double', 'int', 'string', 'uint'];
 
 /** The function of an expression, and the first of its constant parts that is sure to fail. */
-export function planExpression(expression: CheckedExpression): {
+export function planExpression(
+  expression: CheckedExpression,
+  gates: FeatureGates,
+): {
   readonly run: Step;
   readonly failure: ProgramError | undefined;
 } {
-  const planner = new Planner(expression);
+  const planner = new Planner(expression, gates);
   const { run } = planner.plan(expression.node);
   return { run, failure: planner.failure };
 }
@@ -49,10 +53,12 @@ function constantPlan(constant: CelValue): Plan {
 class Planner {
   failure: ProgramError | undefined;
   readonly #expression: CheckedExpression;
+  readonly #gates: FeatureGates;
   /** The variables of the macros around the current part. */
   readonly #locals: string[] = [];
 
-  constructor(expression: CheckedExpression) {
+  constructor(expression: CheckedExpression, gates: FeatureGates) {
+    this.#gates = gates;
     this.#expression = expression;
   }
 
@@ -182,10 +188,15 @@ class Planner {
   #call(node: Node, name: string, args: readonly Plan[]): Plan {
     const overloads = this.#expression.overloads.get(node) ?? [];
     const call = SPECIAL_CALLS.get(name) ?? dispatcher(name, overloads);
-    const costOf = runCost(name, overloads);
+    const costOf = runCost(name, overloads, this.#gates);
+    const check =
+      name === '.lastIndexOf' && !this.#gates.isEnabled('CelLastIndexOfInEmptyString')
+        ? rejectEmptySearch
+        : undefined;
     const run: Step = (frame) => {
       const { meter } = frame;
       const values = args.map((arg) => arg.run(frame));
+      check?.(values);
       const result = call(values, meter.spend);
       meter.charge(costOf(values, result, meter.spend));
       return result;
@@ -271,6 +282,13 @@ function alternative(first: Plan, second: Plan, unwraps: boolean): Plan {
     return unwraps ? optional.value : optional;
   };
   return { run };
+}
+
+/** cel-go before 0.26 starts at the last character, which an empty string does not have. */
+function rejectEmptySearch([text, wanted, from]: CelList): void {
+  if (text === '' && typeof wanted === 'string' && wanted !== '' && from === undefined) {
+    throw new EvaluationError('index out of range: -1');
+  }
 }
 
 function decided(equality: Equality): boolean {

@@ -26,7 +26,8 @@ export function typeOfKind(resource: ResourceDefinition, role: Role, types: Buil
     ? { ...resource.custom.schema, type: 'object', 'x-kubernetes-embedded-resource': true }
     : { $ref: types.schemaName(resource) ?? '' };
   return (byRole[role] ??=
-    typeOfSchema(expanded(schema, types, []), true, resource.kind + SUFFIXES[role]) ?? dyn);
+    typeOfSchema(expanded(schema, types, []), types.gates, true, resource.kind + SUFFIXES[role]) ??
+    dyn);
 }
 
 /** Inlines references. One to an enclosing definition becomes an object without fields. */

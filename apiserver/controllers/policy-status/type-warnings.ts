@@ -9,6 +9,7 @@ import {
   ProgramError,
   typeNamed,
   variableType,
+  type CompileOptions,
   type Type,
 } from '../../cel';
 import { objectAt, objectsAt, textAt, textsAt } from '../../machinery/fields';
@@ -32,12 +33,12 @@ export function typeWarnings(
   const params = source && typeOfKind(source, 'params', types);
   const scopes = matchedKinds(spec, served).map((resource) => ({
     title: `${resource.group}/${resource.version}, Kind=${resource.kind}`,
-    scope: scopeOf(spec, typeOfKind(resource, 'object', types), params ?? dyn),
+    scope: scopeOf(spec, typeOfKind(resource, 'object', types), params ?? dyn, types),
   }));
   const warningOf = (text: string): string =>
     scopes
       .flatMap(({ title, scope }) => {
-        const result = compileExpression(text, scope, 'new');
+        const result = compileExpression(text, scope, 'unchanged', types);
         const isTypeError = result instanceof ExpressionError && !(result instanceof ProgramError);
         return isTypeError ? [`${title}: ${errorText(text, result)}\n`] : [];
       })
@@ -51,7 +52,12 @@ export function typeWarnings(
   );
 }
 
-function scopeOf(spec: JsonObject, object: Type, params: Type): ReadonlyMap<string, Type> {
+function scopeOf(
+  spec: JsonObject,
+  object: Type,
+  params: Type,
+  options: CompileOptions,
+): ReadonlyMap<string, Type> {
   const scope = admissionScope({ hasParams: false });
   scope.set('object', object).set('oldObject', object);
   if (spec['paramKind'] !== undefined) scope.set('params', params);
@@ -62,7 +68,7 @@ function scopeOf(spec: JsonObject, object: Type, params: Type): ReadonlyMap<stri
     scope.set('variables', objectType('kubernetes.variables', variables));
   declareVariables();
   for (const variable of objectsAt(spec, 'variables')) {
-    const result = compileExpression(textAt(variable, 'expression'), scope, 'new');
+    const result = compileExpression(textAt(variable, 'expression'), scope, 'unchanged', options);
     const type = result instanceof ExpressionError ? dyn : variableType(result.type);
     variables.set(textAt(variable, 'name'), type);
     declareVariables();

@@ -63,7 +63,7 @@ function resourceOf(
     storageVersion: stored.name,
     storageVersionHash: shortHash(`${group}/${stored.name}/${names.kind}`),
     keySegment: `${group}/${names.plural}`,
-    strategy: customStrategy(version),
+    strategy: customStrategy(version, types.gates),
     printer: customPrinter(version.columns),
     custom: {
       schema,

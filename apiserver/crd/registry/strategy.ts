@@ -6,10 +6,12 @@ import {
   duplicateItems,
   embeddedResourceErrors,
   hasRules,
+  RuleCompiler,
   validateRules,
   validateValue,
   type DefinitionVersion,
 } from '../schema';
+import type { FeatureGates } from '../../features';
 import { invalidField, type FieldError } from '../../machinery/field-error';
 import { withoutFields } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
@@ -24,8 +26,9 @@ type Errors = readonly FieldError[];
 const ratchetedRules = new WeakMap<KubernetesObject, Errors>();
 
 /** Builds a version's strategy from its schema and subresources. */
-export function customStrategy(version: DefinitionVersion): Strategy {
+export function customStrategy(version: DefinitionVersion, gates: FeatureGates): Strategy {
   const { schema, hasStatus, scale } = version;
+  const compiler = new RuleCompiler(gates);
   return strategyOf({
     allowUnconditionalUpdate: false,
     hasGeneration: true,
@@ -37,7 +40,7 @@ export function customStrategy(version: DefinitionVersion): Strategy {
     prepareForStatusUpdate: (object, old) =>
       withStatus(withOwnersOf(old, object), object['status']),
     validate: (object, old) =>
-      withRules(schema, { object, old }, [
+      withRules(compiler, schema, { object, old }, [
         ...validateValue(schema, object, { old }),
         ...replicasErrors(object, scale?.specReplicasPath),
         ...statusScaleErrors(object, scale),
@@ -47,7 +50,7 @@ export function customStrategy(version: DefinitionVersion): Strategy {
     warnings: (object, old) => [...ratchetWarnings(object), ...finalizerWarnings(object, old)],
     statusWarnings: ratchetWarnings,
     validateStatusUpdate: (object, old) =>
-      withRules(schema, { object, old }, [
+      withRules(compiler, schema, { object, old }, [
         ...statusErrors(version, object['status'], old['status']),
         ...statusScaleErrors(object, scale),
         ...newDuplicates(version, object, old),
@@ -63,6 +66,7 @@ const blocking: readonly string[] = [
 
 /** Appends the errors of the schema's CEL rules, which run last. */
 function withRules(
+  compiler: RuleCompiler,
   schema: StructuralSchema,
   {
     object,
@@ -73,7 +77,7 @@ function withRules(
   const hasName = object.metadata.name !== undefined;
   if (hasName && !errors.some(({ reason }) => blocking.includes(reason))) {
     const ratcheted: FieldError[] = [];
-    const failures = validateRules(schema, object, old, ratcheted);
+    const failures = validateRules(compiler, schema, { value: object, old }, ratcheted);
     if (ratcheted.length > 0) ratchetedRules.set(object, ratcheted);
     return [...errors, ...failures];
   }

@@ -13,7 +13,7 @@ export {
 export { withCondition, withNamesJudged, type DefinitionCondition } from './names';
 export { customOpenapiDocument, openapiPathOf, type DocumentedCustomResource } from './openapi';
 export { customPrinter } from './printer';
-export { hasRules, typeOfSchema, validateRules, valueForRules } from './rules';
+export { hasRules, RuleCompiler, typeOfSchema, validateRules, valueForRules } from './rules';
 export { definitionErrors, nameErrors } from './validation';
 export {
   conform,

@@ -14,7 +14,15 @@ import {
 import { sameJson } from '../../machinery/json';
 import type { Json, JsonObject } from '../../machinery/object';
 import type { StructuralSchema } from '../../schema';
-import { conform, definitionErrors, duplicateItems, validateRules, validateValue } from './index';
+import { featureGatesOf } from '../../features';
+import {
+  conform,
+  definitionErrors,
+  duplicateItems,
+  RuleCompiler,
+  validateRules,
+  validateValue,
+} from './index';
 import { parseJsonPath } from './json-path';
 
 const names = fc.constantFrom('a', 'b', 'metadata', 'spec', '__proto__', 'a.b', 'kind', '');
@@ -75,7 +83,9 @@ const { schema } = fc.letrec<{ schema: StructuralSchema }>((tie) => {
   return { schema: fc.tuple(plain, someWords).map(([each, more]) => ({ ...more, ...each })) };
 });
 
-function definitionOf(spec: StructuralSchema): Parameters<typeof definitionErrors>[0] {
+const gates = featureGatesOf();
+
+function definitionOf(spec: StructuralSchema): Parameters<typeof definitionErrors>[1] {
   const openAPIV3Schema = { type: 'object', properties: { spec } } as unknown as Json;
   const version = { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } };
   return {
@@ -92,7 +102,7 @@ t.test('any schema can be validated, and an accepted one can be used (K89)', (t)
   let used = 0;
   fc.assert(
     fc.property(schema, json, json, (spec, value, old) => {
-      if (definitionErrors(definitionOf(spec)).length > 0) return;
+      if (definitionErrors(gates, definitionOf(spec)).length > 0) return;
       used++;
       const whole: StructuralSchema = { type: 'object', properties: { spec } };
       const { object } = conform(whole, { spec: value });
@@ -101,7 +111,7 @@ t.test('any schema can be validated, and an accepted one can be used (K89)', (t)
       const before: JsonObject = { spec: old };
       const isValid = validateValue(whole, object, { old: before }).length === 0;
       duplicateItems(whole, object);
-      if (isValid) validateRules(whole, object, before);
+      if (isValid) validateRules(new RuleCompiler(gates), whole, { value: object, old: before });
     }),
     { numRuns: 1_000 },
   );
@@ -186,9 +196,11 @@ t.test('every expression is rejected, or evaluates within its budget', (t) => {
   fc.assert(
     fc.property(fc.array(fragment, { minLength: 1, maxLength: 7 }), (parts) => {
       try {
-        const checked = compileExpression(parts.join(''), new Map([['self', self]]), 'stored');
+        const checked = compileExpression(parts.join(''), new Map([['self', self]]), 'stored', {
+          gates,
+        });
         if (checked instanceof Error) throw checked;
-        if (!(estimateCost(checked, self) >= 0)) throw new Error('A cost must be a number');
+        if (!(estimateCost(checked, self, gates) >= 0)) throw new Error('A cost must be a number');
         used++;
         new Evaluator(10_000).evaluate(checked, new Map([['self', value]]));
       } catch (error) {
@@ -203,7 +215,11 @@ t.test('every expression is rejected, or evaluates within its budget', (t) => {
   );
   t.ok(used > 200, `${String(used)} expressions were used`);
   for (const long of ['1' + ' + 1'.repeat(50_000), '('.repeat(5_000), '!('.repeat(5_000)]) {
-    t.type(compileExpression(long, new Map(), 'new'), ExpressionError, long.slice(0, 10));
+    t.type(
+      compileExpression(long, new Map(), 'new', { gates }),
+      ExpressionError,
+      long.slice(0, 10),
+    );
   }
   t.end();
 });

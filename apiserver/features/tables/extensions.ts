@@ -5,4 +5,26 @@ import type { ChangeTable, GateTable } from '../gate-history';
 export const EXTENSION_GATES = {} as const satisfies GateTable;
 
 /** Changes without a gate in Kubernetes. */
-export const EXTENSION_CHANGES = {} as const satisfies ChangeTable;
+export const EXTENSION_CHANGES = {
+  /** `first`, `last`, `unwrapOpt` and `optional.unwrap`, which came with cel-go 0.23. */
+  CelOptionalsOfLists: '1.33',
+  /** `all(i, v, …)`, `transformList` and the like. Every version has them for stored expressions. */
+  CelTwoVariableMacrosInNewExpressions: '1.33',
+  CelSemverLibrary: '1.33',
+  CelSemverLibraryInNewExpressions: '1.34',
+  /** `sort`, `distinct`, `slice` and the like. */
+  CelListLibrary: '1.34',
+  CelListLibraryInNewExpressions: '1.35',
+  /** Costs follow sizes through optionals, `dyn()`, literals and macros (cel-go 0.23). */
+  CelSizeTracking: '1.33',
+  /** An escape of a surrogate code point is a syntax error, and not U+FFFD. */
+  CelSurrogateEscapesRejected: '1.33',
+  /** `maxLength` bounds the estimated size of an int-or-string. */
+  CelIntOrStringMaxLength: '1.34',
+  /** `''.lastIndexOf('a')` is -1, and not an error. */
+  CelLastIndexOfInEmptyString: '1.34',
+  /** Two objects with the same null field are equal. */
+  CelNullFieldEquality: '1.34',
+  /** Warns of the names that are reserved for admission configurations in files. */
+  StaticAdmissionNameWarning: '1.36',
+} as const satisfies ChangeTable;

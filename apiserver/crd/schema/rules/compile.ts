@@ -11,6 +11,7 @@ import {
   type Origin,
   type Type,
 } from '../../../cel';
+import type { FeatureGates } from '../../../features';
 import type { StructuralSchema, ValidationRule } from '../../../schema';
 import { isEmbedded, typeOfSchema } from './schema-types';
 
@@ -29,28 +30,35 @@ export interface CompiledRule {
   readonly usesOldSelf: boolean;
 }
 
-const known: Record<Origin, WeakMap<StructuralSchema, readonly CompiledRule[]>> = {
-  new: new WeakMap(),
-  stored: new WeakMap(),
-};
+/** Compiles the rules of each schema once. */
+export class RuleCompiler {
+  readonly gates: FeatureGates;
+  readonly originOf: (expression: string) => Origin;
+  readonly #known = new WeakMap<StructuralSchema, readonly CompiledRule[]>();
 
-/** The rules of a schema itself; `isRoot` if it describes a custom resource. */
-export function compiledRules(
-  schema: StructuralSchema,
-  isRoot: boolean,
-  origin: Origin = 'stored',
-): readonly CompiledRule[] {
-  const rules = schema['x-kubernetes-validations'] ?? [];
-  if (rules.length === 0) return [];
-  const found = known[origin].get(schema);
-  if (found !== undefined) return found;
-  const type = typeOfSchema(schema, isRoot || isEmbedded(schema));
-  const compiled = rules.map((rule) => compileRule(rule, type, origin));
-  known[origin].set(schema, compiled);
-  return compiled;
+  constructor(gates: FeatureGates, originOf: (expression: string) => Origin = () => 'stored') {
+    this.gates = gates;
+    this.originOf = originOf;
+  }
+
+  /** The rules of a schema itself; `isRoot` if it describes a custom resource. */
+  rulesOf(schema: StructuralSchema, isRoot: boolean): readonly CompiledRule[] {
+    const rules = schema['x-kubernetes-validations'] ?? [];
+    if (rules.length === 0) return [];
+    const found = this.#known.get(schema);
+    if (found !== undefined) return found;
+    const type = typeOfSchema(schema, this.gates, isRoot || isEmbedded(schema));
+    const compiled = rules.map((rule) => compileRule(rule, type, this));
+    this.#known.set(schema, compiled);
+    return compiled;
+  }
 }
 
-function compileRule(rule: ValidationRule, self: Type | undefined, origin: Origin): CompiledRule {
+function compileRule(
+  rule: ValidationRule,
+  self: Type | undefined,
+  compiler: RuleCompiler,
+): CompiledRule {
   if (self === undefined) {
     const problem = 'failed to convert to declType for CEL validation rules';
     const nothing = { expression: undefined, message: undefined, messageProblem: undefined };
@@ -61,12 +69,12 @@ function compileRule(rule: ValidationRule, self: Type | undefined, origin: Origi
     ['self', self],
     ['oldSelf', oldSelf],
   ]);
-  const own = compile(rule.rule ?? '', scope, { self, origin, wanted: 'bool' });
+  const own = compile(rule.rule ?? '', scope, compiler, { self, wanted: 'bool' });
   const { messageExpression = '' } = rule;
   const text =
     messageExpression === '' || own.problem !== undefined
       ? undefined
-      : compile(messageExpression, scope, { self, origin, wanted: 'string' });
+      : compile(messageExpression, scope, compiler, { self, wanted: 'string' });
   const messageProblem = text?.problem?.replace(/^cel expression/, 'messageExpression');
   return {
     rule,
@@ -93,13 +101,11 @@ interface Compilation {
 function compile(
   expression: string,
   scope: ReadonlyMap<string, Type>,
-  {
-    self,
-    origin,
-    wanted,
-  }: { readonly self: Type; readonly origin: Origin; readonly wanted: 'bool' | 'string' },
+  { gates, originOf }: RuleCompiler,
+  { self, wanted }: { readonly self: Type; readonly wanted: 'bool' | 'string' },
 ): Compilation {
-  const compiled = compileExpression(expression, scope, origin);
+  const origin = originOf(expression);
+  const compiled = compileExpression(expression, scope, origin, { gates });
   if (compiled instanceof ExpressionError) {
     const usesOldSelf = compiled instanceof ProgramError && /\boldSelf\b/.test(expression);
     return {
@@ -115,7 +121,7 @@ function compile(
     return {
       expression: compiled,
       problem: undefined,
-      cost: estimateCost(compiled, self),
+      cost: estimateCost(compiled, self, gates),
       usesOldSelf,
     };
   }

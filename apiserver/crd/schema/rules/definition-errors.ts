@@ -2,7 +2,7 @@
 import { appendErrors, invalidField, type FieldError } from '../../../machinery/field-error';
 import type { JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
-import { compiledRules } from './compile';
+import type { RuleCompiler } from './compile';
 import { hasRules } from './has-rules';
 import { costErrors, costOfAll, countInside, TotalCost, type Count } from './rule-costs';
 import { typeOfSchema } from './schema-types';
@@ -18,10 +18,11 @@ const UNTYPED =
 export function expressionErrors(
   schema: StructuralSchema,
   at: string,
+  compiler: RuleCompiler,
   isOld = false,
 ): readonly FieldError[] {
   const total = new TotalCost();
-  const place = { isRoot: true, uncorrelated: undefined, count: 1, isOld };
+  const place = { isRoot: true, uncorrelated: undefined, count: 1, isOld, compiler };
   return [...errorsOf(schema, at, place, total), ...total.errors(at)];
 }
 
@@ -32,6 +33,7 @@ interface Place {
   readonly uncorrelated: string | undefined;
   readonly count: Count;
   readonly isOld: boolean;
+  readonly compiler: RuleCompiler;
 }
 
 function errorsOf(
@@ -61,9 +63,9 @@ function ownErrors(
   place: Place,
   total: TotalCost,
 ): readonly FieldError[] {
-  const { isRoot, uncorrelated, count, isOld } = place;
-  const rules = compiledRules(schema, isRoot, 'new');
-  if (rules[0]?.problem !== undefined && typeOfSchema(schema) === undefined) {
+  const { isRoot, uncorrelated, count, isOld, compiler } = place;
+  const rules = compiler.rulesOf(schema, isRoot);
+  if (rules[0]?.problem !== undefined && typeOfSchema(schema, compiler.gates) === undefined) {
     return [{ reason: 'InternalError', field: `${at}.x-kubernetes-validations`, message: UNTYPED }];
   }
   return rules.flatMap((compiled, i) => {

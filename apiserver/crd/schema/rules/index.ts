@@ -1,4 +1,5 @@
 /** The CEL rules of custom resources (`x-kubernetes-validations`). */
+export { RuleCompiler } from './compile';
 export { expressionErrors } from './definition-errors';
 export { normalizedPath } from './field-path';
 export { hasRules } from './has-rules';

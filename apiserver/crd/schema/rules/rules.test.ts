@@ -1,8 +1,15 @@
 import t from 'tap';
+import { featureGatesOf } from '../../../features';
 import type { Json, JsonObject } from '../../../machinery/object';
 import type { StructuralSchema, ValidationRule } from '../../../schema';
-import { compiledRules } from './compile';
-import { expressionErrors, validateRules } from './index';
+import * as schemaRules from './index';
+
+const gates = featureGatesOf();
+const written = new schemaRules.RuleCompiler(gates, () => 'new');
+const expressionErrors = (schema: StructuralSchema, at: string, isOld?: boolean) =>
+  schemaRules.expressionErrors(schema, at, written, isOld);
+const validateRules = (schema: StructuralSchema, value: Json, old?: Json) =>
+  schemaRules.validateRules(new schemaRules.RuleCompiler(gates), schema, { value, old });
 
 /** A schema whose spec has these rules. */
 function withRules(
@@ -176,7 +183,10 @@ t.test('the estimated cost of a rule equals that in Kubernetes', (t) => {
     [named, 'self.a.split(self.b) == []', 629_160],
   ];
   for (const [schema, rule, cost] of cases) {
-    const [compiled] = compiledRules({ ...schema, 'x-kubernetes-validations': [{ rule }] }, false);
+    const [compiled] = written.rulesOf(
+      { ...schema, 'x-kubernetes-validations': [{ rule }] },
+      false,
+    );
     t.equal(compiled?.cost, cost, `${rule} of ${JSON.stringify(schema)}`);
   }
   t.end();

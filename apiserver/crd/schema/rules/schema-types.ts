@@ -3,6 +3,7 @@
  * estimated (k8s: apiserver/pkg/cel/common/schemas.go).
  */
 import { objectType, RESERVED_WORDS, typeNamed, type Type } from '../../../cel';
+import type { FeatureGates } from '../../../features';
 import type { StructuralSchema } from '../../../schema';
 import { escapedName } from './field-names';
 
@@ -17,32 +18,34 @@ const CONTENT_BYTES_MAX = REQUEST_BYTES_MAX - 2;
  */
 export function typeOfSchema(
   given: StructuralSchema,
+  gates: FeatureGates,
   isResource = isEmbedded(given),
   id = 'selfType',
 ): Type | undefined {
   const schema = isResource ? withResourceFields(given) : given;
   const { items, properties = {}, additionalProperties: values, maxLength } = schema;
   if (schema['x-kubernetes-int-or-string'] === true) {
-    const most = maxLength === undefined ? CONTENT_BYTES_MAX : charactersMax(maxLength);
+    const isBounded = maxLength !== undefined && gates.isEnabled('CelIntOrStringMaxLength');
+    const most = isBounded ? charactersMax(maxLength) : CONTENT_BYTES_MAX;
     return { ...typeNamed('dyn'), most };
   }
   switch (schema.type) {
     case 'array': {
-      const item = items && typeOfSchema(items, isEmbedded(items), `${id}.@idx`);
+      const item = items && typeOfSchema(items, gates, isEmbedded(items), `${id}.@idx`);
       if (items === undefined || item === undefined) return undefined;
       const fitting = Math.floor(CONTENT_BYTES_MAX / (leastBytes(items) + 1));
       return { ...typeNamed('list', item), most: schema.maxItems ?? fitting };
     }
     case 'object': {
       if (typeof values === 'object') {
-        const type = typeOfSchema(values, isEmbedded(values), `${id}.@elem`);
+        const type = typeOfSchema(values, gates, isEmbedded(values), `${id}.@elem`);
         if (type === undefined) return undefined;
         // A key has quotes, a colon and a comma around it.
         const fitting = Math.floor(CONTENT_BYTES_MAX / (leastBytes(values) + 6));
         const map = typeNamed('map', typeNamed('string'), type);
         return { ...map, most: schema.maxProperties ?? fitting };
       }
-      return objectType(id, fieldsOf(properties, id));
+      return objectType(id, fieldsOf(properties, gates, id));
     }
     case 'string':
       return textType(schema);
@@ -59,13 +62,14 @@ export function typeOfSchema(
 
 function fieldsOf(
   properties: NonNullable<StructuralSchema['properties']>,
+  gates: FeatureGates,
   id: string,
 ): ReadonlyMap<string, Type> {
   const fields = new Map<string, Type>();
   for (const [name, property] of Object.entries(properties)) {
     const escaped = escapedName(name);
     if (escaped === undefined) continue;
-    const type = typeOfSchema(property, isEmbedded(property), `${id}.${escaped}`);
+    const type = typeOfSchema(property, gates, isEmbedded(property), `${id}.${escaped}`);
     if (type === undefined) continue;
     fields.set(escaped, type);
     // Both `self.namespace` and `self.__namespace__` work.

@@ -10,6 +10,7 @@ import {
   type CelValue,
   type MapSchema,
 } from '../../../cel';
+import type { FeatureGates } from '../../../features';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../../../machinery/object';
 import { spelledDurationNanos } from '../../../machinery/text-formats';
@@ -21,7 +22,11 @@ import { isEmbedded, withResourceFields } from './schema-types';
  * A value as rules see it. An object's fields are converted on first access and cached, since a
  * rule may access a long list once for each of its items. Without a schema it is plain JSON.
  */
-export function valueForRules(value: Json, schema: StructuralSchema | undefined): CelValue {
+export function valueForRules(
+  value: Json,
+  schema: StructuralSchema | undefined,
+  gates: FeatureGates,
+): CelValue {
   if (typeof value === 'string') return textValue(value, schema?.format ?? '');
   if (value instanceof JsonNumber) {
     const isInteger = /^-?\d+$/.test(value.text) && schema?.type !== 'number';
@@ -32,19 +37,20 @@ export function valueForRules(value: Json, schema: StructuralSchema | undefined)
     return isInteger && Math.abs(value) < 2 ** 63 ? BigInt(value) : value;
   }
   if (isJsonArray(value)) {
-    const list = value.map((item) => valueForRules(item, schema?.items));
+    const list = value.map((item) => valueForRules(item, schema?.items, gates));
     if (schema === undefined) return list;
     const listType = schema['x-kubernetes-list-type'];
     return withSchema(list, {
       listType: listType === 'set' || listType === 'map' ? listType : 'atomic',
       keyFields: schema['x-kubernetes-list-map-keys'] ?? [],
-      plain: plainOf(value),
+      plain: plainOf(value, gates),
     });
   }
   if (!isJsonObject(value)) return value;
   return new ObjectForRules(
     value,
     schema && isEmbedded(schema) ? withResourceFields(schema) : schema,
+    gates,
   );
 }
 
@@ -52,9 +58,9 @@ function isInt64(value: bigint): boolean {
   return BigInt.asIntN(64, value) === value;
 }
 
-function plainOf(value: Json): () => CelValue {
+function plainOf(value: Json, gates: FeatureGates): () => CelValue {
   let plain: CelValue | undefined;
-  return () => (plain ??= valueForRules(value, undefined));
+  return () => (plain ??= valueForRules(value, undefined, gates));
 }
 
 class ObjectForRules implements CelMap {
@@ -62,16 +68,19 @@ class ObjectForRules implements CelMap {
   readonly schema?: MapSchema;
   readonly #object: JsonObject;
   readonly #schema: StructuralSchema | undefined;
+  readonly #gates: FeatureGates;
   readonly #converted = new Map<string, CelValue | undefined>();
   #keys: readonly string[] | undefined;
 
-  constructor(object: JsonObject, schema: StructuralSchema | undefined) {
+  constructor(object: JsonObject, schema: StructuralSchema | undefined, gates: FeatureGates) {
+    this.#gates = gates;
     this.#object = object;
     this.#schema = schema;
     if (schema === undefined) return;
     const declares = (key: CelValue): boolean =>
       typeof key === 'string' && fieldSchema(schema, key) !== undefined;
-    this.schema = { declares, plain: plainOf(object) };
+    const hasNullEquality = gates.isEnabled('CelNullFieldEquality');
+    this.schema = { declares, hasNullEquality, plain: plainOf(object, gates) };
   }
 
   get keys(): readonly string[] {
@@ -92,10 +101,12 @@ class ObjectForRules implements CelMap {
     const value = Object.hasOwn(this.#object, name) ? this.#object[name] : undefined;
     // k8s: a null field counts as absent, but a null map entry does not.
     if (value === undefined || (value === null && hasFields)) return undefined;
-    if (this.#schema === undefined) return valueForRules(value, undefined);
+    if (this.#schema === undefined) return valueForRules(value, undefined, this.#gates);
     const schema = fieldSchema(this.#schema, name);
     // A value without a type is only preserved, and is compared as plain JSON.
-    return schema && valueForRules(value, schema.type === undefined ? undefined : schema);
+    return (
+      schema && valueForRules(value, schema.type === undefined ? undefined : schema, this.#gates)
+    );
   }
 }
 

@@ -9,9 +9,9 @@ import {
   optionalOf,
   type CelValue,
   type CompiledExpression,
-  type Origin,
   type Scope,
 } from '../../../cel';
+import type { FeatureGates } from '../../../features';
 import {
   appendErrors,
   duplicateField,
@@ -24,7 +24,7 @@ import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json } from '../../../machinery/object';
 import type { StructuralSchema, ValidationRule } from '../../../schema';
 import { isUnchanged, oldItemsOf } from '../values';
-import { compiledRules, type CompiledRule } from './compile';
+import { RuleCompiler, type CompiledRule } from './compile';
 import { normalizedPath } from './field-path';
 import { hasRules } from './has-rules';
 import { withResourceFields } from './schema-types';
@@ -45,21 +45,25 @@ const messageLengthMax = 5 * 1024;
  * fails on an unchanged value is no error, and is added to `ratcheted` instead.
  */
 export function validateRules(
+  compiler: RuleCompiler,
   schema: StructuralSchema,
-  value: Json,
-  old?: Json,
+  { value, old }: { readonly value: Json; readonly old?: Json | undefined },
   ratcheted: FieldError[] = [],
 ): Errors {
   if (!hasRules(schema)) return [];
-  return errorsOf('stored', (run) => {
+  return errorsOf(compiler, (run) => {
     run.visit(schema, { value, old }, { path: '', isRoot: true, isSame: false });
     appendErrors(ratcheted, run.ratcheted);
   });
 }
 
 /** Runs the rules on the schema's own defaults, which also share one budget. */
-export function validateDefaultsByRules(schema: StructuralSchema, at: string): Errors {
-  return errorsOf('new', (run) => {
+export function validateDefaultsByRules(
+  schema: StructuralSchema,
+  at: string,
+  gates: FeatureGates,
+): Errors {
+  return errorsOf(new RuleCompiler(gates, () => 'unchanged'), (run) => {
     const visit = (each: StructuralSchema, place: string): void => {
       if (!hasRules(each)) return;
       const { items, properties = {}, default: value } = each;
@@ -80,8 +84,8 @@ export function validateDefaultsByRules(schema: StructuralSchema, at: string): E
 }
 
 /** The errors that a run collects before it ends or exhausts its budget. */
-function errorsOf(origin: Origin, visit: (run: RuleRun) => void): Errors {
-  const run = new RuleRun(origin);
+function errorsOf(compiler: RuleCompiler, visit: (run: RuleRun) => void): Errors {
+  const run = new RuleRun(compiler);
   try {
     visit(run);
   } catch (error) {
@@ -105,18 +109,18 @@ interface Place {
 class RuleRun {
   readonly errors: FieldError[] = [];
   readonly ratcheted: FieldError[] = [];
-  readonly #origin: Origin;
+  readonly #compiler: RuleCompiler;
   #left = writeBudget;
 
-  constructor(origin: Origin) {
-    this.#origin = origin;
+  constructor(compiler: RuleCompiler) {
+    this.#compiler = compiler;
   }
 
   visit(schema: StructuralSchema, { value, old }: Change, place: Place): void {
     if (value === null || !hasRules(schema)) return;
     const isSame = place.isSame || isUnchanged(schema, old, value);
     const here = { ...place, isSame };
-    const rules = compiledRules(schema, place.isRoot, this.#origin);
+    const rules = this.#compiler.rulesOf(schema, place.isRoot);
     if (rules.length > 0) this.#checkAll(schema, rules, { value, old }, here);
     const inside = { isSame, isRoot: false };
     if (isJsonArray(value) && schema.items !== undefined) {
@@ -146,8 +150,9 @@ class RuleRun {
     place: Place,
   ): void {
     const seen = place.isRoot ? withResourceFields(schema) : schema;
-    const self = valueForRules(value, seen);
-    const before = old === undefined || old === null ? undefined : valueForRules(old, seen);
+    const { gates } = this.#compiler;
+    const self = valueForRules(value, seen, gates);
+    const before = old === undefined || old === null ? undefined : valueForRules(old, seen, gates);
     const scope = new Map([['self', self]]);
     if (before !== undefined) scope.set('oldSelf', before);
     for (const compiled of rules) {

@@ -3,6 +3,7 @@
  * versions have the same schema, columns or subresources, these are validated once at the top
  * level, so errors of a CRD with one version name `spec.validation`, not `spec.versions[0]`.
  */
+import type { FeatureGates } from '../../../features';
 import {
   forbiddenField,
   invalidField,
@@ -14,6 +15,7 @@ import { isTrueAt, objectAt, objectsAt, textAt, textsAt, valueAt } from '../../.
 import { isJsonObject, sameJson } from '../../../machinery/json';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
 import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
+import { RuleCompiler } from '../rules';
 import { subschemasOf } from '../subschemas';
 import { approvalErrors } from './approval';
 import { columnErrors, selectableFieldErrors, subresourceErrors } from './columns';
@@ -23,7 +25,11 @@ import { schemaErrors, type SchemaFacts } from './schema';
 type Errors = readonly FieldError[];
 
 /** Validates a CRD; `old` is the one that it replaces. */
-export function definitionErrors(definition: KubernetesObject, old?: KubernetesObject): Errors {
+export function definitionErrors(
+  gates: FeatureGates,
+  definition: KubernetesObject,
+  old?: KubernetesObject,
+): Errors {
   const spec = objectAt(definition, 'spec');
   const name = `${textAt(spec, 'names', 'plural')}.${textAt(spec, 'group')}`;
   const { metadata } = definition;
@@ -33,7 +39,7 @@ export function definitionErrors(definition: KubernetesObject, old?: KubernetesO
       ? []
       : [invalidField('metadata.name', metadata.name, nameText)]),
     ...groupErrors(spec),
-    ...versionErrors(spec, old),
+    ...versionErrors(spec, old, gates),
     ...missingNames(spec['names'], 'spec.names'),
     ...nameErrors(spec['names'], 'spec.names'),
     ...conversionErrors(spec),
@@ -61,7 +67,11 @@ function groupErrors(spec: JsonObject): Errors {
   return errors;
 }
 
-function versionErrors(spec: JsonObject, old: KubernetesObject | undefined): Errors {
+function versionErrors(
+  spec: JsonObject,
+  old: KubernetesObject | undefined,
+  gates: FeatureGates,
+): Errors {
   const versions = objectsAt(spec, 'versions');
   const errors: FieldError[] = [];
   for (const [i, version] of versions.entries()) {
@@ -87,7 +97,19 @@ function versionErrors(spec: JsonObject, old: KubernetesObject | undefined): Err
     errors.push(invalidField('spec.versions', shown, text));
   }
   const isUnpruned = [spec, old?.['spec']].every((each) => isTrueAt(each, 'preserveUnknownFields'));
-  return [...errors, ...partErrors(versions, objectsAt(old, 'spec', 'versions'), { isUnpruned })];
+  const before = objectsAt(old, 'spec', 'versions');
+  const unchanged = expressionsOf(before);
+  const compiler = new RuleCompiler(gates, (text) => (unchanged.has(text) ? 'unchanged' : 'new'));
+  return [...errors, ...partErrors(versions, before, { isUnpruned, compiler })];
+}
+
+function expressionsOf(versions: readonly JsonObject[]): ReadonlySet<string> {
+  const rules = versions
+    .flatMap((version) => subschemasOf(valueAt(version, 'schema', 'openAPIV3Schema')))
+    .flatMap((schema) => objectsAt(schema, 'x-kubernetes-validations'));
+  return new Set(
+    rules.flatMap((rule) => [textAt(rule, 'rule'), textAt(rule, 'messageExpression')]),
+  );
 }
 
 function deprecationErrors(version: JsonObject, at: string): Errors {
@@ -131,7 +153,7 @@ function partsOf(
 function partErrors(
   versions: readonly JsonObject[],
   old: readonly JsonObject[],
-  { isUnpruned }: Pick<SchemaFacts, 'isUnpruned'>,
+  facts: Pick<SchemaFacts, 'isUnpruned' | 'compiler'>,
 ): Errors {
   const hasStatus = (version: JsonObject): boolean =>
     isJsonObject(objectAt(version, 'subresources')['status']);
@@ -144,7 +166,7 @@ function partErrors(
       return schemaErrors(schema, `${at}.openAPIV3Schema`, {
         hasStatus: schemas.length === 1 ? versions.some(hasStatus) : hasStatus(version),
         isOld: before !== undefined && sameJson(before['schema'], value),
-        isUnpruned,
+        ...facts,
       });
     }),
     ...partsOf(versions, 'subresources', 'subresources').flatMap(({ value, at }) =>

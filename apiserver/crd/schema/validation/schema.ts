@@ -2,7 +2,7 @@
 import { forbiddenField, invalidField, type FieldError } from '../../../machinery/field-error';
 import { textAt } from '../../../machinery/fields';
 import type { JsonObject } from '../../../machinery/object';
-import { expressionErrors, validateDefaultsByRules } from '../rules';
+import { expressionErrors, validateDefaultsByRules, type RuleCompiler } from '../rules';
 import { subschemasOf } from '../subschemas';
 import { defaultErrors } from './defaults';
 import { schemaWordErrors } from './schema-words';
@@ -29,13 +29,14 @@ export interface SchemaFacts {
   readonly isOld: boolean;
   /** Whether the CRD had and keeps `preserveUnknownFields`, which allows any schema. */
   readonly isUnpruned: boolean;
+  readonly compiler: RuleCompiler;
 }
 
 /** Validates a schema's keywords, structure, defaults and CEL rules. */
 export function schemaErrors(
   schema: JsonObject,
   at: string,
-  { hasStatus, isOld, isUnpruned }: SchemaFacts,
+  { hasStatus, isOld, isUnpruned, compiler }: SchemaFacts,
 ): readonly FieldError[] {
   const errors: FieldError[] = hasStatus ? [...rootErrors(schema, at)] : [];
   if (schema['nullable'] === true) {
@@ -52,11 +53,13 @@ export function schemaErrors(
   let blocking = structuralErrors(schema, at);
   if (blocking.length > 0 && isUnpruned) return plain;
   if (blocking.length === 0) blocking = defaultErrors(schema, at);
-  if (blocking.length === 0 && !isOld) blocking = validateDefaultsByRules(schema, at);
+  if (blocking.length === 0 && !isOld)
+    blocking = validateDefaultsByRules(schema, at, compiler.gates);
   if (blocking.length > 0) return [...errors, ...blocking, ...words];
   // k8s compiles the rules of a schema only if it and the schemas in it have no other error.
   const isValidAt = (path: string): boolean => !words.some(({ field }) => field.startsWith(path));
-  const expressions = words.length > KEYWORD_ERRORS_MAX ? [] : expressionErrors(schema, at, isOld);
+  const expressions =
+    words.length > KEYWORD_ERRORS_MAX ? [] : expressionErrors(schema, at, compiler, isOld);
   return [
     ...plain,
     ...expressions.filter(({ field }) =>

@@ -3,6 +3,7 @@ import t from 'tap';
 import { objectAt } from '../../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import { versionWithSpec, widgetDefinition, type VersionParts } from '../test-support/definitions';
+import { featureGatesOf } from '../../../features';
 import { definitionErrors } from './index';
 
 /** The definition after defaults, which the registry fills in first. */
@@ -13,7 +14,11 @@ function complete(definition: KubernetesObject): KubernetesObject {
 }
 
 function textsOf(definition: KubernetesObject, old?: KubernetesObject): readonly string[] {
-  const errors = definitionErrors(complete(definition), old === undefined ? old : complete(old));
+  const errors = definitionErrors(
+    featureGatesOf(),
+    complete(definition),
+    old === undefined ? old : complete(old),
+  );
   return errors.map(({ field, message }) => `${field}: ${message}`);
 }
 

@@ -1,7 +1,7 @@
 /** The bindings of admission policies (k8s: admissionregistration/validation). */
 import { objectAt, textAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer } from '../printers/columns';
 import { always } from '../validation/change';
@@ -57,9 +57,9 @@ const bindingPrinter = printer([column('PolicyName'), column('ParamRef')], (obje
   ];
 });
 
-function policyBinding(kind: string, extra: Check): BuiltinKind {
-  return {
-    ...admissionConfiguration,
+function policyBinding(kind: string, extra: Check): GatedKind {
+  return (gates) => ({
+    ...admissionConfiguration(gates),
     kind,
     generationFields: ['spec'],
     defaults: fill.inside('spec', fill.inside('matchResources', matchDefaults)),
@@ -69,7 +69,7 @@ function policyBinding(kind: string, extra: Check): BuiltinKind {
       }),
     ),
     printer: bindingPrinter,
-  };
+  });
 }
 
 /** Describes ValidatingAdmissionPolicyBindings. */

@@ -1,5 +1,5 @@
 /** Which requests a webhook or policy applies to (k8s: admissionregistration/validation). */
-import type { AdmissionEnvironment } from '../../../cel';
+import type { FeatureGates } from '../../../features';
 import { invalidField } from '../../../machinery/field-error';
 import { textAt, textsAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
@@ -18,7 +18,7 @@ import {
 } from '../validation/check';
 import { pathSegment, qualifiedName } from '../validation/formats';
 import { listThat, loneWildcard, uniqueItems } from '../validation/lists';
-import { celExpression, nonBlank } from './admission-expressions';
+import { celExpression, nonBlank, type WriteEnvironment } from './admission-expressions';
 
 /** A subresource must not follow a wildcard that covers it. */
 const coveredSubresources: Check = (value, at) => {
@@ -90,7 +90,7 @@ export const matchDefaults = fill.all(
 );
 
 /** Named CEL conditions. */
-export function matchConditions(environment: AdmissionEnvironment): Check {
+export function matchConditions(environment: WriteEnvironment): Check {
   const condition = fields({
     expression: nonBlank(celExpression(environment, 'bool')),
     name: required(qualifiedName),
@@ -108,10 +108,12 @@ function staticNameWarnings({ metadata }: KubernetesObject): readonly string[] {
 }
 
 /** What the kinds of admissionregistration.k8s.io have in common. */
-export const admissionConfiguration: Omit<BuiltinKind, 'kind'> = {
-  group: 'admissionregistration.k8s.io',
-  categories: ['api-extensions'],
-  requiresQualifiedFinalizers: false,
-  allowUnconditionalUpdate: false,
-  warnings: staticNameWarnings,
-};
+export function admissionConfiguration(gates: FeatureGates): Omit<BuiltinKind, 'kind'> {
+  return {
+    group: 'admissionregistration.k8s.io',
+    categories: ['api-extensions'],
+    requiresQualifiedFinalizers: false,
+    allowUnconditionalUpdate: false,
+    warnings: gates.isEnabled('StaticAdmissionNameWarning') ? staticNameWarnings : () => [],
+  };
+}

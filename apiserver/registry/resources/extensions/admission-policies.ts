@@ -1,11 +1,11 @@
 /** Validating and mutating admission policies (k8s: admissionregistration/validation). */
-import { RESERVED_WORDS, type AdmissionEnvironment, type Type } from '../../../cel';
+import { RESERVED_WORDS, type Type } from '../../../cel';
 import { requiredField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt } from '../../../machinery/fields';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
 import type { Json } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer } from '../printers/columns';
 import { always } from '../validation/change';
@@ -28,7 +28,13 @@ import {
 import { conditions } from '../validation/conditions';
 import { qualifiedName } from '../validation/formats';
 import { listThat, uniqueBy } from '../validation/lists';
-import { celExpression, nonBlank, typeOfVariable } from './admission-expressions';
+import {
+  celExpression,
+  nonBlank,
+  typeOfVariable,
+  withExpressions,
+  type WriteEnvironment,
+} from './admission-expressions';
 import {
   admissionConfiguration,
   matchConditions,
@@ -60,7 +66,7 @@ const identifier = textThat(
 );
 
 /** Each variable sees those before it. */
-function variables(environment: AdmissionEnvironment): Check {
+function variables(environment: WriteEnvironment): Check {
   return (value, at) => {
     const earlier = new Map<string, Type>();
     const variable = fields({
@@ -78,19 +84,19 @@ function variables(environment: AdmissionEnvironment): Check {
   };
 }
 
-function declare(variable: Json, known: Map<string, Type>, base: AdmissionEnvironment): void {
+function declare(variable: Json, known: Map<string, Type>, base: WriteEnvironment): void {
   const source = textAt(variable, 'expression');
   if (source.trim() === '') return;
   known.set(textAt(variable, 'name'), typeOfVariable({ ...base, variables: known }, source));
 }
 
-function declaredVariables(spec: Json, base: AdmissionEnvironment): ReadonlyMap<string, Type> {
+function declaredVariables(spec: Json, base: WriteEnvironment): ReadonlyMap<string, Type> {
   const known = new Map<string, Type>();
   for (const variable of listAt(spec, 'variables')) declare(variable, known, base);
   return known;
 }
 
-function commonSpec(environment: AdmissionEnvironment): Check {
+function commonSpec(environment: WriteEnvironment): Check {
   return fields({
     failurePolicy: oneOf('Fail', 'Ignore'),
     paramKind: fields({ apiVersion: required(apiVersion), kind: required(kind) }),
@@ -102,7 +108,7 @@ function commonSpec(environment: AdmissionEnvironment): Check {
 
 const notWhiteSpace = textThat((value) => value.trim() !== '', 'must be non-empty if specified');
 
-function validation(environment: AdmissionEnvironment): Check {
+function validation(environment: WriteEnvironment): Check {
   return fields({
     expression: nonBlank(celExpression(environment, 'bool'), 'expression is not specified'),
     messageExpression: untilError(
@@ -122,7 +128,7 @@ const shortExpression: Check = (value, at) =>
     ? [requiredField(at, `must not exceed ${AUDIT_EXPRESSION_BYTES_MAX} bytes in length`)]
     : [];
 
-function auditAnnotations(policyName: string, environment: AdmissionEnvironment): Check {
+function auditAnnotations(policyName: string, environment: WriteEnvironment): Check {
   const annotation = fields({
     key: (key, at) => qualifiedName(`${policyName}/${textAt(key)}`, at),
     valueExpression: nonBlank(
@@ -142,19 +148,20 @@ const eitherList = required(
   'validations or auditAnnotations must contain at least one item',
 );
 
-const validatingPolicy = object((policy) => {
-  const spec = objectAt(policy, 'spec');
-  const base = { hasParams: spec['paramKind'] !== undefined };
-  const environment = { ...base, variables: declaredVariables(spec, base) };
-  const lists =
-    isUnset(spec['validations']) && isUnset(spec['auditAnnotations'])
-      ? { validations: eitherList, auditAnnotations: eitherList }
-      : {
-          validations: each(validation(environment)),
-          auditAnnotations: auditAnnotations(textAt(policy, 'metadata', 'name'), environment),
-        };
-  return all(commonSpec(base), fields(lists))(spec, 'spec');
-});
+const validatingPolicy = (write: WriteEnvironment): Check =>
+  object((policy) => {
+    const spec = objectAt(policy, 'spec');
+    const base = { ...write, hasParams: spec['paramKind'] !== undefined };
+    const environment = { ...base, variables: declaredVariables(spec, base) };
+    const lists =
+      isUnset(spec['validations']) && isUnset(spec['auditAnnotations'])
+        ? { validations: eitherList, auditAnnotations: eitherList }
+        : {
+            validations: each(validation(environment)),
+            auditAnnotations: auditAnnotations(textAt(policy, 'metadata', 'name'), environment),
+          };
+    return all(commonSpec(base), fields(lists))(spec, 'spec');
+  });
 
 const defaults = fill.inside(
   'spec',
@@ -181,12 +188,12 @@ function policyPrinter(name: string, field: string): TablePrinter {
 }
 
 /** Describes ValidatingAdmissionPolicies. */
-export const validatingPolicyKind: BuiltinKind = {
-  ...admissionConfiguration,
+export const validatingPolicyKind: GatedKind = (gates) => ({
+  ...admissionConfiguration(gates),
   kind: 'ValidatingAdmissionPolicy',
   generationFields: ['spec'],
   defaults,
-  validate: always(validatingPolicy),
+  validate: withExpressions(gates, validatingPolicy),
   validateStatusUpdate: always(
     fields({
       status: fields({
@@ -199,7 +206,7 @@ export const validatingPolicyKind: BuiltinKind = {
   ),
   statusKeepsMetadata: true,
   printer: policyPrinter('Validations', 'validations'),
-};
+});
 
 function patchOfType(type: string, field: string, other: string, expression: Check): Check {
   return when(
@@ -214,7 +221,7 @@ function patchOfType(type: string, field: string, other: string, expression: Che
   );
 }
 
-function mutation(environment: AdmissionEnvironment): Check {
+function mutation(environment: WriteEnvironment): Check {
   const configuration = celExpression(environment, 'Object');
   const operations = celExpression(environment, 'list(JSONPatch)');
   return all(
@@ -231,23 +238,24 @@ export const mutableOperations = fields({
   ),
 });
 
-const mutatingSpec = object((spec, at) => {
-  const base = { hasParams: spec['paramKind'] !== undefined };
-  const environment = { ...base, hasPatchTypes: true, variables: declaredVariables(spec, base) };
-  const own = fields({
-    matchConstraints: mutableOperations,
-    mutations: required(each(mutation(environment)), 'mutations must contain at least one item'),
-    reinvocationPolicy: required(oneOf('IfNeeded', 'Never')),
+const mutatingSpec = (write: WriteEnvironment): Check =>
+  object((spec, at) => {
+    const base = { ...write, hasParams: spec['paramKind'] !== undefined };
+    const environment = { ...base, hasPatchTypes: true, variables: declaredVariables(spec, base) };
+    const own = fields({
+      matchConstraints: mutableOperations,
+      mutations: required(each(mutation(environment)), 'mutations must contain at least one item'),
+      reinvocationPolicy: required(oneOf('IfNeeded', 'Never')),
+    });
+    return all(commonSpec(base), own)(spec, at);
   });
-  return all(commonSpec(base), own)(spec, at);
-});
 
 /** Describes MutatingAdmissionPolicies. */
-export const mutatingPolicyKind: BuiltinKind = {
-  ...admissionConfiguration,
+export const mutatingPolicyKind: GatedKind = (gates) => ({
+  ...admissionConfiguration(gates),
   kind: 'MutatingAdmissionPolicy',
   generationFields: ['spec'],
   defaults,
-  validate: always(fields({ spec: mutatingSpec })),
+  validate: withExpressions(gates, (write) => fields({ spec: mutatingSpec(write) })),
   printer: policyPrinter('Mutations', 'mutations'),
-};
+});

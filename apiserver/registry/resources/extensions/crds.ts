@@ -10,7 +10,7 @@ import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machine
 import type { KubernetesObject } from '../../../machinery/object';
 import { withOwnersOf } from '../../object-meta';
 import type { Cleanup } from '../../strategy';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
 import { always } from '../validation/change';
@@ -77,7 +77,7 @@ const cleanup: Cleanup = {
 };
 
 /** Describes CustomResourceDefinitions. */
-export const crdKind: BuiltinKind = {
+export const crdKind: GatedKind = (gates) => ({
   group: 'apiextensions.k8s.io',
   kind: 'CustomResourceDefinition',
   shortNames: ['crd', 'crds'],
@@ -104,10 +104,10 @@ export const crdKind: BuiltinKind = {
     return isEmptied ? recordStoredVersion(updated) : updated;
   },
   validate: (crd, old) => [
-    ...definitionErrors(crd, old),
+    ...definitionErrors(gates, crd, old),
     ...webhookAndVersions(crd, ''),
     ...conversionCaUpdateErrors(crd, old),
   ],
   otherVersions: [{ apiVersion: 'apiextensions.k8s.io/v1beta1', toStored: crdFromV1beta1 }],
   cleanup,
-};
+});

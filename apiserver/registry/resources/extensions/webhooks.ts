@@ -2,10 +2,9 @@
 import { invalidField, requiredField, type FieldError } from '../../../machinery/field-error';
 import { listAt, textAt } from '../../../machinery/fields';
 import { dnsSubdomainProblems } from '../../../machinery/name-validation';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer } from '../printers/columns';
-import { always } from '../validation/change';
 import {
   all,
   distinct,
@@ -25,6 +24,7 @@ import {
 } from '../validation/check';
 import { dns1035Label } from '../validation/formats';
 import { listThat, repeats } from '../validation/lists';
+import { withExpressions, type WriteEnvironment } from './admission-expressions';
 import {
   admissionConfiguration,
   matchConditions,
@@ -119,28 +119,29 @@ export const reviewVersions = all(
   ),
 );
 
-const webhook = all(
-  fields({
-    name: required(fullName),
-    rules: each(operationRule),
-    failurePolicy: oneOf('Fail', 'Ignore'),
-    sideEffects: all(
-      requiredPointer('must specify one of None, NoneOnDryRun'),
-      oneOf('None', 'NoneOnDryRun'),
-    ),
-    timeoutSeconds: number(
-      (seconds) => seconds >= 1 && seconds <= 30,
-      'the timeout value must be between 1 and 30 seconds',
-    ),
-  }),
-  matchSelectors,
-  fields({
-    reinvocationPolicy: oneOf('IfNeeded', 'Never'),
-    clientConfig,
-    matchConditions: matchConditions({ hasParams: false }),
-    admissionReviewVersions: required(reviewVersions, 'must specify one of v1, v1beta1'),
-  }),
-);
+const webhook = (environment: WriteEnvironment): Check =>
+  all(
+    fields({
+      name: required(fullName),
+      rules: each(operationRule),
+      failurePolicy: oneOf('Fail', 'Ignore'),
+      sideEffects: all(
+        requiredPointer('must specify one of None, NoneOnDryRun'),
+        oneOf('None', 'NoneOnDryRun'),
+      ),
+      timeoutSeconds: number(
+        (seconds) => seconds >= 1 && seconds <= 30,
+        'the timeout value must be between 1 and 30 seconds',
+      ),
+    }),
+    matchSelectors,
+    fields({
+      reinvocationPolicy: oneOf('IfNeeded', 'Never'),
+      clientConfig,
+      matchConditions: matchConditions(environment),
+      admissionReviewVersions: required(reviewVersions, 'must specify one of v1, v1beta1'),
+    }),
+  );
 
 /** A Service is called on port 443 by default. */
 export const servicePortDefault = fill.inside('service', fill.absent({ port: 443 }));
@@ -152,20 +153,22 @@ const webhookDefaults = fill.all(
 );
 
 /** Describes ValidatingWebhookConfigurations. */
-export const validatingWebhookKind: BuiltinKind = {
-  ...admissionConfiguration,
+export const validatingWebhookKind: GatedKind = (gates) => ({
+  ...admissionConfiguration(gates),
   kind: 'ValidatingWebhookConfiguration',
   generationFields: ['webhooks'],
   defaults: fill.each('webhooks', webhookDefaults),
-  validate: always(fields({ webhooks: all(each(webhook), distinct('name')) })),
+  validate: withExpressions(gates, (write) =>
+    fields({ webhooks: all(each(webhook(write)), distinct('name')) }),
+  ),
   printer: printer([column('Webhooks', 'integer')], (object) => [
     listAt(object, 'webhooks').length,
   ]),
-};
+});
 
 /** The rules of validating webhooks, plus a default `reinvocationPolicy`. */
-export const mutatingWebhookKind: BuiltinKind = {
-  ...validatingWebhookKind,
+export const mutatingWebhookKind: GatedKind = (gates) => ({
+  ...validatingWebhookKind(gates),
   kind: 'MutatingWebhookConfiguration',
   defaults: fill.each('webhooks', webhookDefaults, fill.absent({ reinvocationPolicy: 'Never' })),
-};
+});

@@ -30,7 +30,6 @@ import {
   deviceTaintEffect,
   keyedBy,
 } from './device-fields';
-import { deviceSelectors } from './selectors';
 
 /** The most requests, constraints, configurations and results of a claim. */
 export const CLAIM_ITEMS_MAX = 32;
@@ -44,19 +43,23 @@ const toleration = all(
   when(({ operator }) => operator === 'Equal', fields({ value: text(labelValueProblems) })),
 );
 
-const exactly = all(
-  fields({
-    deviceClassName: required(dnsSubdomain),
-    selectors: deviceSelectors,
-    allocationMode: oneOf('All', 'ExactCount'),
-    tolerations: each(toleration),
-  }),
-  when(
-    ({ allocationMode }) => allocationMode === 'All',
-    fields({ count: invalidIfSet("must not be specified when allocationMode is 'All'") }),
-  ),
-  when(({ allocationMode }) => allocationMode === 'ExactCount', fields({ count: greaterThanZero })),
-);
+const exactly = (selectors: Check): Check =>
+  all(
+    fields({
+      deviceClassName: required(dnsSubdomain),
+      selectors,
+      allocationMode: oneOf('All', 'ExactCount'),
+      tolerations: each(toleration),
+    }),
+    when(
+      ({ allocationMode }) => allocationMode === 'All',
+      fields({ count: invalidIfSet("must not be specified when allocationMode is 'All'") }),
+    ),
+    when(
+      ({ allocationMode }) => allocationMode === 'ExactCount',
+      fields({ count: greaterThanZero }),
+    ),
+  );
 
 const named = fields({ name: dnsLabel });
 
@@ -68,8 +71,13 @@ const oneRequestKind = object((request, at) => {
     : [invalidField(at, null, `${detail}, but multiple fields are set`)];
 });
 
-const firstAvailable = boundedSet(8, all(named, exactly), keyedBy('name'));
-const request = all(named, untilError(oneRequestKind, fields({ exactly, firstAvailable })));
+function request(selectors: Check): Check {
+  const firstAvailable = boundedSet(8, all(named, exactly(selectors)), keyedBy('name'));
+  return all(
+    named,
+    untilError(oneRequestKind, fields({ exactly: exactly(selectors), firstAvailable })),
+  );
+}
 
 const attributeWithDomain = all(
   attributeName,
@@ -109,13 +117,16 @@ export function requestReference(devices: Json | undefined): Check {
 }
 
 /** The spec of a ResourceClaim. */
-export const deviceClaimSpec = fields({
-  devices: (devices, at) => {
-    const references = fields({ requests: boundedSet(CLAIM_ITEMS_MAX, requestReference(devices)) });
-    return fields({
-      requests: boundedSet(CLAIM_ITEMS_MAX, request, keyedBy('name')),
-      constraints: boundedList(CLAIM_ITEMS_MAX, all(references, constrainedAttribute)),
-      config: boundedList(CLAIM_ITEMS_MAX, all(references, deviceConfiguration)),
-    })(devices, at);
-  },
-});
+export const deviceClaimSpec = (selectors: Check): Check =>
+  fields({
+    devices: (devices, at) => {
+      const references = fields({
+        requests: boundedSet(CLAIM_ITEMS_MAX, requestReference(devices)),
+      });
+      return fields({
+        requests: boundedSet(CLAIM_ITEMS_MAX, request(selectors), keyedBy('name')),
+        constraints: boundedList(CLAIM_ITEMS_MAX, all(references, constrainedAttribute)),
+        config: boundedList(CLAIM_ITEMS_MAX, all(references, deviceConfiguration)),
+      })(devices, at);
+    },
+  });

@@ -1,5 +1,7 @@
 /** DeviceClasses (k8s: resource/validation). */
-import type { BuiltinKind } from '../../builtin-kind';
+import { valueAt } from '../../../../machinery/fields';
+import { sameJson } from '../../../../machinery/json';
+import type { GatedKind } from '../../builtin-kind';
 import { ageOnly } from '../../printers/columns';
 import { fields, textThat } from '../../validation/check';
 import { isExtended } from '../../validation/quantities';
@@ -7,17 +9,23 @@ import { boundedList, deviceConfiguration } from './device-fields';
 import { deviceSelectors } from './selectors';
 
 const classSpec = fields({
-  selectors: deviceSelectors,
   config: boundedList(32, deviceConfiguration),
   extendedResourceName: textThat(isExtended, 'must be a valid extended resource name'),
 });
 
 /** Describes DeviceClasses. */
-export const deviceClassKind: BuiltinKind = {
+export const deviceClassKind: GatedKind = (gates) => ({
   group: 'resource.k8s.io',
   kind: 'DeviceClass',
   returnsDeletedObject: true,
   generationFields: ['spec'],
-  validate: ({ spec }) => classSpec(spec, 'spec'),
+  validate: ({ spec }, old) => {
+    const selectors = valueAt(spec, 'selectors');
+    const origin = sameJson(selectors, valueAt(old, 'spec', 'selectors')) ? 'unchanged' : 'new';
+    return [
+      ...deviceSelectors(gates, origin)(selectors, 'spec.selectors'),
+      ...classSpec(spec, 'spec'),
+    ];
+  },
   printer: ageOnly,
-};
+});

@@ -1,6 +1,6 @@
 /** ResourceClaims and their templates (k8s: registry/resource). */
 import { listAt, valueAt } from '../../../../machinery/fields';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { ageOnly, column, printer } from '../../printers/columns';
 import { immutable } from '../../validation/change';
 import { fields } from '../../validation/check';
@@ -8,6 +8,7 @@ import { templateMetadata } from '../template-metadata';
 import { deviceClaimSpec } from './claim-spec';
 import { prepareClaimStatus, resourceClaimStatusErrors } from './claim-status';
 import { claimTemplateDefaults, resourceClaimDefaults } from './defaults';
+import { deviceSelectors } from './selectors';
 
 const claimPrinter = printer([column('State')], (object) => {
   const states: string[] = [];
@@ -19,28 +20,32 @@ const claimPrinter = printer([column('State')], (object) => {
 });
 
 /** Describes ResourceClaims. */
-export const resourceClaimKind: BuiltinKind = {
+export const resourceClaimKind: GatedKind = (gates) => ({
   group: 'resource.k8s.io',
   kind: 'ResourceClaim',
   returnsDeletedObject: true,
   defaults: resourceClaimDefaults,
   prepareForStatusUpdate: prepareClaimStatus,
-  validate: ({ spec }, old) => (old === undefined ? deviceClaimSpec(spec, 'spec') : []),
+  validate: ({ spec }, old) =>
+    old === undefined ? deviceClaimSpec(deviceSelectors(gates))(spec, 'spec') : [],
   validateUpdate: immutable('spec'),
   validateStatusUpdate: resourceClaimStatusErrors,
   unownedFields: { status: ['metadata'] },
   printer: claimPrinter,
-};
-
-const templateSpec = fields({ metadata: templateMetadata, spec: deviceClaimSpec });
+});
 
 /** Describes ResourceClaimTemplates. */
-export const resourceClaimTemplateKind: BuiltinKind = {
+export const resourceClaimTemplateKind: GatedKind = (gates) => ({
   group: 'resource.k8s.io',
   kind: 'ResourceClaimTemplate',
   returnsDeletedObject: true,
   defaults: claimTemplateDefaults,
-  validate: ({ spec }) => templateSpec(spec, 'spec'),
+  validate: ({ spec }, old) => {
+    const claimSpec = deviceClaimSpec(
+      deviceSelectors(gates, old === undefined ? 'new' : 'unchanged'),
+    );
+    return fields({ metadata: templateMetadata, spec: claimSpec })(spec, 'spec');
+  },
   validateUpdate: immutable('spec'),
   printer: ageOnly,
-};
+});

@@ -6,8 +6,10 @@ import {
   ExpressionError,
   failureText,
   typeNamed,
+  type Origin,
   type Type,
 } from '../../../../cel';
+import type { FeatureGates } from '../../../../features';
 import { forbiddenField, invalidField } from '../../../../machinery/field-error';
 import { textAt } from '../../../../machinery/fields';
 import { fields, maxBytes, required, untilError, type Check } from '../../validation/check';
@@ -23,7 +25,7 @@ const mapOf = (key: Type, value: Type): Type => ({
 });
 
 /** `fieldNames` may also be selected with a dot, and keep their size then. */
-function deviceType(fieldNames: readonly string[]): Type {
+function deviceType(fieldNames: readonly string[], hasSharing: boolean): Type {
   const attribute = { ...dyn, most: 64 };
   const attributes = {
     ...mapOf(stringOf(32), attribute),
@@ -33,32 +35,37 @@ function deviceType(fieldNames: readonly string[]): Type {
     ...typeNamed('object'),
     fields: new Map([
       ['driver', stringOf(63)],
-      ['allowMultipleAllocations', typeNamed('bool')],
+      ...(hasSharing ? [['allowMultipleAllocations', typeNamed('bool')] as const] : []),
       ['attributes', mapOf(stringOf(63), attributes)],
       ['capacity', mapOf(stringOf(63), mapOf(stringOf(32), typeNamed('quantity')))],
     ]),
   };
 }
 
-const compiles: Check = (value, at) => {
-  const expression = textAt(value);
-  const device = deviceType(expression.match(/\w+/g) ?? []);
-  const names = new Map([['device', device]]);
-  const compiled = compileExpression(expression, names, 'new', { hasBindings: true });
-  if (compiled instanceof ExpressionError) {
-    return [invalidField(at, expression, failureText(expression, compiled))];
-  }
-  const { name } = compiled.type;
-  if (name !== 'bool' && name !== 'dyn') {
-    return [invalidField(at, expression, `must evaluate to bool or the unknown type, not ${name}`)];
-  }
-  return estimateCost(compiled, device) > COST_MAX
-    ? [forbiddenField(at, 'too complex, exceeds cost limit')]
-    : [];
-};
+const compiles =
+  (gates: FeatureGates, origin: Origin): Check =>
+  (value, at) => {
+    const expression = textAt(value);
+    const hasSharing = origin !== 'new' || gates.isEnabled('DRAConsumableCapacity');
+    const device = deviceType(expression.match(/\w+/g) ?? [], hasSharing);
+    const names = new Map([['device', device]]);
+    const compiled = compileExpression(expression, names, origin, { gates, hasBindings: true });
+    if (compiled instanceof ExpressionError) {
+      return [invalidField(at, expression, failureText(expression, compiled))];
+    }
+    const { name } = compiled.type;
+    if (name !== 'bool' && name !== 'dyn') {
+      return [
+        invalidField(at, expression, `must evaluate to bool or the unknown type, not ${name}`),
+      ];
+    }
+    return estimateCost(compiled, device, gates) > COST_MAX
+      ? [forbiddenField(at, 'too complex, exceeds cost limit')]
+      : [];
+  };
 
 /** `selectors` of a class or a request. */
-export const deviceSelectors = boundedList(
-  32,
-  fields({ cel: required(fields({ expression: untilError(maxBytes(10 * 1024), compiles) })) }),
-);
+export function deviceSelectors(gates: FeatureGates, origin: Origin = 'new'): Check {
+  const expression = untilError(maxBytes(10 * 1024), compiles(gates, origin));
+  return boundedList(32, fields({ cel: required(fields({ expression })) }));
+}
