@@ -1,5 +1,6 @@
 /** Sets conditions in a Pod's status. Pure. */
-import { conditionOf, type Pod, type PodCondition } from '../apiserver/controllers';
+import { conditionOf, type Pod, type PodCondition, type PodStatus } from '../apiserver/controllers';
+import type { FeatureGates } from '../apiserver/features';
 
 /**
  * The Pod's conditions, with `updates` replacing those of their type or appended. A transition time
@@ -21,4 +22,11 @@ export function withConditions(
     });
   }
   return [...byType.values()];
+}
+
+/** The status without any `observedGeneration`, unless the server keeps those. */
+export function withGatedGeneration(status: PodStatus, gates: FeatureGates): PodStatus {
+  if (gates.isEnabled('PodObservedGenerationTracking')) return status;
+  const conditions = status.conditions?.map((each) => ({ ...each, observedGeneration: undefined }));
+  return { ...status, observedGeneration: undefined, conditions };
 }

@@ -49,7 +49,7 @@ type BuiltinController = (context: ControllerContext, parts: BuiltinParts) => Co
 /** All built-in controllers, by the names that enable or disable them. */
 const CONTROLLERS = {
   'kept-objects': keptObjects,
-  'namespace-deletion': (context) => new NamespaceDeletion(context),
+  'namespace-deletion': (context, { types }) => new NamespaceDeletion(context, types.gates),
   'pod-removal': podRemoval,
   'garbage-collection': (context) => new GarbageCollector(context),
   'quota-usage': quotaUsage,

@@ -147,10 +147,6 @@ function withoutChance(object: StoredObject): JsonObject {
     // The real controller counts the Pods that it stops, if they end before it releases them.
     return { ...object, status: { ...(object as Job).status, failed: undefined } };
   }
-  if (object.kind === 'Job' && valueAt(object, 'spec', 'suspend') === true) {
-    // Kubernetes 1.36 clears it, as keelson does. The real controller is older.
-    return { ...object, status: { ...(object as Job).status, startTime: undefined } };
-  }
   const status = valueAt(object, 'status');
   if (!isJsonObject(status) || status['observedGeneration'] === undefined) return object;
   const observedGeneration = status['observedGeneration'] === object.metadata.generation;

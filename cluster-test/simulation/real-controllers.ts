@@ -1,4 +1,5 @@
 /** The real controller manager and scheduler, as peers of the simulated ones. */
+import { execFileSync } from 'node:child_process';
 import {
   missingPrograms,
   runControllerManager,
@@ -11,6 +12,12 @@ const UNLIMITED = ['--leader-elect=false', '--kube-api-qps=5000', '--kube-api-bu
 /** The reason why they cannot run, or false. */
 export function missingRealControllers(): string | false {
   return missingPrograms('kube-controller-manager', 'kube-scheduler');
+}
+
+/** Their Kubernetes version, such as `1.34.3`. */
+export function realControllersVersion(): string | undefined {
+  const output = execFileSync('kube-controller-manager', ['--version'], { encoding: 'utf8' });
+  return /\d+\.\d+\.\d+/.exec(output)?.[0];
 }
 
 /** Runs both without elections, and with client rate limits that they do not reach. */
@@ -26,7 +33,5 @@ export function runRealControllers(
     ...UNLIMITED,
     `--controllers=${controllers.join()}`,
     `--pvclaimbinder-sync-period=${binderResyncSeconds}s`,
-    // On by default in the version that keelson serves.
-    '--feature-gates=DeploymentReplicaSetTerminatingReplicas=true',
   ]);
 }

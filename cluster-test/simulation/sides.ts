@@ -4,7 +4,7 @@ import { NODES } from '../../apiserver/controllers';
 import { isLongRun } from '../../base/test-support/run-size';
 import { startKeelson, type Keelson } from '../../testing';
 import type { Owner } from '../upstream/programs';
-import { runRealControllers } from './real-controllers';
+import { realControllersVersion, runRealControllers } from './real-controllers';
 import { RecordedCluster } from './recorded-cluster';
 import { POD_RULES } from './scenario';
 
@@ -30,16 +30,17 @@ export interface Sides {
   readonly idle: () => Promise<unknown>;
 }
 
-/** Starts both with this many Nodes. */
+/** Starts both with this many Nodes, as the version of the real controllers. */
 export async function startSides(t: Owner, nodes: number): Promise<Sides> {
-  const [real, { kubeconfigPath }] = await startSide(t, { ...REAL_SIDE, nodes });
+  const shared = { nodes, kubernetesVersion: realControllersVersion() };
+  const [real, { kubeconfigPath }] = await startSide(t, { ...REAL_SIDE, ...shared });
   for (const node of await real.client.list(NODES)) {
     const annotations = { 'volumes.kubernetes.io/controller-managed-attach-detach': 'true' };
     await real.client.patch(NODES, node, { metadata: { annotations } });
   }
   // Each resync repeats the Events of waiting claims. More of them would queue up under load.
   runRealControllers(t, kubeconfigPath, REAL_CONTROLLERS, isLongRun ? 10 : 2);
-  const [ours, { clock }] = await startSide(t, { workloads: true, nodes });
+  const [ours, { clock }] = await startSide(t, { workloads: true, ...shared });
   return { ours, real, idle: () => clock.advance(0) };
 }
 

@@ -9,7 +9,6 @@ import {
   CONTROLLER_REVISIONS,
   controllerRef,
   keyIn,
-  type Client,
   type ControllerRevision,
   type DaemonSet,
   type Draft,
@@ -17,10 +16,12 @@ import {
   type PodTemplateSpec,
   type StatefulSet,
 } from '../../apiserver/controllers';
+import type { FeatureGates } from '../../apiserver/features';
 import { objectAt } from '../../apiserver/machinery/fields';
 import { canonicalJson, parseTrustedJson, sameJson } from '../../apiserver/machinery/json';
+import type { SimulationContext } from '../context';
 import { byAge } from './order';
-import { templateHash } from './template-hash';
+import { templateHash, withUnsetTimestamps } from './template-hash';
 
 /** On a Pod: its revision's hash (DaemonSet) or name (StatefulSet). */
 export const REVISION_LABEL = 'controller-revision-hash';
@@ -40,22 +41,24 @@ export interface History {
 /** Returns the template that a revision restores. */
 export function templateOf(revision: ControllerRevision): PodTemplateSpec {
   const { metadata, spec } = objectAt(revision.data, 'spec', 'template') as PodTemplateSpec;
-  // Kubernetes before 1.34 wrote `creationTimestamp: null`, which a stored template lacks.
-  const creationTimestamp = metadata?.creationTimestamp ?? undefined;
-  return { metadata: { ...metadata, creationTimestamp }, spec };
+  return withUnsetTimestamps({ metadata, spec });
 }
 
 function hasTemplate(revision: ControllerRevision, { spec }: Owner): boolean {
-  return sameJson(templateOf(revision), spec.template);
+  return sameJson(templateOf(revision), withUnsetTimestamps(spec.template));
 }
 
 function newRevision(
   owner: Owner,
   revision: number,
   collisionCount: number,
+  gates: FeatureGates,
 ): Draft<ControllerRevision> {
   const { metadata, spec } = owner;
-  const patch = { spec: { template: { ...spec.template, $patch: 'replace' } } };
+  const unset = gates.isEnabled('RevisionOmitsNullTimestamp') ? undefined : null;
+  const patch = {
+    spec: { template: { ...withUnsetTimestamps(spec.template, unset), $patch: 'replace' } },
+  };
   const hash = templateHash(patch, collisionCount);
   const hashLabel = owner.kind === 'DaemonSet' ? REVISION_LABEL : 'controller.kubernetes.io/hash';
   return {
@@ -76,10 +79,8 @@ function newRevision(
  * owner that is being deleted, a missing one is not stored: the garbage collector would delete it.
  */
 export async function recordTemplate(
-  {
-    client,
-    revisions,
-  }: { readonly client: Client; readonly revisions: Lister<ControllerRevision> },
+  { client, gates }: Pick<SimulationContext, 'client' | 'gates'>,
+  revisions: Lister<ControllerRevision>,
   owner: Owner,
   owned: readonly ControllerRevision[],
 ): Promise<History> {
@@ -94,7 +95,7 @@ export async function recordTemplate(
     return { latest, old, collisionCount };
   }
   for (; ; collisionCount++) {
-    const draft = newRevision(owner, revision, collisionCount);
+    const draft = newRevision(owner, revision, collisionCount, gates);
     const holder = revisions.get(keyIn(draft.metadata.namespace, draft.metadata.name ?? ''));
     // A holder with the same template was left by a deleted owner of the same name.
     if (holder !== undefined && !hasTemplate(holder, owner)) continue;

@@ -1,4 +1,5 @@
 /** The hashes in the names of ReplicaSets and ControllerRevisions. Pure. */
+import type { ObjectMeta, PodTemplateSpec } from '../../apiserver/controllers';
 import { canonicalJson } from '../../apiserver/machinery/json';
 import type { Json } from '../../apiserver/machinery/object';
 import { escapeLikeGo } from '../../apiserver/schema';
@@ -18,4 +19,20 @@ export function templateHash(value: Json, collisionCount: number): string {
   let hash = FNV_OFFSET_BASIS;
   for (const byte of new TextEncoder().encode(text)) hash = Math.imul(hash, FNV_PRIME) ^ byte;
   return String(hash >>> 0).replace(/\d/g, (digit) => DIGIT_LETTERS.charAt(Number(digit)));
+}
+
+/**
+ * Spells each unset `creationTimestamp` of a template in one way, by default as absent. Kubernetes
+ * wrote `null` before 1.34, and a template must equal its earlier copies after an upgrade.
+ */
+export function withUnsetTimestamps(template: PodTemplateSpec = {}, unset?: null): PodTemplateSpec {
+  const stamped = <T extends { readonly metadata?: ObjectMeta | undefined }>(owner: T): T => {
+    const creationTimestamp = owner.metadata?.creationTimestamp ?? unset;
+    return { ...owner, metadata: { ...owner.metadata, creationTimestamp } };
+  };
+  const volumes = template.spec?.volumes?.map((volume) => {
+    const claim = volume.ephemeral?.volumeClaimTemplate;
+    return claim ? { ...volume, ephemeral: { volumeClaimTemplate: stamped(claim) } } : volume;
+  });
+  return stamped({ ...template, spec: template.spec && { ...template.spec, volumes } });
 }

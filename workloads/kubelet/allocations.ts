@@ -4,7 +4,6 @@
  * never grant the same capacity.
  */
 import {
-  conditionOf,
   isPodTerminal,
   keyOf,
   NODES,
@@ -29,6 +28,7 @@ import { RejectionPace } from './rejection-pace';
 import {
   asAllocated,
   compareResizes,
+  pendingReasonOf,
   RESIZE_IN_PROGRESS,
   RESIZE_PENDING,
   resizeEvents,
@@ -58,7 +58,7 @@ export class Allocations {
     this.#pods = context.lister(PODS);
     this.#nodes = context.lister(NODES);
     const pendingOn = this.#pods.index('resize-pending', (pod) =>
-      conditionOf(pod, RESIZE_PENDING) === undefined ? [] : [pod.spec.nodeName ?? ''],
+      pendingReasonOf(pod) === undefined ? [] : [pod.spec.nodeName ?? ''],
     );
     const retried = (node = ''): string[] => pendingOn(node).sort(compareResizes).map(keyOf);
     this.watches = [
@@ -78,7 +78,7 @@ export class Allocations {
     const isDeleted = pod.metadata.deletionTimestamp !== undefined;
     const isNew = !isAdmitted(pod) && !isDeleted;
     const step = isNew ? this.#admit(pod, run) : this.#resize(pod, run);
-    return step && { ...step, status: normalizedStatus(pod, step.status) };
+    return step && { ...step, status: normalizedStatus(pod, step.status, this.#context.gates) };
   }
 
   /** To be called when the lister shows the outcome of the status write. */
@@ -139,10 +139,15 @@ export class Allocations {
     const type = refusal === undefined ? RESIZE_IN_PROGRESS : RESIZE_PENDING;
     const isOpen = (refusal !== undefined || (isAsked && !isDecided)) && !isPodTerminal(next);
     const open: PodCondition[] = isOpen ? [{ type, status: 'True', ...refusal }] : [];
+    const { gates } = this.#context;
+    const events = [...(isDecided ? resizeEvents(pod, refusal, gates) : []), ...step.events];
+    if (!gates.isEnabled('PodResizeConditions')) {
+      const resize = isOpen ? (refusal?.reason ?? 'InProgress') : undefined;
+      return { ...step, status: { ...step.status, resize }, events };
+    }
     const conditions = withConditions(next, open, now).filter(
       (each) => !RESIZE_CONDITIONS.includes(each.type) || each.type === open[0]?.type,
     );
-    const events = [...(isDecided ? resizeEvents(pod, refusal) : []), ...step.events];
     return { ...step, status: { ...step.status, conditions }, events };
   }
 

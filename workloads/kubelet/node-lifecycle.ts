@@ -27,7 +27,7 @@ import {
 } from '../../apiserver/controllers';
 import { formatTime, parseTime } from '../../apiserver/machinery/time';
 import type { SimulationContext } from '../context';
-import { withConditions } from '../pod-conditions';
+import { withConditions, withGatedGeneration } from '../pod-conditions';
 import { hasFailed, isSimulated, nodeNumber } from '../simulated-node';
 import { nodeIp } from './addresses';
 import { HEALTHY_CONDITIONS, withNodeConditions } from './node-objects';
@@ -218,7 +218,8 @@ class NodeLifecycle {
     updates: readonly PodCondition[],
     phase: PodStatus['phase'] = pod.status.phase,
   ): Promise<void> {
-    const status = { ...pod.status, phase, conditions: withConditions(pod, updates, this.#now()) };
+    const conditions = withConditions(pod, updates, this.#now());
+    const status = withGatedGeneration({ ...pod.status, phase, conditions }, this.#context.gates);
     await this.#context.client.updateStatus(PODS, { ...pod, status });
   }
 

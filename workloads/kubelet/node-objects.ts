@@ -5,6 +5,7 @@ import {
   type NodeCondition,
   type NodeStatus,
 } from '../../apiserver/controllers';
+import type { FeatureGates } from '../../apiserver/features';
 import { canonicalQuantity } from '../../apiserver/machinery/quantity';
 import { nodeName, SIMULATED_LABEL, ZONE_LABEL } from '../simulated-node';
 import { nodeIp } from './addresses';
@@ -46,7 +47,7 @@ export const HEALTHY_CONDITIONS: readonly NodeCondition[] = [
 /** What the status of a Node depends on. */
 export interface NodeFacts {
   readonly options: NodeOptions;
-  readonly kubernetesVersion: string;
+  readonly gates: FeatureGates;
   readonly now: string;
 }
 
@@ -86,6 +87,7 @@ export function nodeSize(options: NodeOptions): Readonly<Record<string, string>>
 /** A working Node's status. It keeps other conditions, and resources that are already set. */
 export function healthyStatus(name: string, known: NodeStatus, facts: NodeFacts): NodeStatus {
   const capacity = { 'ephemeral-storage': '1Ti', ...nodeSize(facts.options), ...known.capacity };
+  const version = `v${facts.gates.kubernetesVersion}.0+keelson`;
   return {
     ...known,
     capacity,
@@ -104,8 +106,8 @@ export function healthyStatus(name: string, known: NodeStatus, facts: NodeFacts)
       kernelVersion: '',
       osImage: 'keelson (simulated)',
       containerRuntimeVersion: 'keelson://simulated',
-      kubeletVersion: `v${facts.kubernetesVersion}.0+keelson`,
-      kubeProxyVersion: '',
+      kubeletVersion: version,
+      kubeProxyVersion: facts.gates.isEnabled('DisableNodeKubeProxyVersion') ? '' : version,
     },
   };
 }

@@ -19,7 +19,7 @@ import { healthyStatus, newNode, nodeSize, type NodeFacts } from './node-objects
 import { NODE_DEFAULTS } from '../node-options';
 
 export function nodesController(context: SimulationContext): Controller {
-  const { client, clock, kubernetesVersion } = context;
+  const { client, clock, gates } = context;
   const { nodes: options = {} } = context.workloads;
   const { count = NODE_DEFAULTS.count } = options;
   const nodes = context.lister(NODES);
@@ -49,7 +49,7 @@ export function nodesController(context: SimulationContext): Controller {
       const node = nodes.get(name);
       const number = nodeNumber(name);
       const isSurplus = number !== undefined && number > count;
-      const facts = { options, kubernetesVersion, now: formatTime(clock.wallMs()) };
+      const facts = { options, gates, now: formatTime(clock.wallMs()) };
       if (node === undefined) {
         if (number !== undefined && !isSurplus) await client.create(NODES, newNode(number, facts));
       } else if (isSimulated(node) && isSurplus) {

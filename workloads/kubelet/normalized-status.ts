@@ -6,6 +6,8 @@ import {
   type PodCondition,
   type PodStatus,
 } from '../../apiserver/controllers';
+import type { FeatureGates } from '../../apiserver/features';
+import { withGatedGeneration } from '../pod-conditions';
 import { RESIZE_IN_PROGRESS, RESIZE_PENDING, restartsToResize } from './resize';
 import type { SimulatedContainer } from './simulated-container';
 
@@ -34,8 +36,26 @@ export function reportedStatus({ spec, status }: SimulatedContainer): ContainerS
   return { ...status, volumeMounts, resources, allocatedResources: spec.resources?.requests };
 }
 
-/** Sorts containers by name, except init containers, and conditions by owner. */
-export function normalizedStatus(pod: Pod, status: PodStatus): PodStatus {
+/** The status without the resources of containers that the server would drop. */
+function withGatedResources(status: PodStatus, gates: FeatureGates): PodStatus {
+  const canResize = gates.isEnabled('InPlacePodVerticalScaling');
+  if (canResize && gates.isEnabled('PodResizeConditions')) return status;
+  const reduced = (each: ContainerStatus): ContainerStatus => ({
+    ...each,
+    resources: canResize ? each.resources : undefined,
+    allocatedResources: undefined,
+  });
+  return {
+    ...status,
+    initContainerStatuses: status.initContainerStatuses?.map(reduced),
+    containerStatuses: status.containerStatuses?.map(reduced),
+    ephemeralContainerStatuses: status.ephemeralContainerStatuses?.map(reduced),
+  };
+}
+
+/** Drops gated fields. Sorts containers by name, except init containers, and conditions by owner. */
+export function normalizedStatus(pod: Pod, full: PodStatus, gates: FeatureGates): PodStatus {
+  const status = withGatedResources(withGatedGeneration(full, gates), gates);
   const byName = (a: ContainerStatus, b: ContainerStatus): number => (a.name < b.name ? -1 : 1);
   const sorted = {
     ...status,

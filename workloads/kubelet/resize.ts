@@ -10,6 +10,7 @@ import {
   type PodCondition,
   type PodSpec,
 } from '../../apiserver/controllers';
+import type { FeatureGates } from '../../apiserver/features';
 import { amountsAt } from '../../apiserver/machinery/amounts';
 import { requestsOf } from '../scheduler';
 import { inUnits, shortageOf, type Occupancy, type Refusal } from './admission';
@@ -72,8 +73,19 @@ export function resizeRefusal(pod: Pod, allocated: Pod, occupancy: Occupancy): R
   return shortage && { reason: 'Deferred', message: shortage.message };
 }
 
+/** Why the Pod's status says that its resize has not been granted. */
+export function pendingReasonOf(pod: Pod): string | undefined {
+  const inField = ['Deferred', 'Infeasible'].find((reason) => reason === pod.status.resize);
+  return conditionOf(pod, RESIZE_PENDING)?.reason ?? inField;
+}
+
 /** The Events about the decision on a resize, unless it is known. */
-export function resizeEvents(pod: Pod, refusal: Refusal | undefined): readonly PodEvent[] {
+export function resizeEvents(
+  pod: Pod,
+  refusal: Refusal | undefined,
+  gates: FeatureGates,
+): readonly PodEvent[] {
+  if (!gates.isEnabled('PodResizeEvents')) return [];
   const { generation } = pod.metadata;
   const summary = (list: readonly Container[] | undefined): object | undefined =>
     list?.map(({ name, resources }) => ({ name, resources }));
@@ -84,10 +96,14 @@ export function resizeEvents(pod: Pod, refusal: Refusal | undefined): readonly P
     error: refusal?.message,
   });
   if (refusal === undefined) {
-    return [
-      { type: 'normal', reason: 'ResizeStarted', message: `Pod resize started: ${details}` },
-      { type: 'normal', reason: 'ResizeCompleted', message: `Pod resize completed: ${details}` },
-    ];
+    const stages = gates.isEnabled('PodResizeStartedEvent')
+      ? ['Started', 'Completed']
+      : ['Completed'];
+    return stages.map((stage) => ({
+      type: 'normal',
+      reason: `Resize${stage}`,
+      message: `Pod resize ${stage.toLowerCase()}: ${details}`,
+    }));
   }
   const { reason } = refusal;
   const known: Partial<PodCondition> = conditionOf(pod, RESIZE_PENDING) ?? {};

@@ -40,7 +40,6 @@ const RESOURCE_CLAIMS = kindOf<ResourceClaim>(
 const REMOVED_TYPES: readonly (keyof Volume)[] = [
   'cephfs',
   'flocker',
-  'gitRepo',
   'glusterfs',
   'photonPersistentDisk',
   'quobyte',
@@ -60,6 +59,8 @@ export interface SandboxNeeds {
 export function sandboxNeeds(context: SimulationContext): SandboxNeeds {
   const [nodes, drivers] = [context.lister(NODES), context.lister(CSI_DRIVERS)];
   const [classes, claims] = [context.lister(RUNTIME_CLASSES), context.lister(RESOURCE_CLAIMS)];
+  const hasGitRepo = context.gates.isEnabled('GitRepoVolumeDriver');
+  const removed = hasGitRepo ? REMOVED_TYPES : [...REMOVED_TYPES, 'gitRepo' as const];
   const blocked = context.lister(PODS).index('without-sandbox', (pod) => {
     const isBlocked = conditionOf(pod, 'PodReadyToStartContainers')?.status === 'False';
     return isBlocked && !isPodTerminal(pod) ? ['', pod.spec.nodeName ?? ''] : [];
@@ -79,7 +80,7 @@ export function sandboxNeeds(context: SimulationContext): SandboxNeeds {
         hostnameProblem(pod) ??
         profileProblem(pod, node);
       return (
-        mountRefusal(pod, node, (name) => drivers.get(name)) ??
+        mountRefusal(pod, node, removed, (name) => drivers.get(name)) ??
         deviceRefusal(pod, (name) => claims.get(keyIn(pod.metadata.namespace, name))) ??
         (cause === undefined
           ? undefined
@@ -92,10 +93,11 @@ export function sandboxNeeds(context: SimulationContext): SandboxNeeds {
 function mountRefusal(
   pod: Pod,
   node: Node,
+  removed: readonly (keyof Volume)[],
   driverNamed: (name: string) => CSIDriver | undefined,
 ): Refusal | undefined {
   const causeOf = (volume: Volume): string | undefined => {
-    const type = REMOVED_TYPES.find((each) => volume[each] !== undefined);
+    const type = removed.find((each) => volume[each] !== undefined);
     if (type !== undefined) return `no volume plugin matched (Kubernetes has dropped ${type})`;
     const name = volume.csi?.driver;
     if (name === undefined || provides(node, name)) return undefined;

@@ -26,6 +26,10 @@ export function endpointsController(context: SimulationContext): Controller {
   const services = context.lister(SERVICES);
   const allEndpoints = context.lister(ENDPOINTS);
   const selection = selectionOf(context);
+  const hasLabel = context.gates.isEnabled('EndpointsManagedByLabel');
+  const ownLabels: Record<string, string> = hasLabel ? { [MANAGED_BY]: COMPONENT } : {};
+  const isOurs = ({ metadata: { labels, annotations } }: Endpoints): boolean =>
+    hasLabel ? labels?.[MANAGED_BY] === COMPONENT : annotations?.[TRIGGER_TIME] !== undefined;
   return {
     for: SERVICES,
     watches: [selection.watch, watch(ENDPOINTS, (endpoints) => [keyOf(endpoints)])],
@@ -33,11 +37,11 @@ export function endpointsController(context: SimulationContext): Controller {
       const service = services.get(key);
       const stored = allEndpoints.get(key);
       if (service === undefined) {
-        const isOurs = stored?.metadata.labels?.[MANAGED_BY] === COMPONENT;
-        if (isOurs) await client.delete(ENDPOINTS, stored);
+        if (stored !== undefined && isOurs(stored)) await client.delete(ENDPOINTS, stored);
         return undefined;
       }
-      const draft = selectsPods(service) && changed(stored, service, selection.podsOf(service));
+      const draft =
+        selectsPods(service) && changed(stored, service, selection.podsOf(service), ownLabels);
       try {
         if (draft) await client[stored === undefined ? 'create' : 'update'](ENDPOINTS, draft);
       } catch (error) {
@@ -53,13 +57,15 @@ function changed(
   stored: Endpoints | undefined,
   service: Service,
   pods: readonly Pod[],
+  ownLabels: Readonly<Record<string, string>>,
 ): Draft<Endpoints> | undefined {
   const { subsets, isTruncated } = subsetsOf(service, pods);
-  const labels = { ...inheritedLabels(service), [MANAGED_BY]: COMPONENT };
+  const labels = { ...inheritedLabels(service), ...ownLabels };
   const { [OVER_CAPACITY]: mark, ...others } = stored?.metadata.annotations ?? {};
   const isCurrent =
-    sameJson(labels, stored?.metadata.labels) &&
-    sameStatus(subsets, stored?.subsets) &&
+    stored !== undefined &&
+    sameJson(labels, stored.metadata.labels ?? {}) &&
+    sameStatus(subsets, stored.subsets) &&
     isTruncated === (mark !== undefined);
   if (isCurrent) return undefined;
   const annotations = {

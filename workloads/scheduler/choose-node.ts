@@ -47,7 +47,7 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   const names = namedNodes(pod.spec);
   const filters: readonly Filter[] = [
     ({ metadata }) => (names?.has(metadata.name) === false ? NOT_NAMED : undefined),
-    nodeFilter(pod),
+    nodeFilter(pod, view),
     portFilter(pod, view),
     resourceFilter(pod, view),
     volumes.filter,

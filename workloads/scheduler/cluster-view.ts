@@ -16,6 +16,8 @@ export interface ClusterView {
   readonly placements: Placements;
   /** The Node on which the Pod has waited for its volumes. */
   readonly reserved?: string | undefined;
+  /** Whether a rejection names the taint that the Pod does not tolerate. */
+  readonly namesTaints?: boolean;
   readonly namespaceLabels: NamespaceLabels;
   readonly claim: (namespace: string, name: string) => PersistentVolumeClaim | undefined;
   readonly volume: (name: string) => PersistentVolume | undefined;

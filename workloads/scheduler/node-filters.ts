@@ -20,11 +20,14 @@ const PORT_TAKEN = ["node(s) didn't have free ports for the requested pod ports"
 const allocatables = new WeakMap<Node, Amounts>();
 
 /** Cordons, taints, selectors and node affinity. */
-export function nodeFilter({ spec }: Pod): Filter {
+export function nodeFilter({ spec }: Pod, { namesTaints = false }: ClusterView): Filter {
   const mayUseCordoned = untoleratedTaint(spec.tolerations, [UNSCHEDULABLE_TAINT]) === undefined;
   return (node) => {
     if (node.spec.unschedulable === true && !mayUseCordoned) return CORDONED;
-    if (untoleratedTaint(spec.tolerations, node.spec.taints) !== undefined) return TAINTED;
+    const taint = untoleratedTaint(spec.tolerations, node.spec.taints);
+    if (taint !== undefined && !namesTaints) return TAINTED;
+    if (taint !== undefined)
+      return [`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`];
     return matchesNodeAffinity(spec, node) ? undefined : NOT_SELECTED;
   };
 }

@@ -30,7 +30,7 @@ import {
 } from '../../apiserver/controllers';
 import { formatTime } from '../../apiserver/machinery/time';
 import type { SimulationContext } from '../context';
-import { withConditions } from '../pod-conditions';
+import { withConditions, withGatedGeneration } from '../pod-conditions';
 import { AssumedObjects } from './assumed-objects';
 import { chooseNode } from './choose-node';
 import type { ClusterView } from './cluster-view';
@@ -76,6 +76,7 @@ class Scheduler {
     const classes = context.lister(STORAGE_CLASSES);
     this.#lookups = {
       placements: this.#placements,
+      namesTaints: !context.gates.isEnabled('SchedulerHidesTaints'),
       namespaceLabels: (name) => namespaces.get(name)?.metadata.labels ?? {},
       claim: (namespace, name) => this.#claims.get(keyIn(namespace, name)),
       volume: (name) => this.#volumes.get(name),
@@ -192,7 +193,8 @@ class Scheduler {
       [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }],
       formatTime(this.#context.clock.wallMs()),
     );
-    await this.#client.updateStatus(PODS, { ...pod, status: { ...pod.status, conditions } });
+    const status = withGatedGeneration({ ...pod.status, conditions }, this.#context.gates);
+    await this.#client.updateStatus(PODS, { ...pod, status });
     this.#events.warning(pod, 'FailedScheduling', message);
   }
 }

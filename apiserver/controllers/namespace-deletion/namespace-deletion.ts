@@ -10,6 +10,7 @@
  * server that had not yet seen the namespace terminate.
  */
 import { inParallel } from '../../../base/async/in-parallel';
+import type { FeatureGates } from '../../features';
 import { groupResourceName, type KubernetesObject } from '../../machinery/object';
 import { formatTime } from '../../machinery/time';
 import { NAMESPACE_FINALIZER, namespaceFinalizers, type ResourceDefinition } from '../../registry';
@@ -49,11 +50,13 @@ export class NamespaceDeletion implements Controller, Observer {
   readonly workers = WORKERS;
   readonly #context: ControllerContext;
   readonly #queue: ControllerContext['queue'];
+  readonly #isOrdered: boolean;
   /** Namespaces whose remaining content waits for finalizers or grace periods. */
   readonly #held = new Set<string>();
 
-  constructor(context: ControllerContext) {
+  constructor(context: ControllerContext, gates: FeatureGates) {
     this.#context = context;
+    this.#isOrdered = gates.isEnabled('OrderedNamespaceDeletion');
     this.#queue = context.queue;
   }
 
@@ -120,7 +123,7 @@ export class NamespaceDeletion implements Controller, Observer {
     const deleteAll = (resource: ResourceDefinition): Promise<void> =>
       remaining.record(resource, this.#deleteObjects(resource, namespace));
     // k8s: Pods must not outlive what restricts them, such as NetworkPolicies.
-    const pods = found.find((resource) => groupResourceName(resource) === 'pods');
+    const pods = found.find((each) => this.#isOrdered && groupResourceName(each) === 'pods');
     if (pods !== undefined) await deleteAll(pods);
     if (remaining.resources.size > 0) return remaining;
     const plain = found.filter((resource) => resource !== pods && !hasConversionWebhook(resource));

@@ -13,13 +13,13 @@ import {
   watchChanges,
   type Client,
   type Controller,
-  type ControllerContext,
   type DaemonSet,
   type EventRecorder,
   type Node,
   type Pod,
 } from '../../../apiserver/controllers';
 import { sameJson } from '../../../apiserver/machinery/json';
+import type { SimulationContext } from '../../context';
 import { requeueAfter, untilAvailableMs } from '../availability';
 import { recordTemplate } from '../history';
 import { BURST_PODS_MAX, collectChanges, runAll } from '../pacing';
@@ -35,7 +35,7 @@ import {
 } from './plan';
 
 /** The `daemonset` controller. */
-export function daemonSetController(context: ControllerContext): Controller {
+export function daemonSetController(context: SimulationContext): Controller {
   const { client, clock } = context;
   const sets = context.lister(DAEMON_SETS);
   const nodes = context.lister(NODES);
@@ -67,7 +67,8 @@ export function daemonSetController(context: ControllerContext): Controller {
         return undefined;
       }
       const history = await recordTemplate(
-        { client, revisions },
+        context,
+        revisions,
         set,
         await claimOwned(client, revisions, set),
       );
@@ -108,7 +109,7 @@ class Daemons {
     { readonly version: string; readonly backoff: FailureBackoff }
   >();
 
-  constructor(context: ControllerContext) {
+  constructor(context: SimulationContext) {
     this.#client = context.client;
     this.#events = context.recorder('daemonset-controller');
   }

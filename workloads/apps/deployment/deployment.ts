@@ -2,35 +2,50 @@
 import type { Clock } from '../../../base/ports/clock';
 import {
   claimOwned,
+  controllerOf,
   DEPLOYMENTS,
   isNamespaceTerminating,
+  isPodTerminal,
   keyIn,
+  PODS,
   REPLICA_SETS,
   sameStatus,
+  watchChanges,
   type Client,
   type Controller,
-  type ControllerContext,
   type Deployment,
   type DeploymentStatus,
   type Draft,
   type EventRecorder,
   type Lister,
+  type Pod,
   type ReplicaSet,
   type Requeue,
 } from '../../../apiserver/controllers';
 import { isApiError, quoted } from '../../../apiserver/machinery/status';
+import type { SimulationContext } from '../../context';
 import { requeueAfter } from '../availability';
 import { isAdvancing, planRollout } from './plan';
 import { REVISION, rolloutOf } from './revisions';
 import { sizeOf } from './sizes';
 import { deadlineMs, deploymentStatus, failedStatus, type SyncResult } from './status';
 
-export function deploymentController(context: ControllerContext): Controller {
+export function deploymentController(context: SimulationContext): Controller {
   const deployments = context.lister(DEPLOYMENTS);
+  const sets = context.lister(REPLICA_SETS);
   const reconciler = new DeploymentReconciler(context);
+  // Recreate waits for terminating Pods, which a ReplicaSet's status may not count.
+  const onPodEnd = watchChanges(PODS, (pod, next) => {
+    if (pod === undefined || (next !== undefined && !isPodTerminal(next))) return [];
+    const { namespace } = pod.metadata;
+    const set = sets.get(keyIn(namespace, controllerOf(pod)?.name ?? ''));
+    const key = keyIn(namespace, (set && controllerOf(set))?.name ?? '');
+    return deployments.get(key)?.spec.strategy?.type === 'Recreate' ? [key] : [];
+  });
   return {
     for: DEPLOYMENTS,
     owns: [REPLICA_SETS],
+    watches: [onPodEnd],
     async reconcile(key) {
       const deployment = deployments.get(key);
       return deployment === undefined ? undefined : reconciler.reconcile(deployment);
@@ -42,18 +57,22 @@ class DeploymentReconciler {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #sets: Lister<ReplicaSet>;
+  readonly #pods: Lister<Pod>;
   readonly #events: EventRecorder;
+  readonly #countsTerminating: boolean;
 
-  constructor(context: ControllerContext) {
+  constructor(context: SimulationContext) {
     this.#client = context.client;
     this.#clock = context.clock;
     this.#sets = context.lister(REPLICA_SETS);
+    this.#pods = context.lister(PODS);
     this.#events = context.recorder('deployment-controller');
+    this.#countsTerminating = context.gates.isEnabled('DeploymentReplicaSetTerminatingReplicas');
   }
 
   async reconcile(deployment: Deployment): Promise<Requeue | undefined> {
     const rollout = rolloutOf(deployment, await claimOwned(this.#client, this.#sets, deployment));
-    const plan = planRollout(rollout);
+    const plan = planRollout(rollout, ({ metadata }) => this.#pods.ownedBy(metadata.uid));
     if (plan.kind === 'adjust') {
       for (const { from, to } of plan.updates) {
         await this.#client.update(REPLICA_SETS, to);
@@ -98,7 +117,8 @@ class DeploymentReconciler {
   async #report(deployment: Deployment, outcome: SyncResult): Promise<Requeue | undefined> {
     const rollout = rolloutOf(deployment, this.#sets.ownedBy(deployment.metadata.uid));
     const nowMs = this.#clock.wallMs();
-    const status = deploymentStatus(rollout, outcome, nowMs);
+    const { terminatingReplicas, ...rest } = deploymentStatus(rollout, outcome, nowMs);
+    const status = this.#countsTerminating ? { ...rest, terminatingReplicas } : rest;
     await this.#writeStatus(deployment, status, rollout.current?.metadata.annotations?.[REVISION]);
     if (outcome.kind === 'held') return undefined;
     return requeueAfter(deadlineMs(deployment, status) - nowMs);

@@ -9,6 +9,7 @@ import {
   rollingSizes,
   scaledSizes,
   setsOf,
+  type PodsOf,
   type Rollout,
   type Sizes,
 } from './sizes';
@@ -30,15 +31,15 @@ export function isAdvancing(rollout: Rollout): boolean {
 }
 
 /** Returns the next step. */
-export function planRollout(rollout: Rollout): Plan {
+export function planRollout(rollout: Rollout, podsOf: PodsOf): Plan {
   const { deployment, current } = rollout;
   if (deployment.metadata.deletionTimestamp !== undefined) {
     return { kind: 'adjust', updates: [], deletions: [] };
   }
   if (!isAdvancing(rollout)) return adjustment(rollout, scaledSizes(rollout));
   const isRecreate = deployment.spec.strategy?.type === 'Recreate';
-  if (isRecreate && (current !== undefined || hasOldPods(rollout))) {
-    return adjustment(rollout, recreateSizes(rollout));
+  if (isRecreate && (current !== undefined || hasOldPods(rollout, podsOf))) {
+    return adjustment(rollout, recreateSizes(rollout, podsOf));
   }
   if (current === undefined) return { kind: 'create', set: newReplicaSet(rollout) };
   return adjustment(rollout, rollingSizes(rollout, current));

@@ -8,7 +8,7 @@ import {
 } from '../../../apiserver/controllers';
 import { sameJson } from '../../../apiserver/machinery/json';
 import { byAge } from '../order';
-import { templateHash } from '../template-hash';
+import { templateHash, withUnsetTimestamps } from '../template-hash';
 import {
   boundsOf,
   DESIRED_REPLICAS,
@@ -39,7 +39,7 @@ type Annotations = Readonly<Record<string, string>>;
 
 function withHash(template: PodTemplateSpec | undefined, hash: string): PodTemplateSpec {
   const labels = { ...template?.metadata?.labels, [HASH_LABEL]: hash };
-  return { ...template, metadata: { ...template?.metadata, labels } };
+  return withUnsetTimestamps({ ...template, metadata: { ...template?.metadata, labels } });
 }
 
 /** Finds the current ReplicaSet by its template, so one with a foreign hash is recognized too. */

@@ -4,7 +4,12 @@
  * A rollout moves replicas from old ReplicaSets to the current one. Scaling changes their sum, and
  * is recognized by an annotation that records the Deployment's replicas at the last resize.
  */
-import type { Deployment, ReplicaSet } from '../../../apiserver/controllers';
+import {
+  isPodTerminal,
+  type Deployment,
+  type Pod,
+  type ReplicaSet,
+} from '../../../apiserver/controllers';
 import { podCountOf } from '../availability';
 import { byAge } from '../order';
 
@@ -21,6 +26,9 @@ export interface Rollout {
   /** The others, oldest first. */
   readonly old: readonly ReplicaSet[];
 }
+
+/** Returns the Pods that a ReplicaSet controls. */
+export type PodsOf = (set: ReplicaSet) => readonly Pod[];
 
 /** New replica counts. A ReplicaSet that is absent stays as it is. */
 export type Sizes = ReadonlyMap<ReplicaSet, number>;
@@ -117,18 +125,19 @@ export function rollingSizes(rollout: Rollout, current: ReplicaSet): Sizes {
 }
 
 /** Whether an old ReplicaSet may still have a running Pod, terminating ones included. */
-export function hasOldPods({ old }: Rollout): boolean {
+export function hasOldPods({ old }: Rollout, podsOf: PodsOf): boolean {
   return old.some(
     (set) =>
-      sizeOf(set) + set.status.replicas + (set.status.terminatingReplicas ?? 0) > 0 ||
+      sizeOf(set) + set.status.replicas > 0 ||
+      !podsOf(set).every(isPodTerminal) ||
       (set.status.observedGeneration ?? 0) < (set.metadata.generation ?? 0),
   );
 }
 
 /** The next step of the Recreate strategy: no new Pod starts until all old ones have stopped. */
-export function recreateSizes(rollout: Rollout): Sizes {
+export function recreateSizes(rollout: Rollout, podsOf: PodsOf): Sizes {
   const { current, old, deployment } = rollout;
-  if (current === undefined || hasOldPods(rollout)) return emptied(old);
+  if (current === undefined || hasOldPods(rollout, podsOf)) return emptied(old);
   const { desired } = boundsOf(deployment);
   return new Map(sizeOf(current) === desired ? [] : [[current, desired]]);
 }

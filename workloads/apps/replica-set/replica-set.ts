@@ -16,7 +16,6 @@ import {
   slowStart,
   type Client,
   type Controller,
-  type ControllerContext,
   type EventRecorder,
   type Kind,
   type Lister,
@@ -26,6 +25,7 @@ import {
   type Requeue,
 } from '../../../apiserver/controllers';
 import { isApiError } from '../../../apiserver/machinery/status';
+import type { SimulationContext } from '../../context';
 import { oversizeError } from '../../pod-limit';
 import { requeueAfter, untilAvailableMs } from '../availability';
 import { BURST_PODS_MAX, collectChanges } from '../pacing';
@@ -41,17 +41,17 @@ const REPLICATION_CONTROLLERS = kindOf<ReplicationController>(
 type AnySet = ReplicaSet | ReplicationController;
 
 /** The `replicaset` controller. */
-export function replicaSetController(context: ControllerContext): Controller {
+export function replicaSetController(context: SimulationContext): Controller {
   return controllerFor(context, REPLICA_SETS, 'replicaset-controller');
 }
 
 /** The `replicationcontroller` controller. */
-export function replicationController(context: ControllerContext): Controller {
+export function replicationController(context: SimulationContext): Controller {
   return controllerFor(context, REPLICATION_CONTROLLERS, 'replication-controller');
 }
 
 function controllerFor(
-  context: ControllerContext,
+  context: SimulationContext,
   kind: Kind<AnySet>,
   component: string,
 ): Controller {
@@ -72,8 +72,9 @@ class ReplicaSetReconciler {
   readonly #sets: Lister<AnySet>;
   readonly #pods: Lister<Pod>;
   readonly #events: EventRecorder;
+  readonly #countsTerminating: boolean;
 
-  constructor(context: ControllerContext, kind: Kind<AnySet>, component: string) {
+  constructor(context: SimulationContext, kind: Kind<AnySet>, component: string) {
     this.#client = context.client;
     this.#clock = context.clock;
     this.#realClock = context.realClock;
@@ -81,6 +82,8 @@ class ReplicaSetReconciler {
     this.#sets = context.lister(kind);
     this.#pods = context.lister(PODS);
     this.#events = context.recorder(component);
+    this.#countsTerminating =
+      kind === REPLICA_SETS && context.gates.isEnabled('DeploymentReplicaSetTerminatingReplicas');
   }
 
   async reconcile(key: string): Promise<Requeue | undefined> {
@@ -130,7 +133,7 @@ class ReplicaSetReconciler {
   async #report(set: AnySet, failure: ReplicaFailure | undefined): Promise<Requeue | undefined> {
     const pods = this.#pods.ownedBy(set.metadata.uid);
     const nowMs = this.#clock.wallMs();
-    const status = replicaSetStatus(set, { pods, failure, nowMs });
+    const status = replicaSetStatus(set, { pods, failure, nowMs }, this.#countsTerminating);
     if (!sameStatus(status, set.status))
       await this.#client.updateStatus(this.#kind, { ...set, status });
     return requeueAfter(

@@ -28,6 +28,7 @@ export interface Observation {
 export function replicaSetStatus(
   set: ReplicaSet | ReplicationController,
   { pods, failure, nowMs }: Observation,
+  countsTerminating: boolean,
 ): ReplicaSetStatus {
   const availability = { minReadySeconds: set.spec.minReadySeconds ?? 0, nowMs };
   const labels = Object.entries(set.spec.template?.metadata?.labels ?? {});
@@ -41,7 +42,7 @@ export function replicaSetStatus(
     fullyLabeledReplicas: active.filter(isFullyLabeled).length,
     readyReplicas: ready.length,
     availableReplicas: ready.filter((pod) => isAvailable(pod, availability)).length,
-    ...(set.kind === 'ReplicaSet' ? { terminatingReplicas } : {}),
+    ...(countsTerminating && { terminatingReplicas }),
     observedGeneration: set.metadata.generation,
     conditions: withFailure(set.status.conditions ?? [], failure, nowMs),
   };

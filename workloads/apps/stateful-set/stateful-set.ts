@@ -11,10 +11,10 @@ import {
   STATEFUL_SETS,
   watch,
   type Controller,
-  type ControllerContext,
   type Pod,
   type StatefulSet,
 } from '../../../apiserver/controllers';
+import type { SimulationContext } from '../../context';
 import { requeueAfter, untilAvailableMs } from '../availability';
 import { recordTemplate } from '../history';
 import { collectChanges, runAll } from '../pacing';
@@ -30,7 +30,7 @@ import {
 } from './plan';
 
 /** The `statefulset` controller. */
-export function statefulSetController(context: ControllerContext): Controller {
+export function statefulSetController(context: SimulationContext): Controller {
   const { client, clock } = context;
   const sets = context.lister(STATEFUL_SETS);
   const pods = context.lister(PODS);
@@ -71,7 +71,8 @@ export function statefulSetController(context: ControllerContext): Controller {
       const set = sets.get(key);
       if (set === undefined || isOrphaning(set)) return undefined;
       const history = await recordTemplate(
-        { client, revisions },
+        context,
+        revisions,
         set,
         await claimOwned(client, revisions, set),
       );

@@ -146,12 +146,12 @@ class JobReconciler {
   }
 
   async #writeStatus(key: string, job: Job, streak: FailureStreak): Promise<void> {
-    const { client, clock } = this.#context;
+    const { client, clock, gates } = this.#context;
     const { uid } = job.metadata;
     const progress = progressOf(job, this.#pods.ownedBy(uid));
     // A Pod that has just failed may be gone before the next reconcile.
     this.#streaks.set(key, { uid, streak: extendStreak(streak, progress) });
-    const { status, notice, released } = planStatus(progress, clock.wallMs());
+    const { status, notice, released } = planStatus(progress, clock.wallMs(), gates);
     if (!sameStatus(status, job.status)) await client.updateStatus(JOBS, { ...job, status });
     if (notice !== undefined) announce(this.#events, job, notice);
     await settleAll(released.map((pod) => this.#release(pod)));

@@ -7,6 +7,7 @@ import {
   type JobStatus,
   type Pod,
 } from '../../../apiserver/controllers';
+import type { FeatureGates } from '../../../apiserver/features';
 import { formatTime } from '../../../apiserver/machinery/time';
 import type { Notice } from '../../notices';
 import { ruleOn } from './failure-policy';
@@ -32,7 +33,7 @@ interface Transition {
 const RELEASED_AT_ONCE_MAX = 500;
 
 /** Plans for a Job that is not finished. */
-export function planStatus(progress: Progress, nowMs: number): StatusPlan {
+export function planStatus(progress: Progress, nowMs: number, gates: FeatureGates): StatusPlan {
   const { job, active, terminating } = progress;
   const verdict = verdictOf(progress, nowMs);
   const released = releasable(progress, verdict).slice(0, RELEASED_AT_ONCE_MAX);
@@ -41,6 +42,9 @@ export function planStatus(progress: Progress, nowMs: number): StatusPlan {
   // The start time may change only in the write that marks the Job as resumed.
   const mayStart = job.status.startTime === undefined || transition?.condition.status === 'False';
   const startMs = mayStart ? startedAtMs(job, nowMs) : undefined;
+  const clearsStart =
+    transition?.condition.reason === 'JobSuspended' &&
+    gates.isEnabled('MutableSchedulingDirectivesForSuspendedJobs');
   const status: JobStatus = {
     ...job.status,
     ...counters(progress, new Set(released), verdict),
@@ -48,7 +52,7 @@ export function planStatus(progress: Progress, nowMs: number): StatusPlan {
     ready: active.filter(isPodReady).length,
     terminating: terminating.length,
     ...(startMs === undefined ? {} : { startTime: formatTime(startMs) }),
-    ...(transition?.condition.reason === 'JobSuspended' && { startTime: undefined }),
+    ...(clearsStart && { startTime: undefined }),
     ...(transition && { conditions: withCondition(job, transition.condition, now) }),
     ...(transition?.condition.type === 'Complete' && { completionTime: now }),
   };
