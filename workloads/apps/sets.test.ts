@@ -363,5 +363,6 @@ t.test('a StatefulSet that has orphaned its Pods keeps its last status', async (
   await apps.remove(STATEFUL_SETS, 'web', { propagationPolicy: 'Orphan' });
   t.notOk((await apps.list(PODS)).some(({ metadata }) => metadata.ownerReferences?.length));
   t.ok(status.replicas > 0);
-  t.strictSame((await apps.get(STATEFUL_SETS)).status, status);
+  await apps.patch(STATEFUL_SETS, { spec: { replicas: 7 } });
+  t.strictSame((await apps.get(STATEFUL_SETS)).status, { ...status, observedGeneration: 2 });
 });

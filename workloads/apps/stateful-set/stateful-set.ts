@@ -6,8 +6,6 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
   sameStatus,
-  selectorMatcher,
-  selectorOf,
   STATEFUL_SETS,
   watch,
   type Controller,
@@ -20,6 +18,7 @@ import { recordTemplate } from '../history';
 import { collectChanges, runAll } from '../pacing';
 import { claimName, ordinalOf } from './identity';
 import { Members } from './members';
+import { orphaning } from './orphaning';
 import {
   expiredRevisions,
   planPods,
@@ -37,17 +36,7 @@ export function statefulSetController(context: SimulationContext): Controller {
   const revisions = context.lister(CONTROLLER_REVISIONS);
   const members = new Members(context);
   const setsWithClaims = sets.index('claim-prefix', claimPrefixes);
-
-  /** k8s: a deleted set cannot adopt its orphaned revisions, which fails every sync. */
-  function isOrphaning(set: StatefulSet): boolean {
-    const { deletionTimestamp, finalizers = [], namespace } = set.metadata;
-    if (deletionTimestamp === undefined) return false;
-    const matches = selectorMatcher(selectorOf(set));
-    const orphans = revisions.orphansIn(namespace);
-    return (
-      finalizers.includes('orphan') || orphans.some(({ metadata }) => matches(metadata.labels))
-    );
-  }
+  const { isOrphaning, onDeletion, observeDeletion } = orphaning(context);
 
   async function report(before: Observation): Promise<void> {
     const { set } = before;
@@ -62,6 +51,7 @@ export function statefulSetController(context: SimulationContext): Controller {
     for: STATEFUL_SETS,
     owns: [PODS, CONTROLLER_REVISIONS],
     watches: [
+      onDeletion,
       watch(PERSISTENT_VOLUME_CLAIMS, (claim) =>
         setsWithClaims(keyOf(claim).replace(/-\d+$/, '')).map(keyOf),
       ),
@@ -69,7 +59,8 @@ export function statefulSetController(context: SimulationContext): Controller {
     async reconcile(key) {
       await collectChanges(context.realClock, sets.get(key)?.status.replicas ?? 0);
       const set = sets.get(key);
-      if (set === undefined || isOrphaning(set)) return undefined;
+      if (set === undefined) return undefined;
+      if (isOrphaning(set)) return observeDeletion(set);
       const history = await recordTemplate(
         context,
         revisions,
