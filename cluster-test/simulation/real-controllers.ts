@@ -15,9 +15,9 @@ export function missingRealControllers(): string | false {
 }
 
 /** Their Kubernetes version, such as `1.34.3`. */
-export function realControllersVersion(): string | undefined {
+export function realControllersVersion(): string {
   const output = execFileSync('kube-controller-manager', ['--version'], { encoding: 'utf8' });
-  return /\d+\.\d+\.\d+/.exec(output)?.[0];
+  return /\d+\.\d+\.\d+/.exec(output)?.[0] ?? output;
 }
 
 /** Runs both without elections, and with client rate limits that they do not reach. */
