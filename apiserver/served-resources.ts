@@ -221,7 +221,7 @@ export function routedResources(
   const repair = new ClaimRepair(store, logger);
   options.runBeside((signal) => repair.run(signal));
   const endpoints = storages.of({ group: '', resource: 'endpoints' });
-  const claims = { store, repair, endpoints, clusterIpRanges, random };
+  const claims = { store, repair, endpoints, clusterIpRanges, random, gates: options.types.gates };
   const beginClaims: BeginClaims = (write) => new ServiceClaims(claims, write);
   return definitions.map((definition): RoutedResource => {
     if (!definition.strategy.isStored) {

@@ -1,4 +1,5 @@
 /** The interface of reviews: requests that are evaluated and never stored (K70). */
+import type { FeatureGates } from '../../features';
 import type { KubernetesObject } from '../../machinery/object';
 import type { UserInfo } from '../user';
 
@@ -11,6 +12,7 @@ export interface ReviewRequest {
   readonly namespace: string;
   /** From the URL; empty unless the review is a subresource. */
   readonly name: string;
+  readonly gates: FeatureGates;
   /** Runs validating admission, for a token request: it completes the object first. */
   readonly admit: (object: KubernetesObject) => Promise<void>;
 }

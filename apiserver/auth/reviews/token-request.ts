@@ -187,10 +187,10 @@ function nameProblems({ object, name }: ReviewRequest): readonly FieldError[] {
 }
 
 /** A UID in the request guards against an account that was recreated under the same name. */
-function checkAccountUid({ object }: ReviewRequest, account: KubernetesObject): void {
+function checkAccountUid({ object, gates }: ReviewRequest, account: KubernetesObject): void {
   const { name, uid } = referenceTo(account);
   const given = object.metadata.uid ?? uid;
-  if (given === uid) return;
+  if (given === uid || !gates.isEnabled('TokenRequestServiceAccountUIDValidation')) return;
   const why =
     `the UID in the token request (${given}) does not match ` +
     `the UID of the service account (${uid})`;

@@ -5,9 +5,37 @@ import type { ChangeTable, GateTable } from '../gate-history';
 export const CLUSTER_GATES = {
   CoordinatedLeaderElection: { '1.32': 'fixedOff' },
   CrossNamespaceVolumeDataSource: { '1.32': 'fixedOff' },
+  CSIServiceAccountTokenSecrets: { '1.35': 'on', '1.36': 'locked' },
+  MutableCSINodeAllocatableCount: { '1.33': 'off', '1.35': 'on', '1.36': 'locked' },
+  NodeDeclaredFeatures: { '1.35': 'off', '1.36': 'on' },
+  PreferSameTrafficDistribution: { '1.33': 'off', '1.34': 'on', '1.35': 'locked' },
   RelaxedServiceNameValidation: { '1.34': 'off', '1.36': 'on' },
+  ServiceCIDRStatusFieldWiping: { '1.36': 'on' },
+  StrictIPCIDRValidation: { '1.33': 'off', '1.36': 'on' },
+  TokenRequestServiceAccountUIDValidation: { '1.34': 'fixedOn' },
+  VolumeAttributesClass: { '1.32': 'off', '1.34': 'fixedOn', '1.36': 'locked' },
   VolumeLimitScaling: { '1.35': 'fixedOff' },
+  WatchList: { '1.32': 'on', '1.33': 'off', '1.34': 'on' },
 } as const satisfies GateTable;
 
 /** Changes without a gate in Kubernetes. */
-export const CLUSTER_CHANGES = {} as const satisfies ChangeTable;
+export const CLUSTER_CHANGES = {
+  /** Every kind warns of addresses that are not canonical, and IPv6 EndpointSlices reject them. */
+  AddressWarnings: '1.33',
+  /** The warning for an ambiguous address calls it invalid. */
+  AmbiguousAddressIsInvalid: '1.36',
+  /** The columns of a Node show its architecture, and those of an IngressClass the default. */
+  ArchitectureAndDefaultColumns: '1.36',
+  /** RuntimeClasses, StorageClasses and VolumeAttachments are validated declaratively too. */
+  DeclarativeClassValidation: '1.36',
+  EndpointsDeprecation: '1.33',
+  ExternalIPsDeprecation: '1.36',
+  /** Warnings of the fields that a headless Service ignores. */
+  HeadlessServiceWarnings: '1.34',
+  PreferCloseDeprecation: '1.35',
+  /** A warning for a quota whose requests exceed its limits. */
+  QuotaRequestWarnings: '1.35',
+  ServiceAccountsWithoutSecretsColumn: '1.35',
+  /** The quota scope `VolumeAttributesClass`. */
+  VolumeAttributesClassScope: '1.33',
+} as const satisfies ChangeTable;

@@ -38,7 +38,8 @@ export async function handleReview(
   // As in Kubernetes, the tokens that the server itself requests for Secrets skip admission.
   const admitting = parts.isOwn(context.request) ? { ...parts, admission: NO_ADMISSION } : parts;
   const { object, validate } = await admitPosted(context, posted, admitting);
-  const result = await review({ object, user, namespace, name, admit: validate });
+  const { gates } = parts.types;
+  const result = await review({ object, user, namespace, name, gates, admit: validate });
   // A TokenRequest was validated before signing. Other reviews have no side effects.
   if (kind.kind !== 'TokenRequest') await validate(object);
   const managedFields = NEW_OBJECTS.has(kind.kind) ? undefined : object.metadata['managedFields'];

@@ -24,7 +24,9 @@ export async function handleWatch(
   const { form, mediaType } = representationFor(context, SERVABLE_WATCH);
   const encoding = mediaType === PROTOBUF_TYPE ? protobufEncoding(context) : 'json';
   const options = parseListOptions(context.request.query);
-  const selected = selectWatch(options);
+  const selected = selectWatch(options, {
+    isWatchListEnabled: parts.types.gates.isEnabled('WatchList'),
+  });
   const selection = selectionOf(context, resource, options);
   const includeObject = includeObjectOf(context.request.query);
   const timeoutMs = lifetimeMs(options.timeoutSeconds, parts);

@@ -15,6 +15,7 @@ import { withOwnersOf } from '../object-meta';
 import type { VersionConversion } from '../resource';
 import { strategyOf, type Strategy, type StrategyContext } from '../strategy';
 import { all, ofObject, type Fill } from './defaults/fill';
+import { dropping, type GatedFields } from './gated-fields';
 
 /** The members of a strategy that follow from the generated tables and from other members. */
 type Derived =
@@ -48,6 +49,10 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
     old: KubernetesObject | undefined,
     context: StrategyContext,
   ) => KubernetesObject;
+  /** Dropped from every write, also through /status, while their gates are off. */
+  readonly gatedFields?: readonly GatedFields[];
+  /** A write to the resource itself sets the status too, although there is a /status. */
+  readonly writesStatus?: boolean;
   /** The dotted paths at which a change begins a new generation. Implies `hasGeneration`. */
   readonly generationFields?: readonly string[];
   /** A write through /status leaves labels, annotations, finalizers and owners as they are. */
@@ -91,9 +96,21 @@ export function otherVersion(
 /** The kind's strategy. A status can be written only through /status, which writes no spec. */
 export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Strategy {
   const { defaults = all(), initialStatus, generationFields, statusKeepsMetadata } = kind;
-  const hasStatus = found.subresources.some((each) => each.name === 'status');
+  const hasStatus =
+    kind.writesStatus !== true && found.subresources.some((each) => each.name === 'status');
   const generationPaths = (generationFields ?? []).map((path) => path.split('.'));
-  const prepare = kind.prepare ?? ((object) => object);
+  const drop = dropping(kind.gatedFields ?? []);
+  const prepare: BuiltinKind['prepare'] = (object, old, context) => {
+    const kept = drop(object, old, context);
+    return kind.prepare?.(kept, old, context) ?? kept;
+  };
+  const withStatus: Strategy['prepareForStatusUpdate'] =
+    kind.prepareForStatusUpdate ??
+    ((object, old) => ({
+      ...old,
+      metadata: (statusKeepsMetadata ? withOwnersOf(old, object) : object).metadata,
+      status: object['status'],
+    }));
   return strategyOf({
     isStored: found.verbs.includes('watch'),
     hasStatus,
@@ -108,12 +125,9 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
     },
     prepareForUpdate: (object, old, context) =>
       prepare(hasStatus ? { ...object, status: old['status'] } : object, old, context),
-    prepareForStatusUpdate: (object, old) => ({
-      ...old,
-      metadata: (statusKeepsMetadata ? withOwnersOf(old, object) : object).metadata,
-      status: object['status'],
-    }),
     unownedFields: statusKeepsMetadata ? { status: ['metadata'] } : {},
     ...kind,
+    prepareForStatusUpdate: (object, old, context) =>
+      drop(withStatus(object, old, context), old, context),
   });
 }

@@ -40,7 +40,7 @@ t.test('the selectable fields of built-in kinds, and their values (K24)', (t) =>
     'status.podIPs': '10.0.0.1,fd00::1',
     'status.phase': '',
   });
-  t.strictSame(valuesOf(kinds.nodeKind), { 'spec.unschedulable': 'false' });
+  t.strictSame(valuesOf(kinds.nodeKind(gates)), { 'spec.unschedulable': 'false' });
   t.strictSame(valuesOf(kinds.deploymentKind), {});
   t.has(valuesOf(kinds.coreEventKind), { source: 'kubelet', 'involvedObject.name': 'p' });
   t.notOk('regarding.name' in valuesOf(kinds.coreEventKind));

@@ -2,6 +2,7 @@ service:
   apiVersion: v1
   kind: Service
   x-selectors: [spec.type=ClusterIP, spec.clusterIP=None]
+  x-gated: { PreferSameTrafficDistribution: [spec.trafficDistribution] }
   metadata:
     annotations:
       service.kubernetes.io/topology-mode: Auto

@@ -1,8 +1,9 @@
 /** ServiceAccounts (k8s: registry/core/serviceaccount). */
+import { listAt } from '../../../machinery/fields';
 import type { KubernetesObject } from '../../../machinery/object';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import { ageOnly } from '../printers/columns';
+import { ageOnly, column, printer } from '../printers/columns';
 
 const ENFORCE_ANNOTATION = 'kubernetes.io/enforce-mountable-secrets';
 
@@ -11,7 +12,7 @@ function hasEnforceAnnotation(account: KubernetesObject | undefined): boolean {
 }
 
 /** Keeps only the name of each Secret reference. */
-export const serviceAccountKind: BuiltinKind = {
+export const serviceAccountKind: GatedKind = (gates) => ({
   group: '',
   kind: 'ServiceAccount',
   shortNames: ['sa'],
@@ -22,5 +23,7 @@ export const serviceAccountKind: BuiltinKind = {
     const advice = 'prefer separate namespaces to isolate access to mounted secrets';
     return [`metadata.annotations[${ENFORCE_ANNOTATION}]: deprecated in v1.32+; ${advice}`];
   },
-  printer: ageOnly,
-};
+  printer: gates.isEnabled('ServiceAccountsWithoutSecretsColumn')
+    ? ageOnly
+    : printer([column('Secrets')], (account) => [listAt(account, 'secrets').length]),
+});

@@ -13,9 +13,10 @@ import {
 import { parseJsonText } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
+import { dropping, gated } from '../gated-fields';
 import {
   ageColumn,
   ageOf,
@@ -27,6 +28,7 @@ import {
   unknown,
   wide,
 } from '../printers/columns';
+import { withLegacyAddresses } from '../validation/addresses';
 import {
   allChanges,
   always,
@@ -44,7 +46,7 @@ import {
   text,
   type Check,
 } from '../validation/check';
-import { cidr, cidrWarnings, parseCidr } from '../validation/cidrs';
+import { cidr, cidrWarningsFor, parseCidr } from '../validation/cidrs';
 import { uniqueItems, warningsAt } from '../validation/lists';
 import { amountErrors } from '../validation/quantities';
 import { greaterThanZero, taints } from '../validation/scheduling';
@@ -163,7 +165,7 @@ function statusOf(node: JsonObject): JsonObject {
   return isEmpty ? allocatableByDefault(withoutFields(status, 'allocatable')) : status;
 }
 
-const nodePrinter: TablePrinter = {
+const nodePrinter = (showsArchitecture: boolean): TablePrinter => ({
   columns: [
     nameColumn,
     column('Status'),
@@ -175,7 +177,7 @@ const nodePrinter: TablePrinter = {
   cells: (node, nowMs) => {
     const info = objectAt(node, 'status', 'nodeInfo');
     const kernel = textAt(info, 'kernelVersion') || unknown;
-    const architecture = textAt(info, 'architecture');
+    const architecture = showsArchitecture ? textAt(info, 'architecture') : '';
     return [
       node.metadata.name ?? '',
       statusText(node),
@@ -189,7 +191,7 @@ const nodePrinter: TablePrinter = {
       textAt(info, 'containerRuntimeVersion') || unknown,
     ];
   },
-};
+});
 
 function statusText(node: KubernetesObject): string {
   const ready = textAt(conditionOf(node, 'Ready'), 'status');
@@ -213,8 +215,22 @@ function nodeAddress(node: KubernetesObject, type: string): string {
   return textAt(found, 'address') || none;
 }
 
+const nodeErrors = always(
+  annotations,
+  // k8s reports taints under metadata.
+  object((node) => taints(valueAt(node, 'spec', 'taints'), 'metadata.taints')),
+  nodeStatus,
+  swap,
+  fields({ spec: fields({ podCIDRs: all(each(cidr), dualStack) }) }),
+);
+
+const dropConfigSource = fill.ofObject(fill.inside('spec', fill.without('configSource')));
+const dropFeatures = dropping([
+  gated('SupplementalGroupsPolicy', fill.inside('status', fill.without('features'))),
+]);
+
 /** A kubelet registers its Node with a status, so that is kept on create. */
-export const nodeKind: BuiltinKind = {
+export const nodeKind: GatedKind = (gates) => ({
   group: '',
   kind: 'Node',
   shortNames: ['no'],
@@ -228,16 +244,12 @@ export const nodeKind: BuiltinKind = {
       allocatableByDefault,
     ),
   ),
-  prepare: fill.ofObject(fill.inside('spec', fill.without('configSource'))),
+  gatedFields: [
+    gated('NodeDeclaredFeatures', fill.inside('status', fill.without('declaredFeatures'))),
+  ],
+  prepare: (node, old, context) => dropFeatures(dropConfigSource(node), old, context),
   initialStatus: statusOf,
-  validate: always(
-    annotations,
-    // k8s reports taints under metadata.
-    object((node) => taints(valueAt(node, 'spec', 'taints'), 'metadata.taints')),
-    nodeStatus,
-    swap,
-    fields({ spec: fields({ podCIDRs: all(each(cidr), dualStack) }) }),
-  ),
+  validate: withLegacyAddresses(gates, nodeErrors),
   validateUpdate: allChanges(
     setOnce('podCIDRs', 'podCIDR'),
     setOnce('providerID', 'providerID'),
@@ -252,7 +264,7 @@ export const nodeKind: BuiltinKind = {
     ...warningsAt(node, 'spec.externalID', (_, at) => [
       `${at}: this field is deprecated, and is unused by Kubernetes`,
     ]),
-    ...warningsAt(node, 'spec.podCIDRs', cidrWarnings),
+    ...warningsAt(node, 'spec.podCIDRs', cidrWarningsFor(gates)),
   ],
   prepareForStatusUpdate: (node, old) => ({
     ...old,
@@ -260,5 +272,5 @@ export const nodeKind: BuiltinKind = {
     status: statusOf(node),
   }),
   selectableFields: [pathField('spec.unschedulable', { absent: 'false' })],
-  printer: nodePrinter,
-};
+  printer: nodePrinter(gates.isEnabled('ArchitectureAndDefaultColumns')),
+});

@@ -4,7 +4,7 @@ import { isTrueAt, numberAt, objectAt, textAt, withoutFields } from '../../../ma
 import { labelErrors } from '../../../machinery/label-validation';
 import type { JsonObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
-import type { BuiltinKind } from '../builtin-kind';
+import type { BuiltinKind, GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { ageColumn, ageOf, column, countAt, nameColumn, printer } from '../printers/columns';
 import {
@@ -19,6 +19,7 @@ import { all, fields, object, oneOf, required } from '../validation/check';
 import { dnsLabel } from '../validation/formats';
 import { repeats } from '../validation/lists';
 import { labelNotice } from '../validation/node-labels';
+import { withOlderCauses, type OlderCause } from '../validation/older-causes';
 import { containerResourceName, resourceRequirements } from '../validation/quantities';
 import { tolerations } from '../validation/scheduling';
 
@@ -93,30 +94,45 @@ export const priorityClassKind: BuiltinKind = {
 
 const containerResources = resourceRequirements(containerResourceName);
 
+const runtimeClassErrors = always(
+  fields({
+    handler: required(dnsLabel),
+    overhead: object(({ podFixed }, at) => containerResources({ limits: podFixed }, at)),
+    scheduling: fields({
+      nodeSelector: labelErrors,
+      tolerations: all(
+        tolerations,
+        repeats((item) => withoutFields(objectAt(item), 'tolerationSeconds')),
+      ),
+    }),
+  }),
+);
+
+const OLDER_CAUSES: readonly OlderCause[] = [
+  {
+    before: 'DeclarativeClassValidation',
+    error: /^handler: Required/,
+    was: ({ field }) => dnsLabel('', field),
+  },
+  {
+    before: 'DeclarativeClassValidation',
+    error: /^scheduling\.tolerations\[\d+\]\./,
+    was: (error) => [{ ...error, field: error.field.replace('[', '.tolerations[') }],
+  },
+];
+
 /** Describes RuntimeClasses. */
-export const runtimeClassKind: BuiltinKind = {
+export const runtimeClassKind: GatedKind = (gates) => ({
   group: 'node.k8s.io',
   kind: 'RuntimeClass',
   requiresQualifiedFinalizers: false,
   allowCreateOnUpdate: true,
   allowUnconditionalUpdate: false,
-  validate: always(
-    fields({
-      handler: required(dnsLabel),
-      overhead: object(({ podFixed }, at) => containerResources({ limits: podFixed }, at)),
-      scheduling: fields({
-        nodeSelector: labelErrors,
-        tolerations: all(
-          tolerations,
-          repeats((item) => withoutFields(objectAt(item), 'tolerationSeconds')),
-        ),
-      }),
-    }),
-  ),
+  validate: (found) => withOlderCauses(gates, OLDER_CAUSES, runtimeClassErrors(found)),
   validateUpdate: immutable('handler'),
   warnings: (found) =>
     Object.keys(objectAt(found, 'scheduling', 'nodeSelector')).flatMap((label) =>
       labelNotice(label, 'scheduling.nodeSelector'),
     ),
   printer: printer([column('Handler')], (object) => [textAt(object, 'handler')]),
-};
+});

@@ -3,10 +3,10 @@ import { invalidField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt, textsAt, valueAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { Json, JsonObject } from '../../../machinery/object';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer, scalarText } from '../printers/columns';
-import { always, immutableValue, type ChangeCheck } from '../validation/change';
+import { always, immutableValue, type ChangeCheck, type Validation } from '../validation/change';
 import {
   all,
   eachEntry,
@@ -69,7 +69,6 @@ const existsOnly =
   'ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity';
 
 const scopeExpression = all(
-  fields({ scopeName: textThat((scope) => SCOPES.has(scope), 'unsupported scope') }),
   when(
     ({ scopeName }) => SCOPES.has(textAt(scopeName)) && !textAt(scopeName).endsWith('Class'),
     fields({ operator: textThat((operator) => operator === 'Exists', existsOnly) }),
@@ -113,6 +112,21 @@ const scopesFit = object((spec, at) => {
   ];
 });
 
+function specErrors(hasClassScope: boolean): Validation {
+  const isKnown = (scope: string): boolean =>
+    SCOPES.has(scope) && (hasClassScope || scope !== 'VolumeAttributesClass');
+  const expression = all(
+    fields({ scopeName: textThat(isKnown, 'unsupported scope') }),
+    scopeExpression,
+  );
+  const spec = fields({
+    hard: limits,
+    scopes: listThat((scopes) => textsAt(scopes).every(isKnown), 'unsupported scope'),
+    scopeSelector: fields({ matchExpressions: eachUnindexed(expression) }),
+  });
+  return always(fields({ spec: all(spec, scopesFit) }));
+}
+
 const scopesUnchanged: ChangeCheck = (quota, old) => {
   const [scopes, before] = [quota, old].map((found) =>
     [...new Set(textsAt(found, 'spec', 'scopes'))].sort(),
@@ -154,30 +168,18 @@ const quotaPrinter = printer([column('Request'), column('Limit')], (object) => {
 });
 
 /** Describes ResourceQuotas. */
-export const resourceQuotaKind: BuiltinKind = {
+export const resourceQuotaKind: GatedKind = (gates) => ({
   group: '',
   kind: 'ResourceQuota',
   shortNames: ['quota'],
   returnsDeletedObject: true,
   defaults: fill.all(fill.inside('spec', rounded), fill.inside('status', rounded)),
-  validate: always(
-    fields({
-      spec: all(
-        fields({
-          hard: limits,
-          scopes: listThat(
-            (scopes) => scopes.every((scope) => SCOPES.has(textAt(scope))),
-            'unsupported scope',
-          ),
-          scopeSelector: fields({ matchExpressions: eachUnindexed(scopeExpression) }),
-        }),
-        scopesFit,
-      ),
-    }),
-  ),
+  validate: specErrors(gates.isEnabled('VolumeAttributesClassScope')),
   validateUpdate: scopesUnchanged,
   validateStatusUpdate: always(fields({ status: fields({ hard: limits, used: limits }) })),
   warnings: (quota, old) =>
-    old === undefined ? requestAboveLimitWarnings(objectAt(quota, 'spec', 'hard')) : [],
+    old === undefined && gates.isEnabled('QuotaRequestWarnings')
+      ? requestAboveLimitWarnings(objectAt(quota, 'spec', 'hard'))
+      : [],
   printer: quotaPrinter,
-};
+});

@@ -1,4 +1,5 @@
 /** Endpoints and EndpointSlices (k8s: core/validation, discovery/validation). */
+import type { FeatureGates } from '../../../features';
 import { requiredField } from '../../../machinery/field-error';
 import { listAt, numberAt, textAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
@@ -7,11 +8,18 @@ import {
   dnsSubdomainProblems,
   labelValueProblems,
 } from '../../../machinery/name-validation';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
+import { gated } from '../gated-fields';
 import { atMostThree, column, countAt, none, printer, scalarText } from '../printers/columns';
-import { familyOf, ipAddress, ipWarnings, reachableAddress } from '../validation/addresses';
-import { always, immutable } from '../validation/change';
+import {
+  canonicalIp,
+  familyOf,
+  ipWarningsFor,
+  reachableAddress,
+  withLegacyAddresses,
+} from '../validation/addresses';
+import { always, immutable, type Validation } from '../validation/change';
 import {
   all,
   each,
@@ -73,29 +81,36 @@ function joinHostPort(host: string, port: number): string {
 }
 
 /** Describes Endpoints. */
-export const endpointsKind: BuiltinKind = {
+export const endpointsKind: GatedKind = (gates) => ({
   group: '',
   kind: 'Endpoints',
   shortNames: ['ep'],
-  deprecation: 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice',
+  ...(gates.isEnabled('EndpointsDeprecation') && {
+    deprecation: 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice',
+  }),
   keySegment: 'services/endpoints',
   allowCreateOnUpdate: true,
   defaults: fill.each('subsets', fill.each('ports', fill.emptyText({ protocol: 'TCP' }))),
-  validate: always(fields({ subsets: each(subset) })),
+  validate: withLegacyAddresses(gates, always(fields({ subsets: each(subset) }))),
   warnings: (found) => [
-    ...warningsAt(found, 'subsets.addresses.ip', ipWarnings),
-    ...warningsAt(found, 'subsets.notReadyAddresses.ip', ipWarnings),
+    ...warningsAt(found, 'subsets.addresses.ip', ipWarningsFor(gates)),
+    ...warningsAt(found, 'subsets.notReadyAddresses.ip', ipWarningsFor(gates)),
   ],
   printer: endpointsPrinter,
-};
+});
 
-/** k8s reports an address of the other family at the list. */
-function addressesOf(family: string, form: Check): Check {
+/** k8s reports an address of the other family at the list, and once did so at the item. */
+function addressesOf(family: string, form: Check, gates: FeatureGates): Check {
   const ofFamily = textThat(
-    (address) => form(address, '').length > 0 || familyOf(address) === family,
+    (address) =>
+      canonicalIp(address) === undefined ||
+      form(address, '').length > 0 ||
+      familyOf(address) === family,
     `must be an ${family} address`,
   );
-  return all(each(untilError(form, reachableAddress)), eachUnindexed(ofFamily));
+  return gates.isEnabled('AddressWarnings')
+    ? all(each(untilError(form, reachableAddress)), eachUnindexed(ofFamily))
+    : each(ofFamily, reachableAddress);
 }
 
 const domainName = text((written) => {
@@ -107,12 +122,6 @@ const domainName = text((written) => {
   return name.split('.').flatMap(dnsLabelProblems);
 });
 
-const ADDRESS_CHECKS: ReadonlyMap<string, Check> = new Map([
-  ['FQDN', each(required(domainName))],
-  ['IPv4', addressesOf('IPv4', ipAddress)],
-  ['IPv6', addressesOf('IPv6', canonicalAddress)],
-]);
-
 function hintList(name: Check): Check {
   return untilError(maxItems(8), all(uniqueBy('name'), each(fields({ name: orEmpty(name) }))));
 }
@@ -122,22 +131,46 @@ const hints = fields({
   forNodes: hintList(dnsSubdomain),
 });
 
-const sliceEndpoints = object((slice) => {
-  const ofType = ADDRESS_CHECKS.get(textAt(slice, 'addressType'));
+const slicePort = fields({
+  name: present(dnsLabel),
+  protocol: oneOf('SCTP', 'TCP', 'UDP'),
+  appProtocol: qualifiedName,
+});
+
+function sliceErrors(ofType: Check | undefined): Validation {
   const endpoint = fields({
     addresses: all(maxItems(100), required(ofType, 'must contain at least 1 address')),
     nodeName: dnsSubdomain,
     hostname: dnsLabel,
     hints,
   });
-  return untilError(maxItems(1000), each(endpoint))(slice['endpoints'], 'endpoints');
-});
+  return always(
+    fields({
+      addressType: required(oneOf('FQDN', 'IPv4', 'IPv6')),
+      ports: untilError(maxItems(20_000), all(each(slicePort), uniqueBy('name'))),
+      endpoints: untilError(maxItems(1000), each(endpoint)),
+    }),
+  );
+}
 
-const slicePort = fields({
-  name: present(dnsLabel),
-  protocol: oneOf('SCTP', 'TCP', 'UDP'),
-  appProtocol: qualifiedName,
-});
+function sliceValidation(gates: FeatureGates): Validation {
+  const legacy = (family: string): Validation =>
+    withLegacyAddresses(gates, sliceErrors(addressesOf(family, all(), gates)));
+  const byType = new Map([
+    ['FQDN', sliceErrors(each(required(domainName)))],
+    ['IPv4', legacy('IPv4')],
+    [
+      'IPv6',
+      gates.isEnabled('AddressWarnings')
+        ? sliceErrors(addressesOf('IPv6', canonicalAddress, gates))
+        : legacy('IPv6'),
+    ],
+  ]);
+  return (slice, old) =>
+    (byType.get(textAt(slice, 'addressType')) ?? sliceErrors(undefined))(slice, old);
+}
+
+const dropNodeHints = fill.each('endpoints', fill.inside('hints', fill.without('forNodes')));
 const dropTopology = fill.each('endpoints', fill.without('deprecatedTopology'));
 
 const slicePrinter = printer(
@@ -159,26 +192,21 @@ const slicePrinter = printer(
 );
 
 /** EndpointSlice. Its labels tie it to a Service, so they count towards its generation. */
-export const endpointSliceKind: BuiltinKind = {
+export const endpointSliceKind: GatedKind = (gates) => ({
   group: 'discovery.k8s.io',
   kind: 'EndpointSlice',
   generationFields: ['addressType', 'endpoints', 'ports', 'metadata.labels'],
   defaults: fill.each('ports', fill.absent({ name: '', protocol: 'TCP' })),
   prepare: (slice, old) =>
     sameJson(slice['endpoints'], old?.['endpoints']) ? slice : fill.ofObject(dropTopology)(slice),
-  validate: always(
-    fields({
-      addressType: required(oneOf(...ADDRESS_CHECKS.keys())),
-      ports: untilError(maxItems(20_000), all(each(slicePort), uniqueBy('name'))),
-    }),
-    sliceEndpoints,
-  ),
+  gatedFields: [gated('PreferSameTrafficDistribution', dropNodeHints)],
+  validate: sliceValidation(gates),
   validateUpdate: immutable('addressType'),
   warnings: (slice, old) => [
     ...(old === undefined && slice['addressType'] === 'FQDN'
       ? ['spec.addressType: FQDN endpoints are deprecated']
       : []),
-    ...warningsAt(slice, 'endpoints.addresses', ipWarnings),
+    ...warningsAt(slice, 'endpoints.addresses', ipWarningsFor(gates)),
   ],
   printer: slicePrinter,
-};
+});

@@ -2,10 +2,11 @@
 import { invalidField, requiredField } from '../../../machinery/field-error';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../machinery/fields';
 import type { TablePrinter } from '../../../machinery/table';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { atMostThree, column, none, printer } from '../printers/columns';
-import { always, immutable, onCreate, validations } from '../validation/change';
+import { withLegacyAddresses } from '../validation/addresses';
+import { always, immutable, onCreate, validations, type Validation } from '../validation/change';
 import {
   all,
   each,
@@ -25,6 +26,7 @@ import {
   type Check,
 } from '../validation/check';
 import {
+  dns1035Label,
   dnsLabel,
   dnsSubdomain,
   domainPrefixedPath,
@@ -47,26 +49,27 @@ const objectReference = fields({
   name: required(pathSegment),
 });
 
-const backend = object((found, at) => {
-  const { resource, service } = found;
-  if (resource !== undefined && service !== undefined) {
-    return [invalidField(at, '', 'cannot set both resource and service backends')];
-  }
-  if (resource !== undefined) return objectReference(resource, `${at}.resource`);
-  if (service === undefined)
-    return [invalidField(at, '', 'resource or service backend is required')];
-  const [name, number] = [
-    textAt(service, 'port', 'name'),
-    numberAt(service, 'port', 'number') ?? 0,
-  ];
-  const errors = [...required(dnsLabel)(valueAt(service, 'name'), `${at}.service.name`)];
-  if (name !== '' && number !== 0) {
-    return [...errors, invalidField(at, '', 'cannot set both port name & port number')];
-  }
-  if (name !== '') return [...errors, ...portName(name, `${at}.service.port.name`)];
-  if (number !== 0) return [...errors, ...portNumber(number, `${at}.service.port.number`)];
-  return [...errors, requiredField(at, 'port name or number is required')];
-});
+const backendOf = (serviceName: Check): Check =>
+  object((found, at) => {
+    const { resource, service } = found;
+    if (resource !== undefined && service !== undefined) {
+      return [invalidField(at, '', 'cannot set both resource and service backends')];
+    }
+    if (resource !== undefined) return objectReference(resource, `${at}.resource`);
+    if (service === undefined)
+      return [invalidField(at, '', 'resource or service backend is required')];
+    const [name, number] = [
+      textAt(service, 'port', 'name'),
+      numberAt(service, 'port', 'number') ?? 0,
+    ];
+    const errors = [...required(serviceName)(valueAt(service, 'name'), `${at}.service.name`)];
+    if (name !== '' && number !== 0) {
+      return [...errors, invalidField(at, '', 'cannot set both port name & port number')];
+    }
+    if (name !== '') return [...errors, ...portName(name, `${at}.service.port.name`)];
+    if (number !== 0) return [...errors, ...portNumber(number, `${at}.service.port.number`)];
+    return [...errors, requiredField(at, 'port name or number is required')];
+  });
 
 const ingressPath = text((path) => {
   const problems: string[] = [];
@@ -81,36 +84,50 @@ const ingressPath = text((path) => {
 
 const absolute = textThat((path) => path.startsWith('/'), 'must be an absolute path');
 
-const httpPath = untilError(
-  fields({ pathType: requiredPointer('pathType must be specified') }),
-  all(
-    when(
-      ({ pathType }) => pathType === 'Exact' || pathType === 'Prefix',
-      fields({ path: orEmpty(all(absolute, ingressPath)) }),
+const httpPath = (backend: Check): Check =>
+  untilError(
+    fields({ pathType: requiredPointer('pathType must be specified') }),
+    all(
+      when(
+        ({ pathType }) => pathType === 'Exact' || pathType === 'Prefix',
+        fields({ path: orEmpty(all(absolute, ingressPath)) }),
+      ),
+      when(({ pathType }) => pathType === 'ImplementationSpecific', fields({ path: absolute })),
+      fields({ pathType: oneOf('Exact', 'ImplementationSpecific', 'Prefix'), backend }),
     ),
-    when(({ pathType }) => pathType === 'ImplementationSpecific', fields({ path: absolute })),
-    fields({ pathType: oneOf('Exact', 'ImplementationSpecific', 'Prefix'), backend }),
-  ),
-);
+  );
 
 const host: Check = (value, at) =>
   (textAt(value).includes('*') ? wildcardSubdomain : dnsSubdomain)(value, at);
 
-const ingressSpec = all(
-  object((spec, at) =>
-    isUnset(spec['rules']) && spec['defaultBackend'] === undefined
-      ? [invalidField(at, null, 'either `defaultBackend` or `rules` must be specified')]
-      : [],
-  ),
-  fields({
-    defaultBackend: backend,
-    rules: each(
-      fields({ host: all(notAnAddress, host), http: fields({ paths: required(each(httpPath)) }) }),
+const ingressSpec = (backend: Check): Check =>
+  all(
+    object((spec, at) =>
+      isUnset(spec['rules']) && spec['defaultBackend'] === undefined
+        ? [invalidField(at, null, 'either `defaultBackend` or `rules` must be specified')]
+        : [],
     ),
-    tls: each(fields({ hosts: each(host), secretName: dnsSubdomain })),
-    ingressClassName: dnsSubdomain,
-  }),
-);
+    fields({
+      defaultBackend: backend,
+      rules: each(
+        fields({
+          host: all(notAnAddress, host),
+          http: fields({ paths: required(each(httpPath(backend))) }),
+        }),
+      ),
+      tls: each(fields({ hosts: each(host), secretName: dnsSubdomain })),
+      ingressClassName: dnsSubdomain,
+    }),
+  );
+
+const relaxedSpec = always(fields({ spec: ingressSpec(backendOf(dnsLabel)) }));
+
+/** The name of a Service starts with a letter, unless the stored Ingress already has another. */
+function strictSpec(): Validation {
+  const strict = always(fields({ spec: ingressSpec(backendOf(dns1035Label)) }));
+  return (ingress, old) =>
+    (old !== undefined && strict(old).length > 0 ? relaxedSpec : strict)(ingress);
+}
 
 const oldClassAnnotation = 'kubernetes.io/ingress.class';
 
@@ -138,24 +155,27 @@ const ingressPrinter = printer(
 );
 
 /** Describes Ingresses. */
-export const ingressKind: BuiltinKind = {
+export const ingressKind: GatedKind = (gates) => ({
   group: 'networking.k8s.io',
   kind: 'Ingress',
   shortNames: ['ing'],
   keySegment: 'ingress',
   generationFields: ['spec'],
   initialStatus: () => ({ loadBalancer: {} }),
-  validate: validations(always(fields({ spec: ingressSpec })), onCreate(ingressClassErrors)),
-  validateStatusUpdate: always(ingressPoints(each(ingressPoint))),
+  validate: validations(
+    gates.isEnabled('RelaxedServiceNameValidation') ? relaxedSpec : strictSpec(),
+    onCreate(ingressClassErrors),
+  ),
+  validateStatusUpdate: withLegacyAddresses(gates, always(ingressPoints(each(ingressPoint)))),
   warnings(ingress, old) {
     if (old !== undefined || valueAt(ingress, 'spec', 'ingressClassName') !== undefined) return [];
     if (ingress.metadata.annotations?.[oldClassAnnotation] === undefined) return [];
     const advice = "please use 'spec.ingressClassName' instead";
     return [`annotation "${oldClassAnnotation}" is deprecated, ${advice}`];
   },
-  statusWarnings: loadBalancerWarnings,
+  statusWarnings: (ingress) => loadBalancerWarnings(ingress, gates),
   printer: ingressPrinter,
-};
+});
 
 const parameters = all(
   objectReference,
@@ -197,7 +217,7 @@ const classPrinter: TablePrinter = {
 };
 
 /** Describes IngressClasses. */
-export const ingressClassKind: BuiltinKind = {
+export const ingressClassKind: GatedKind = (gates) => ({
   group: 'networking.k8s.io',
   kind: 'IngressClass',
   generationFields: ['spec'],
@@ -208,5 +228,5 @@ export const ingressClassKind: BuiltinKind = {
     }),
   ),
   validateUpdate: immutable('spec.controller'),
-  printer: classPrinter,
-};
+  printer: gates.isEnabled('ArchitectureAndDefaultColumns') ? classPrinter : plainClassPrinter,
+});

@@ -1,7 +1,7 @@
 /** IPAddresses and ServiceCIDRs (k8s: networking/validation). */
 import { listAt, objectAt, textAt } from '../../../machinery/fields';
 import type { TablePrinter } from '../../../machinery/table';
-import type { BuiltinKind } from '../builtin-kind';
+import type { BuiltinKind, GatedKind } from '../builtin-kind';
 import { ageOf, column, nameColumn, printer, scalarText } from '../printers/columns';
 import {
   always,
@@ -74,13 +74,17 @@ const cidrsChange: ChangeCheck = (found, old) => {
 };
 
 /** Describes ServiceCIDRs. */
-export const serviceCidrKind: BuiltinKind = {
+export const serviceCidrKind: GatedKind = (gates) => ({
   group: 'networking.k8s.io',
   kind: 'ServiceCIDR',
   validate: onCreate(fields({ spec: fields({ cidrs }) })),
   validateUpdate: cidrsChange,
   statusKeepsMetadata: true,
+  ...(!gates.isEnabled('ServiceCIDRStatusFieldWiping') && {
+    writesStatus: true,
+    unownedFields: {},
+  }),
   printer: printer([column('CIDRs')], (object) => [
     listAt(object, 'spec', 'cidrs').map(scalarText).join(','),
   ]),
-};
+});

@@ -1,7 +1,8 @@
 /** `status.loadBalancer`, which Services and Ingresses share. */
+import type { FeatureGates } from '../../../features';
 import { listAt, textAt } from '../../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
-import { canonicalIp, ipAddress, ipWarnings } from '../validation/addresses';
+import { canonicalIp, ipAddress, ipWarningsFor } from '../validation/addresses';
 import { all, fields, textThat, type Check } from '../validation/check';
 import { dnsSubdomain } from '../validation/formats';
 
@@ -20,9 +21,9 @@ export function ingressPoints(ingress: Check): Check {
 }
 
 /** Warns of addresses that are not canonical. */
-export function loadBalancerWarnings(found: JsonObject): readonly string[] {
+export function loadBalancerWarnings(found: JsonObject, gates: FeatureGates): readonly string[] {
   return listAt(found, 'status', 'loadBalancer', 'ingress').flatMap((point, i) =>
-    ipWarnings(textAt(point, 'ip'), `status.loadBalancer.ingress[${i}]`),
+    ipWarningsFor(gates)(textAt(point, 'ip'), `status.loadBalancer.ingress[${i}]`),
   );
 }
 

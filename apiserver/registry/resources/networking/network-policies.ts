@@ -2,10 +2,11 @@
 import { forbiddenField, invalidField, requiredField } from '../../../machinery/field-error';
 import { numberAt, textAt, valueAt } from '../../../machinery/fields';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
 import { column, printer, selectorText } from '../printers/columns';
+import { withLegacyAddresses } from '../validation/addresses';
 import { always } from '../validation/change';
 import {
   all,
@@ -19,7 +20,7 @@ import {
   untilError,
   type FieldErrors,
 } from '../validation/check';
-import { cidr, cidrWarnings, isStrictSubset, parseCidr } from '../validation/cidrs';
+import { cidr, cidrWarningsFor, isStrictSubset, parseCidr } from '../validation/cidrs';
 import { portNumber, portNumberOrName } from '../validation/formats';
 import { listThat, warningsAt } from '../validation/lists';
 
@@ -81,8 +82,22 @@ const defaultTypes: Fill = (spec) =>
 
 const portDefaults = fill.each('ports', fill.absent({ protocol: 'TCP' }));
 
+const policyErrors = always(
+  fields({
+    spec: fields({
+      podSelector: labelSelectorErrors,
+      ingress: each(fields({ ports: each(policyPort), from: each(policyPeer) })),
+      egress: each(fields({ ports: each(policyPort), to: each(policyPeer) })),
+      policyTypes: untilError(
+        listThat((types) => types.length <= 2, 'may not specify more than two policyTypes'),
+        each(oneOf('Ingress', 'Egress')),
+      ),
+    }),
+  }),
+);
+
 /** Describes NetworkPolicies. */
-export const networkPolicyKind: BuiltinKind = {
+export const networkPolicyKind: GatedKind = (gates) => ({
   group: 'networking.k8s.io',
   kind: 'NetworkPolicy',
   shortNames: ['netpol'],
@@ -93,25 +108,13 @@ export const networkPolicyKind: BuiltinKind = {
     fill.each('ingress', portDefaults),
     fill.each('egress', portDefaults),
   ),
-  validate: always(
-    fields({
-      spec: fields({
-        podSelector: labelSelectorErrors,
-        ingress: each(fields({ ports: each(policyPort), from: each(policyPeer) })),
-        egress: each(fields({ ports: each(policyPort), to: each(policyPeer) })),
-        policyTypes: untilError(
-          listThat((types) => types.length <= 2, 'may not specify more than two policyTypes'),
-          each(oneOf('Ingress', 'Egress')),
-        ),
-      }),
-    }),
-  ),
+  validate: withLegacyAddresses(gates, policyErrors),
   warnings: (policy) =>
     ['spec.ingress.from', 'spec.egress.to'].flatMap((peers) => [
-      ...warningsAt(policy, `${peers}.ipBlock.cidr`, cidrWarnings),
-      ...warningsAt(policy, `${peers}.ipBlock.except`, cidrWarnings),
+      ...warningsAt(policy, `${peers}.ipBlock.cidr`, cidrWarningsFor(gates)),
+      ...warningsAt(policy, `${peers}.ipBlock.except`, cidrWarningsFor(gates)),
     ]),
   printer: printer([column('Pod-Selector')], (object) => [
     selectorText(valueAt(object, 'spec', 'podSelector')),
   ]),
-};
+});

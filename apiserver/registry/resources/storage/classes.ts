@@ -3,10 +3,17 @@ import { duplicateField, invalidField, tooLongField } from '../../../machinery/f
 import { isTrueAt, listAt, textAt, textsAt } from '../../../machinery/fields';
 import { canonicalJson } from '../../../machinery/json';
 import type { TablePrinter } from '../../../machinery/table';
-import type { BuiltinKind } from '../builtin-kind';
+import type { BuiltinKind, GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { ageColumn, ageOf, column, nameColumn, printer } from '../printers/columns';
-import { allChanges, always, forbiddenValue, immutable, onChange } from '../validation/change';
+import {
+  allChanges,
+  always,
+  forbiddenValue,
+  immutable,
+  onChange,
+  type ChangeCheck,
+} from '../validation/change';
 import {
   all,
   each,
@@ -94,8 +101,14 @@ const storageClassPrinter: TablePrinter = {
   },
 };
 
+function updatesForbidden(...names: readonly string[]): ChangeCheck {
+  return allChanges(
+    ...names.map((name) => onChange(name, forbiddenValue(`updates to ${name} are forbidden.`))),
+  );
+}
+
 /** Describes StorageClasses. */
-export const storageClassKind: BuiltinKind = {
+export const storageClassKind: GatedKind = (gates) => ({
   group: 'storage.k8s.io',
   kind: 'StorageClass',
   shortNames: ['sc'],
@@ -110,11 +123,18 @@ export const storageClassKind: BuiltinKind = {
       allowedTopologies: all(each(topologyTerm), distinctTerms),
     }),
   ),
-  validateUpdate: immutable('parameters', 'provisioner', 'reclaimPolicy', 'volumeBindingMode'),
+  validateUpdate: allChanges(
+    (gates.isEnabled('DeclarativeClassValidation') ? immutable : updatesForbidden)(
+      'parameters',
+      'provisioner',
+      'reclaimPolicy',
+    ),
+    immutable('volumeBindingMode'),
+  ),
   warnings: (found) =>
     warningsAt(found, 'allowedTopologies.matchLabelExpressions.key', labelNotice),
   printer: storageClassPrinter,
-};
+});
 
 /** A VolumeAttributesClass needs a driver and parameters, and neither may change. */
 export const volumeAttributesClassKind: BuiltinKind = {
@@ -128,9 +148,6 @@ export const volumeAttributesClassKind: BuiltinKind = {
       parameters: required(parameters, 'must contain at least one key/value pair'),
     }),
   ),
-  validateUpdate: allChanges(
-    onChange('driverName', forbiddenValue('updates to driverName are forbidden.')),
-    onChange('parameters', forbiddenValue('updates to parameters are forbidden.')),
-  ),
+  validateUpdate: updatesForbidden('driverName', 'parameters'),
   printer: printer([column('DriverName')], (object) => [textAt(object, 'driverName')]),
 };

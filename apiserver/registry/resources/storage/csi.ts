@@ -13,9 +13,9 @@ import { sameJson } from '../../../machinery/json';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { JsonObject } from '../../../machinery/object';
 import type { Strategy } from '../../strategy';
-import type { BuiltinKind } from '../builtin-kind';
+import type { BuiltinKind, GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import { dropping, gated } from '../gated-fields';
+import { gated } from '../gated-fields';
 import { column, none, printer, scalarText, unset } from '../printers/columns';
 import {
   allChanges,
@@ -46,8 +46,9 @@ import {
 import { dnsSubdomain, qualifiedName } from '../validation/formats';
 import { uniqueBy } from '../validation/lists';
 import { labelNotice, nodeTermWarnings } from '../validation/node-labels';
+import { withOlderCauses } from '../validation/older-causes';
 import { notNegative } from '../validation/quantities';
-import { driverName } from '../validation/volumes';
+import { driverName, emptyDriverName } from '../validation/volumes';
 
 const expirationSeconds = all(
   number((seconds) => seconds >= 600, 'may not specify a duration less than 10 minutes'),
@@ -109,8 +110,10 @@ const driverPrinter = printer(
   },
 );
 
+const withoutSpec = (name: string): fill.Fill => fill.inside('spec', fill.without(name));
+
 /** A CSIDriver has no generation until its spec first changes. */
-export const csiDriverKind: BuiltinKind = {
+export const csiDriverKind: GatedKind = (gates) => ({
   group: 'storage.k8s.io',
   kind: 'CSIDriver',
   allowUnconditionalUpdate: false,
@@ -130,17 +133,19 @@ export const csiDriverKind: BuiltinKind = {
       volumeLifecycleModes: ['Persistent'],
     }),
   ),
-  prepare: dropping([
-    gated('VolumeLimitScaling', fill.inside('spec', fill.without('preventPodSchedulingIfMissing'))),
-  ]),
+  gatedFields: [
+    gated('CSIServiceAccountTokenSecrets', withoutSpec('serviceAccountTokenInSecrets')),
+    gated('MutableCSINodeAllocatableCount', withoutSpec('nodeAllocatableUpdatePeriodSeconds')),
+    gated('VolumeLimitScaling', withoutSpec('preventPodSchedulingIfMissing')),
+  ],
   validate: always(fields({ spec: driverSpec })),
   validateUpdate: allChanges(
     onChange('spec.attachRequired', immutableValue, 'spec.attachedRequired'),
     immutable('spec.volumeLifecycleModes'),
   ),
-  warnings: tokenWarnings,
+  ...(gates.isEnabled('CSIServiceAccountTokenSecrets') && { warnings: tokenWarnings }),
   printer: driverPrinter,
-};
+});
 
 const topologyKeys: Check = (value, at) => {
   const seen = new Set<string>();
@@ -162,32 +167,36 @@ const nodeDriver = all(
   misplaced('topologyKeys', topologyKeys),
 );
 
-/** Drivers may be added and removed, but only `allocatable` of an existing one may change. */
-const driversChange: ChangeCheck = (node, old) => {
-  const driversOf = (found: JsonObject): readonly JsonObject[] =>
-    objectsAt(found, 'spec', 'drivers').map((driver) => ({
-      ...driver,
-      allocatable: null,
-      topologyKeys: listAt(driver, 'topologyKeys'),
-    }));
-  const before = new Map(driversOf(old).map((driver) => [driver['name'], driver]));
-  return driversOf(node)
-    .filter((driver) => !sameJson(driver, before.get(driver['name']) ?? driver))
-    .flatMap((driver) => immutableValue(driver, 'spec.drivers'));
-};
+const nodeSpec = fields({ drivers: all(each(nodeDriver), uniqueBy('name')) });
+
+/** Drivers may be added and removed, but at most `allocatable` of an existing one may change. */
+const driversChange =
+  (isCountMutable: boolean): ChangeCheck =>
+  (node, old) => {
+    const driversOf = (found: JsonObject): readonly JsonObject[] =>
+      objectsAt(found, 'spec', 'drivers').map((driver) => ({
+        ...driver,
+        allocatable: isCountMutable ? null : driver['allocatable'],
+        topologyKeys: listAt(driver, 'topologyKeys'),
+      }));
+    const before = new Map(driversOf(old).map((driver) => [driver['name'], driver]));
+    return driversOf(node)
+      .filter((driver) => !sameJson(driver, before.get(driver['name']) ?? driver))
+      .flatMap((driver) => immutableValue(driver, 'spec.drivers'));
+  };
 
 /** Describes CSINodes. */
-export const csiNodeKind: BuiltinKind = {
+export const csiNodeKind: GatedKind = (gates) => ({
   group: 'storage.k8s.io',
   kind: 'CSINode',
   allowUnconditionalUpdate: false,
   returnsDeletedObject: true,
-  validate: always(fields({ spec: fields({ drivers: all(each(nodeDriver), uniqueBy('name')) }) })),
-  validateUpdate: driversChange,
+  validate: (node) => withOlderCauses(gates, [emptyDriverName], nodeSpec(node['spec'], 'spec')),
+  validateUpdate: driversChange(gates.isEnabled('MutableCSINodeAllocatableCount')),
   printer: printer([column('Drivers', 'integer')], (object) => [
     listAt(object, 'spec', 'drivers').length,
   ]),
-};
+});
 
 /** Describes CSIStorageCapacities. */
 export const csiStorageCapacityKind: BuiltinKind = {

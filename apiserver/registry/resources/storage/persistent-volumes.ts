@@ -9,7 +9,7 @@ import { listAt, objectAt, objectsAt, textAt, valueAt } from '../../../machinery
 import { sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { Strategy } from '../../strategy';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer, scalarText, unset } from '../printers/columns';
 import {
@@ -42,10 +42,16 @@ import { accessModes, positiveErrors, volumeMode } from '../validation/claims';
 import { dnsSubdomain } from '../validation/formats';
 import { warningsAt } from '../validation/lists';
 import { nodeLabelWarnings } from '../validation/node-labels';
+import { withOlderCauses } from '../validation/older-causes';
 import { nodeSelector } from '../validation/scheduling';
-import { iscsiInterfaceProblems, oneSource, persistentSources } from '../validation/volumes';
+import {
+  emptyDriverName,
+  iscsiInterfaceProblems,
+  oneSource,
+  persistentSources,
+} from '../validation/volumes';
 import { volumeSource } from '../workloads/pod/defaults';
-import { classAnnotationWarnings } from './volume-claims';
+import { attributesClassName, classAnnotationWarnings } from './volume-claims';
 
 const capacity: Check = (value, at) => {
   const names = Object.keys(objectAt(value));
@@ -173,6 +179,8 @@ const mountOptionsAnnotation = object(({ metadata, spec }) => {
   return [forbiddenField(`metadata.annotations.${MOUNT_OPTIONS}`, detail)];
 });
 
+const volumeErrors = always(fields({ spec: volumeSpec }), iscsiInterface, mountOptionsAnnotation);
+
 function volumeWarnings(volume: KubernetesObject): readonly string[] {
   const spec = objectAt(volume, 'spec');
   const warnings = [...classAnnotationWarnings(volume)];
@@ -236,7 +244,7 @@ const volumePrinter = printer(
 );
 
 /** Describes PersistentVolumes. */
-export const persistentVolumeKind: BuiltinKind = {
+export const persistentVolumeKind: GatedKind = (gates) => ({
   group: '',
   kind: 'PersistentVolume',
   shortNames: ['pv'],
@@ -252,7 +260,8 @@ export const persistentVolumeKind: BuiltinKind = {
     fill.inside('status', fill.emptyText({ phase: 'Pending' })),
   ),
   initialStatus: (_, { now }) => ({ phase: 'Pending', lastPhaseTransitionTime: now }),
-  validate: always(fields({ spec: volumeSpec }), iscsiInterface, mountOptionsAnnotation),
+  gatedFields: [attributesClassName],
+  validate: (volume) => withOlderCauses(gates, [emptyDriverName], volumeErrors(volume)),
   validateUpdate: allChanges(
     sourceChange,
     onChange('spec.volumeMode', immutableValue, 'volumeMode'),
@@ -266,4 +275,4 @@ export const persistentVolumeKind: BuiltinKind = {
   warnings: volumeWarnings,
   prepareForStatusUpdate: stampPhase,
   printer: volumePrinter,
-};
+});

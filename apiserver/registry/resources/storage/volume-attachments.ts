@@ -1,7 +1,9 @@
 /** VolumeAttachments (k8s: storage/validation). */
 import { forbiddenField, requiredField } from '../../../machinery/field-error';
 import { isTrueAt, textAt } from '../../../machinery/fields';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
+import * as fill from '../defaults/fill';
+import { gated } from '../gated-fields';
 import { column, printer } from '../printers/columns';
 import { always, immutable } from '../validation/change';
 import {
@@ -20,7 +22,8 @@ import {
 } from '../validation/check';
 import { accessModes } from '../validation/claims';
 import { dnsSubdomain } from '../validation/formats';
-import { driverName, oneSource, persistentSources } from '../validation/volumes';
+import { withOlderCauses } from '../validation/older-causes';
+import { driverName, emptyDriverName, oneSource, persistentSources } from '../validation/volumes';
 import { boundedMap } from './classes';
 
 const INLINE = 'in the context of inline volumes';
@@ -53,15 +56,21 @@ const exactlyOneSource = object((source, at) => {
   return [isInline ? forbiddenField(at, detail) : requiredField(at, detail)];
 });
 
-const source = untilError(
-  exactlyOneSource,
-  fields({
-    persistentVolumeName: optional(
-      all(required(undefined, 'must specify non empty persistentVolumeName'), dnsSubdomain),
-    ),
-    inlineVolumeSpec,
-  }),
-);
+const source = (volumeName: Check): Check =>
+  untilError(
+    exactlyOneSource,
+    fields({
+      persistentVolumeName: optional(
+        all(required(undefined, 'must specify non empty persistentVolumeName'), volumeName),
+      ),
+      inlineVolumeSpec,
+    }),
+  );
+
+const specOf = (attacher: Check, volumeName: Check): Check =>
+  fields({ attacher, source: source(volumeName), nodeName: orEmpty(dnsSubdomain) });
+const spec = specOf(driverName, dnsSubdomain);
+const specWithAnyNames = specOf(required(), all());
 
 const volumeError = fields({ message: maxBytes(1024), errorCode: between(0, 2 ** 31 - 1) });
 
@@ -81,17 +90,22 @@ const attachmentPrinter = printer(
 );
 
 /** A VolumeAttachment starts detached, and its spec is immutable. */
-export const volumeAttachmentKind: BuiltinKind = {
+export const volumeAttachmentKind: GatedKind = (gates) => ({
   group: 'storage.k8s.io',
   kind: 'VolumeAttachment',
   allowUnconditionalUpdate: false,
   returnsDeletedObject: true,
   initialStatus: () => ({ attached: false }),
-  validate: always(
-    fields({
-      spec: fields({ attacher: driverName, source, nodeName: orEmpty(dnsSubdomain) }),
-    }),
+  gatedFields: ['attachError', 'detachError'].map((name) =>
+    gated(
+      'MutableCSINodeAllocatableCount',
+      fill.inside('status', fill.inside(name, fill.without('errorCode'))),
+    ),
   ),
+  validate: (attachment, old) =>
+    old === undefined || gates.isEnabled('DeclarativeClassValidation')
+      ? withOlderCauses(gates, [emptyDriverName], spec(attachment['spec'], 'spec'))
+      : specWithAnyNames(attachment['spec'], 'spec'),
   validateUpdate: immutable('spec'),
   validateStatusUpdate: always(
     fields({
@@ -104,4 +118,4 @@ export const volumeAttachmentKind: BuiltinKind = {
   ),
   statusKeepsMetadata: true,
   printer: attachmentPrinter,
-};
+});

@@ -7,6 +7,7 @@ import type { Json, JsonObject, KubernetesObject } from '../../../machinery/obje
 import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
+import { gated } from '../gated-fields';
 import { column, printer, scalarText, unset } from '../printers/columns';
 import {
   accessModesText,
@@ -44,6 +45,12 @@ export function classAnnotationWarnings({ metadata }: KubernetesObject): readonl
   const notice = 'deprecated since v1.8; use "storageClassName" attribute instead';
   return [`metadata.annotations[${CLASS_ANNOTATION}]: ${notice}`];
 }
+
+/** The field that volumes and claims have. */
+export const attributesClassName = gated(
+  'VolumeAttributesClass',
+  fill.inside('spec', fill.without('volumeAttributesClassName')),
+);
 
 /** `dataSource` and `dataSourceRef` fill each other in. */
 const mirrorDataSources: Fill = (spec) => {
@@ -201,6 +208,12 @@ export const persistentVolumeClaimKind: BuiltinKind = {
       fill.inside('allocatedResources', fill.roundedAmounts),
     ),
   ),
+  gatedFields: [
+    attributesClassName,
+    ...['currentVolumeAttributesClassName', 'modifyVolumeStatus'].map((name) =>
+      gated('VolumeAttributesClass', fill.inside('status', fill.without(name))),
+    ),
+  ],
   prepare(claim, old, { gates }) {
     const spec = objectAt(claim, 'spec');
     const hadSource = ['dataSource', 'dataSourceRef'].some(

@@ -1,16 +1,45 @@
 /** IP addresses, with the messages of k8s apimachinery/util/validation/ip.go. */
 import { BlockList, isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
-import { all, text } from './check';
+import { featureGatesOf, type FeatureGates } from '../../../features';
+import type { FieldError } from '../../../machinery/field-error';
+import type { KubernetesObject } from '../../../machinery/object';
+import { all, text, type FieldErrors } from './check';
 
 const ipExample = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 
-/** An address of either family, in no ambiguous form (k8s: StrictIPCIDRValidation). */
+/** An address of either family, in no ambiguous form. See {@link withLegacyAddresses}. */
 export const ipAddress = text((value) => {
   const canonical = canonicalIp(value);
   if (canonical === undefined) return [ipExample];
   if (isIP(value) === 0) return ['must not have leading 0s'];
   return isIPv6(value) && isIPv4(canonical) ? ['must not be an IPv4-mapped IPv6 address'] : [];
 });
+
+const AMBIGUOUS =
+  /: must not (have leading 0s|(be|have) an IPv4-mapped|have bits set beyond)[^"]*$/;
+
+/**
+ * For fields that predate StrictIPCIDRValidation: accepts ambiguous addresses and CIDRs while the
+ * gate is off, and afterwards those that the stored object has.
+ */
+export function withLegacyAddresses<Old extends KubernetesObject | undefined>(
+  gates: FeatureGates,
+  validate: (object: KubernetesObject, old: Old) => FieldErrors,
+): (object: KubernetesObject, old?: Old) => FieldErrors {
+  const isAmbiguous = ({ message }: FieldError): boolean => AMBIGUOUS.test(message);
+  return (object, old) => {
+    const errors = validate(object, old as Old);
+    if (!errors.some(isAmbiguous)) return errors;
+    if (!gates.isEnabled('StrictIPCIDRValidation')) return errors.filter((e) => !isAmbiguous(e));
+    if (old === undefined) return errors;
+    const stored = new Set(
+      validate(old, old)
+        .filter(isAmbiguous)
+        .map(({ message }) => message),
+    );
+    return errors.filter(({ message }) => !stored.has(message));
+  };
+}
 
 /** An address as Go prints it, or undefined if it is invalid. Leading zeros are read as decimal. */
 export function canonicalIp(value: string): string | undefined {
@@ -21,18 +50,33 @@ export function canonicalIp(value: string): string | undefined {
   return mapped?.[1] ?? new URL(`http://[${address}]`).hostname.slice(1, -1);
 }
 
+/** The warnings about the text of the field `at`. */
+export type TextWarnings = (value: string, at: string) => readonly string[];
+
 /** Warns of an address that is not in its canonical form. */
-export function ipWarnings(value: string, at: string): readonly string[] {
-  const canonical = canonicalIp(value);
-  if (canonical === undefined || canonical === value) return [];
-  return isIPv6(value) && isIPv6(canonical)
-    ? [`${at}: IPv6 address "${value}" should be in RFC 5952 canonical format ("${canonical}")`]
-    : [`${at}: non-standard IP address "${value}" is invalid: use "${canonical}"`];
+export function ipWarningsFor(gates: FeatureGates): TextWarnings {
+  return (value, at) => {
+    const canonical = canonicalIp(value) ?? value;
+    if (canonical === value || !gates.isEnabled('AddressWarnings')) return [];
+    return isIPv6(value) && isIPv6(canonical)
+      ? [`${at}: IPv6 address "${value}" should be in RFC 5952 canonical format ("${canonical}")`]
+      : [`${at}: non-standard IP address "${value}" ${invalidity(gates)}: use "${canonical}"`];
+  };
 }
+
+/** What a warning says of an ambiguous address or CIDR. */
+export function invalidity(gates: FeatureGates): string {
+  return gates.isEnabled('AmbiguousAddressIsInvalid')
+    ? 'is invalid'
+    : 'will be considered invalid in a future Kubernetes release';
+}
+
+/** At the default gates. */
+export const ipWarnings = ipWarningsFor(featureGatesOf());
 
 /** `IPv4` or `IPv6`, as services name them. */
 export function familyOf(address: string): 'IPv4' | 'IPv6' {
-  return isIPv6(address) ? 'IPv6' : 'IPv4';
+  return address.includes(':') && isIPv6(canonicalIp(address) ?? '') ? 'IPv6' : 'IPv4';
 }
 
 function familyName(address: string): 'ipv4' | 'ipv6' {

@@ -1,8 +1,9 @@
 /** CIDRs, with the messages of k8s apimachinery/util/validation/ip.go. */
 import { isIP } from 'node:net';
-import { canonicalIp, familyOf, ipAddress } from './addresses';
+import type { FeatureGates } from '../../../features';
+import { canonicalIp, familyOf, invalidity, ipAddress, type TextWarnings } from './addresses';
 import { text, untilError, type Check } from './check';
-import { parse } from 'ipaddr.js';
+import { fromByteArray, parse } from 'ipaddr.js';
 
 /** A CIDR as Go's lenient parser reads it. */
 export interface Cidr {
@@ -33,14 +34,24 @@ function bitsOf(address: string): string {
   return bytes.map((byte) => byte.toString(2).padStart(8, '0')).join('');
 }
 
+/** Whether a valid CIDR has them, in its address or its prefix length. */
+function hasLeadingZeros(value: string): boolean {
+  return isIP(value.replace(/\/.*/, '')) === 0 || /\/0\d/.test(value);
+}
+
+/** The CIDR without the bits beyond its prefix. */
+function networkOf({ bits, prefixLength }: Cidr): string {
+  const masked = bits.slice(0, prefixLength).padEnd(bits.length, '0');
+  const bytes = (masked.match(/.{8}/g) ?? []).map((byte) => parseInt(byte, 2));
+  return `${canonicalIp(fromByteArray(bytes).toString()) ?? ''}/${prefixLength}`;
+}
+
 /** A network of either family, in no ambiguous form. */
 export const cidr = text((value) => {
   const parsed = parseCidr(value);
   if (parsed === undefined)
     return ['must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)'];
-  if (isIP(value.replace(/\/.*/, '')) === 0 || /\/0\d/.test(value)) {
-    return ['must not have leading 0s in IP or prefix length'];
-  }
+  if (hasLeadingZeros(value)) return ['must not have leading 0s in IP or prefix length'];
   if (parsed.family === 'IPv4' && value.includes(':'))
     return ['must not have an IPv4-mapped IPv6 address'];
   return parsed.bits.includes('1', parsed.prefixLength)
@@ -65,11 +76,28 @@ export const canonicalCidr = untilError(
 export const canonicalAddress = untilError(ipAddress, canonicalForm(canonicalIp));
 
 /** Warns of a valid CIDR that is not in its canonical form. */
-export function cidrWarnings(value: string, at: string): readonly string[] {
-  const parsed = parseCidr(value);
-  if (parsed?.family !== 'IPv6' || parsed.canonical === value) return [];
-  const advice = `should be in RFC 5952 canonical format ("${parsed.canonical}")`;
-  return [`${at}: IPv6 CIDR value "${value}" ${advice}`];
+export function cidrWarningsFor(gates: FeatureGates): TextWarnings {
+  return (value, at) => {
+    const parsed = parseCidr(value);
+    if (parsed === undefined || !gates.isEnabled('AddressWarnings')) return [];
+    const { canonical, bits, family } = parsed;
+    const network = networkOf(parsed);
+    const warnings: string[] = [];
+    if (network !== canonical) {
+      const single = canonical.replace(/\d+$/, String(bits.length));
+      const advice = `(should be "${network}" or "${single}"?)`;
+      warnings.push(`${at}: CIDR value "${value}" is ambiguous in this context ${advice}`);
+    }
+    if (hasLeadingZeros(value) || (family === 'IPv4' && value.includes(':'))) {
+      warnings.push(
+        `${at}: non-standard CIDR value "${value}" ${invalidity(gates)}: use "${network}"`,
+      );
+    }
+    if (warnings.length > 0 || canonical === value) return warnings;
+    return [
+      `${at}: IPv6 CIDR value "${value}" should be in RFC 5952 canonical format ("${canonical}")`,
+    ];
+  };
 }
 
 /** Whether a network lies inside another and is smaller. */

@@ -4,6 +4,7 @@
  * taken over when a write requests that exact value, without delay if it is for the same Service.
  */
 import type { Random } from '../../../../../base/ports/random';
+import type { FeatureGates } from '../../../../features';
 import { invalidField } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { internalError, invalid, isApiError } from '../../../../machinery/status';
@@ -14,7 +15,7 @@ import type { ClaimRepair } from './claim-repair';
 import { claimName, heldBy, isClaimOf, isServiceClaim, type ClaimStore } from './claim-store';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
-import { ipFields } from './validation';
+import { ipFieldValidation } from './validation';
 
 /** Where claims and their owners are stored. */
 export interface ServiceClaimsParts {
@@ -23,6 +24,7 @@ export interface ServiceClaimsParts {
   readonly endpoints: Storage;
   readonly clusterIpRanges: ClusterIpRanges;
   readonly random: Random;
+  readonly gates: FeatureGates;
 }
 
 const none = { uid: undefined, resourceVersion: undefined };
@@ -46,7 +48,8 @@ export class ServiceClaims implements Claims {
   ): Promise<KubernetesObject> {
     const spec = objectAt(service, 'spec');
     if (spec['type'] === 'ExternalName') return service;
-    if (old === undefined && ipFields(service, '').length > 0) return service;
+    if (old === undefined && ipFieldValidation(this.#parts.gates)(service).length > 0)
+      return service;
     const configured = this.#parts.clusterIpRanges.map(({ family }) => family);
     const { families, errors } = resolveFamilies(spec, objectAt(old, 'spec'), configured);
     if (errors.length > 0) throw refused(service, errors);

@@ -5,6 +5,7 @@ import type { JsonObject } from '../../../../machinery/object';
 import type { GatedKind } from '../../builtin-kind';
 import type { Fill } from '../../defaults/fill';
 import * as fill from '../../defaults/fill';
+import { withLegacyAddresses } from '../../validation/addresses';
 import { always } from '../../validation/change';
 import {
   all,
@@ -20,7 +21,7 @@ import { ingressPoint, ingressPoints, loadBalancerWarnings } from '../load-balan
 import { serviceDefaults } from './defaults';
 import { servicePrinter } from './printer';
 import { updatedService } from './update';
-import { serviceErrors } from './validation';
+import { serviceValidation } from './validation';
 import { serviceWarnings } from './warnings';
 
 const hasIp = ({ ip }: JsonObject): boolean => !isUnset(ip);
@@ -32,6 +33,14 @@ const ipMode = all(
   when(
     (point) => !hasIp(point),
     fields({ ipMode: forbiddenIfSet('may not be specified when `ip` is not set') }),
+  ),
+);
+
+const statusErrors = always(
+  when(isLoadBalancer, ingressPoints(each(ingressPoint, ipMode))),
+  when(
+    (service) => !isLoadBalancer(service),
+    ingressPoints(forbidden("may only be used when `spec.type` is 'LoadBalancer'")),
   ),
 );
 
@@ -63,16 +72,10 @@ export const serviceKind: GatedKind = (gates) => ({
   prepare: (service, old) =>
     completeSpec(old === undefined ? service : updatedService(service, old)),
   initialStatus: () => ({ loadBalancer: {} }),
-  validateStatusUpdate: always(
-    when(isLoadBalancer, ingressPoints(each(ingressPoint, ipMode))),
-    when(
-      (service) => !isLoadBalancer(service),
-      ingressPoints(forbidden("may only be used when `spec.type` is 'LoadBalancer'")),
-    ),
-  ),
-  warnings: serviceWarnings,
-  validate: serviceErrors,
-  statusWarnings: loadBalancerWarnings,
+  validateStatusUpdate: withLegacyAddresses(gates, statusErrors),
+  warnings: (service) => serviceWarnings(service, gates),
+  validate: serviceValidation(gates),
+  statusWarnings: (service) => loadBalancerWarnings(service, gates),
   selectableFields: [pathField('spec.clusterIP'), pathField('spec.type')],
   printer: servicePrinter,
 });

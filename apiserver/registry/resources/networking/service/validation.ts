@@ -1,4 +1,5 @@
 /** Services (k8s: core/validation, ValidateService). */
+import type { FeatureGates } from '../../../../features';
 import {
   duplicateField,
   forbiddenField,
@@ -8,8 +9,14 @@ import {
 } from '../../../../machinery/field-error';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { labelErrors } from '../../../../machinery/label-validation';
-import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
-import { familyOf, ipAddress, reachableAddress } from '../../validation/addresses';
+import type { Json, JsonObject } from '../../../../machinery/object';
+import {
+  familyOf,
+  ipAddress,
+  reachableAddress,
+  withLegacyAddresses,
+} from '../../validation/addresses';
+import { always, type Validation } from '../../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -99,12 +106,9 @@ function addressErrors(spec: JsonObject, at: string): FieldErrors {
   const place = `${at}.clusterIPs`;
   const list = listAt(spec, 'clusterIPs');
   const refuse = (detail: string): FieldErrors => [invalidField(place, list, detail)];
-  if (list.length > 1 && list[0] === 'None') {
-    return refuse("'None' must be the first and only value");
+  if (list[0] === 'None') {
+    return list.length > 1 ? refuse("'None' must be the first and only value") : [];
   }
-  if (isHeadless(spec)) return [];
-  const errors = each(ipAddress)(list, place);
-  if (errors.length > 0) return errors;
   if (list.length > 2) return refuse('may only hold up to 2 values');
   const families = list.map((address) => familyOf(textAt(address)));
   if (new Set(families).size < families.length) {
@@ -220,46 +224,59 @@ const hasClusterIp = (spec: JsonObject): boolean => spec['type'] !== 'ExternalNa
 const hasHealthCheck = (spec: JsonObject): boolean =>
   isLoadBalancer(spec) && spec['externalTrafficPolicy'] === 'Local';
 
-/** The fields that must be valid before anything is allocated. */
-export const ipFields = fields({
-  spec: when(hasClusterIp, object(primaryAddressErrors), families, object(addressErrors)),
-});
+const withClusterIp = (...checks: readonly Check[]): Validation =>
+  always(fields({ spec: when(hasClusterIp, ...checks) }));
+const listsAgree = withClusterIp(object(primaryAddressErrors), families);
+const addressesAgree = withClusterIp(object(addressErrors));
+const addressForms = withClusterIp(
+  when((spec) => listAt(spec, 'clusterIPs')[0] !== 'None', fields({ clusterIPs: each(ipAddress) })),
+);
 
-const otherFields = all(
-  topologyAnnotations,
-  fields({
-    spec: all(
-      object(typeErrors),
-      ports,
-      fields({ selector: labelErrors }),
-      affinity,
-      fields({
-        externalIPs: each(reachableAddress),
-        type: required(oneOf('ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort')),
-      }),
-      object(nodePortErrors),
-      object(repeatedPortErrors),
-      misplaced('loadBalancerSourceRanges', each(paddedCidr), 'LoadBalancerSourceRanges'),
-      object(balancerErrors),
-      when(isLoadBalancer, fields({ loadBalancerClass: qualifiedName })),
-      object(trafficErrors),
-      when(
-        (spec) => !hasHealthCheck(spec),
+/** The fields that must be valid before anything is allocated. */
+export function ipFieldValidation(gates: FeatureGates): Validation {
+  const forms = withLegacyAddresses(gates, addressForms);
+  return (service, old) => {
+    const errors = forms(service, old);
+    return [...listsAgree(service), ...(errors.length > 0 ? errors : addressesAgree(service))];
+  };
+}
+
+const otherFields = (trafficDistribution: Check): Validation =>
+  always(
+    topologyAnnotations,
+    fields({
+      spec: all(
+        object(typeErrors),
+        ports,
+        fields({ selector: labelErrors }),
+        affinity,
         fields({
-          healthCheckNodePort: invalidIfSet(
-            "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'",
-          ),
+          externalIPs: each(reachableAddress),
+          type: required(oneOf('ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort')),
+        }),
+        object(nodePortErrors),
+        object(repeatedPortErrors),
+        misplaced('loadBalancerSourceRanges', each(paddedCidr), 'LoadBalancerSourceRanges'),
+        object(balancerErrors),
+        when(isLoadBalancer, fields({ loadBalancerClass: qualifiedName })),
+        object(trafficErrors),
+        when(
+          (spec) => !hasHealthCheck(spec),
+          fields({
+            healthCheckNodePort: invalidIfSet(
+              "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'",
+            ),
+          }),
+        ),
+        fields({
+          healthCheckNodePort: portNumber,
+          internalTrafficPolicy: oneOf('Cluster', 'Local'),
+          trafficDistribution,
         }),
       ),
-      fields({
-        healthCheckNodePort: portNumber,
-        internalTrafficPolicy: oneOf('Cluster', 'Local'),
-        trafficDistribution: oneOf('PreferClose', 'PreferSameZone', 'PreferSameNode'),
-      }),
-    ),
-  }),
-  sourceRangesAnnotation,
-);
+    }),
+    sourceRangesAnnotation,
+  );
 
 /** A field is immutable for as long as it applies to the Service's type. */
 function changeErrors(spec: JsonObject, before: JsonObject): FieldErrors {
@@ -284,11 +301,18 @@ function changeErrors(spec: JsonObject, before: JsonObject): FieldErrors {
 }
 
 /** k8s checks the IP fields before it allocates, and reports their errors alone. */
-export function serviceErrors(service: KubernetesObject, old?: KubernetesObject): FieldErrors {
-  const errors = ipFields(service, '');
-  if (errors.length > 0) return errors;
-  return [
-    ...changeErrors(objectAt(service, 'spec'), objectAt(old, 'spec')),
-    ...otherFields(service, ''),
-  ];
+export function serviceValidation(gates: FeatureGates): Validation {
+  const newer = gates.isEnabled('PreferSameTrafficDistribution')
+    ? ['PreferSameZone', 'PreferSameNode']
+    : [];
+  const ipErrors = ipFieldValidation(gates);
+  const otherErrors = withLegacyAddresses(gates, otherFields(oneOf('PreferClose', ...newer)));
+  return (service, old) => {
+    const errors = ipErrors(service, old);
+    if (errors.length > 0) return errors;
+    return [
+      ...changeErrors(objectAt(service, 'spec'), objectAt(old, 'spec')),
+      ...otherErrors(service, old),
+    ];
+  };
 }
