@@ -206,6 +206,14 @@ t.test('the command line', async (t) => {
   held.kill('SIGINT');
   t.same(await once(held, 'exit'), [1, null]);
   t.notOk(existsSync(kubeconfig!));
+
+  const early = spawn(process.execPath, words('kill', '--plan', plan, '--hold'));
+  t.teardown(() => early.kill());
+  for await (const chunk of early.stderr.iterator({ destroyOnReturn: false })) {
+    if (String(chunk).includes('Replaying')) break;
+  }
+  early.kill('SIGINT');
+  t.same(await once(early, 'exit'), [130, null], 'interrupted before there is a state to hold');
 });
 
 t.test('Ctrl-C reports the plans so far, and leaves no process or file', async (t) => {

@@ -35,7 +35,8 @@ t.test('steps add Pod rules, patch a status, and reach their server with keelson
     with: { status: { other: z } }
   - wait: site/a
     for: { metadata: { labels: { a: b } }, status: { note: x, other: z } }`;
-  const scenario = writeScenario(t, steps, { workloads: true, timeout: '30s' });
+  const ready = `${KEELSON} pod-rule list`;
+  const scenario = writeScenario(t, steps, { workloads: true, timeout: '30s', ready });
   // A development cluster in the same folder.
   mkdirSync(join(dirname(scenario), '.keelson'));
   writeFileSync(join(dirname(scenario), '.keelson/kubeconfig'), '');

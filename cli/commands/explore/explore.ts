@@ -122,7 +122,7 @@ async function hold(
   signal: AbortSignal,
 ): Promise<void> {
   deliver(report, flags);
-  if (signal.aborted) return;
+  signal.throwIfAborted();
   const file = quoteForShell(kubeconfig);
   process.stderr.write(
     '\nThe operator is stopped, and the state is held until you press Ctrl-C. To inspect it:\n' +

@@ -4,20 +4,15 @@ import { connect, type ConnectionOptions } from 'node:tls';
 import { whenAborted } from '../../../base/async/abortable';
 import { sendRequest } from '../../../base/node/http-request';
 import type { Readiness } from '../model/scenario';
-import { describeExit, Process, type ProcessOptions } from './process';
-import type { Testbed } from './testbed';
-
-/** Where a check runs. Like a step, a command acts as the administrator. */
-interface ReadyOptions extends Pick<ProcessOptions, 'cwd' | 'env'> {
-  readonly testbed: Testbed;
-}
+import { describeExit } from './process';
+import { startScript, type ScriptOptions } from './script';
 
 const SILENCE_MS_MAX = 5000;
 
 /** Checks the scenario's `ready`. Like the kubelet, it does not verify a certificate. */
 export async function whyNotReady(
   ready: Readiness,
-  options: ReadyOptions,
+  options: ScriptOptions,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (ready.kind === 'command') return whyScriptFails(ready.script, options, signal);
@@ -37,15 +32,10 @@ export async function whyNotReady(
 
 async function whyScriptFails(
   script: string,
-  { cwd, env, testbed }: ReadyOptions,
+  options: ScriptOptions,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const shell = await Process.start({
-    command: ['sh', '-ec', script],
-    cwd,
-    env: { ...env, KUBECONFIG: testbed.adminKubeconfig },
-    temporaryDirectory: testbed.directory,
-  });
+  const shell = await startScript(script, 0, options);
   await Promise.race([shell.exited, whenAborted(signal)]);
   await shell.kill();
   const exit = await shell.exited;

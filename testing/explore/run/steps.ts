@@ -1,5 +1,4 @@
 /** Performs the steps of a scenario, as the administrator. */
-import { copyFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { textAt } from '../../../apiserver/machinery/fields';
 import { CommandError } from '../../../base/failure';
@@ -10,12 +9,11 @@ import {
   type AnyObject,
   type ObjectTarget,
 } from '../../../runtime/client/objects/object-target';
-import { DATA_DIR_VARIABLE, STEP_VARIABLE } from '../../../runtime/cluster-settings';
-import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import type { Step, StepTarget } from '../model/scenario';
 import { whyUnmet } from '../model/waits';
-import { describeExit, Process } from './process';
+import { describeExit, type Process } from './process';
 import type { Recorder } from './recorder';
+import { startScript } from './script';
 import type { Testbed } from './testbed';
 
 /** A step that has begun. */
@@ -169,19 +167,7 @@ async function runShell(
   context: StepContext,
 ): Promise<RunningStep> {
   const { testbed, scenarioFile, env } = context;
-  // As a data directory, it leads keelson's own commands to this server.
-  copyFileSync(testbed.adminKubeconfig, dataPaths(testbed.directory).kubeconfig);
-  const process = await Process.start({
-    command: ['sh', '-ec', script],
-    cwd: dirname(scenarioFile),
-    env: {
-      ...env,
-      KUBECONFIG: testbed.adminKubeconfig,
-      [DATA_DIR_VARIABLE]: testbed.directory,
-      [STEP_VARIABLE]: String(number),
-    },
-    temporaryDirectory: testbed.directory,
-  });
+  const process = await startScript(script, number, { cwd: dirname(scenarioFile), env, testbed });
   const isDone = (): Promise<boolean> => {
     const { exit } = process;
     if (exit === undefined || exit.code === 0) return Promise.resolve(exit !== undefined);

@@ -7,6 +7,7 @@ import type { ApiHandler } from '../../../apiserver/machinery/api-handler';
 import type { Json } from '../../../apiserver/machinery/object';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { CertifiedKey } from '../../../base/node';
+import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import { renderKubeconfig } from '../../../runtime/data-dir/kubeconfig-text';
 import { installManifests } from '../../../runtime/memory/manifests/install-manifests';
 import type { MemoryServer } from '../../../runtime/memory/start-memory-server';
@@ -71,8 +72,11 @@ export class Testbed {
     this.ports = ports;
     this.operatorUsers = origin.operatorUsers;
     this.pods = OperatorPods.of(server);
-    this.adminKubeconfig = this.#writeKubeconfig('admin', origin.pki.admin);
-    this.operatorKubeconfig = this.#writeKubeconfig('operator', origin.operator);
+    // As in a data directory, so that it leads keelson's own commands to this server.
+    this.adminKubeconfig = dataPaths(directory).kubeconfig;
+    this.operatorKubeconfig = join(directory, 'operator.kubeconfig');
+    this.#writeKubeconfig(this.adminKubeconfig, 'admin', origin.pki.admin);
+    this.#writeKubeconfig(this.operatorKubeconfig, 'operator', origin.operator);
     this.send = sendAsAdmin(server.api.handle);
     this.objects = new ObjectClient(this.send);
   }
@@ -130,13 +134,11 @@ export class Testbed {
     await this.#server.close();
   }
 
-  #writeKubeconfig(user: string, credentials: CertifiedKey): string {
-    const file = join(this.directory, `${user}.kubeconfig`);
+  #writeKubeconfig(file: string, user: string, credentials: CertifiedKey): void {
     const authority = this.#origin.pki.ca.certificate;
     const contexts = [{ name: 'keelson', server: this.#server.url }];
     const text = renderKubeconfig({ ...credentials, authority, user, contexts });
     writeFileSync(file, text, { mode: 0o600 });
-    return file;
   }
 }
 
