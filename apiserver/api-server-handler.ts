@@ -33,7 +33,7 @@ import type { ApiServerLimits } from './limits';
 import type { Loopback } from './loopback';
 import type { ApiHandler, ApiRequest } from './machinery/api-handler';
 import { newUid, type ClusterIpRanges, type ResourceDefinition } from './registry';
-import type { BuiltinTypes } from './schema';
+import { openapiFilesOf, type BuiltinTypes } from './schema';
 import { routedResources, storeOptions, type Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
 
@@ -72,7 +72,8 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     runBeside: parts.runBeside,
   });
   const discovery = new DiscoveryEndpoint(definitions);
-  const openapi = new OpenapiEndpoint(types.openapi, options.readApiFile);
+  const readApiFile = openapiFilesOf(types, options.readApiFile);
+  const openapi = new OpenapiEndpoint(types.openapi, readApiFile);
   const custom = customResourcesOf({
     definitions,
     storages,
@@ -82,7 +83,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     discovery,
     openapi,
     forStores,
-    readApiFile: options.readApiFile,
+    readApiFile,
     resources: assembly.resources,
     metrics: parts.metrics,
     webhooks: parts.webhooks,
@@ -194,7 +195,7 @@ function nonResourceEndpoints(
     openapiEndpoint(openapi),
     openapiV2Endpoint({
       clock,
-      readApiFile: options.readApiFile,
+      readApiFile: openapiFilesOf(types, options.readApiFile),
       customDocuments: () => openapi.custom,
     }),
     openidEndpoint(tokens),

@@ -83,7 +83,9 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const metrics = new MetricsRegistry();
   const { clock, keyPrefix = '/registry' } = options;
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
-  const storages = openStorages(options, { kv, keyPrefix, definitions, metrics });
+  // Storage is the same in every version, also for the resources that this one does not serve.
+  const stored = types.newest === undefined ? definitions : builtinResources(types.newest);
+  const storages = openStorages(options, { kv, keyPrefix, definitions: stored, metrics });
   const loops: Loop[] = [];
   const parts = createParts(options, { metrics, storages, loops, types });
   const shutdown = new Shutdown(options.clock, limits);

@@ -20,6 +20,7 @@ import {
   builtinVersions,
   ClaimRepair,
   ClaimStore,
+  olderVersionConversion,
   RegistryStore,
   ServiceClaims,
   type BeginClaims,
@@ -238,7 +239,9 @@ export function routedResources(
       definitions.filter(({ keySegment }) => keySegment === definition.keySegment),
     );
     const claiming = storage === store.services ? { beginClaims } : {};
-    return servedResource(definition, { storage, versions }, { ...options, ...claiming });
+    const older = olderVersionConversion(versions, options);
+    const own = older ? new ConvertingStorage(storage, older, options.conversionCache) : storage;
+    return servedResource(definition, { storage: own, versions }, { ...options, ...claiming });
   });
 }
 

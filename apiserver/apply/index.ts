@@ -3,6 +3,7 @@ export { configurationProblem } from './configuration';
 export { readManagedFields, writeManagedFields, type Owner } from './managed-fields';
 export { mergeConfiguration } from './merge';
 export { MergeTypes, type MergeType } from './merge-type';
+export { withNewerFields, withoutNewerFields } from './newer-fields';
 export { visibleEntries, type OwnedKind, type VersionForm } from './owned-kind';
 export { serverSideApply, type ApplyRequest } from './server-side-apply';
 export { withoutIdleTimes, withOwners } from './update-tracking';

@@ -93,7 +93,9 @@ export class ConvertingStorage implements Storage {
     const updateStored: UpdateFunction = async (stored) => {
       const current = stored && (await this.#reader.read(sourceOf(stored), options.signal));
       const result = await update(current);
-      return { ...result, object: await this.#toStorage(result.object, options) };
+      const object = await this.#toStorage(result.object, options);
+      const restored = stored && this.#reader.conversion.restore?.(object, stored.object);
+      return { ...result, object: restored ?? object };
     };
     const stored = await this.#storage.guaranteedUpdate(path, preconditions, updateStored, options);
     return this.#written(stored, options);

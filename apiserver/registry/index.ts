@@ -28,6 +28,7 @@ export {
   withoutSystemFields,
   withOwnersOf,
 } from './object-meta';
+export { olderVersionConversion } from './older-version';
 export { bound, checkBinding } from './pods/binding';
 export { evictPod } from './pods/eviction';
 export { RegistryStore } from './registry-store';

@@ -4,8 +4,14 @@
  * module does no I/O.
  */
 import { assert } from '../../base/assert';
-import { featureGatesOf, type FeatureGates } from '../features';
-import type { GroupVersionKind } from '../machinery/object';
+import {
+  featureGatesOf,
+  type FeatureGate,
+  type FeatureGates,
+  type KubernetesVersion,
+} from '../features';
+import { applyMergePatch } from '../machinery/merge-patch';
+import type { GroupVersionKind, JsonObject } from '../machinery/object';
 import { GoTypes, type StructType, type TypeFacts } from './go-types';
 import type { StructuralSchema } from './structural-schema';
 
@@ -18,6 +24,8 @@ export interface BuiltinSubresource {
   readonly name: string;
   readonly kind: GroupVersionKind;
   readonly verbs: readonly BuiltinVerb[];
+  /** It is served only while this is on. */
+  readonly gate?: FeatureGate | undefined;
 }
 
 /** A resource of the generated table. */
@@ -49,7 +57,8 @@ export interface BuiltinOpenapiDocument {
 export interface BuiltinResourcesFile {
   readonly format: number;
   readonly kubernetesVersion: string;
-  readonly resources: readonly BuiltinResource[];
+  /** By kind key. */
+  readonly resources: Readonly<Record<string, BuiltinResource>>;
   /** Definition names of kinds that only subresources serve (Scale, Eviction), by kind key. */
   readonly subresourceSchemas: Readonly<Record<string, string>>;
   readonly openapi: readonly BuiltinOpenapiDocument[];
@@ -89,6 +98,8 @@ export interface BuiltinTypes {
   /** `1.36` */
   readonly kubernetesVersion: string;
   readonly gates: FeatureGates;
+  /** The types of the newest version, in which objects are stored. Undefined if these are they. */
+  readonly newest: BuiltinTypes | undefined;
   readonly resources: readonly BuiltinResource[];
   readonly openapi: readonly BuiltinOpenapiDocument[];
   /** The definition with this name, as `$ref` gives it. */
@@ -102,7 +113,7 @@ export interface BuiltinTypes {
 }
 
 /** Format number that generator and server must agree on. */
-export const builtinTypesFormat = 2;
+export const builtinTypesFormat = 3;
 
 /** Indexes the tables. Throws if the files come from another version of the generator. */
 export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
@@ -110,24 +121,40 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
   assert(file.format === builtinTypesFormat, 'resources.json has the format of this build', {
     format: file.format,
   });
+  const { gates = featureGatesOf() } = source;
+  if (gates.kubernetesVersion === file.kubernetesVersion) return typesOf(source, gates);
+  return typesOf(source, gates, gates.kubernetesVersion);
+}
+
+/** A file as an older version has it, or without `version` as the newest has it. */
+function inVersion(file: unknown, version: KubernetesVersion | undefined): unknown {
+  const { older, ...newest } = file as JsonObject & { older: Record<string, JsonObject> };
+  return version === undefined ? newest : applyMergePatch(newest, older[version] ?? {});
+}
+
+function typesOf(
+  source: BuiltinTypesSource,
+  gates: FeatureGates,
+  older?: KubernetesVersion,
+): BuiltinTypes {
+  const file = inVersion(source.resources, older) as BuiltinResourcesFile;
+  const resources = Object.values(file.resources).map((each) => withEnabled(each, gates));
   let schemas: BuiltinSchemasFile | undefined;
-  const loadSchemas = (): BuiltinSchemasFile => {
-    schemas ??= source.schemas() as BuiltinSchemasFile;
-    return schemas;
-  };
+  const loadSchemas = (): BuiltinSchemasFile =>
+    (schemas ??= inVersion(source.schemas(), older) as BuiltinSchemasFile);
   let messages: BuiltinMessagesFile | undefined;
   const loadMessages = (): BuiltinMessagesFile =>
-    (messages ??= source.messages() as BuiltinMessagesFile);
+    (messages ??= inVersion(source.messages(), older) as BuiltinMessagesFile);
   let goTypes: GoTypes | undefined;
   const struct = (name: string): StructType =>
     (goTypes ??= new GoTypes(loadMessages().types)).struct(name);
   const byKind = new Map(Object.entries(file.subresourceSchemas));
-  for (const each of file.resources) byKind.set(kindKey(each), each.schema);
-  const { gates = featureGatesOf() } = source;
+  for (const each of resources) byKind.set(kindKey(each), each.schema);
   return {
-    kubernetesVersion: gates.kubernetesVersion,
+    kubernetesVersion: file.kubernetesVersion,
     gates,
-    resources: file.resources,
+    newest: older && typesOf(source, gates),
+    resources,
     openapi: file.openapi,
     definition: (name) => loadSchemas().definitions[name],
     typeOfDefinition: (name) => struct(name.split('.').slice(-3).join('.')),
@@ -138,6 +165,15 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
     schemaName: (kind) =>
       kind.kind === 'DeleteOptions' ? deleteOptions : byKind.get(kindKey(kind)),
   };
+}
+
+/** A resource without the subresources whose gates are off. */
+export function withEnabled<R extends Pick<BuiltinResource, 'subresources'>>(
+  resource: R,
+  gates: FeatureGates,
+): R {
+  const isEnabled = ({ gate }: BuiltinSubresource): boolean => !gate || gates.isEnabled(gate);
+  return { ...resource, subresources: resource.subresources.filter(isEnabled) };
 }
 
 /** The kinds of `meta.v1`, such as Status and DeleteOptions, exist in every API version. */

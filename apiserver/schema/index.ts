@@ -5,6 +5,7 @@ export { escapeLikeGo } from './go-json';
 export { KindCodec } from './kind-codec';
 export * from './protobuf/envelope';
 export * from './openapi-document';
+export * from './openapi-files';
 export { openapiV2Document } from './openapi-v2';
 export { encodeOpenapiV2 } from './openapi-v2-protobuf';
 export * from './strategic-merge-patch';

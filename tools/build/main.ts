@@ -33,7 +33,8 @@ const sources = listSources();
 compileSources(sources);
 
 const apiGenerator = 'dist/tools/generate-api/main.js';
-const apiInputs = [...importedFiles(apiGenerator), 'tools/generate-api/kubernetes-types.txt'];
+const apiTables = ['types', 'resources'].map((name) => `tools/generate-api/kubernetes-${name}.txt`);
+const apiInputs = [...importedFiles(apiGenerator), ...apiTables];
 runIfChanged('api', apiInputs, () => runNode(apiGenerator));
 
 const productSources = sources.filter((path) => !path.endsWith('.test.ts'));

@@ -1,37 +1,48 @@
 /**
- * Generates `dist/api` at build time (K92). Types come from the committed table of facts,
- * resources and descriptions from `@kubernetes/client-node`.
+ * Generates `dist/api` at build time (K92). Types and resources come from the committed tables,
+ * descriptions from `@kubernetes/client-node`. The files describe the newest version. The first
+ * three have a merge patch for each older one under `older`.
  *
  *   resources.json         names, scope, verbs, kinds, the index of OpenAPI documents
  *   proto.json             the Go types, for the JSON and protobuf codecs
  *   schemas.json           definitions without descriptions, for patches and field ownership
  *   openapi/<gv>.json      the response to GET /openapi/v3/<gv>
  *   openapi/v2.*           the response to GET /openapi/v2, protobuf in base64
+ *   openapi/<version>.json an older version's merge patches of the OpenAPI documents
  *   NOTICE, LICENSE        where the data comes from
  */
 import { createHash } from 'node:crypto';
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';
+import {
+  featureGatesOf,
+  KUBERNETES_VERSIONS,
+  type KubernetesVersion,
+} from '../../apiserver/features';
 import type { GroupVersionKind, JsonObject } from '../../apiserver/machinery/object';
 import {
   builtinTypesFormat,
   commonDefinitions,
   encodeOpenapiV2,
+  OPENAPI_V2_FILES,
   openapiDocument,
   openapiV2Document,
+  withEnabled,
   type BuiltinMessagesFile,
   type BuiltinOpenapiDocument,
   type BuiltinResource,
   type BuiltinResourcesFile,
 } from '../../apiserver/schema';
-import { readClientNode } from './client-node';
+import { readClientNode, type ClientNode } from './client-node';
 import { componentSchema, serverSchema, swaggerSchema } from './component-schema';
 import { buildDefinitions } from './definitions';
 import { kindDefinition, kindsOf, markKinds, packagesByApiVersion, schemaNames } from './kinds';
+import { mergePatchOf } from './merge-patch';
 import { noticeText } from './notice';
-import { findResources, type FoundResource } from './resources';
-import { expectShape, reachable, type Definitions, type SchemaJson } from './schema-json';
+import { readResources, type FoundResource } from './resources';
+import { reachable, type Definitions, type SchemaJson } from './schema-json';
+import { NEWEST } from './table-lines';
 import { readTypeTable, type TypeTable } from './type-table';
 
 const OUTPUT = join(packageRoot(), 'dist', 'api');
@@ -54,30 +65,57 @@ interface Api {
 
 type SchemaForm = (schema: SchemaJson) => SchemaJson;
 
+/** Files by name. */
+type Files = Readonly<Record<string, JsonObject>>;
+
 function main(): void {
   const clientNode = readClientNode(CLIENT_NODE);
-  const { kubernetesVersion } = clientNode;
-  const table = readTypeTable();
-  const resources = findResources(clientNode.operations);
-  expectShape(resources.length >= 68, `at least 68 resources, found ${resources.length}`);
+  const { tables, documents } = filesOf(NEWEST, clientNode);
+  rmSync(OUTPUT, { recursive: true, force: true });
+  mkdirSync(join(OUTPUT, 'openapi'), { recursive: true });
+  const older = KUBERNETES_VERSIONS.slice(0, -1).map((version) => {
+    const files = filesOf(version, clientNode);
+    writeJson(`openapi/${version}.json`, mergePatchOf(documents, files.documents));
+    return [version, mergePatchOf(tables, files.tables)] as const;
+  });
+  for (const [name, table] of Object.entries(tables)) {
+    const patches = older.map(([version, all]) => [version, all[name]] as const);
+    writeJson(name, { ...table, older: Object.fromEntries(patches) });
+  }
+  for (const [name, document] of Object.entries(documents)) writeJson(name, document);
+  const protobuf = encodeOpenapiV2(documents[OPENAPI_V2_FILES.json] ?? {});
+  writeFileSync(join(OUTPUT, OPENAPI_V2_FILES.protobuf), Buffer.from(protobuf).toString('base64'));
+  copyFileSync(join(CLIENT_NODE, 'LICENSE'), join(OUTPUT, 'LICENSE'));
+  writeFileSync(join(OUTPUT, 'NOTICE'), noticeText(clientNode));
+  console.log(`dist/api: Kubernetes ${KUBERNETES_VERSIONS.join(', ')}`);
+}
+
+function filesOf(
+  kubernetesVersion: KubernetesVersion,
+  clientNode: ClientNode,
+): { readonly tables: Files; readonly documents: Files } {
+  const table = readTypeTable(kubernetesVersion);
+  const resources = readResources(kubernetesVersion);
   const definitions = buildDefinitions(table, clientNode);
   markKinds(definitions, table, resources);
   const api = { kubernetesVersion, table, resources, definitions };
-
-  rmSync(OUTPUT, { recursive: true, force: true });
-  mkdirSync(join(OUTPUT, 'openapi'), { recursive: true });
-  const openapi = writeOpenapiV3(api);
-  writeOpenapiV2(api);
-  writeJson('resources.json', resourcesFile(api, openapi));
-  writeJson('proto.json', messagesFile(table));
-  writeJson('schemas.json', {
-    format: builtinTypesFormat,
-    definitions: schemasOf(api, serverSchema),
-  });
-  copyFileSync(join(CLIENT_NODE, 'LICENSE'), join(OUTPUT, 'LICENSE'));
-  writeFileSync(join(OUTPUT, 'NOTICE'), noticeText(clientNode));
-  const count = `${resources.length} resources, ${openapi.length} group versions`;
-  console.log(`dist/api: Kubernetes ${kubernetesVersion}, ${count}`);
+  const gates = featureGatesOf({ kubernetesVersion });
+  const served = { ...api, resources: resources.map((each) => withEnabled(each, gates)) };
+  const v3 = openapiV3(served);
+  const index = v3.map(({ path, hash, file }) => ({ path, hash, file }));
+  const forV2 = documentOf(served, (schema) => componentSchema(swaggerSchema(schema)));
+  const tables: object = {
+    'resources.json': resourcesFile(api, index),
+    'proto.json': messagesFile(table),
+    'schemas.json': { format: builtinTypesFormat, definitions: schemasOf(api, serverSchema) },
+  };
+  return {
+    tables: tables as Files,
+    documents: {
+      ...Object.fromEntries(v3.map(({ file, document }) => [file, document])),
+      [OPENAPI_V2_FILES.json]: openapiV2Document([forV2]),
+    },
+  };
 }
 
 function resourcesFile(
@@ -90,7 +128,9 @@ function resourcesFile(
   return {
     format: builtinTypesFormat,
     kubernetesVersion,
-    resources: resources.map((resource) => finishResource(table, resource)),
+    resources: Object.fromEntries(
+      resources.map((resource) => [kindKey(resource), finishResource(table, resource)]),
+    ),
     subresourceSchemas: Object.fromEntries(
       bodies.map((kind) => [kindKey(kind), kindDefinition(table, kind)]),
     ),
@@ -101,7 +141,9 @@ function resourcesFile(
 function finishResource(table: TypeTable, found: FoundResource): BuiltinResource {
   const { group, version, resource, kind, isNamespaced, verbs, subresources } = found;
   // k8s: apiserver/pkg/endpoints/discovery/storageversionhash.go
-  const digest = createHash('sha256').update(kindKey(found)).digest();
+  const digest = createHash('sha256')
+    .update(kindKey({ ...found, version: found.storedVersion }))
+    .digest();
   return {
     group,
     version,
@@ -154,24 +196,15 @@ function documentOf(api: Api, form: SchemaForm): JsonObject {
   });
 }
 
-function writeOpenapiV3(api: Api): readonly BuiltinOpenapiDocument[] {
+function openapiV3(api: Api): readonly (BuiltinOpenapiDocument & { document: JsonObject })[] {
   const pathOf = ({ group, version }: FoundResource): string =>
     group === '' ? `api/${version}` : `apis/${group}/${version}`;
   return [...new Set(api.resources.map(pathOf))].map((path) => {
     const resources = api.resources.filter((resource) => pathOf(resource) === path);
-    const text = JSON.stringify(documentOf({ ...api, resources }, componentSchema));
-    const file = `openapi/${path.replaceAll('/', '__')}.json`;
-    writeFileSync(join(OUTPUT, file), text);
-    return { path, hash: createHash('sha512').update(text).digest('hex').toUpperCase(), file };
+    const document = documentOf({ ...api, resources }, componentSchema);
+    const hash = createHash('sha512').update(JSON.stringify(document)).digest('hex').toUpperCase();
+    return { path, hash, file: `openapi/${path.replaceAll('/', '__')}.json`, document };
   });
-}
-
-function writeOpenapiV2(api: Api): void {
-  const source = documentOf(api, (schema) => componentSchema(swaggerSchema(schema)));
-  const document = openapiV2Document([source]);
-  writeJson('openapi/v2.json', document);
-  const protobuf = Buffer.from(encodeOpenapiV2(document)).toString('base64');
-  writeFileSync(join(OUTPUT, 'openapi/v2.protobuf.base64'), protobuf);
 }
 
 function writeJson(name: string, value: unknown): void {

@@ -8,13 +8,15 @@
  *     1 - ProbeHandler
  *     7 terminationGracePeriodSeconds *int64 omitempty
  *
- * A field is its protobuf number (0: none), JSON name (`-`: inlined), Go type and attributes. An
- * attribute is `name=JSON`, or a bare name for true. Types of other packages are qualified.
+ * A field is its protobuf number (0: none), JSON name (`-`: inlined), Go type and attributes. Types
+ * of other packages are qualified. What changed between versions has a line for each form, with
+ * `since` and `before` as in `table-lines.ts`.
  */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
 import type { FieldFacts, TypeFacts } from '../../apiserver/schema/go-types';
 import { packageRoot } from '../../base/node/package-info';
+import { formatAttributes, holdsIn, NEWEST, parseAttributes, readLines } from './table-lines';
 
 /** How lists and maps are merged. */
 export interface MergeAttributes {
@@ -63,44 +65,82 @@ export function splitName(qualified: string): readonly [packageName: string, nam
   return [qualified.slice(0, dot), qualified.slice(dot + 1)];
 }
 
-/** The text of a table, sorted by name. */
-export function formatTypeTable({ packages, types }: TypeTable): string {
-  const lines = [HEADER];
-  let current = '';
-  const local = (type: string): string => type.replace(`${current}.`, '');
-  for (const [qualified, facts] of [...types].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const [packageName, typeName] = splitName(qualified);
-    if (packageName !== current) {
-      current = packageName;
-      lines.push('', `package ${current}${formatAttributes(packages.get(current) ?? {})}`);
-    }
-    const { underlying, fields, ...attributes } = facts;
-    lines.push(`type ${typeName} ${local(underlying)}${formatAttributes(attributes)}`);
-    for (const { number, name, type, ...rest } of fields) {
-      lines.push(`  ${number} ${name || '-'} ${local(type)}${formatAttributes(rest)}`);
-    }
-  }
-  return `${lines.join('\n')}\n`;
+/** A line of the table, and the versions that have it. */
+interface Line {
+  readonly text: string;
+  readonly versions: KubernetesVersion[];
 }
 
-/** Reads the committed table. */
-export function readTypeTable(): TypeTable {
+/** The text of the table that has all versions, sorted by name. */
+export function formatTypeTable(tableOf: (version: KubernetesVersion) => TypeTable): string {
+  const blocks = new Map<string, Line[]>();
+  for (const version of KUBERNETES_VERSIONS) {
+    for (const [name, texts] of blocksOf(tableOf(version))) {
+      blocks.set(name, withVersion(blocks.get(name) ?? [], texts, version));
+    }
+  }
+  const lines = [...blocks].sort(([a], [b]) => (a < b ? -1 : 1)).flatMap(([, block]) => block);
+  return `${[HEADER, ...lines.map(formatLine)].join('\n')}\n`;
+}
+
+/** The lines of each package and each type. */
+function* blocksOf({ packages, types }: TypeTable): Generator<[string, readonly string[]]> {
+  for (const [name, facts] of packages) {
+    yield [`${name}.`, [`\npackage ${name}${formatAttributes(facts)}`]];
+  }
+  for (const [qualified, { underlying, fields, ...attributes }] of types) {
+    const [packageName, typeName] = splitName(qualified);
+    const local = (type: string): string => type.replace(`${packageName}.`, '');
+    const members = fields.map(
+      ({ number, name, type, ...rest }) =>
+        `  ${number} ${name || '-'} ${local(type)}${formatAttributes(rest)}`,
+    );
+    const head = `type ${typeName} ${local(underlying)}${formatAttributes(attributes)}`;
+    yield [qualified, [head, ...members]];
+  }
+}
+
+/** Adds the next version to a block. A changed line follows its earlier form. */
+function withVersion(block: Line[], texts: readonly string[], version: KubernetesVersion): Line[] {
+  const previous = KUBERNETES_VERSIONS[KUBERNETES_VERSIONS.indexOf(version) - 1];
+  const firstWord = (text: string): string | undefined => text.trim().split(' ')[0];
+  let at = -1;
+  for (const text of texts) {
+    const same = block.findIndex(
+      (line, index) => index > at && line.text === text && line.versions.at(-1) === previous,
+    );
+    const earlier = block.findLastIndex((line) => firstWord(line.text) === firstWord(text));
+    at = same === -1 ? Math.max(at, earlier) + 1 : same;
+    if (same === -1) block.splice(at, 0, { text, versions: [] });
+    block[at]?.versions.push(version);
+  }
+  return block;
+}
+
+function formatLine({ text, versions }: Line): string {
+  const first = KUBERNETES_VERSIONS.findIndex((each) => versions.includes(each));
+  const since = first === 0 ? undefined : versions[0];
+  return text + formatAttributes({ since, before: KUBERNETES_VERSIONS[first + versions.length] });
+}
+
+/** Reads one version from the committed table. */
+export function readTypeTable(version = NEWEST): TypeTable {
   const packages = new Map<string, TablePackage>();
   const types = new Map<string, TableType>();
   let current = '';
   let fields: TableField[] = [];
   const qualify = (type: string): string => type.replace(/(?<![\w.])[A-Z]\w*$/, `${current}.$&`);
-  for (const line of readFileSync(TABLE_PATH, 'utf8').split(/\r?\n/)) {
-    if (line === '' || line.startsWith('#')) continue;
+  for (const line of readLines(TABLE_PATH)) {
     const [first, name = '', ...words] = line.trim().split(' ');
+    const { since, before, ...attributes } = parseAttributes(
+      words.slice(first === 'package' ? 0 : 1),
+    );
+    if (!holdsIn({ since, before }, version)) continue;
+    const type = qualify(words[0] ?? '');
     if (first === 'package') {
       current = name;
-      packages.set(name, parseAttributes(words) as TablePackage);
-      continue;
-    }
-    const type = qualify(words[0] ?? '');
-    const attributes = parseAttributes(words.slice(1));
-    if (first === 'type') {
+      packages.set(name, attributes as TablePackage);
+    } else if (first === 'type') {
       fields = [];
       types.set(qualify(name), { underlying: type, fields, ...attributes });
     } else {
@@ -108,21 +148,4 @@ export function readTypeTable(): TypeTable {
     }
   }
   return { packages, types };
-}
-
-function formatAttributes(attributes: object): string {
-  return Object.entries(attributes)
-    .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => (value === true ? name : `${name}=${JSON.stringify(value)}`))
-    .map((word) => ` ${word.replaceAll(' ', '\\u0020')}`)
-    .join('');
-}
-
-function parseAttributes(words: readonly string[]): object {
-  return Object.fromEntries(
-    words.map((word) => {
-      const [name = '', value = 'true'] = word.split(/=(.*)/);
-      return [name, JSON.parse(value) as unknown];
-    }),
-  );
 }

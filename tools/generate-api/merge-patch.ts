@@ -1,0 +1,14 @@
+/** Describes an older version's file by its difference from the newest one's. */
+import { isJsonObject, sameJson } from '../../apiserver/machinery/json';
+import type { Json, JsonObject } from '../../apiserver/machinery/object';
+
+/** The JSON merge patch that turns `from` into `to`, which must not contain null. */
+export function mergePatchOf(from: JsonObject, to: JsonObject): JsonObject {
+  const patch: Record<string, Json> = {};
+  for (const name of Object.keys({ ...from, ...to })) {
+    const [old, now] = [from[name], to[name]];
+    if (sameJson(old, now)) continue;
+    patch[name] = isJsonObject(old) && isJsonObject(now) ? mergePatchOf(old, now) : (now ?? null);
+  }
+  return patch;
+}
