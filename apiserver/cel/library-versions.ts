@@ -1,8 +1,12 @@
 /**
- * The functions and macros that a version of Kubernetes lacks (k8s: cel/environment/base.go). A new
- * expression gets the libraries of the version before, so that the server can be rolled back.
+ * How the libraries differ by version of Kubernetes (k8s: cel/environment/base.go). A new expression
+ * gets the libraries of the version before, so that the server can be rolled back.
  */
 import type { FeatureGate, FeatureGates } from '../features';
+import type { Overload } from './functions';
+import { lastIndexOf } from './library/strings';
+import { formatText } from './library/text-format';
+import { EvaluationError, type CelList } from './values';
 
 interface AddedLibrary {
   /** Methods and macros start with a dot. A macro with two variables ends with `/2`. */
@@ -42,4 +46,36 @@ export function missingNames(gates: FeatureGates, isNew: boolean): readonly stri
     const gate = isNew ? library.gateIfNew : library.gate;
     return gate === undefined || gates.isEnabled(gate) ? [] : library.names.split(' ');
   });
+}
+
+interface OlderFunction extends Pick<Overload, 'name' | 'run'> {
+  readonly before: FeatureGate;
+}
+
+/** Methods of strings, with one argument, that gave other results. */
+const OLDER_FUNCTIONS: readonly OlderFunction[] = [
+  {
+    before: 'CelCompactExponents',
+    name: '.format',
+    run: {
+      metered: (spend) => (text: string, args: CelList) =>
+        formatText(text, args, spend, '\u202f×\u202f'),
+    },
+  },
+  {
+    before: 'CelLastIndexOfInEmptyString',
+    name: '.lastIndexOf',
+    run: (text: string, wanted: string) => {
+      if (text === '' && wanted !== '') throw new EvaluationError('index out of range: -1');
+      return lastIndexOf(text, wanted);
+    },
+  },
+];
+
+/** The overload as a server with these gates implements it. */
+export function overloadWith(overload: Overload, gates: FeatureGates): Overload {
+  const { name, parameters } = overload;
+  if (parameters.length !== 2 || parameters[0]?.name !== 'string') return overload;
+  const older = OLDER_FUNCTIONS.find((each) => each.name === name && !gates.isEnabled(each.before));
+  return older === undefined ? overload : { ...overload, run: older.run };
 }

@@ -271,8 +271,11 @@ export function methodNotAllowed(
 }
 
 /** 405 that names the resource, as the subresources of a custom resource send it. */
-export function verbNotSupported(resource: GroupResource, verb: string): ApiError {
-  const message = `${verb} is not supported on resources of kind ${quoted(groupResourceName(resource))}`;
+export function verbNotSupported(
+  resource: GroupResource,
+  verb: string,
+  message = `${verb} is not supported on resources of kind ${quoted(groupResourceName(resource))}`,
+): ApiError {
   const details = resourceDetails(resource, '');
   return new ApiError({ code: 405, reason: 'MethodNotAllowed', message, details });
 }

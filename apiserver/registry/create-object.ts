@@ -1,6 +1,12 @@
 /** Create (K42): admission, server-owned fields, validation, then a put if the key is absent. */
 import { generateName } from '../machinery/generate-name';
-import { ApiError, forbidden, generatedNameTaken, isApiError } from '../machinery/status';
+import {
+  ApiError,
+  forbidden,
+  generatedNameTaken,
+  isApiError,
+  verbNotSupported,
+} from '../machinery/status';
 import type { KubernetesObject } from '../machinery/object';
 import type { StoredObject } from '../storage';
 import { admitMutating, admitValidating } from './admit';
@@ -89,7 +95,9 @@ export async function admitNew(
   const { name = '' } = object.metadata;
   if (parts.definition.custom?.isTerminating === true) {
     const why = 'create not allowed while custom resource definition is terminating';
-    throw forbidden(parts.definition, name, why);
+    if (parts.types.gates.isEnabled('TerminatingCrdForbidsCreate'))
+      throw forbidden(parts.definition, name, why);
+    throw verbNotSupported(parts.definition, 'create', why);
   }
   return admitMutating(parts, context, { name, object });
 }

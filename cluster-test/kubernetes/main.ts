@@ -88,7 +88,10 @@ async function compareCel(
   features: FeatureSettings,
   options: { readonly seed: string; readonly count: number; readonly hasWording: boolean },
 ): Promise<number> {
-  const expressions = cel.generate(options.seed, options.count, version);
+  const expressions = cel.generate(options.seed, options.count, {
+    hasMutations: gates.includes('MutatingAdmissionPolicy'),
+    hasListExtensions: features.kubernetesVersion === version,
+  });
   const reference = await startReference(gates, command);
   const keelson = await startKeelson(features);
   try {

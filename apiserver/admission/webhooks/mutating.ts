@@ -1,4 +1,5 @@
 /** Calls the mutating webhooks that match a write in turn, each with the result of the last. */
+import type { FeatureGates } from '../../features';
 import { textAt } from '../../machinery/fields';
 import { isJsonArray, isJsonObject, parseJson, stringifyJson } from '../../machinery/json';
 import type { Json, KubernetesObject } from '../../machinery/object';
@@ -43,7 +44,7 @@ async function mutateWith(
   const { configuration, name } = webhook;
   let mutated = false;
   const onAllowed = (response: AdmissionResponse): void => {
-    const patch = decodePatch(response);
+    const patch = decodePatch(response, request.parts.gates);
     if (patch.length === 0) return;
     if (view.object === undefined) {
       throw internalError(
@@ -70,11 +71,13 @@ async function mutateWith(
   }
 }
 
-function decodePatch({ patch }: AdmissionResponse): readonly Json[] {
+function decodePatch({ patch }: AdmissionResponse, gates: FeatureGates): readonly Json[] {
   if (patch === undefined || patch.length === 0) return [];
-  const undecodable = (problem: string): WebhookError =>
-    new WebhookError(`received undecodable patch in webhook response: ${problem}`);
-  const wrongType = (value: Json, type: string): WebhookError =>
+  const undecodable = (problem: string): Error =>
+    gates.isEnabled('UndecodablePatchFailsWebhook')
+      ? new WebhookError(`received undecodable patch in webhook response: ${problem}`)
+      : internalError(problem);
+  const wrongType = (value: Json, type: string): Error =>
     undecodable(`json: cannot unmarshal ${goJsonType(value)} into Go value of type ${type}`);
   const parsed = parseJson(patch);
   if (parsed.kind === 'invalid') throw undecodable(parsed.message);

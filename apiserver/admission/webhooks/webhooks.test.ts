@@ -33,6 +33,25 @@ rules:
   - { level: Metadata, resources: [{ resources: [secrets] }] }
 `;
 
+t.test('failurePolicy applies to an undecodable patch from Kubernetes 1.34', async (t) => {
+  const server = await WebhookServer.start({ dnsNames: ['hook.system.svc'] });
+  t.teardown(() => server.close());
+  const clientConfig = server.handle(
+    '/a',
+    responding({ patchType: 'JSONPatch', patch: btoa('{') }),
+  );
+  const webhooks = [webhookSpec('a', { clientConfig, failurePolicy: 'Ignore' })];
+  for (const [kubernetesVersion, status] of [
+    ['1.33', 500],
+    ['1.34', 201],
+  ] as const) {
+    const options = { https: confinedHttpsClient(), admissionPlugins: allPlugins };
+    const api = await startTestApi(t, { ...options, kubernetesVersion });
+    await api.post(MUTATING, { ...ANY, webhooks });
+    t.equal((await api.post(CONFIG_MAPS, ANY)).status, status);
+  }
+});
+
 t.test('an API server with webhooks', async (t) => {
   const server = await WebhookServer.start({ dnsNames: ['hook.system.svc'] });
   t.teardown(() => server.close());

@@ -21,7 +21,7 @@ function indexOf(text: string, wanted: string, from = 0n): bigint {
   return positionOf(text, text.indexOf(wanted, offsetOf(text, from)));
 }
 
-function lastIndexOf(text: string, wanted: string, from?: bigint): bigint {
+export function lastIndexOf(text: string, wanted: string, from?: bigint): bigint {
   if (from === undefined) return positionOf(text, text.lastIndexOf(wanted));
   if (wanted === '') return from;
   checkStart(from);

@@ -86,10 +86,11 @@ export function clauseError({ rule }: Clause, kind: string): EvaluationError {
 }
 
 /** Replaces the clauses with the arguments. The length of the result counts as work. */
-export function formatText(text: string, args: CelList, spend: Spend): string {
+export function formatText(text: string, args: CelList, spend: Spend, times = '×'): string {
   return replaceClauses(text, args, (clause, value) => {
     if (!clause.kinds.includes(kindOf(value))) throw clauseError(clause, kindOf(value));
-    const shown = clauseText(clause, isKind(value, 'uint') ? value.value : value, spend);
+    const plain = clauseText(clause, isKind(value, 'uint') ? value.value : value, spend);
+    const shown = clause.letter === 'e' ? padded(clause, plain.replace('×', times)) : plain;
     spend(5 + shown.length / 10);
     return shown;
   });
@@ -116,9 +117,9 @@ const PRECISION_MAX = 255;
 
 /** As English writes numbers: `1,234.500000` and `2.718280×10⁰⁰`. */
 function decimalText(clause: Clause, value: CelValue, spend: Spend): string {
-  if (value === 'NaN' || Number.isNaN(value)) return padded(clause, 'NaN');
-  if (value === 'Infinity' || value === Infinity) return padded(clause, '∞');
-  if (value === '-Infinity' || value === -Infinity) return padded(clause, '-∞');
+  if (value === 'NaN' || Number.isNaN(value)) return 'NaN';
+  if (value === 'Infinity' || value === Infinity) return '∞';
+  if (value === '-Infinity' || value === -Infinity) return '-∞';
   if (typeof value !== 'number') throw clauseError(clause, kindOf(value));
   spend(DECIMAL_WORK);
   if (clause.letter === 'f') {
@@ -129,12 +130,12 @@ function decimalText(clause: Clause, value: CelValue, spend: Spend): string {
   const [digits = '', power = ''] = value.toExponential(6).split('e');
   const exponent = power.replace(/^\+/, '').replace(/^(-?)(\d)$/, '$10$2');
   const raised = exponent.replace(/./g, (each) => '⁰¹²³⁴⁵⁶⁷⁸⁹'[Number(each)] ?? '⁻');
-  return padded(clause, `${digits}×10${raised}`);
+  return `${digits}×10${raised}`;
 }
 
 /** cel-go passes the precision of `%e` on as a width. */
-function padded({ letter, precision }: Clause, text: string): string {
-  return letter === 'e' ? text.padStart(Math.min(PRECISION_MAX, precision)) : text;
+function padded({ precision }: Clause, text: string): string {
+  return text.padStart(Math.min(PRECISION_MAX, precision));
 }
 
 /** A value inside of another one, as an expression would write it. */

@@ -8,6 +8,7 @@ import type { CheckedExpression } from '../checker/check';
 import { isHashable, MapBuilder, unhashable } from '../collections';
 import { contains, equals, type Equality } from '../equality';
 import { callOf } from '../functions';
+import { overloadWith } from '../library-versions';
 import { patternProblem } from '../library/patterns';
 import { errorTextOf } from '../library/texts';
 import { macroOf, ProgramError, type Node, type NodeWith } from '../syntax';
@@ -187,16 +188,16 @@ class Planner {
 
   #call(node: Node, name: string, args: readonly Plan[]): Plan {
     const overloads = this.#expression.overloads.get(node) ?? [];
-    const call = SPECIAL_CALLS.get(name) ?? dispatcher(name, overloads);
+    const call =
+      SPECIAL_CALLS.get(name) ??
+      dispatcher(
+        name,
+        overloads.map((each) => overloadWith(each, this.#gates)),
+      );
     const costOf = runCost(name, overloads, this.#gates);
-    const check =
-      name === '.lastIndexOf' && !this.#gates.isEnabled('CelLastIndexOfInEmptyString')
-        ? rejectEmptySearch
-        : undefined;
     const run: Step = (frame) => {
       const { meter } = frame;
       const values = args.map((arg) => arg.run(frame));
-      check?.(values);
       const result = call(values, meter.spend);
       meter.charge(costOf(values, result, meter.spend));
       return result;
@@ -282,13 +283,6 @@ function alternative(first: Plan, second: Plan, unwraps: boolean): Plan {
     return unwraps ? optional.value : optional;
   };
   return { run };
-}
-
-/** cel-go before 0.26 starts at the last character, which an empty string does not have. */
-function rejectEmptySearch([text, wanted, from]: CelList): void {
-  if (text === '' && typeof wanted === 'string' && wanted !== '' && from === undefined) {
-    throw new EvaluationError('index out of range: -1');
-  }
 }
 
 function decided(equality: Equality): boolean {

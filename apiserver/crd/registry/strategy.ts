@@ -6,10 +6,12 @@ import {
   duplicateItems,
   embeddedResourceErrors,
   hasRules,
+  laterFormats,
   RuleCompiler,
   validateRules,
   validateValue,
   type DefinitionVersion,
+  type ValidationOptions,
 } from '../schema';
 import type { FeatureGates } from '../../features';
 import { invalidField, type FieldError } from '../../machinery/field-error';
@@ -29,6 +31,8 @@ const ratchetedRules = new WeakMap<KubernetesObject, Errors>();
 export function customStrategy(version: DefinitionVersion, gates: FeatureGates): Strategy {
   const { schema, hasStatus, scale } = version;
   const compiler = new RuleCompiler(gates);
+  const ignoredFormats = laterFormats(gates);
+  const ratchetsStatus = gates.isEnabled('CrdStatusRatcheting');
   return strategyOf({
     allowUnconditionalUpdate: false,
     hasGeneration: true,
@@ -41,7 +45,7 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
       withStatus(withOwnersOf(old, object), object['status']),
     validate: (object, old) =>
       withRules(compiler, schema, { object, old }, [
-        ...validateValue(schema, object, { old }),
+        ...validateValue(schema, object, { old, ignoredFormats }),
         ...replicasErrors(object, scale?.specReplicasPath),
         ...statusScaleErrors(object, scale),
         ...newEmbeddedErrors(schema, object, old),
@@ -50,8 +54,11 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
     warnings: (object, old) => [...ratchetWarnings(object), ...finalizerWarnings(object, old)],
     statusWarnings: ratchetWarnings,
     validateStatusUpdate: (object, old) =>
-      withRules(compiler, schema, { object, old }, [
-        ...statusErrors(version, object['status'], old['status']),
+      withRules(compiler, schema, { object, old, isRatcheted: ratchetsStatus }, [
+        ...statusErrors(version, object['status'], {
+          old: ratchetsStatus ? old['status'] : undefined,
+          ignoredFormats,
+        }),
         ...statusScaleErrors(object, scale),
         ...newDuplicates(version, object, old),
       ]),
@@ -71,13 +78,19 @@ function withRules(
   {
     object,
     old,
-  }: { readonly object: KubernetesObject; readonly old?: KubernetesObject | undefined },
+    isRatcheted = true,
+  }: {
+    readonly object: KubernetesObject;
+    readonly old?: KubernetesObject | undefined;
+    readonly isRatcheted?: boolean;
+  },
   errors: Errors,
 ): Errors {
   const hasName = object.metadata.name !== undefined;
   if (hasName && !errors.some(({ reason }) => blocking.includes(reason))) {
     const ratcheted: FieldError[] = [];
     const failures = validateRules(compiler, schema, { value: object, old }, ratcheted);
+    if (!isRatcheted) return [...errors, ...failures, ...ratcheted];
     if (ratcheted.length > 0) ratchetedRules.set(object, ratcheted);
     return [...errors, ...failures];
   }
@@ -101,11 +114,11 @@ function withStatus(object: KubernetesObject, status: Json | undefined): Kuberne
 function statusErrors(
   { schema }: DefinitionVersion,
   status: Json | undefined,
-  old: Json | undefined,
+  options: ValidationOptions,
 ): Errors {
   const own = schema.properties?.['status'];
   if (own === undefined || status === undefined) return [];
-  return validateValue(own, status, { old, prefix: 'status' });
+  return validateValue(own, status, { ...options, prefix: 'status' });
 }
 
 /** An error that the stored object already has must not block its updates. */

@@ -20,9 +20,11 @@ export {
   defaultsOnTheWay,
   duplicateItems,
   embeddedResourceErrors,
+  laterFormats,
   pruned,
   validateValue,
   type DecodeResourceField,
+  type ValidationOptions,
 } from './values';
 export { compareVersions } from './version-order';
 export { definitionWarnings } from './warnings';

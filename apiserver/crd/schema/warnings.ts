@@ -1,17 +1,22 @@
 /** Warnings about parts of a CRD that are accepted but have no effect. */
+import type { FeatureGates } from '../../features';
 import { objectsAt, textAt, valueAt } from '../../machinery/fields';
 import type { Json, KubernetesObject } from '../../machinery/object';
-import { formatOf } from '../../machinery/text-formats';
 import { subschemasOf } from './subschemas';
+import { laterFormats, usedFormat } from './values';
 
 /** Warns of unrecognized formats, which are not enforced, unless `old` already had them. */
 export function definitionWarnings(
+  gates: FeatureGates,
   definition: KubernetesObject,
   old?: KubernetesObject,
 ): readonly string[] {
-  const known = new Set(old === undefined ? [] : unknownFormats(schemasOf(old)));
+  if (!gates.isEnabled('CrdFormatWarnings')) return [];
+  const known = new Set(old === undefined ? [] : unknownFormats(schemasOf(old), gates));
   const schemas = schemasOf(definition);
-  const formats = [...new Set(unknownFormats(schemas))].filter((format) => !known.has(format));
+  const formats = [...new Set(unknownFormats(schemas, gates))].filter(
+    (format) => !known.has(format),
+  );
   return formats.map((format) => `unrecognized format ${JSON.stringify(format)}`);
 }
 
@@ -21,19 +26,11 @@ function schemasOf(definition: KubernetesObject): readonly Json[] {
   );
 }
 
-const numberFormats: Readonly<Record<string, readonly string[]>> = {
-  integer: ['int32', 'int64'],
-  number: ['float', 'double'],
-};
-
-function unknownFormats(schemas: readonly Json[]): readonly string[] {
+function unknownFormats(schemas: readonly Json[], gates: FeatureGates): readonly string[] {
+  const ignored = laterFormats(gates);
   return schemas.flatMap((schema) => {
-    const format = textAt(schema, 'format');
-    const type = textAt(schema, 'type');
-    const isText = type === '' || type === 'string';
-    const isKnown = isText
-      ? formatOf(format) !== undefined
-      : numberFormats[type]?.includes(format) === true;
-    return format === '' || isKnown ? [] : [format];
+    const [type, format] = [textAt(schema, 'type'), textAt(schema, 'format')];
+    const isChecked = format !== '' && (type === 'string' || gates.isEnabled('CrdNumberFormats'));
+    return isChecked && usedFormat({ type, format }, ignored) === '' ? [format] : [];
   });
 }

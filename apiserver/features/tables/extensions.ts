@@ -2,7 +2,11 @@
 import type { ChangeTable, GateTable } from '../gate-history';
 
 /** Kubernetes' own gates. */
-export const EXTENSION_GATES = {} as const satisfies GateTable;
+export const EXTENSION_GATES = {
+  // Only a write through /status can set the field, and that keeps it with either value.
+  CRDObservedGenerationTracking: { '1.35': 'off', '1.36': 'on' },
+  CRDValidationRatcheting: { '1.32': 'fixedOn', '1.33': 'locked' },
+} as const satisfies GateTable;
 
 /** Changes without a gate in Kubernetes. */
 export const EXTENSION_CHANGES = {
@@ -19,12 +23,30 @@ export const EXTENSION_CHANGES = {
   CelSizeTracking: '1.33',
   /** An escape of a surrogate code point is a syntax error, and not U+FFFD. */
   CelSurrogateEscapesRejected: '1.33',
+  /** `%e` writes no spaces around its multiplication sign. */
+  CelCompactExponents: '1.33',
   /** `maxLength` bounds the estimated size of an int-or-string. */
   CelIntOrStringMaxLength: '1.34',
   /** `''.lastIndexOf('a')` is -1, and not an error. */
   CelLastIndexOfInEmptyString: '1.34',
   /** Two objects with the same null field are equal. */
   CelNullFieldEquality: '1.34',
+  /** A write through /status of a custom resource is ratcheted too. */
+  CrdStatusRatcheting: '1.33',
+  /** Warns of the formats of strings that are not enforced. */
+  CrdFormatWarnings: '1.34',
+  /** `k8s-short-name` and `k8s-long-name` are enforced. */
+  CrdNameFormats: '1.35',
+  /** `int32` is enforced, and the formats of all types get warnings. */
+  CrdNumberFormats: '1.36',
+  /** A failed rule shows the value, and not its type. */
+  CrdRuleErrorsShowValues: '1.35',
+  /** A write through /status of a CRD owns the metadata that it sends. */
+  CrdStatusOwnsMetadata: '1.36',
+  /** A create under a CRD that is being deleted is 403, and not 405. */
+  TerminatingCrdForbidsCreate: '1.34',
+  /** A webhook's `failurePolicy` applies to a patch that cannot be decoded. */
+  UndecodablePatchFailsWebhook: '1.34',
   /** Warns of the names that are reserved for admission configurations in files. */
   StaticAdmissionNameWarning: '1.36',
 } as const satisfies ChangeTable;

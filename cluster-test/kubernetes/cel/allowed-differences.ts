@@ -23,6 +23,12 @@ const ALLOWED: readonly Allowance[] = [
     keelson: /^rejected: .*(optional_type\(dyn\)|unhashable)/s,
     reference: /^failure: 500/,
   },
+  {
+    reason: 'has() of a conditional takes cel-go below a cost of zero, which wraps around',
+    expression: /has\(.* \? /s,
+    keelson: /^(value|error)/,
+    reference: /^failure: 422 .*running out of cost budget/s,
+  },
 ];
 
 /** Why a difference is allowed; undefined if it is not. */

@@ -1,20 +1,21 @@
-/** Tests of the generator and the comparison, and in a long run a fixed seed against the real server. */
+/** Tests of the generator and the comparison, and in a long run a fixed seed against real servers. */
 import t from 'tap';
 import { functionNames } from '../../../apiserver/cel';
 import { isLongRun } from '../../../base/test-support/run-size';
-import { whyUnusable } from '../../etcd/etcd-oracle';
 import { startKeelson } from '../servers/keelson';
-import { referenceVersion, startReference } from '../servers/reference';
+import { findReference, REFERENCE_VERSIONS, startReference } from '../servers/reference';
 import type { Evaluation } from './batch';
 import { compareExpressions, differenceOf, generate, isUnexplained } from './compare';
 import { describeDifferences } from './report';
 
-t.setTimeout(900_000);
+t.setTimeout(1_800_000);
+
+const ALL = { hasMutations: true, hasListExtensions: true };
 
 t.test('a seed fixes the expressions, which call every function', (t) => {
-  t.same(generate('a', 50, '1.36.0'), generate('a', 50, '1.36.0'));
-  t.notSame(generate('a', 50, '1.36.0'), generate('b', 50, '1.36.0'));
-  const text = [...generate('a', 5000, '1.36.0').values()].flat().join('\n');
+  t.same(generate('a', 50, ALL), generate('a', 50, ALL));
+  t.notSame(generate('a', 50, ALL), generate('b', 50, ALL));
+  const text = [...generate('a', 10_000, ALL).values()].flat().join('\n');
   const named = functionNames().filter((name) => /^[.\w]+$/.test(name));
   t.same(
     named.filter((name) => !text.includes(`${name}(`)),
@@ -42,20 +43,37 @@ t.test('outcomes differ by kind and value, and not by the text of an error', (t)
   t.end();
 });
 
-const version = referenceVersion();
-const missing = version === undefined ? 'kube-apiserver is not on PATH' : whyUnusable('etcd');
-const skip = isLongRun ? (missing ?? false) : 'only in a long run';
+/** keelson serves mutating policies only as 1.36, where they are the beta ones of 1.34. */
+const PAIRS = [
+  ...REFERENCE_VERSIONS.map((each) => [each, each] as const),
+  ['1.36', '1.34'] as const,
+];
 
-t.test(
-  'generated expressions have the outcomes that they have in kube-apiserver',
-  { skip },
-  async (t) => {
-    const keelson = await startKeelson({ kubernetesVersion: version });
-    const reference = await startReference([]);
-    t.teardown(() => Promise.all([keelson.close(), reference.close()]));
-    const results = await compareExpressions(generate('test', 2000, version!), keelson, reference);
-    t.same(describeDifferences(results), []);
-    const rejected = results.filter(({ outcomes }) => 'write' in outcomes).length / results.length;
-    t.ok(rejected > 0.1 && rejected < 0.4, 'the expressions are a mix of valid and invalid');
-  },
-);
+for (const [kubernetesVersion, real] of PAIRS) {
+  const { command, skip } = isLongRun
+    ? findReference(real)
+    : { command: '', skip: 'only in a long run' };
+  t.test(
+    `expressions in ${kubernetesVersion} fare as in kube-apiserver ${real}`,
+    { skip },
+    async (t) => {
+      const hasMutations = kubernetesVersion !== real;
+      const keelson = await startKeelson({ kubernetesVersion });
+      t.teardown(() => keelson.close());
+      const reference = await startReference(
+        hasMutations ? ['MutatingAdmissionPolicy'] : [],
+        command,
+      );
+      t.teardown(() => reference.close());
+      const expressions = generate('test', 2000, {
+        hasMutations,
+        hasListExtensions: !hasMutations,
+      });
+      const results = await compareExpressions(expressions, keelson, reference);
+      t.same(describeDifferences(results), []);
+      const rejected =
+        results.filter(({ outcomes }) => 'write' in outcomes).length / results.length;
+      t.ok(rejected > 0.1 && rejected < 0.5, 'the expressions are a mix of valid and invalid');
+    },
+  );
+}

@@ -3,6 +3,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import type { Server } from '../servers/server';
 import { allowanceFor } from './allowed-differences';
 import { Client, send, type Evaluation, type Evaluations, type Sender } from './batch';
+import { costSender } from './costs';
 import { ExpressionGenerator, SITES, type Site } from './generator';
 import { policySender } from './policies';
 import { Definition, ruleSender } from './rules';
@@ -12,9 +13,10 @@ import { SUBJECT } from './subject';
 const BATCHES_AT_ONCE = 8;
 /** A rule shares its requests with a whole batch, so rules are the cheapest. */
 const SHARES: Readonly<Record<Site, number>> = {
-  rule: 0.5,
-  validation: 0.2,
-  condition: 0.15,
+  rule: 0.35,
+  cost: 0.25,
+  validation: 0.15,
+  condition: 0.1,
   patch: 0.1,
   configuration: 0.05,
 };
@@ -39,19 +41,28 @@ export interface Difference {
   readonly allowance: string | undefined;
 }
 
-/** About `count` distinct expressions, by site. `version` is that of the reference. */
+/** What the two servers of a comparison have. */
+export interface Features {
+  /** Whether both serve mutating policies. */
+  readonly hasMutations: boolean;
+  /** False if only one accepts `sort`, `slice` and the like. */
+  readonly hasListExtensions: boolean;
+}
+
+/** About `count` distinct expressions, by site. They include what a version must reject. */
 export function generate(
   seed: string,
   count: number,
-  version: string,
+  { hasMutations, hasListExtensions }: Features,
 ): ReadonlyMap<Site, readonly string[]> {
-  const hasListExtensions = Number(version.split('.')[1]) >= 35;
-  const entries = SITES.map((site) => {
+  const sites: readonly Site[] = hasMutations ? SITES : SITES.slice(0, -2);
+  const total = sites.reduce((sum, site) => sum + SHARES[site], 0);
+  const entries = sites.map((site) => {
     const generator = new ExpressionGenerator(new SeededRandom(`${seed} ${site}`), site, {
       hasListExtensions,
     });
     const expressions = new Set<string>();
-    while (expressions.size < count * SHARES[site]) expressions.add(generator.next());
+    while (expressions.size < (count * SHARES[site]) / total) expressions.add(generator.next());
     return [site, [...expressions]] as const;
   });
   return new Map(entries);
@@ -63,10 +74,9 @@ export async function compareExpressions(
   keelson: Server,
   reference: Server,
 ): Promise<readonly ExpressionResult[]> {
-  const [ours, theirs] = await Promise.all([
-    runAll(keelson, expressions),
-    runAll(reference, expressions),
-  ]);
+  // keelson runs in this process, and could delay a handshake until kube-apiserver gives up.
+  const theirs = await runAll(reference, expressions);
+  const ours = await runAll(keelson, expressions);
   return [...expressions]
     .flatMap(([site, texts]) => texts.map((expression) => ({ site, expression })))
     .map((each, i) => {
@@ -83,6 +93,7 @@ async function runAll(
   const kind = new Definition(client, SUBJECT.schema);
   await kind.install();
   const batches = [...expressions].flatMap(([site, texts]) => {
+    if (site === 'cost') return batchesOf(costSender(client, SUBJECT), texts);
     const sender = site === 'rule' ? ruleSender(client, SUBJECT) : policySender(client, site, kind);
     return batchesOf(sender, texts);
   });

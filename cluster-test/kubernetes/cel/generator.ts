@@ -12,8 +12,8 @@ import {
 import { LITERALS } from './literals';
 import { FIELDS } from './subject';
 
-/** The places that take an expression. The last two are the forms of a mutation. */
-export const SITES = ['rule', 'validation', 'condition', 'patch', 'configuration'] as const;
+/** The places that take an expression. `cost` is a rule's estimate; the last two are mutations. */
+export const SITES = ['rule', 'cost', 'validation', 'condition', 'patch', 'configuration'] as const;
 /** One of {@link SITES}. */
 export type Site = (typeof SITES)[number];
 
@@ -35,7 +35,9 @@ export class ExpressionGenerator {
   readonly #random: Random;
   readonly #site: Site;
   readonly #isMutation: boolean;
-  readonly #forms: readonly Form[];
+  readonly #hasListExtensions: boolean;
+  /** Those of the current expression. */
+  #forms: readonly Form[] = FORMS;
   readonly #reads: readonly Form[];
   /** The chance that a part of the current expression gets a random type. */
   #mistakeRate = 0;
@@ -43,12 +45,13 @@ export class ExpressionGenerator {
   constructor(random: Random, site: Site, options: { readonly hasListExtensions: boolean }) {
     this.#random = random;
     this.#site = site;
+    const isRule = site === 'rule' || site === 'cost';
     this.#isMutation = site === 'patch' || site === 'configuration';
-    this.#forms = options.hasListExtensions ? [...FORMS, ...LIST_EXTENSIONS] : FORMS;
+    this.#hasListExtensions = options.hasListExtensions;
     this.#reads = [
       ...READS,
-      ...fieldReads(site),
-      ...(site === 'rule' ? [] : ADMISSION_READS),
+      ...fieldReads(isRule),
+      ...(isRule ? [] : ADMISSION_READS),
       ...(site === 'validation' || this.#isMutation ? POLICY_READS : []),
       ...(this.#isMutation ? MUTATION_READS : []),
     ];
@@ -58,14 +61,20 @@ export class ExpressionGenerator {
   next(): string {
     const random = this.#random;
     this.#mistakeRate = random.pick([0, 0, 0.15]);
+    // Versions before 1.35 reject an expression with one of these, so most have none.
+    const isExtended = random.unit() < 0.25 && this.#hasListExtensions;
+    this.#forms = isExtended ? [...FORMS, ...LIST_EXTENSIONS] : FORMS;
     const isBool = !this.#isMutation && random.unit() < 0.35;
     const type = isBool ? 'bool' : this.#anyType(PRINTABLE, ['list', 'list', 'map']);
-    const [self, old] =
-      this.#site === 'rule' ? ['self', 'oldSelf'] : ['object.spec', 'oldObject.spec'];
+    const [self, old] = ['rule', 'cost'].includes(this.#site)
+      ? ['self', 'oldSelf']
+      : ['object.spec', 'oldObject.spec'];
     const text = this.#part(type, 1 + random.below(3), [])
       .replaceAll('SELF', self)
       .replaceAll('OLD', old);
-    return isBool || this.#isMutation ? text : showing(text);
+    if (isBool || this.#isMutation) return text;
+    // The cost of this comparison shows the estimated size of the value too.
+    return this.#site === 'cost' ? `(${text}) == (${text})` : showing(text);
   }
 
   #anyType(scalars = ALL, containers = ['list', 'map', 'optional']): string {
@@ -135,10 +144,10 @@ function match(result: string, type: string): Letters | undefined {
 }
 
 /** In admission the object has no schema, so its times and bytes are strings. */
-function fieldReads(site: Site): readonly Form[] {
+function fieldReads(isRule: boolean): readonly Form[] {
   return Object.entries(FIELDS).flatMap(([name, { type }]): Form[] => {
     if (type === undefined) return [];
-    const isText = site !== 'rule' && ['bytes', 'duration', 'timestamp'].includes(type);
+    const isText = !isRule && ['bytes', 'duration', 'timestamp'].includes(type);
     const read = (object: string): Form => [
       type,
       isText ? `${type}(${object}.${name})` : `${object}.${name}`,
@@ -151,7 +160,7 @@ function fieldReads(site: Site): readonly Form[] {
       read('OLD'),
       optional('SELF'),
       optional('OLD'),
-      read(site === 'rule' ? 'OLD.value()' : 'OLD'),
+      read(isRule ? 'OLD.value()' : 'OLD'),
     ];
   });
 }

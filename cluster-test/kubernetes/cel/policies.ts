@@ -67,7 +67,7 @@ function mutating(patchType: string, field: string, wrap: (value: string) => str
   };
 }
 
-const FORMS: Readonly<Record<Exclude<Site, 'rule'>, PolicyForm>> = {
+const FORMS: Readonly<Record<Exclude<Site, 'rule' | 'cost'>, PolicyForm>> = {
   validation: {
     ...VALIDATING,
     spec: (expressions, isGuarded) => ({
@@ -107,7 +107,7 @@ const FORMS: Readonly<Record<Exclude<Site, 'rule'>, PolicyForm>> = {
 /** Runs expressions on writes of a kind without rules, which must be installed. */
 export function policySender(
   client: Client,
-  site: Exclude<Site, 'rule'>,
+  site: Exclude<Site, 'rule' | 'cost'>,
   kind: Definition,
 ): Sender {
   const form = FORMS[site];

@@ -48,11 +48,12 @@ export class Definition {
       schema: { openAPIV3Schema: { type: 'object', properties: { spec } } },
     });
     const ruled = { ...this.#schema, 'x-kubernetes-validations': this.#rules };
+    const versions = [version('v1', this.#schema), version('v2', ruled)];
     return {
       metadata: { name: `crates.${this.group}` },
       spec: {
         ...{ group: this.group, scope: 'Namespaced', names: { plural: 'crates', kind: 'Crate' } },
-        versions: [version('v1', this.#schema), version('v2', ruled)],
+        versions: this.#rules.length === 0 ? versions.slice(0, 1) : versions,
       },
     };
   }
@@ -88,7 +89,8 @@ export function ruleSender(client: Client, { schema, created, updated }: Subject
   };
 }
 
-function ruleOf(rule: string, index: number): JsonObject {
+/** A rule whose message is its index. */
+export function ruleOf(rule: string, index: number): JsonObject {
   const isOptional = rule.includes('oldSelf') && !/oldSelf(?!\.\?|\.value\()/.test(rule);
   return { rule, message: `#${index}`, optionalOldSelf: isOptional || undefined };
 }

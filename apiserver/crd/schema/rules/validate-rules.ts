@@ -207,7 +207,10 @@ class RuleRun {
     }
     const text = messageOf(own) ?? (rule.message === undefined ? `failed rule: ${name}` : name);
     const failures = isSame && !usesOldSelf ? this.ratcheted : this.errors;
-    failures.push(ruleError(rule, { field, value, text }));
+    const showsValue = this.#compiler.gates.isEnabled('CrdRuleErrorsShowValues');
+    failures.push(
+      ruleError(rule, { field, value: showsValue ? value : (schema.type ?? ''), text }),
+    );
   }
 
   #evaluate(

@@ -26,6 +26,7 @@ export interface Findings {
   checks: number;
   /** The step budget that all patterns of one value share. */
   readonly spend: SpendSteps;
+  readonly ignoredFormats: readonly string[];
 }
 
 /** The path under which errors are reported. */
@@ -52,8 +53,8 @@ export class UndecidedPattern extends Error {
 }
 
 /** Starts an empty collection of errors, with a budget for patterns. */
-export function newFindings(spend: SpendSteps): Findings {
-  return { errors: [], checks: 0, spend };
+export function newFindings(spend: SpendSteps, ignoredFormats: readonly string[]): Findings {
+  return { errors: [], checks: 0, spend, ignoredFormats };
 }
 
 /** Adds an error of the form `spec.n in body should be …`. */

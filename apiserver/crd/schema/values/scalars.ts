@@ -14,6 +14,7 @@ import {
   type Findings,
   type Place,
 } from './faults';
+import { usedFormat } from './formats';
 import { formatOf } from '../../../machinery/text-formats';
 
 /** A value's OpenAPI type, and the format of its Go type. */
@@ -30,7 +31,7 @@ export function checkType(
   findings: Findings,
 ): void {
   const types = typesOf(schema);
-  const format = usedFormat(schema);
+  const format = usedFormat(schema, findings.ignoredFormats);
   if (types.length === 0 && format === '') return;
   const kind = kindOf(value);
   if (value === null) {
@@ -66,7 +67,7 @@ export function checkText(
   } else if (minLength !== undefined && lengthOf(text) < minLength) {
     addFault(findings, place, text, `should be at least ${String(minLength)} chars long`);
   } else if (pattern !== '') checkPattern({ schema, pattern }, text, place, findings);
-  const format = usedFormat(schema);
+  const format = usedFormat(schema, findings.ignoredFormats);
   const isFormatted = format === '' ? undefined : formatOf(format);
   if (isFormatted === undefined) return;
   findings.checks++;
@@ -106,7 +107,7 @@ export function checkNumber(
 ): void {
   findings.checks++;
   const number = value instanceof JsonNumber ? Number(value.text) : value;
-  if (schema.type === 'integer' && schema.format === 'int32' && !isInt32(number)) {
+  if (!isInt32(number) && usedFormat(schema, findings.ignoredFormats) === 'int32') {
     const text = `Checked value must be of type integer with format int32 in ${place.name}`;
     addWithoutField(findings, place.prefix, text);
   }
@@ -136,21 +137,6 @@ function typesOf({
 }: StructuralSchema): string[] {
   if (isIntOrString === true) return ['integer', 'string'];
   return type === undefined ? [] : [type];
-}
-
-/** k8s ignores formats that it does not know, and those of another type. */
-function usedFormat({ type, format = '' }: StructuralSchema): string {
-  switch (type) {
-    case undefined:
-    case 'string':
-      return formatOf(format) === undefined ? '' : format;
-    case 'integer':
-      return format === 'int32' || format === 'int64' ? format : '';
-    case 'number':
-      return format === 'float' || format === 'double' ? format : '';
-    default:
-      return '';
-  }
 }
 
 function kindOf(value: Json): Kind {

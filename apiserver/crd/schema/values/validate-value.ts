@@ -33,6 +33,8 @@ export interface ValidationOptions {
   readonly prefix?: string;
   /** The step budget for patterns; {@link PATTERN_STEPS_MAX} by default. */
   readonly spend?: SpendSteps;
+  /** The formats that the server's version does not enforce. */
+  readonly ignoredFormats?: readonly string[];
 }
 
 /** Steps that the patterns of one write may take: 0.2 s, or three for each character of it. */
@@ -42,9 +44,14 @@ export const PATTERN_STEPS_MAX = 10_000_000;
 export function validateValue(
   schema: StructuralSchema,
   value: Json,
-  { old, prefix = '', spend = limitedSteps(PATTERN_STEPS_MAX) }: ValidationOptions = {},
+  {
+    old,
+    prefix = '',
+    spend = limitedSteps(PATTERN_STEPS_MAX),
+    ignoredFormats = [],
+  }: ValidationOptions = {},
 ): readonly FieldError[] {
-  const findings = newFindings(spend);
+  const findings = newFindings(spend, ignoredFormats);
   try {
     validateChild(schema, { value, old }, { prefix, name: '' }, findings);
   } catch (error) {
@@ -181,7 +188,7 @@ function validateCombinations(
   const { anyOf = [], oneOf = [], allOf = [], not } = schema;
   const name = JSON.stringify(place.name);
   const outcomeOf = (each: StructuralSchema): Findings => {
-    const found = newFindings(findings.spend);
+    const found = newFindings(findings.spend, findings.ignoredFormats);
     validate(each, { value, old: undefined }, place, found);
     return found;
   };

@@ -97,7 +97,8 @@ export const crdKind: GatedKind = (gates) => ({
   ),
   prepare: recordStoredVersion,
   validateStatusUpdate: always(fields({ status: fields({ acceptedNames: nameErrors }) })),
-  warnings: definitionWarnings,
+  warnings: (crd, old) => definitionWarnings(gates, crd, old),
+  unownedFields: gates.isEnabled('CrdStatusOwnsMetadata') ? {} : { status: ['metadata'] },
   prepareForStatusUpdate(crd, old) {
     const updated = { ...withOwnersOf(old, crd), status: crd['status'] };
     const isEmptied = textsAt(crd, 'status', 'storedVersions').length === 0;
