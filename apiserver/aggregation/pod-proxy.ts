@@ -4,7 +4,7 @@ import { utf8HeaderValue } from '../../base/http';
 import { admitConnect, type HandlerParts, type ResourceRequestContext } from '../http';
 import type { ApiResponse } from '../machinery/api-handler';
 import { textAt } from '../machinery/fields';
-import { badRequest, resourceNotServed, serviceUnavailable } from '../machinery/status';
+import { resourceNotServed, serviceUnavailable } from '../machinery/status';
 import type { Endpoint } from '../webhook';
 import { authorityOf } from './backend-client';
 import { forwardedHeaders } from './headers';
@@ -21,8 +21,9 @@ export function podProxy(
     const { request, info } = context;
     const [, prefix, asked = ''] = PROXY_PATH.exec(request.path) ?? [];
     if (prefix === undefined) throw resourceNotServed();
+    const mutated = await admitConnect(context, parts);
+    const path = mutated === undefined ? asked : encodedPath(textAt(mutated, 'path'));
     rejectUpgrade(context, 'Pods');
-    const path = await admittedPath(context, asked, parts);
     const { endpoint, isPlain } = await proxyTarget(options, info, context.signal);
     const query = request.query.size === 0 ? '' : `?${request.query.toString()}`;
     if (path === '' && ['GET', 'HEAD'].includes(request.method)) {
@@ -53,26 +54,8 @@ export function podProxy(
   };
 }
 
-/** The path after admission, which sees it decoded and may replace it. */
-async function admittedPath(
-  context: ResourceRequestContext,
-  encoded: string,
-  parts: HandlerParts,
-): Promise<string> {
-  const path = decodedPath(encoded);
-  const kind = context.info.resource === 'pods' ? 'PodProxyOptions' : 'ServiceProxyOptions';
-  const options = await admitConnect(context, { kind, ...(path === '' ? {} : { path }) }, parts);
-  const admitted = textAt(options, 'path');
-  if (admitted === path) return encoded;
-  return `/${admitted.replace(/^\//, '').split('/').map(encodeURIComponent).join('/')}`;
-}
-
-function decodedPath(encoded: string): string {
-  try {
-    return decodeURIComponent(encoded);
-  } catch {
-    throw badRequest('invalid URL escape in the path');
-  }
+function encodedPath(path: string): string {
+  return `/${path.replace(/^\//, '').split('/').map(encodeURIComponent).join('/')}`;
 }
 
 function headersFor({ request, auditId }: ResourceRequestContext): HttpsRequest['headers'] {

@@ -14,6 +14,7 @@ import {
 import { pathSegmentProblems } from '../machinery/name-validation';
 import type { GroupVersionKind, GroupVersionResource } from '../machinery/object';
 import type { RegistryStore, ResourceDefinition } from '../registry';
+import { admitConnect } from './handlers/admit-connect';
 import { handleCreate } from './handlers/create';
 import { handleDelete } from './handlers/delete';
 import { handleDeleteCollection } from './handlers/delete-collection';
@@ -204,7 +205,7 @@ function checkPlace({ isNamespaced }: ResourceDefinition, info: ResourceRequestI
 function handlerOf(
   definition: ResourceDefinition,
   info: ResourceRequestInfo,
-  { podLogs, podProxy }: HandlerParts,
+  { podProxy }: HandlerParts,
 ): VerbHandler {
   const { verb, subresource } = info;
   if (subresource === '') {
@@ -221,11 +222,7 @@ function handlerOf(
   if (subresource === 'proxy' && definition.resource !== 'nodes' && podProxy !== undefined) {
     return (context, _, parts) => podProxy(context, parts);
   }
-  if (NODE_VIEWS.has(subresource)) {
-    const simulates = podProxy ? 'cannot enter a Pod' : 'simulates Pods and runs no containers';
-    const why = podLogs ? simulates : 'has no kubelet behind it';
-    throw notImplemented(`${definition.resource}/${subresource} is not supported: keelson ${why}`);
-  }
+  if (NODE_VIEWS.has(subresource)) return refuseConnection;
   const isObjectView = OBJECT_VIEWS.has(subresource) || subresource in definition.strategy.parts;
   if (!isObjectView) throw notImplemented(unsupported(definition, subresource));
   const isServed = view.verbs.some((each) => each === verb);
@@ -233,6 +230,16 @@ function handlerOf(
   if (isServed && handler !== undefined) return handler;
   throw definition.custom === undefined ? methodNotAllowed() : verbNotSupported(definition, verb);
 }
+
+/** Admission comes first, so that a policy or webhook against connections can be tested. */
+const refuseConnection: VerbHandler = async (context, _, parts) => {
+  const { verb, resource, subresource } = context.info;
+  if (subresource !== 'proxy' && verb !== 'get' && verb !== 'create') throw methodNotAllowed();
+  await admitConnect(context, parts);
+  const simulates = parts.podProxy ? 'cannot enter a Pod' : 'simulates Pods and runs no containers';
+  const why = parts.podLogs ? simulates : 'has no kubelet behind it';
+  throw notImplemented(`${resource}/${subresource} is not supported: keelson ${why}`);
+};
 
 /** The kind of what is posted: that of the resource, or that of its subresource. */
 function kindOf(definition: ResourceDefinition, info: ResourceRequestInfo): GroupVersionKind {

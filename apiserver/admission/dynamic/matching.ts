@@ -85,7 +85,9 @@ async function matchesSelectors(
 ): Promise<boolean> {
   const { object, attributes } = request;
   const { oldObject, namespace, subresource } = attributes;
-  if (!selects(objectSelector, object) && !selects(objectSelector, oldObject)) return false;
+  // The options of a connection cannot have labels, so only an empty selector matches them.
+  const labelled = attributes.operation === 'connect' ? undefined : object;
+  if (!selects(objectSelector, labelled) && !selects(objectSelector, oldObject)) return false;
   if (request.isForNamespace) {
     return selects(namespaceSelector, subresource === '' ? (object ?? oldObject) : oldObject);
   }

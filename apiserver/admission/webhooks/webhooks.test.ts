@@ -84,6 +84,35 @@ t.test('an API server with webhooks', async (t) => {
     t.equal((await api.post(CONFIG_MAPS, ANY)).status, 201);
   });
 
+  await t.test('a connection is admitted with its options before it is refused', async (t) => {
+    const rules = [ruleFor('*/*', { operations: ['CONNECT'] })];
+    const pod = '/api/v1/namespaces/default/pods/p';
+    await configure({ clientConfig: denying, rules });
+    for (const [path, options] of Object.entries({
+      [`${pod}/exec?command=ls&command=-l&container=a&stdout&tty=1&stdin=False`]: {
+        ...{ kind: 'PodExecOptions', stdout: true, tty: true, container: 'a' },
+        command: ['ls', '-l'],
+      },
+      [`${pod}/exec`]: { kind: 'PodExecOptions', command: null },
+      [`${pod}/attach?stdin=true&command=ls`]: { kind: 'PodAttachOptions', stdin: true },
+      [`${pod}/portforward?ports=1,2&ports=3`]: { kind: 'PodPortForwardOptions', ports: [1, 2, 3] },
+      [`${pod}/proxy?path=a`]: { kind: 'PodProxyOptions' },
+      '/api/v1/namespaces/default/services/s:80/proxy/': { kind: 'ServiceProxyOptions', path: '/' },
+      '/api/v1/nodes/proxy/proxy/a%20b/': { kind: 'NodeProxyOptions', path: '/a b/' },
+    })) {
+      t.match((await api.get(path)).json.message, /denied the request/, path);
+      const request = server.requests.at(-1)?.json['request'] as JsonObject;
+      t.strictSame(request['object'], { apiVersion: 'v1', ...options });
+    }
+    for (const ports of ['http', '65536', '']) {
+      t.match((await api.get(`${pod}/portforward?ports=${ports}`)).json.message, /ParseUint/);
+    }
+    t.equal((await api.delete(`${pod}/exec`)).status, 405);
+    const objectSelector = { matchExpressions: [{ key: 'a', operator: 'DoesNotExist' }] };
+    await configure({ clientConfig: denying, rules, objectSelector });
+    t.equal((await api.get(`${pod}/exec`)).status, 501, 'no selector matches options');
+  });
+
   await t.test('a hanging webhook gives up its seat, and ends at its timeout', async (t) => {
     await configure({ clientConfig: hanging });
     const waiting = api.post(CONFIG_MAPS, ANY);
