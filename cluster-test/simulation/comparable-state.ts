@@ -24,7 +24,7 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/\b198\.1[89](\.\d+){2}\b/g, 'IP'],
   [/kube-api-access-\w{5}/g, 'kube-api-access'],
   [/-\w{5}" is forbidden/g, '-*" is forbidden'],
-  // Preemption is not simulated.
+  // The simulated scheduler does not say why preemption would not help.
   [/ (no new claims to deallocate, )?preemption: .*/g, ''],
   // The real scheduler appends this error of its attempt to preempt.
   [/(?<=\.) not found$/g, ''],

@@ -109,3 +109,28 @@ export function* zones(random: Random, nodes: readonly string[]): Iterable<Step>
     yield remove(REPLICA_SETS, 'Background');
   }
 }
+
+/** Pods of different priorities and sizes compete for one Node. */
+export function* preemption(random: Random, [node = '']: readonly string[]): Iterable<Step> {
+  const slots = (count: number) => ({ 'example.com/slot': String(count) });
+  const status = { capacity: slots(6), allocatable: slots(6) };
+  const pod = (value: number, size: number): Step => {
+    const name = `class-${random.below(1e9)}`;
+    const containers = [{ name: 'main', image: 'app:1', resources: { limits: slots(size) } }];
+    const path = '/apis/scheduling.k8s.io/v1/priorityclasses';
+    const createClass: Step = {
+      title: `create PriorityClass ${name}`,
+      run: (client) => client.send({ method: 'POST', path, body: { metadata: { name }, value } }),
+    };
+    const spec = { containers, affinity: onNodes([node]), priorityClassName: name };
+    return together(createClass, named(`pod-${value}`, create(PODS, spec)));
+  };
+  const addSlots: Step = {
+    title: `give Node ${node} six slots`,
+    run: (client) =>
+      client.patch(NODES, { metadata: { name: node } }, { status }, { subresource: 'status' }),
+  };
+  yield together(addSlots, pod(100, 1), pod(200, 3), pod(300, 2));
+  // No two priorities are equal, or the start times would choose the victims.
+  for (let i = 1; ; i++) yield pod(100 * random.below(6) + i, 1 + random.below(4));
+}

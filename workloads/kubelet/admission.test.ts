@@ -4,6 +4,7 @@ import {
   conditionOf,
   isPodReady,
   NODES,
+  POD_DISRUPTION_BUDGETS,
   PODS,
   REPLICA_SETS,
   STATEFUL_SETS,
@@ -223,14 +224,12 @@ t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) =>
   const sim = await startPodSimulation(t);
   const post = (path: string, body: Json) => sim.client.send({ method: 'POST', path, body });
   await post('/apis/node.k8s.io/v1/runtimeclasses', { metadata: { name: 'a' }, handler: 'kata' });
-  await post('/apis/scheduling.k8s.io/v1/priorityclasses', { metadata: { name: 'a' }, value: 1 });
   const mounting = (source: object, mount: object = {}) => ({
     containers: [{ ...APP, volumeMounts: [{ name: 'v', mountPath: '/v', ...mount }] }],
     volumes: [{ name: 'v', ...source }],
   });
   const resourceClaims = [{ name: 'gpu', resourceClaimName: 'gpu' }];
   const seccompProfile = { type: 'Localhost' as const, localhostProfile: 'audit.json' };
-  const huge = { containers: [{ ...APP, resources: { requests: { cpu: '999' } } }] };
   const cases: Record<string, [Partial<PodSpec>, RegExp]> = {
     handler: [{ runtimeClassName: 'a' }, /no runtime for "kata" .*keelson.dev\/provides=kata/],
     profile: [{ securityContext: { seccompProfile } }, /security profile "audit.json"/],
@@ -244,7 +243,6 @@ t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) =>
     host: [{ setHostnameAsFQDN: true, subdomain: 'a'.repeat(40) }, /FQDN .* is too long/],
     claim: [{ resourceClaims }, /^FailedScheduling: .*does not allocate devices/],
     placed: [{ resourceClaims, nodeName: 'keelson-node-1' }, /^FailedPrepareDynamicResources/],
-    urgent: [{ ...huge, priorityClassName: 'a' }, /preemption: not simulated/],
   };
   for (const [name, [spec, event]] of Object.entries(cases)) {
     t.equal((await sim.run(name, spec)).status.phase, 'Pending', name);
@@ -259,6 +257,49 @@ t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) =>
   for (const node of await sim.client.list(NODES))
     await sim.client.patch(NODES, node, { metadata });
   for (const name of ['handler', 'profile']) t.ok(isPodReady(await sim.pod(name)), name);
+  t.same(sim.warnings, []);
+});
+
+t.test('a Pod of a higher priority takes the place of others', async (t) => {
+  const sim = await startPodSimulation(t, { workloads: { nodes: { count: 2, cpu: '4' } } });
+  const post = (path: string, body: Json) => sim.client.send({ method: 'POST', path, body });
+  const classes = { low: 1, middle: 2, high: 3, polite: 4 };
+  for (const [name, value] of Object.entries(classes)) {
+    const preemptionPolicy = name === 'polite' ? 'Never' : undefined;
+    const body = { metadata: { name }, value, preemptionPolicy };
+    await post('/apis/scheduling.k8s.io/v1/priorityclasses', body);
+  }
+  const run = (name: string, priorityClassName: string, cpu: string, nodeName?: string) => {
+    const containers = [{ ...APP, resources: { requests: { cpu } } }];
+    return sim.run(name, { priorityClassName, containers, nodeName }, { labels: { name } });
+  };
+  const deleted = async () =>
+    (await sim.client.list(PODS)).flatMap(({ metadata }) =>
+      metadata.deletionTimestamp === undefined ? [] : [metadata.name],
+    );
+  await run('a', 'middle', '4', 'keelson-node-1');
+  await run('b', 'middle', '2', 'keelson-node-2');
+  await run('c', 'low', '2', 'keelson-node-2');
+  const stopSlowly = await sim.rule({ action: 'slow-stop', match: { name: 'c' }, ms: 20_000 });
+  await run('equal', 'low', '1');
+  await run('never', 'polite', '3');
+  await run('huge', 'high', '5');
+  t.same(await deleted(), [], 'these three have no victims');
+
+  const urgent = await run('urgent', 'high', '1');
+  t.match(urgent.status, { phase: 'Pending', nominatedNodeName: 'keelson-node-2' });
+  t.same(await deleted(), ['c'], 'as few as possible, of the lowest priority');
+  t.equal(conditionOf(await sim.pod('c'), 'DisruptionTarget')?.reason, 'PreemptionByScheduler');
+  t.ok((await sim.story('c')).some((line) => line.startsWith('Preempted: ')));
+  await stopSlowly();
+  for (const name of ['urgent', 'equal']) t.ok(isPodReady(await sim.pod(name)), name);
+
+  await sim.client.create(POD_DISRUPTION_BUDGETS, {
+    metadata: { name: 'equal', namespace },
+    spec: { minAvailable: 1, selector: { matchLabels: { name: 'equal' } } },
+  });
+  t.ok(isPodReady(await run('careful', 'high', '1')));
+  t.ok(await sim.exists('equal'), 'a budget protects the Pod of the lowest priority');
   t.same(sim.warnings, []);
 });
 

@@ -44,35 +44,38 @@ export function chooseNode(pod: Pod, view: ClusterView): Decision {
   if (pod.spec.resourceClaims !== undefined) {
     return unschedulable(`0/${nodes.length} nodes are available: ${NO_DEVICES}.`);
   }
-  const names = namedNodes(pod.spec);
-  const filters: readonly Filter[] = [
-    ({ metadata }) => (names?.has(metadata.name) === false ? NOT_NAMED : undefined),
-    nodeFilter(pod, view),
-    portFilter(pod, view),
-    resourceFilter(pod, view),
-    volumes.filter,
-    spreadFilter(pod, view),
-    podAffinityFilter(pod, view),
-  ];
+  const filters = filtersOf(pod, view, volumes.filter);
   const rejections = nodes.map((node) => firstRejection(filters, node));
   const fitting = nodes.filter((_, i) => rejections[i] === undefined);
   const stays: Cost = ({ metadata }) => (metadata.name === view.reserved ? 0 : 1);
   const [best] = [stays, ...costsOf(pod, view)].reduce(cheapest, fitting);
   if (best === undefined)
-    return unschedulable(
-      explain(rejections.filter((each) => each !== undefined)) + preemptionNote(pod),
-    );
+    return unschedulable(explain(rejections.filter((each) => each !== undefined)));
   return { kind: 'chosen', node: best.metadata.name, reservation: volumes.reserve(best) };
+}
+
+/** Whether {@link chooseNode} would consider this Node. */
+export function fitsOn(node: Node, pod: Pod, view: ClusterView): boolean {
+  const volumes = planVolumes(pod, view);
+  if (volumes.kind === 'blocked' || pod.spec.resourceClaims !== undefined) return false;
+  return firstRejection(filtersOf(pod, view, volumes.filter), node) === undefined;
 }
 
 function unschedulable(message: string): Decision {
   return { kind: 'unschedulable', message };
 }
 
-function preemptionNote({ spec: { priority = 0, preemptionPolicy } }: Pod): string {
-  return priority > 0 && preemptionPolicy !== 'Never'
-    ? ' preemption: not simulated by keelson.'
-    : '';
+function filtersOf(pod: Pod, view: ClusterView, volumeFilter: Filter): readonly Filter[] {
+  const names = namedNodes(pod.spec);
+  return [
+    ({ metadata }) => (names?.has(metadata.name) === false ? NOT_NAMED : undefined),
+    nodeFilter(pod, view),
+    portFilter(pod, view),
+    resourceFilter(pod, view),
+    volumeFilter,
+    spreadFilter(pod, view),
+    podAffinityFilter(pod, view),
+  ];
 }
 
 function firstRejection(filters: readonly Filter[], node: Node): Rejection | undefined {

@@ -14,7 +14,7 @@ export interface ClusterView {
   /** By name, in the order that breaks ties. */
   readonly nodes: ReadonlyMap<string, Node>;
   readonly placements: Placements;
-  /** The Node on which the Pod has waited for its volumes. */
+  /** The Node on which the Pod has waited for its volumes or its victims. */
   readonly reserved?: string | undefined;
   /** Whether a rejection names the taint that the Pod does not tolerate. */
   readonly namesTaints?: boolean;

@@ -29,6 +29,11 @@ export const ALL_ADDRESSES = '0.0.0.0';
 
 const ONE_POD = 1_000_000_000n;
 
+/** Admission sets it, unless the plugin `Priority` is off. */
+export function priorityOf({ spec }: Pod): number {
+  return spec.priority ?? 0;
+}
+
 /** Positive requests in billionths, with the Pod itself under `pods`. */
 export function requestsOf({ spec }: Pod): ReadonlyMap<string, bigint> {
   const requests = new Map([['pods', ONE_POD]]);

@@ -4,13 +4,21 @@
  */
 import { conditionOf, type Pod } from '../../apiserver/controllers';
 import { affinityTerm, type AffinityTerm } from './affinity-term';
-import { ALL_ADDRESSES, claimsOf, hostPortsOf, occupiedBy, type HostPort } from './demand';
+import {
+  ALL_ADDRESSES,
+  claimsOf,
+  hostPortsOf,
+  occupiedBy,
+  priorityOf,
+  type HostPort,
+} from './demand';
 import { addCount, PodCounts, type CountedPod, type NodeCounts } from './pod-counts';
 
 interface Placement extends CountedPod {
   /** Differs whenever another field does. */
   readonly version: string;
   readonly owner: string;
+  readonly priority: number;
   readonly requests: ReadonlyMap<string, bigint>;
   readonly ports: readonly HostPort[];
   readonly claims: readonly string[];
@@ -32,6 +40,7 @@ export class Placements {
   readonly #requested = new Map<string, Map<string, bigint>>();
   /** The number of Pods that use each host port and claim. */
   readonly #uses = new Map<string, number>();
+  readonly #byPriority = new Map<number, Set<string>>();
   readonly #replicas = new Map<string, Map<string, number>>();
   readonly #terms = new Map<string, { term: AffinityTerm; nodes: Map<string, number> }>();
 
@@ -44,6 +53,8 @@ export class Placements {
     this.delete(key);
     const placement = placementOf(pod, node, version);
     this.#pods.set(key, placement);
+    const peers = this.#byPriority.get(placement.priority) ?? new Set();
+    this.#byPriority.set(placement.priority, peers.add(key));
     this.counts.add(placement);
     this.#total(placement, 1);
     return true;
@@ -54,9 +65,18 @@ export class Placements {
     const placement = this.#pods.get(key);
     if (placement === undefined) return undefined;
     this.#pods.delete(key);
+    const peers = this.#byPriority.get(placement.priority);
+    if (peers?.delete(key) && peers.size === 0) this.#byPriority.delete(placement.priority);
     this.counts.remove(placement);
     this.#total(placement, -1);
     return placement.node;
+  }
+
+  /** The keys of the Pods with a lower priority. */
+  below(pod: Pod): readonly string[] {
+    return [...this.#byPriority].flatMap(([each, keys]) =>
+      each < priorityOf(pod) ? [...keys] : [],
+    );
   }
 
   /** The summed requests on a Node, in billionths. */
@@ -121,6 +141,7 @@ function placementOf(pod: Pod, node: string, version: string): Placement {
     labels,
     isTerminating: deletionTimestamp !== undefined,
     owner: ownerOf(pod),
+    priority: priorityOf(pod),
     requests: occupiedBy(pod),
     ports: hostPortsOf(pod),
     claims: claimsOf(pod).map(({ name }) => name),

@@ -13,6 +13,7 @@ import {
   NODES,
   PERSISTENT_VOLUME_CLAIMS,
   PERSISTENT_VOLUMES,
+  POD_DISRUPTION_BUDGETS,
   PODS,
   settleAll,
   STORAGE_CLASSES,
@@ -26,6 +27,8 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
+  type PodCondition,
+  type PodDisruptionBudget,
   type Watch,
 } from '../../apiserver/controllers';
 import { formatTime } from '../../apiserver/machinery/time';
@@ -34,11 +37,19 @@ import { withConditions, withGatedGeneration } from '../pod-conditions';
 import { AssumedObjects } from './assumed-objects';
 import { chooseNode } from './choose-node';
 import type { ClusterView } from './cluster-view';
-import { claimsOf } from './demand';
+import { claimsOf, priorityOf } from './demand';
 import { Placements } from './placements';
+import { choosePreemption, type Preemption } from './preemption';
 import type { Reservation } from './volumes';
 
 const SCHEDULER_NAME = 'default-scheduler';
+
+const PREEMPTED: PodCondition = {
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'PreemptionByScheduler',
+  message: `${SCHEDULER_NAME}: preempting to accommodate a higher priority pod`,
+};
 
 /** Keys that requeue waiting Pods. The queue merges a burst of changes into one pass. */
 const RETRY_ALL = '#all';
@@ -56,6 +67,7 @@ class Scheduler {
   readonly #events: EventRecorder;
   readonly #pods: Lister<Pod>;
   readonly #nodes: Lister<Node>;
+  readonly #budgets: Lister<PodDisruptionBudget>;
   readonly #claims: AssumedObjects<PersistentVolumeClaim>;
   readonly #volumes: AssumedObjects<PersistentVolume>;
   readonly #lookups: Omit<ClusterView, 'nodes'>;
@@ -70,6 +82,7 @@ class Scheduler {
     this.#events = context.recorder(SCHEDULER_NAME);
     this.#pods = context.lister(PODS);
     this.#nodes = context.lister(NODES);
+    this.#budgets = context.lister(POD_DISRUPTION_BUDGETS);
     const namespaces = context.lister(NAMESPACES);
     this.#claims = new AssumedObjects(context.client, context.lister(PERSISTENT_VOLUME_CLAIMS));
     this.#volumes = new AssumedObjects(context.client, context.lister(PERSISTENT_VOLUMES));
@@ -103,19 +116,28 @@ class Scheduler {
 
   async reconcile(key: string): Promise<undefined> {
     if (key === RETRY_ALL || key === RETRY_ATTRACTED) {
-      this.#retry(key === RETRY_ALL ? () => true : dependsOnOtherPods);
+      // A Pod that has just been bound may be a victim.
+      this.#retry(
+        (pod) =>
+          key === RETRY_ALL || dependsOnOtherPods(pod) || this.#placements.below(pod).length > 0,
+      );
       return;
     }
     this.#waiting.delete(key);
     const pod = this.#pods.get(key);
     if (pod === undefined || !isSchedulable(pod)) return;
     const reserved = this.#placements.delete(key);
-    const decision = chooseNode(pod, { ...this.#lookups, nodes: this.#nodesByName(), reserved });
-    const node = decision.kind === 'chosen' ? decision.node : undefined;
+    const view = { ...this.#lookups, nodes: this.#nodesByName(), reserved };
+    const decision = chooseNode(pod, view);
+    const preemption = decision.kind === 'chosen' ? undefined : this.#choosePreemption(pod, view);
+    const node = decision.kind === 'chosen' ? decision.node : preemption?.node;
     if (reserved !== undefined && reserved !== node) this.#context.queue.add(RETRY_ALL);
     if (decision.kind === 'unschedulable') {
       this.#waiting.add(key);
-      await this.#reportUnschedulable(pod, decision.message);
+      // The place is held while the victims stop, or their replacements would take it.
+      if (node !== undefined) this.#placements.set(key, pod, node);
+      await this.#reportUnschedulable(pod, decision.message, node);
+      if (preemption !== undefined) await this.#preempt(pod, preemption);
       return;
     }
     // The place is held during provisioning too, or all volumes would land on one Node.
@@ -146,7 +168,7 @@ class Scheduler {
 
   #retry(isAffected: (pod: Pod) => boolean): void {
     const pods = [...this.#waiting].flatMap((key) => this.#pods.get(key) ?? []).filter(isAffected);
-    pods.sort((a, b) => (b.spec.priority ?? 0) - (a.spec.priority ?? 0));
+    pods.sort((a, b) => priorityOf(b) - priorityOf(a));
     for (const key of pods.map(keyOf)) {
       this.#waiting.delete(key);
       this.#context.queue.add(key);
@@ -186,16 +208,36 @@ class Scheduler {
     }
   }
 
-  async #reportUnschedulable(pod: Pod, message: string): Promise<void> {
-    if (conditionOf(pod, 'PodScheduled')?.message === message) return;
-    const conditions = withConditions(
-      pod,
-      [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }],
-      formatTime(this.#context.clock.wallMs()),
+  #choosePreemption(pod: Pod, view: ClusterView): Preemption | undefined {
+    const pods = this.#placements.below(pod).flatMap((key) => this.#pods.get(key) ?? []);
+    return choosePreemption(pod, view, { pods, budgets: this.#budgets.all() });
+  }
+
+  async #preempt({ metadata: { uid } }: Pod, { node, victims }: Preemption): Promise<void> {
+    const running = victims.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    await settleAll(
+      running.map(async (victim) => {
+        await this.#setCondition(victim, PREEMPTED);
+        await this.#client.delete(PODS, victim);
+        this.#events.normal(victim, 'Preempted', `Preempted by pod ${uid} on node ${node}`);
+      }),
     );
+  }
+
+  async #reportUnschedulable(pod: Pod, message: string, nominated?: string): Promise<void> {
+    const isReported = conditionOf(pod, 'PodScheduled')?.message === message;
+    if (isReported && pod.status.nominatedNodeName === nominated) return;
+    await this.#setCondition(
+      { ...pod, status: { ...pod.status, nominatedNodeName: nominated } },
+      { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message },
+    );
+    this.#events.warning(pod, 'FailedScheduling', message);
+  }
+
+  async #setCondition(pod: Pod, condition: PodCondition): Promise<void> {
+    const conditions = withConditions(pod, [condition], formatTime(this.#context.clock.wallMs()));
     const status = withGatedGeneration({ ...pod.status, conditions }, this.#context.gates);
     await this.#client.updateStatus(PODS, { ...pod, status });
-    this.#events.warning(pod, 'FailedScheduling', message);
   }
 }
 
