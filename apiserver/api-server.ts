@@ -27,6 +27,7 @@ import type { ApiHandler } from './machinery/api-handler';
 import { MeteredKv } from './metered-kv';
 import {
   builtinResources,
+  homeOf,
   keptObjects as allKeptObjects,
   newUid,
   parseClusterIpRanges,
@@ -115,7 +116,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   loopback.connect(handle);
   const running = new AbortController();
   const background = new Background();
-  const keptObjects = keptObjectsOf(options, clusterIpRanges);
+  const keptObjects = keptObjectsOf(options, clusterIpRanges, definitions);
   const toCreate = { ...options, steps: options.bootstrap, loopback, keptObjects, definitions };
   const controllers = createControllers(given, { client: loopback, keptObjects, resources, types });
   return {
@@ -126,7 +127,9 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
       state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady()),
     idle,
     replaceAuthorities: (authorities) =>
-      controllers.replaceKeptObjects(keptObjectsOf({ ...options, authorities }, clusterIpRanges)),
+      controllers.replaceKeptObjects(
+        keptObjectsOf({ ...options, authorities }, clusterIpRanges, definitions),
+      ),
     run: () => background.run(),
     start: async (address) => {
       background.add(storages.run(running.signal));
@@ -234,10 +237,16 @@ function createControllers(
   });
 }
 
-function keptObjectsOf(options: ApiServerOptions, [range]: ClusterIpRanges): readonly KeptObject[] {
-  const all = allKeptObjects(options.authorities ?? {}, range, options.frontProxy?.requestHeader);
-  if (options.emptyNamespaces !== true) return all;
-  return all.filter(({ object }) => object.metadata.namespace !== undefined);
+function keptObjectsOf(
+  { authorities = {}, frontProxy, emptyNamespaces }: ApiServerOptions,
+  ranges: ClusterIpRanges,
+  definitions: readonly ResourceDefinition[],
+): readonly KeptObject[] {
+  const all = allKeptObjects(authorities, ranges, frontProxy?.requestHeader).filter((kept) =>
+    definitions.some(({ resource }) => resource === kept.resource),
+  );
+  if (emptyNamespaces !== true) return all;
+  return all.filter((kept) => homeOf(kept) !== undefined);
 }
 
 function openStorages(

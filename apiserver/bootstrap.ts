@@ -13,6 +13,7 @@ import {
   BOOTSTRAP_PRIORITY_LEVELS,
   builtinApiServices,
   createMissing,
+  homeOf,
   isQuotaAlarm,
   type KeptObject,
   type ResourceDefinition,
@@ -115,8 +116,8 @@ async function unlessUndecodable(parts: BootstrapParts, step: Promise<void>): Pr
   }
 }
 
-function namespacesOf({ object }: KeptObject): readonly string[] {
-  const { namespace } = object.metadata;
+function namespacesOf(kept: KeptObject): readonly string[] {
+  const namespace = homeOf(kept);
   if (namespace !== undefined) return [namespace];
   return BOOTSTRAP_NAMESPACES.map(({ metadata }) => metadata.name ?? '');
 }

@@ -138,6 +138,8 @@ t.test('a Service whose creation was interrupted can be created again at once', 
 
 t.test('addresses come from the configured ranges, which may change later', async (t) => {
   const api = await startTestApi(t, { serviceClusterIpRange: '192.168.0.0/29,fd00::/64' });
+  const ranges = await api.get('/apis/networking.k8s.io/v1/servicecidrs/kubernetes');
+  t.same(ranges.json.spec, { cidrs: ['192.168.0.0/29', 'fd00::/64'] });
   t.equal((await api.get(`${path}/kubernetes`)).json.spec['clusterIP'], '192.168.0.1');
   const dual = await api.post(path, service('dual', { ipFamilyPolicy: 'RequireDualStack' }));
   t.match(dual.json.spec, {

@@ -275,6 +275,17 @@ t.test('the kubernetes Service points to a running server (K73)', async (t) => {
   t.match((await api.get(endpoints)).json, { subsets: [{ addresses: [{ ip: '10.0.0.7' }] }] });
 });
 
+t.test('the default ServiceCIDR is ready, and returns when it is deleted (K73)', async (t) => {
+  const api = await startControllers(t);
+  const path = '/apis/networking.k8s.io/v1/servicecidrs/kubernetes';
+  const status = { conditions: [{ type: 'Ready', status: 'True' }] };
+  t.match((await api.get(path)).json, { spec: { cidrs: ['10.96.0.0/12'] }, status });
+  for (const when of ['before the controllers start', 'while they run']) {
+    t.equal((await api.delete(path)).status, 200, when);
+    await api.until(async () => JSON.stringify((await api.get(path)).json).includes('Ready'));
+  }
+});
+
 t.test('servers that bootstrap a cluster concurrently agree on its objects (K73)', async (t) => {
   const kv = new ModelKv({ clock: new ManualClock() });
   const servers = await Promise.all(['a', 'b', 'c'].map((name) => startTestApi(t, { kv, name })));

@@ -3,6 +3,7 @@
  * are created, and modified ones are restored (K73, K87). Per-namespace objects are created as soon
  * as a namespace appears (T23).
  */
+import { listAt, textAt } from '../machinery/fields';
 import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import {
   groupResourceName,
@@ -11,7 +12,7 @@ import {
   type KubernetesObject,
 } from '../machinery/object';
 import { isApiError } from '../machinery/status';
-import type { KeptObject, ResourceDefinition } from '../registry';
+import { homeOf, type KeptObject, type ResourceDefinition } from '../registry';
 import {
   NAMESPACES,
   watchChanges,
@@ -32,7 +33,7 @@ export function keptObjects(
     const id = idOf(resource, object);
     const kept = objects.get(id);
     if (kept === undefined || (!isGone && includes(object, kept.object))) return;
-    queue.add(`${object.metadata.namespace ?? ''} ${id}`);
+    queue.add(`${object.metadata.namespace ?? homeOf(kept) ?? ''} ${id}`);
   };
   return {
     watches: [
@@ -53,38 +54,44 @@ export function keptObjects(
       const kept = objects.get(id) as KeptObject;
       const namespace = lister(NAMESPACES).get(name);
       if (namespace === undefined || namespace.metadata.deletionTimestamp !== undefined) return;
-      if ((kept.object.metadata.namespace ?? name) === name) await keepObject(client, kept, name);
+      if ((homeOf(kept) ?? name) === name) await keepObject(client, kept, name);
     },
   };
 }
 
 /** Creates the object if it is missing, and restores its content if that was changed. */
-export async function keepObject(
-  client: Client,
-  kept: KeptObject,
-  namespace: string,
-): Promise<void> {
-  const { object } = kept;
+export async function keepObject(client: Client, kept: KeptObject, home: string): Promise<void> {
+  const namespace = kept.isClusterScoped === true ? '' : home;
+  const { object, readyMessage: message } = kept;
   const path = objectPath(kept, { ...object.metadata, namespace });
+  let current: Json | undefined;
   try {
     // A cached read is enough: if it is stale, the write finds out.
     const query = { resourceVersion: '0' };
-    const current = await client.send({ method: 'GET', path, query });
-    if (includes(current, object)) return;
-    await client.send({ method: 'PATCH', path, body: object });
+    current = await client.send({ method: 'GET', path, query });
+    if (!includes(current, object)) await client.send({ method: 'PATCH', path, body: object });
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
-    await create(client, collectionPath(kept, namespace), kept.initial ?? object);
+    current = await create(client, collectionPath(kept, namespace), kept.initial ?? object);
   }
+  if (!message || !current || listAt(current, 'status', 'conditions').length > 0) return;
+  const lastTransitionTime = textAt(current, 'metadata', 'creationTimestamp');
+  const conditions = [{ type: 'Ready', status: 'True', reason: '', message, lastTransitionTime }];
+  await client.send({ method: 'PATCH', path: `${path}/status`, body: { status: { conditions } } });
 }
 
-async function create(client: Client, path: string, object: KubernetesObject): Promise<void> {
+async function create(
+  client: Client,
+  path: string,
+  object: KubernetesObject,
+): Promise<Json | undefined> {
   try {
-    await client.send({ method: 'POST', path, body: object });
+    return await client.send({ method: 'POST', path, body: object });
   } catch (error) {
     // Another server created it first, or the namespace has just started terminating.
     const isSettled = isApiError(error, 'AlreadyExists') || isApiError(error, 'Forbidden');
     if (!isSettled) throw error;
+    return undefined;
   }
 }
 

@@ -13,6 +13,7 @@ export {
   BOOTSTRAP_NAMESPACES,
   BOOTSTRAP_PRIORITY_CLASSES,
   createMissing,
+  homeOf,
   keptObjects,
   kubernetesEndpoints,
   type Authorities,

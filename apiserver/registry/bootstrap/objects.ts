@@ -5,7 +5,7 @@
 import { requestHeaderData, type RequestHeaderConfig } from '../../auth';
 import type { GroupVersionResource, KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
-import type { AddressRange } from '../resources';
+import type { AddressRange, ClusterIpRanges } from '../resources';
 
 /** The namespaces that always exist. */
 export const BOOTSTRAP_NAMESPACES: readonly KubernetesObject[] = [
@@ -28,10 +28,18 @@ function priorityClass(name: string, value: number, description: string): Kubern
 
 /** An object that is created when missing, and whose content is restored when it changes. */
 export interface KeptObject extends GroupVersionResource {
-  /** If it has no namespace, a copy is kept in every active namespace. */
+  /** If it is namespaced but has no namespace, a copy is kept in every active namespace. */
   readonly object: KubernetesObject;
   /** Created in place of `object`, to set immutable fields that may differ in an existing one. */
   readonly initial?: KubernetesObject;
+  readonly isClusterScoped?: boolean;
+  /** The message of a condition Ready, which is set while the object has no condition. */
+  readonly readyMessage?: string;
+}
+
+/** The namespace that an object is kept with, if only one. For cluster scope it is `default`. */
+export function homeOf({ object, isClusterScoped }: KeptObject): string | undefined {
+  return isClusterScoped === true ? 'default' : object.metadata.namespace;
 }
 
 /** The ServiceAccount of pods that specify none. */
@@ -79,6 +87,19 @@ function kubernetesService(range: AddressRange): KeptObject {
   return { group: '', version: 'v1', resource: 'services', object, initial };
 }
 
+/** The `kubernetes` ServiceCIDR. Its ranges are immutable, so it keeps those of its creation. */
+function kubernetesServiceCidr(ranges: ClusterIpRanges): KeptObject {
+  const metadata = { name: KUBERNETES.name };
+  const object = { kind: 'ServiceCIDR', apiVersion: 'networking.k8s.io/v1', metadata };
+  return {
+    ...{ group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' },
+    object,
+    initial: { ...object, spec: { cidrs: ranges.map(({ cidr }) => cidr) } },
+    isClusterScoped: true,
+    readyMessage: 'Kubernetes default Service CIDR is ready',
+  };
+}
+
 /** The endpoints of the `kubernetes` Service, for an API server listening at this address. */
 export function kubernetesEndpoints(at: {
   readonly host: string;
@@ -121,7 +142,7 @@ export interface Authorities {
 /** The objects maintained in every cluster. Those that hold a CA are included if it is known. */
 export function keptObjects(
   { serving, clients }: Authorities,
-  serviceRange: AddressRange,
+  serviceRanges: ClusterIpRanges,
   requestHeader?: RequestHeaderConfig,
 ): readonly KeptObject[] {
   const authentication = {
@@ -130,7 +151,8 @@ export function keptObjects(
   };
   return [
     DEFAULT_SERVICE_ACCOUNT,
-    kubernetesService(serviceRange),
+    kubernetesService(serviceRanges[0]),
+    kubernetesServiceCidr(serviceRanges),
     ...(serving === undefined ? [] : [rootCertificates(serving)]),
     ...(Object.keys(authentication).length === 0 ? [] : [extensionAuthentication(authentication)]),
   ];

@@ -18,6 +18,8 @@ export interface ServiceRange {
 /** The addresses of one CIDR, numbered from its network address. */
 export interface AddressRange extends ServiceRange {
   readonly family: 'IPv4' | 'IPv6';
+  /** In canonical form. */
+  readonly cidr: string;
   contains(address: string): boolean;
 }
 
@@ -58,15 +60,17 @@ function addressRange(cidr: string): AddressRange {
   // The last IPv4 address is for broadcasts.
   const last = size - (family === 'IPv4' ? 2n : 1n);
   const reserved = size <= 16n ? 0 : Math.min(Math.max(16, Number(size / 16n)), 256);
+  const nameOf = (number: number): string => {
+    const hex = (network + BigInt(number)).toString(16).padStart(2 * byteCount, '0');
+    return fromByteArray([...Buffer.from(hex, 'hex')]).toString();
+  };
   return {
     family,
+    cidr: `${nameOf(0)}/${prefixLength}`,
     lowest: 1,
     first: reserved + 1,
     last: Math.min(Number(last), DRAWN_MAX),
-    nameOf(number) {
-      const hex = (network + BigInt(number)).toString(16).padStart(2 * byteCount, '0');
-      return fromByteArray([...Buffer.from(hex, 'hex')]).toString();
-    },
+    nameOf,
     contains(text) {
       const address = parse(text);
       const offset = bitsOf(address) - network;
