@@ -59,7 +59,10 @@ export class GarbageCollector implements Controller, Observer {
     if (this.#graph.node(node.uid) === undefined && previous === undefined) return;
     this.#wakeOwners(previous);
     const { namespace = '', deletionTimestamp } = metadata;
-    const ownersToCheck = node.owners.filter((each) => this.#graph.mustCheck(each, namespace));
+    // An object that is being deleted checks no owner.
+    const owners = deletionTimestamp === undefined ? node.owners : [];
+    this.#passOnChecks(previous, owners);
+    const ownersToCheck = owners.filter((each) => this.#graph.mustCheck(each, namespace));
     if (ownersToCheck.length > 0 || deletionTimestamp !== undefined) this.#queue.add(node.uid);
   }
 
@@ -81,7 +84,9 @@ export class GarbageCollector implements Controller, Observer {
   }
 
   #forget({ uid = '', namespace = '' }: ObjectMeta): void {
-    this.#wakeOwners(this.#graph.remove(uid));
+    const previous = this.#graph.remove(uid);
+    this.#wakeOwners(previous);
+    this.#passOnChecks(previous, []);
     this.#graph.setGone(uid, namespace);
     for (const dependent of this.#graph.dependentsOf(uid)) this.#queue.add(dependent.uid);
   }
@@ -93,6 +98,15 @@ export class GarbageCollector implements Controller, Observer {
       if (owner !== undefined && waitsFor(owner.metadata, 'foregroundDeletion')) {
         this.#queue.add(uid);
       }
+    }
+  }
+
+  /** Other dependents may rely on a check that this one will now make only for the `kept` owners. */
+  #passOnChecks(dependent: GraphNode | undefined, kept: readonly OwnerReference[]): void {
+    const { namespace = '' } = dependent?.metadata ?? {};
+    for (const owner of dependent?.owners ?? []) {
+      if (kept.some(({ uid }) => uid === owner.uid)) continue;
+      if (this.#graph.isCheckPending(owner, namespace)) this.#recheck(owner, namespace);
     }
   }
 
@@ -139,7 +153,9 @@ export class GarbageCollector implements Controller, Observer {
   async #collect(node: GraphNode): Promise<void> {
     const states = new Map<OwnerReference, OwnerState>();
     for (const owner of node.owners) {
-      states.set(owner, await this.#stateOf(owner, node));
+      const state = await this.#stateOf(owner, node);
+      states.set(owner, state);
+      if (state !== 'absent') this.#graph.endCheck(owner, node.metadata.namespace ?? '');
     }
     const ownerReferences = node.owners.filter((owner) => states.get(owner) === 'present');
     const isAwaited = [...states.values()].includes('waiting');

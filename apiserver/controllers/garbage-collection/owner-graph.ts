@@ -28,8 +28,8 @@ export interface GraphNode {
 /** The state of a referenced owner. */
 interface Owner {
   readonly dependents: Set<GraphNode>;
-  /** The forms of reference to it that have been checked (see `formOf`). */
-  readonly checked: Set<string>;
+  /** By form of reference to it (see `formOf`): the check that one dependent makes for all. */
+  readonly checks: Map<string, 'pending' | 'done'>;
   /** Its namespace when its deletion was observed; empty for cluster scope. Uids are not reused. */
   goneFrom: string | undefined;
 }
@@ -93,19 +93,30 @@ export class OwnerGraph {
    * observed after its owner's deletion.
    */
   mustCheck(reference: OwnerReference, namespace: string): boolean {
-    const { checked, goneFrom } = this.#ownerOf(reference.uid);
+    const { checks, goneFrom } = this.#ownerOf(reference.uid);
     const form = formOf(reference, namespace);
     if (goneFrom !== undefined) return true;
-    if (checked.has(form)) return false;
-    checked.add(form);
+    if (checks.has(form)) return false;
+    checks.set(form, 'pending');
     return true;
+  }
+
+  /** Whether a dependent was told to check this reference, and has not found the owner yet. */
+  isCheckPending(reference: OwnerReference, namespace: string): boolean {
+    return this.#owners.get(reference.uid)?.checks.get(formOf(reference, namespace)) === 'pending';
+  }
+
+  /** Records that a pending check has found the owner. */
+  endCheck(reference: OwnerReference, namespace: string): void {
+    if (!this.isCheckPending(reference, namespace)) return;
+    this.#ownerOf(reference.uid).checks.set(formOf(reference, namespace), 'done');
   }
 
   /**
    * Makes the next use of a dangling reference be checked. Returns false if that was already so.
    */
   uncheck(reference: OwnerReference, namespace: string): boolean {
-    return this.#ownerOf(reference.uid).checked.delete(formOf(reference, namespace));
+    return this.#owners.get(reference.uid)?.checks.delete(formOf(reference, namespace)) === true;
   }
 
   /** Records an owner's deletion, for its current and future dependents. */
@@ -124,7 +135,7 @@ export class OwnerGraph {
   #ownerOf(uid: string): Owner {
     const known = this.#owners.get(uid);
     if (known !== undefined) return known;
-    const owner: Owner = { dependents: new Set(), checked: new Set(), goneFrom: undefined };
+    const owner: Owner = { dependents: new Set(), checks: new Map(), goneFrom: undefined };
     this.#owners.set(uid, owner);
     return owner;
   }

@@ -1,0 +1,87 @@
+import t from 'tap';
+import { startTestApi } from '../../test-support/test-api';
+import type { ResourceDefinition } from '../../registry';
+import { GarbageCollector } from './garbage-collector';
+
+const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
+const ROLES = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
+
+t.test('an Event explains an owner in another namespace, and only that (K87)', async (t) => {
+  const api = await startTestApi(t, { controllers: ['garbage-collection'] });
+  const parent = { metadata: { name: 'parent' } };
+  const { uid } = (await api.post('/api/v1/namespaces/kube-system/configmaps', parent)).json
+    .metadata;
+  const owned = (name: string, uid: string) => ({
+    metadata: {
+      name,
+      ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'parent', uid }],
+    },
+  });
+  for (const [name, ownerUid] of [
+    ['ownerless', 'gone'],
+    ['child', uid],
+  ] as const) {
+    await api.post(CONFIG_MAPS, owned(name, ownerUid));
+    await api.untilGone(`${CONFIG_MAPS}/${name}`);
+  }
+  await Promise.all(['role-a', 'role-b'].map((name) => api.post(ROLES, owned(name, uid))));
+  const events = async () => (await api.get('/api/v1/namespaces/default/events')).json.items;
+  await api.until(async () => (await events()).length >= 3);
+  const reason = 'OwnerRefInvalidNamespace';
+  t.match(await events(), [
+    {
+      type: 'Warning',
+      reason,
+      involvedObject: { kind: 'ConfigMap', namespace: 'default', name: 'child' },
+      message: `ownerRef [v1/ConfigMap, namespace: default, name: parent, uid: ${uid}] does not exist in namespace "default"`,
+    },
+    { reason, involvedObject: { kind: 'ClusterRole', name: 'role-a' } },
+    { reason, involvedObject: { kind: 'ClusterRole', name: 'role-b' } },
+  ]);
+  t.equal((await api.get(`${ROLES}/role-a`)).status, 200, 'a cluster-scoped dependent stays');
+});
+
+const ownedByAbsent = (name: string, finalizers: string[] = [], uid = 'gone') => ({
+  metadata: {
+    name,
+    finalizers,
+    ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'absent', uid }],
+  },
+});
+
+t.test('a dependent is collected while an earlier one of its owner terminates', async (t) => {
+  const api = await startTestApi(t, { controllers: ['garbage-collection'] });
+  await api.post(CONFIG_MAPS, ownedByAbsent('slow', ['example.com/hold']));
+  const slow = async () => (await api.get(`${CONFIG_MAPS}/slow`)).json.metadata;
+  await api.until(async () => (await slow()).deletionTimestamp !== undefined);
+  // Once this one is gone, the collector has seen the deletion above.
+  await api.post(CONFIG_MAPS, ownedByAbsent('marker', [], 'other'));
+  await api.untilGone(`${CONFIG_MAPS}/marker`);
+  await api.post(CONFIG_MAPS, ownedByAbsent('late'));
+  await t.resolves(api.untilGone(`${CONFIG_MAPS}/late`));
+});
+
+t.test('if the first dependent goes before it is checked, the others are checked', (t) => {
+  const { metadata } = ownedByAbsent('a');
+  const first = { ...metadata, uid: 'first' };
+  const resource = {} as ResourceDefinition;
+  const endings: Record<string, (collector: GarbageCollector) => void> = {
+    deleted: (collector) => collector.deleted(resource, { metadata: first }),
+    terminating: (collector) =>
+      collector.changed(resource, { metadata: { ...first, deletionTimestamp: 'now' } }),
+    released: (collector) =>
+      collector.changed(resource, { metadata: { ...first, ownerReferences: [] } }),
+  };
+  for (const [name, end] of Object.entries(endings)) {
+    const queue = new Set<string>();
+    const { signal } = new AbortController();
+    const context = { queue, signal, resources: { onChange: () => () => undefined } };
+    const collector = new GarbageCollector(context as never);
+    collector.changed(resource, { metadata: first });
+    collector.changed(resource, { metadata: { ...metadata, uid: 'second' } });
+    t.same([...queue], ['first'], 'one check serves both');
+    end(collector);
+    t.ok(queue.has('second'), name);
+  }
+  t.end();
+});
