@@ -71,7 +71,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     logger,
     runBeside: parts.runBeside,
   });
-  const discovery = new DiscoveryEndpoint(definitions);
+  const discovery = new DiscoveryEndpoint(definitions, types.gates);
   const readApiFile = openapiFilesOf(types, options.readApiFile);
   const openapi = new OpenapiEndpoint(types.openapi, readApiFile);
   const custom = customResourcesOf({

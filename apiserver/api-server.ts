@@ -84,9 +84,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const metrics = new MetricsRegistry();
   const { clock, keyPrefix = '/registry' } = options;
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
-  // Storage is the same in every version, also for the resources that this one does not serve.
-  const stored = types.newest === undefined ? definitions : builtinResources(types.newest);
-  const storages = openStorages(options, { kv, keyPrefix, definitions: stored, metrics });
+  const storages = openStorages(options, { kv, keyPrefix, definitions, metrics, types });
   const loops: Loop[] = [];
   const parts = createParts(options, { metrics, storages, loops, types });
   const shutdown = new Shutdown(options.clock, limits);
@@ -256,12 +254,15 @@ function openStorages(
     readonly keyPrefix: string;
     readonly definitions: readonly ResourceDefinition[];
     readonly metrics: MetricsRegistry;
+    readonly types: BuiltinTypes;
   },
 ): Storages {
   const { clock, logger } = options;
-  const { kv, keyPrefix } = facts;
+  const { kv, keyPrefix, types } = facts;
+  // Storage is the same in every version, also for the resources that this one does not serve.
+  const stored = types.newest === undefined ? facts.definitions : builtinResources(types.newest);
   const forStorage = storageMetrics(facts.metrics);
-  const storages = new Storages(facts.definitions, {
+  const storages = new Storages(stored, {
     kv,
     clock,
     logger,

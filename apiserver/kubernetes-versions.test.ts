@@ -67,7 +67,8 @@ t.test('a field that a later version removed is known until then', async (t) => 
   const workloadRef = { name: 'w', podGroup: 'g' };
   const body = deployment('removed', { containers: [plain], workloadRef });
   const url = `${DEPLOYMENTS}?fieldValidation=Strict`;
-  t.equal((await api.post(url, body)).status, 201);
+  const { status, text } = await api.post(url, body);
+  t.same([status, text.includes('"workloadRef"')], [201, false], 'its gate is off');
   t.equal((await newer.post(url, body)).status, 400);
 });
 

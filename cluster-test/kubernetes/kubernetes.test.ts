@@ -10,6 +10,7 @@ import { RecordedReference } from './recorded-reference';
 import { describeGroups } from './report';
 import { isUnexplained, runSuites } from './run';
 import { SCENARIOS } from './scenarios';
+import { servedApi } from './served-api';
 import { startKeelson } from './servers/keelson';
 import { findReference, REFERENCE_VERSIONS } from './servers/reference';
 
@@ -52,6 +53,7 @@ for (const kubernetesVersion of isLongRun ? REFERENCE_VERSIONS : ['1.34']) {
     const keelson = await startKeelson({ kubernetesVersion });
     const reference = new RecordedReference(binary);
     t.teardown(() => Promise.all([keelson.close(), reference.close()]));
+    t.same(await servedApi(keelson), await servedApi(await reference.server()), 'what is served');
     const samples = await loadSamples(keelson, featureGatesOf({ kubernetesVersion }));
     const suites = isLongRun
       ? [...sweep(samples, 'test', 10_000), ...servedSuites(SCENARIOS, samples)]

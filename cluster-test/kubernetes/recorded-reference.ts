@@ -26,22 +26,26 @@ export class RecordedReference {
   /** The responses to each case's steps. */
   async play(suite: Suite): Promise<readonly (readonly Response[])[]> {
     const gates = this.#gates;
-    const { command, version } = this.#binary;
+    const { version } = this.#binary;
     if (suite.webhooks !== undefined) {
       // The responses depend on the handlers, which have no digest.
-      return play((this.#server ??= await startReference(gates, command)), suite);
+      return play(await this.server(), suite);
     }
     const name = `${digest([version, gates, suite.name, suite.setup])}.json`;
     const file = this.#directory === undefined ? undefined : join(this.#directory, name);
     const recording = file === undefined ? {} : read(file);
     const missing = suite.cases.filter(({ steps }) => !(digest(steps) in recording));
     if (missing.length > 0) {
-      this.#server ??= await startReference(gates, command);
-      const results = await play(this.#server, { ...suite, cases: missing });
+      const results = await play(await this.server(), { ...suite, cases: missing });
       for (const [i, { steps }] of missing.entries()) recording[digest(steps)] = results[i];
       if (file !== undefined) write(file, recording);
     }
     return suite.cases.map(({ steps }) => recording[digest(steps)] ?? []);
+  }
+
+  /** The real server itself, for requests that are not recorded. */
+  async server(): Promise<Server> {
+    return (this.#server ??= await startReference(this.#gates, this.#binary.command));
   }
 
   async close(): Promise<void> {

@@ -51,7 +51,10 @@ export function readResources(version: KubernetesVersion): readonly FoundResourc
     const [first, name = '', kindName = '', ...words] = line.split(/ +/);
     const attributes: Attributes = parseAttributes(words);
     if (first === 'version') apiVersion = name;
-    if (first !== '') [subresources, subresourceBodies] = [[], new Map()];
+    if (first !== '') {
+      subresources = [];
+      subresourceBodies = new Map();
+    }
     if (first === 'version' || !holdsIn(attributes, version)) continue;
     const kind = { ...splitApiVersion(attributes.apiVersion ?? apiVersion), kind: kindName };
     const { verbs = first === '' ? SUBRESOURCE_VERBS : ALL_VERBS } = attributes;

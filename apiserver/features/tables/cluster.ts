@@ -32,6 +32,8 @@ export const CLUSTER_CHANGES = {
   ExternalIPsDeprecation: '1.36',
   /** Warnings of the fields that a headless Service ignores. */
   HeadlessServiceWarnings: '1.34',
+  /** Metadata has no `creationTimestamp: null`. The type table decides this for stored kinds. */
+  OmitsUnsetTimestamp: '1.34',
   PreferCloseDeprecation: '1.35',
   /** A warning for a quota whose requests exceed its limits. */
   QuotaRequestWarnings: '1.35',

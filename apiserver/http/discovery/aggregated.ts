@@ -42,7 +42,7 @@ export function aggregatedDocument(
   resources: readonly ResourceDefinition[],
   root: 'api' | 'apis',
   version: AggregatedVersion,
-  registrations: readonly Registration[] = [],
+  { registrations, metadata }: { registrations: readonly Registration[]; metadata: JsonObject },
 ): JsonObject {
   const groups = servedGroups(resources, registrations).filter(
     (group) => (group.name === '') === (root === 'api'),
@@ -51,13 +51,13 @@ export function aggregatedDocument(
     kind: 'APIGroupDiscoveryList',
     apiVersion: `apidiscovery.k8s.io/${version}`,
     metadata: {},
-    items: groups.map(groupItem),
+    items: groups.map((group) => groupItem(group, metadata)),
   };
 }
 
-function groupItem(group: ServedGroup): JsonObject {
+function groupItem(group: ServedGroup, metadata: JsonObject): JsonObject {
   return {
-    metadata: group.name === '' ? {} : { name: group.name },
+    metadata: group.name === '' ? metadata : { name: group.name, ...metadata },
     versions: group.versions.map(versionItem),
   };
 }

@@ -4,6 +4,7 @@
  */
 import { utf8 } from '../../../base/encoding/bytes';
 import { crc32 } from '../../../base/encoding/crc32';
+import { featureGatesOf } from '../../features';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson, parseTrustedJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
@@ -31,10 +32,13 @@ interface Document {
 export class DiscoveryEndpoint {
   #resources: readonly ResourceDefinition[];
   #registrations: readonly Registration[] = [];
+  /** What the metadata of a group has beside its name. */
+  readonly #metadata: JsonObject;
   readonly #documents = new Map<string, Document>();
 
-  constructor(resources: readonly ResourceDefinition[]) {
+  constructor(resources: readonly ResourceDefinition[], gates = featureGatesOf()) {
     this.#resources = resources;
+    this.#metadata = gates.isEnabled('OmitsUnsetTimestamp') ? {} : { creationTimestamp: null };
   }
 
   /** Replaces the served resources after a CRD was added or removed. */
@@ -87,7 +91,8 @@ export class DiscoveryEndpoint {
     if (form === undefined) return jsonAnswer(encodeJson(legacy()), 'application/json', vary);
     const { version, mediaType } = form;
     const document = this.#document(`${root} ${version}`, () => {
-      return aggregatedDocument(this.#resources, root, version, this.#registrations);
+      const groups = { registrations: this.#registrations, metadata: this.#metadata };
+      return aggregatedDocument(this.#resources, root, version, groups);
     });
     const headers = {
       ...vary,

@@ -108,7 +108,10 @@ interface AggregatedGroup {
 /** Flattens the aggregated documents in the same way. */
 function fromAggregated(): readonly FlatResource[] {
   const items = (['api', 'apis'] as const).flatMap((root) => {
-    const { items: groups } = aggregatedDocument(resources, root, 'v2');
+    const { items: groups } = aggregatedDocument(resources, root, 'v2', {
+      registrations: [],
+      metadata: {},
+    });
     return groups as unknown as readonly AggregatedGroup[];
   });
   return items.flatMap(({ metadata, versions }) =>

@@ -17,7 +17,7 @@ const projection = (name: string): Fill =>
 const podSpecGates = [
   gated('ClusterTrustBundleProjection', projection('clusterTrustBundle')),
   gated('ContainerStopSignals', all(...containerLists.map((list) => each(list, stopSignal)))),
-  gated('GenericWorkload', without('schedulingGroup')),
+  gated('GenericWorkload', without('schedulingGroup', 'workloadRef')),
   gated('PodCertificateRequest', projection('podCertificate')),
 ];
 
