@@ -14,7 +14,7 @@ import { servedApi } from './served-api';
 import { startKeelson } from './servers/keelson';
 import { findReference, REFERENCE_VERSIONS } from './servers/reference';
 
-t.setTimeout(2_700_000);
+t.setTimeout(1_200_000);
 
 const response = (code: number, body: object, ...warnings: string[]) => ({
   code,

@@ -1,6 +1,6 @@
 /** The table of built-in kinds, and what they add to new objects. */
 import t from 'tap';
-import type { JsonObject } from '../../machinery/object';
+import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import type { BuiltinKind } from './builtin-kind';
 import { without } from './defaults/fill';
 import { dropping, gated } from './gated-fields';
@@ -133,5 +133,41 @@ t.test('an externally reachable Service gets a default externalTrafficPolicy', (
   t.equal(policyOf({}), '');
   t.equal(policyOf({ externalIPs: ['1.2.3.4'] }), 'Cluster');
   t.equal(policyOf({ type: 'NodePort' }), 'Cluster');
+  t.end();
+});
+
+t.test('after an upgrade, an object may keep an ambiguous address but not gain one', (t) => {
+  const service = (...externalIPs: string[]) => ({
+    metadata: {},
+    spec: {
+      type: 'ExternalName',
+      externalName: 'a.example.com',
+      sessionAffinity: 'None',
+      externalIPs,
+    },
+  });
+  const fieldsOf = (object: KubernetesObject, old?: KubernetesObject) =>
+    kinds
+      .serviceKind(gates)
+      .validate?.(object, old)
+      .map(({ field }) => field);
+  const stored = service('192.0.02.1');
+  t.strictSame(fieldsOf(stored), ['spec.externalIPs[0]']);
+  t.strictSame(fieldsOf(service('192.0.02.2', '192.0.02.1'), stored), ['spec.externalIPs[0]']);
+  t.end();
+});
+
+t.test('before 1.36, tables show no architecture and no default IngressClass', (t) => {
+  const annotations = { 'ingressclass.kubernetes.io/is-default-class': 'true' };
+  const object = {
+    metadata: { name: 'a', annotations },
+    status: { nodeInfo: { architecture: 'arm64' } },
+  };
+  for (const kind of [kinds.nodeKind, kinds.ingressClassKind]) {
+    const rowIn = (kubernetesVersion: string) =>
+      kind(featureGatesOf({ kubernetesVersion })).printer?.cells(object, 0).join();
+    t.notMatch(rowIn('1.35'), /arm64|default/);
+    t.match(rowIn('1.36'), /\((arm64|default)\)/);
+  }
   t.end();
 });

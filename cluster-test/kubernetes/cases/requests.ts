@@ -86,6 +86,21 @@ const LIST_QUERIES = [
   'sendInitialEvents=true',
 ];
 
+/** A streaming list, a token for an account of another uid, and a table. */
+export const VERSIONED_STEPS: readonly Step[] = [
+  {
+    ...get(
+      `${MAPS}?watch=1&timeoutSeconds=2&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true`,
+    ),
+    until: 'initial-events-end.*\\n',
+  },
+  post(`${NAMESPACE}/serviceaccounts/default/token`, { metadata: { uid: 'other' } }),
+  {
+    ...get(`${NAMESPACE}/serviceaccounts`),
+    headers: { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' },
+  },
+];
+
 const SEQUENCES: Readonly<Record<string, readonly Step[]>> = {
   'absent objects': [get(MAP), put(MAP, named()), patch(MAP, {}), remove(MAP), remove(MAPS)],
   'own an empty list and a null key': [
@@ -157,9 +172,7 @@ const SEQUENCES: Readonly<Record<string, readonly Step[]>> = {
   'request a token': TOKEN_SPECS.map((spec) =>
     post(`${NAMESPACE}/serviceaccounts/default/token`, { spec }),
   ),
-  'request a token for another uid': [
-    post(`${NAMESPACE}/serviceaccounts/default/token`, { metadata: { uid: 'other' } }),
-  ],
+  'responses that differ by version': VERSIONED_STEPS,
   'review own rules': [post('/apis/authorization.k8s.io/v1/selfsubjectrulesreviews', { spec: {} })],
   'approve a certificate': [
     post(CSRS, { ...named({ name: '$NS' }), spec: csrSpec }),

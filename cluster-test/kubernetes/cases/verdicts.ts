@@ -6,6 +6,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import {
+  isAtLeast,
+  KUBERNETES_VERSIONS,
+  type KubernetesVersion,
+} from '../../../apiserver/features';
 import { applyMergePatch } from '../../../apiserver/machinery/merge-patch';
 import type { JsonObject } from '../../../apiserver/machinery/object';
 import { packageRoot } from '../../../base/node/package-info';
@@ -13,14 +18,22 @@ import type { Case, Step, Suite } from './case';
 import { storeSample, type Sample } from './samples';
 
 /** One of `create`, `update` and `status`, and what to expect. */
-export interface Verdict {
+export interface Verdict extends Expectation {
   readonly create?: JsonObject;
   readonly update?: JsonObject;
   readonly status?: JsonObject;
+  /** By the version that changed the response: what to expect of earlier ones. */
+  readonly before?: Readonly<Partial<Record<KubernetesVersion, Expectation>>>;
+}
+
+/** What a response is checked for. */
+export interface Expectation {
   /** All causes of the 422, as `field reason`. Without them the request succeeds. */
   readonly causes?: readonly string[];
   /** A part of one warning. */
   readonly warning?: string;
+  /** A text that no warning has. */
+  readonly noWarning?: string;
   /** A merge patch that leaves the response as it is. */
   readonly result?: JsonObject;
 }
@@ -35,7 +48,19 @@ const DIRECTORY = join(packageRoot(), 'cluster-test', 'kubernetes', 'verdicts');
 /** All verdicts, by sample name. */
 export function readVerdicts(): ReadonlyMap<string, readonly Verdict[]> {
   const texts = readdirSync(DIRECTORY).map((file) => readFileSync(join(DIRECTORY, file), 'utf8'));
-  return new Map(texts.flatMap((text) => Object.entries(parse(text) as Record<string, Verdict[]>)));
+  const verdicts = new Map<string, readonly Verdict[]>();
+  for (const text of texts) {
+    for (const [sample, list] of Object.entries(parse(text) as Record<string, Verdict[]>)) {
+      verdicts.set(sample, [...(verdicts.get(sample) ?? []), ...list]);
+    }
+  }
+  return verdicts;
+}
+
+/** What to expect of one version. */
+export function expectationIn(verdict: Verdict, version: KubernetesVersion): Expectation {
+  const later = KUBERNETES_VERSIONS.filter((each) => !isAtLeast(version, each));
+  return later.map((each) => verdict.before?.[each]).find(Boolean) ?? verdict;
 }
 
 /** The verdicts on these samples. Updates start from the sample with its status. */

@@ -82,7 +82,8 @@ node:
     allocatable: { cpu: '3', pods: '100' }
     conditions: [{ type: Ready, status: 'True', lastHeartbeatTime: '2015-01-01T00:00:00Z' }]
     addresses: [{ type: InternalIP, address: 127.0.0.1 }]
-    nodeInfo: { kubeletVersion: v1.36.0, osImage: Linux, swap: { capacity: 1024 } }
+    nodeInfo:
+      { kubeletVersion: v1.36.0, osImage: Linux, architecture: amd64, swap: { capacity: 1024 } }
     images: [{ names: [nginx], sizeBytes: 1 }]
     volumesAttached: [{ name: volume, devicePath: /dev/a }]
 limitrange:

@@ -116,6 +116,7 @@ ingressclass:
   apiVersion: networking.k8s.io/v1
   kind: IngressClass
   x-selectors: [metadata.namespace=]
+  metadata: { annotations: { ingressclass.kubernetes.io/is-default-class: 'true' } }
   spec:
     controller: example.com/ingress
     parameters: { apiGroup: example.com, kind: Config, name: a, scope: Namespace, namespace: b }

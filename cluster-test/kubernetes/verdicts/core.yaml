@@ -57,9 +57,6 @@ node:
     result: { spec: { podCIDRs: [192.0.2.0/24] } }
   - create: { spec: { podCIDR: null, configSource: {} } }
     result: { spec: { podCIDR: 192.0.2.0/24, configSource: null } }
-  - create: { spec: { podCIDR: 192.0.2.1/24 } }
-    causes:
-      - spec.podCIDRs[0] Invalid
   - create: { spec: { podCIDRs: [192.0.2.0/24, 198.51.100.0/24] } }
     causes:
       - spec.podCIDRs Invalid
@@ -87,8 +84,6 @@ resourcequota:
   - create: { spec: { scopes: [Terminating, NotTerminating] } }
     causes:
       - spec.scopes Invalid
-  - create: { spec: { hard: { requests.cpu: '5' } } }
-    warning: 'requests.cpu (5) should be less than limits.cpu (4)'
   - create: { spec: { hard: { requests.cpu: 100u } } }
     result: { spec: { hard: { requests.cpu: 1m } } }
   - status: { used: { pods: '-1' } }

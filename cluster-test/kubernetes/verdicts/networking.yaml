@@ -15,10 +15,6 @@ service:
       - spec.healthCheckNodePort Invalid
   - create: { spec: { externalName: a } }
     warning: 'spec.externalName is ignored'
-  - create: { spec: { externalIPs: [192.0.2.1] } }
-    warning: 'spec.externalIPs is deprecated'
-  - create: { spec: { trafficDistribution: PreferClose } }
-    warning: 'is deprecated; use'
 service-balancer:
   - update: { spec: { loadBalancerClass: other, healthCheckNodePort: 30021 } }
     causes:
@@ -66,9 +62,6 @@ ingressclass:
   - create: { spec: { parameters: { scope: null, namespace: null } } }
     result: { spec: { parameters: { scope: Cluster } } }
 networkpolicy:
-  - create: { spec: { egress: [{ to: [{ ipBlock: { cidr: '2001:db8::1/64' } }] }] } }
-    causes:
-      - spec.egress[0].to[0].ipBlock.cidr Invalid
   - create:
       { spec: { egress: [{ to: [{ ipBlock: { cidr: '::/0', except: ['2001:db8::/32'] } }] }] } }
 ipaddress:

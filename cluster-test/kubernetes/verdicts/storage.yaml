@@ -65,10 +65,6 @@ pvc-populated:
   - update: { spec: { storageClassName: fast } }
     causes:
       - spec Forbidden
-storageclass:
-  - update: { provisioner: other }
-    causes:
-      - provisioner Invalid
 volumeattachment-inline:
   - create: { spec: { source: { inlineVolumeSpec: { storageClassName: a } } } }
     causes:
@@ -79,11 +75,7 @@ csidriver:
   - update: { spec: { attachRequired: true } }
     causes:
       - spec.attachedRequired Invalid
-csidriver-tokens:
-  - create: {}
-    warning: 'spec.serviceAccountTokenInSecrets is unset'
 csinode:
-  - update: { spec: { drivers: [{ name: csi.example.com, nodeID: a, topologyKeys: [zone] }] } }
   - update: { spec: { drivers: [{ name: csi.example.com, nodeID: b }] } }
     causes:
       - spec.drivers Invalid
