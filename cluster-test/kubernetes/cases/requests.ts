@@ -92,7 +92,9 @@ export const VERSIONED_STEPS: readonly Step[] = [
     ...get(
       `${MAPS}?watch=1&timeoutSeconds=2&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true`,
     ),
-    until: 'initial-events-end.*\\n',
+    // With etcd 3.4, kube-apiserver accepts the request and then sends an error.
+    setup: true,
+    until: '\\n',
   },
   post(`${NAMESPACE}/serviceaccounts/default/token`, { metadata: { uid: 'other' } }),
   {

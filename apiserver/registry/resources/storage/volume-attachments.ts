@@ -103,9 +103,11 @@ export const volumeAttachmentKind: GatedKind = (gates) => ({
     ),
   ),
   validate: (attachment, old) =>
-    old === undefined || gates.isEnabled('DeclarativeClassValidation')
-      ? withOlderCauses(gates, [emptyDriverName], spec(attachment['spec'], 'spec'))
-      : specWithAnyNames(attachment['spec'], 'spec'),
+{
+    const checksNames = old === undefined || gates.isEnabled('DeclarativeClassValidation');
+    const errors = (checksNames ? spec : specWithAnyNames)(attachment['spec'], 'spec');
+    return withOlderCauses(gates, [emptyDriverName], errors);
+  },
   validateUpdate: immutable('spec'),
   validateStatusUpdate: always(
     fields({
