@@ -37,7 +37,7 @@ export function beforeUpdate(
     prepare(definition, { object: kept, old, target }, context),
   );
   const isOfSpec = target === 'object' || typeof target === 'object';
-  const isNewGeneration = isOfSpec && strategy.changesGeneration(prepared, old);
+  const isNewGeneration = isOfSpec && strategy.changesGeneration(prepared, old, kept);
   return withMetadata(prepared, {
     generation: isNewGeneration ? (old.metadata.generation ?? 0) + 1 : old.metadata.generation,
   });

@@ -81,8 +81,12 @@ export interface Strategy {
   /** By subresource; `status` and `scale`, which many resources have, are not among them. */
   readonly parts: Readonly<Record<string, ObjectPart>>;
 
-  /** Whether the change from `old` to `object` counts as a new generation; metadata excluded. */
-  changesGeneration(object: KubernetesObject, old: KubernetesObject): boolean;
+  /** Whether the change from `old` counts as a new generation. `sent` is `object`, unprepared. */
+  changesGeneration(
+    object: KubernetesObject,
+    old: KubernetesObject,
+    sent?: KubernetesObject,
+  ): boolean;
   /** Fills in the fields the server sets when a client leaves them out (K88). */
   applyDefaults(object: KubernetesObject): KubernetesObject;
   /** The object as it is to be created: status reset where it has one, fields set by the server. */

@@ -44,11 +44,11 @@ async function check(
 
 /** The outcomes of `VERSIONED_STEPS`: status codes, then the columns of ServiceAccounts. */
 const OUTCOMES: Readonly<Record<KubernetesVersion, string>> = {
-  '1.32': '200 201 Name,Secrets,Age',
-  '1.33': '422 201 Name,Secrets,Age',
-  '1.34': '200 409 Name,Secrets,Age',
-  '1.35': '200 409 Name,Age',
-  '1.36': '200 409 Name,Age',
+  '1.32': '200 201 500 Name,Secrets,Age',
+  '1.33': '422 201 400 Name,Secrets,Age',
+  '1.34': '200 409 400 Name,Secrets,Age',
+  '1.35': '200 409 400 Name,Age',
+  '1.36': '200 409 400 Name,Age',
 };
 
 for (const kubernetesVersion of KUBERNETES_VERSIONS) {
@@ -65,12 +65,15 @@ for (const kubernetesVersion of KUBERNETES_VERSIONS) {
       const cases = suite.cases.filter(({ before }) => isDefault || before !== undefined);
       if (cases.length > 0) await check(t, keelson, { ...suite, cases }, kubernetesVersion);
     }
-    const [watch, token, table] = (
+    const [watch, token, list, table] = (
       await play(keelson, isolated({ name: 'versions', steps: VERSIONED_STEPS }))
     ).flat();
     const columns = objectsAt(parseBody(table!.text), 'columnDefinitions').map((each) =>
       textAt(each, 'name'),
     );
-    t.equal(`${watch!.code} ${token!.code} ${columns.join()}`, OUTCOMES[kubernetesVersion]);
+    t.equal(
+      `${watch!.code} ${token!.code} ${list!.code} ${columns.join()}`,
+      OUTCOMES[kubernetesVersion],
+    );
   });
 }

@@ -78,7 +78,7 @@ export function tokenRequest(parts: TokenRequestParts): Review {
 
 /** Fills in the request's defaults, so that admission sees what will be signed. */
 function completeRequest(
-  { object, namespace }: ReviewRequest,
+  { object, namespace, gates }: ReviewRequest,
   account: KubernetesObject,
   { audiences, nowMs }: { readonly audiences: readonly string[]; readonly nowMs: number },
 ): KubernetesObject {
@@ -88,6 +88,9 @@ function completeRequest(
     metadata: {
       ...object.metadata,
       ...referenceTo(account),
+      ...(!gates.isEnabled('TokenRequestServiceAccountUIDValidation') && {
+        uid: object.metadata.uid,
+      }),
       namespace,
       creationTimestamp: formatTime(nowMs),
     },

@@ -26,6 +26,12 @@ export const CLUSTER_CHANGES = {
   AmbiguousAddressIsInvalid: '1.36',
   /** The columns of a Node show its architecture, and those of an IngressClass the default. */
   ArchitectureAndDefaultColumns: '1.36',
+  /** A list with a malformed resourceVersion is a 400, not a 500. */
+  BadListVersionIsBadRequest: '1.33',
+  /** Errors in a CSINode's drivers are at `spec.drivers`, and a repeated pod CIDR is no Duplicate. */
+  CorrectedNodeCauses: '1.33',
+  /** Errors in the status of claims and certificate requests name their fields. */
+  CorrectedStatusCauses: '1.34',
   /** RuntimeClasses, StorageClasses and VolumeAttachments are validated declaratively too. */
   DeclarativeClassValidation: '1.36',
   EndpointsDeprecation: '1.33',
@@ -35,6 +41,8 @@ export const CLUSTER_CHANGES = {
   /** Metadata has no `creationTimestamp: null`. The type table decides this for stored kinds. */
   OmitsUnsetTimestamp: '1.34',
   PreferCloseDeprecation: '1.35',
+  /** The age of a ResourceQuota is its last column, not its second. */
+  QuotaAgeColumnLast: '1.33',
   /** A warning for a quota whose requests exceed its limits. */
   QuotaRequestWarnings: '1.35',
   ServiceAccountsWithoutSecretsColumn: '1.35',

@@ -4,8 +4,9 @@
 import { utf8 } from '../../../base/encoding/bytes';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
-import { parseListOptions, selectList } from '../../machinery/list-options';
+import { parseListOptions, selectList, type ListOptions } from '../../machinery/list-options';
 import { apiVersionOf } from '../../machinery/object';
+import { ApiError } from '../../machinery/status';
 import {
   partialObjectMetadata,
   tableHead,
@@ -37,6 +38,7 @@ export async function handleList(
 ): Promise<ApiResponse> {
   const representation = representationFor(context, SERVABLE_LIST);
   const options = parseListOptions(context.request.query);
+  if (!parts.types.gates.isEnabled('BadListVersionIsBadRequest')) failOnBadVersion(options);
   const selected = selectList(options);
   const list = await readerOf(context.request, resource, parts).list({
     ...selectionOf(context, resource, options),
@@ -46,6 +48,13 @@ export async function handleList(
     signal: context.signal,
   });
   return showList(context, representation, { list, resource, parts });
+}
+
+function failOnBadVersion({ resourceVersion }: ListOptions): void {
+  if (/^\d*$/.test(resourceVersion)) return;
+  const shown = JSON.stringify(resourceVersion);
+  const message = `resourceVersion: Invalid value: ${shown}: strconv.ParseUint: parsing ${shown}: invalid syntax`;
+  throw new ApiError({ code: 500, reason: '', message });
 }
 
 /** Responds with a list in the negotiated form. */

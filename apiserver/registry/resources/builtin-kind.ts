@@ -55,6 +55,8 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
   readonly writesStatus?: boolean;
   /** The dotted paths at which a change begins a new generation. Implies `hasGeneration`. */
   readonly generationFields?: readonly string[];
+  /** A field that is dropped from an update begins a new generation too. */
+  readonly countsDroppedFields?: boolean;
   /** A write through /status leaves labels, annotations, finalizers and owners as they are. */
   readonly statusKeepsMetadata?: true;
 
@@ -116,8 +118,12 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
     hasStatus,
     requiresQualifiedFinalizers: true,
     hasGeneration: generationFields !== undefined,
-    changesGeneration: (object, old) =>
-      generationPaths.some((path) => !sameJson(valueAt(object, ...path), valueAt(old, ...path))),
+    changesGeneration: (object, old, sent = object) => {
+      const counted = kind.countsDroppedFields === true ? sent : object;
+      return generationPaths.some(
+        (path) => !sameJson(valueAt(counted, ...path), valueAt(old, ...path)),
+      );
+    },
     applyDefaults: ofObject(defaults),
     prepareForCreate(object, context) {
       const status = initialStatus?.(object, context) ?? {};

@@ -86,7 +86,7 @@ const LIST_QUERIES = [
   'sendInitialEvents=true',
 ];
 
-/** A streaming list, a token for an account of another uid, and a table. */
+/** A streaming list, a token for another uid, a malformed resourceVersion, and a table. */
 export const VERSIONED_STEPS: readonly Step[] = [
   {
     ...get(
@@ -97,6 +97,7 @@ export const VERSIONED_STEPS: readonly Step[] = [
     until: '\\n',
   },
   post(`${NAMESPACE}/serviceaccounts/default/token`, { metadata: { uid: 'other' } }),
+  get(`${MAPS}?resourceVersion=x`),
   {
     ...get(`${NAMESPACE}/serviceaccounts`),
     headers: { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' },

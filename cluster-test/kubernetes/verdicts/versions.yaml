@@ -49,6 +49,24 @@ endpointslice:
   - create: { endpoints: [{ addresses: ['::ffff:192.0.2.1'] }] }
     causes: ['endpoints[0].addresses[0] Invalid']
     before: { '1.36': {} }
+  - update:
+      {
+        endpoints:
+          [
+            {
+              addresses: [192.0.2.1],
+              conditions: { ready: true },
+              hostname: a,
+              nodeName: one,
+              zone: east,
+              hints: { forZones: [{ name: east }], forNodes: [{ name: one }] },
+            },
+          ],
+      }
+    result: { metadata: { generation: 1 } }
+    before:
+      '1.33': { result: { metadata: { generation: 1 } } }
+      '1.34': { result: { metadata: { generation: 2 } } }
 endpointslice-ipv6:
   - create: { endpoints: [{ addresses: ['2001:DB8::1'] }] }
     causes: ['endpoints[0].addresses[0] Invalid']
@@ -82,7 +100,13 @@ servicecidr:
     before: { '1.36': { result: { status: { conditions: null } } } }
   - update: { spec: { cidrs: [192.0.2.0/24, '2001:db8:1::/112'] } }
     causes: ['spec.cidrs[1] Invalid']
+csr:
+  - status: { conditions: [{ type: Failed, status: 'True' }, { type: Failed, status: 'True' }] }
+    causes: ['status.conditions[1].type Duplicate']
 node:
+  - create: { spec: { podCIDRs: [192.0.2.0/24, 192.0.2.0/24] } }
+    causes: [spec.podCIDRs Invalid]
+    before: { '1.33': { causes: [spec.podCIDRs Invalid, 'spec.podCIDRs[1] Duplicate'] } }
   - create: { spec: { podCIDR: 192.0.2.1/24 } }
     causes: ['spec.podCIDRs[0] Invalid']
     before: { '1.36': {} }
@@ -114,6 +138,9 @@ pv:
     causes: [spec.csi.driver Required]
     before: { '1.35': { causes: [spec.csi.driver Required, spec.csi.driver Invalid] } }
 pvc:
+  - status: { allocatedResourceStatuses: { storage: Other } }
+    causes: [status.allocatedResourceStatuses NotSupported]
+    before: { '1.34': { causes: [status.allocatedResourceStatus NotSupported] } }
   - create: {}
     result: { spec: { volumeAttributesClassName: gold } }
     before: { '1.34': { result: { spec: { volumeAttributesClassName: null } } } }
@@ -148,4 +175,6 @@ csidriver-tokens:
     before: { '1.35': { noWarning: serviceAccountTokenInSecrets } }
 csinode:
   - update: { spec: { drivers: [{ name: csi.example.com, nodeID: a, topologyKeys: [zone] }] } }
-    before: { '1.35': { causes: [spec.drivers Invalid] } }
+    before:
+      '1.33': { causes: [CSINodeDriver Invalid] }
+      '1.35': { causes: [spec.drivers Invalid] }

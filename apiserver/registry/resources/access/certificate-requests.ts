@@ -7,7 +7,7 @@ import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
 import { humanDuration } from '../../../machinery/time';
 import type { StrategyContext } from '../../strategy';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import { ageColumn, ageOf, column, conditionOf, nameColumn, none } from '../printers/columns';
 import { onCreate } from '../validation/change';
 import {
@@ -136,7 +136,7 @@ function signingCondition(object: KubernetesObject): string {
 }
 
 /** An update cannot change the spec. */
-export const certificateSigningRequestKind: BuiltinKind = {
+export const certificateSigningRequestKind: GatedKind = (gates) => ({
   group: 'certificates.k8s.io',
   kind: 'CertificateSigningRequest',
   shortNames: ['csr'],
@@ -158,9 +158,9 @@ export const certificateSigningRequestKind: BuiltinKind = {
       }),
     }),
   ),
-  ...signing,
-  parts: { approval },
+  ...signing(gates),
+  parts: { approval: approval(gates) },
   unownedFields: { '': ['spec'], approval: ['status.certificate'], status: ['status.conditions'] },
   selectableFields: [pathField('spec.signerName')],
   printer: requestPrinter,
-};
+});

@@ -3,6 +3,7 @@
  * signer `/status`, and neither can change the other's part. A decision is final. k8s:
  * registry/certificates/strategy.go, certificates/validation.
  */
+import type { FeatureGates } from '../../../features';
 import {
   duplicateField,
   forbiddenField,
@@ -25,17 +26,19 @@ const ofType = (request: KubernetesObject, type: string): readonly JsonObject[] 
   conditionsOf(request).filter((condition) => textAt(condition, 'type') === type);
 
 /** `/approval` writes only the conditions. */
-export const approval: ObjectPart = {
+export const approval = (gates: FeatureGates): ObjectPart => ({
   isOfStatus: true,
   prepare: (request, old, { now }) => {
     const conditions = timed(request, old, now);
     return withStatus(request, old, { ...objectAt(old, 'status'), conditions });
   },
-  errors: (request, old) => [...conditionErrors(request), ...removalErrors(request, old)],
-};
+  errors: (request, old) => [...conditionErrors(request, gates), ...removalErrors(request, old)],
+});
 
 /** `/status` writes the certificate, or the reason why signing failed. */
-export const signing: Pick<Strategy, 'prepareForStatusUpdate' | 'validateStatusUpdate'> = {
+export const signing = (
+  gates: FeatureGates,
+): Pick<Strategy, 'prepareForStatusUpdate' | 'validateStatusUpdate'> => ({
   prepareForStatusUpdate: (request, old, { now }) => {
     const conditions = timed(request, old, now).map((condition) => {
       const type = textAt(condition, 'type');
@@ -45,14 +48,14 @@ export const signing: Pick<Strategy, 'prepareForStatusUpdate' | 'validateStatusU
     return withStatus(request, old, { ...objectAt(request, 'status'), conditions });
   },
   validateStatusUpdate: (request, old) => [
-    ...conditionErrors(request),
+    ...conditionErrors(request, gates),
     ...removalErrors(request, old),
     ...decisions
       .filter((type) => ofType(request, type).length > ofType(old, type).length)
       .map((type) => refusedCondition('add', type)),
     ...certificateErrors(textAt(request, 'status', 'certificate'), old),
   ],
-};
+});
 
 function withStatus(
   { metadata }: KubernetesObject,
@@ -82,7 +85,7 @@ function timed(
   });
 }
 
-function conditionErrors(request: KubernetesObject): FieldErrors {
+function conditionErrors(request: KubernetesObject, gates: FeatureGates): FieldErrors {
   const types = new Set<string>();
   return conditionsOf(request).flatMap((condition, i) => {
     const at = `status.conditions[${String(i)}]`;
@@ -92,6 +95,9 @@ function conditionErrors(request: KubernetesObject): FieldErrors {
     const isRepeated = types.has(type);
     types.add(type);
     const isContradiction = decisions.includes(type) && decisions.every((each) => types.has(each));
+    const contradictionAt = gates.isEnabled('CorrectedStatusCauses')
+      ? 'status.conditions'
+      : `${at}.type`;
     const detail = 'Approved and Denied conditions are mutually exclusive';
     return [
       ...(type === '' ? [requiredField(`${at}.type`, '')] : []),
@@ -99,7 +105,7 @@ function conditionErrors(request: KubernetesObject): FieldErrors {
       ...(status === '' || allowed.includes(status)
         ? []
         : [unsupportedField(`${at}.status`, status, allowed)]),
-      ...(isContradiction ? [invalidField('status.conditions', type, detail)] : []),
+      ...(isContradiction ? [invalidField(contradictionAt, type, detail)] : []),
       ...(isRepeated ? [duplicateField(`${at}.type`, type)] : []),
     ];
   });

@@ -34,6 +34,7 @@ import {
   always,
   forbiddenValue,
   onChange,
+  validations,
   type ChangeCheck,
 } from '../validation/change';
 import {
@@ -224,6 +225,8 @@ const nodeErrors = always(
   fields({ spec: fields({ podCIDRs: all(each(cidr), dualStack) }) }),
 );
 
+const distinctCidrs = always(fields({ spec: fields({ podCIDRs: uniqueItems }) }));
+
 const dropConfigSource = fill.ofObject(fill.inside('spec', fill.without('configSource')));
 const dropFeatures = dropping([
   gated('SupplementalGroupsPolicy', fill.inside('status', fill.without('features'))),
@@ -249,7 +252,10 @@ export const nodeKind: GatedKind = (gates) => ({
   ],
   prepare: (node, old, context) => dropFeatures(dropConfigSource(node), old, context),
   initialStatus: statusOf,
-  validate: withLegacyAddresses(gates, nodeErrors),
+  validate: withLegacyAddresses(
+    gates,
+    gates.isEnabled('CorrectedNodeCauses') ? nodeErrors : validations(nodeErrors, distinctCidrs),
+  ),
   validateUpdate: allChanges(
     setOnce('podCIDRs', 'podCIDR'),
     setOnce('providerID', 'providerID'),

@@ -3,6 +3,7 @@ import { invalidField } from '../../../machinery/field-error';
 import { listAt, objectAt, textAt, textsAt, valueAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { Json, JsonObject } from '../../../machinery/object';
+import type { TablePrinter } from '../../../machinery/table';
 import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer, scalarText } from '../printers/columns';
@@ -167,6 +168,15 @@ const quotaPrinter = printer([column('Request'), column('Limit')], (object) => {
   ];
 });
 
+function lastToSecond<Item>(items: readonly Item[]): readonly Item[] {
+  return [...items.slice(0, 1), ...items.slice(-1), ...items.slice(1, -1)];
+}
+
+const ageSecondPrinter: TablePrinter = {
+  columns: lastToSecond(quotaPrinter.columns),
+  cells: (quota, nowMs) => lastToSecond(quotaPrinter.cells(quota, nowMs)),
+};
+
 /** Describes ResourceQuotas. */
 export const resourceQuotaKind: GatedKind = (gates) => ({
   group: '',
@@ -181,5 +191,5 @@ export const resourceQuotaKind: GatedKind = (gates) => ({
     old === undefined && gates.isEnabled('QuotaRequestWarnings')
       ? requestAboveLimitWarnings(objectAt(quota, 'spec', 'hard'))
       : [],
-  printer: quotaPrinter,
+  printer: gates.isEnabled('QuotaAgeColumnLast') ? quotaPrinter : ageSecondPrinter,
 });

@@ -200,6 +200,7 @@ export const endpointSliceKind: GatedKind = (gates) => ({
   prepare: (slice, old) =>
     sameJson(slice['endpoints'], old?.['endpoints']) ? slice : fill.ofObject(dropTopology)(slice),
   gatedFields: [gated('PreferSameTrafficDistribution', dropNodeHints)],
+  countsDroppedFields: !gates.isEnabled('PreferSameTrafficDistribution'),
   validate: sliceValidation(gates),
   validateUpdate: immutable('addressType'),
   warnings: (slice, old) => [

@@ -1,4 +1,5 @@
 /** What CSI drivers register: CSIDriver, CSINode, CSIStorageCapacity (k8s: storage/validation). */
+import type { FeatureGates } from '../../../features';
 import { duplicateField } from '../../../machinery/field-error';
 import {
   isTrueAt,
@@ -171,18 +172,25 @@ const nodeSpec = fields({ drivers: all(each(nodeDriver), uniqueBy('name')) });
 
 /** Drivers may be added and removed, but at most `allocatable` of an existing one may change. */
 const driversChange =
-  (isCountMutable: boolean): ChangeCheck =>
+  (gates: FeatureGates): ChangeCheck =>
   (node, old) => {
     const driversOf = (found: JsonObject): readonly JsonObject[] =>
       objectsAt(found, 'spec', 'drivers').map((driver) => ({
         ...driver,
-        allocatable: isCountMutable ? null : driver['allocatable'],
+        allocatable: gates.isEnabled('MutableCSINodeAllocatableCount')
+          ? null
+          : driver['allocatable'],
         topologyKeys: listAt(driver, 'topologyKeys'),
       }));
     const before = new Map(driversOf(old).map((driver) => [driver['name'], driver]));
     return driversOf(node)
       .filter((driver) => !sameJson(driver, before.get(driver['name']) ?? driver))
-      .flatMap((driver) => immutableValue(driver, 'spec.drivers'));
+      .flatMap((driver) =>
+        immutableValue(
+          driver,
+          gates.isEnabled('CorrectedNodeCauses') ? 'spec.drivers' : 'CSINodeDriver',
+        ),
+      );
   };
 
 /** Describes CSINodes. */
@@ -192,7 +200,7 @@ export const csiNodeKind: GatedKind = (gates) => ({
   allowUnconditionalUpdate: false,
   returnsDeletedObject: true,
   validate: (node) => withOlderCauses(gates, [emptyDriverName], nodeSpec(node['spec'], 'spec')),
-  validateUpdate: driversChange(gates.isEnabled('MutableCSINodeAllocatableCount')),
+  validateUpdate: driversChange(gates),
   printer: printer([column('Drivers', 'integer')], (object) => [
     listAt(object, 'spec', 'drivers').length,
   ]),

@@ -72,6 +72,8 @@ const specOf = (attacher: Check, volumeName: Check): Check =>
 const spec = specOf(driverName, dnsSubdomain);
 const specWithAnyNames = specOf(required(), all());
 
+const emptyInlineDriver = { ...emptyDriverName, error: /\.driver: Required/ };
+
 const volumeError = fields({ message: maxBytes(1024), errorCode: between(0, 2 ** 31 - 1) });
 
 const attachmentPrinter = printer(
@@ -102,11 +104,10 @@ export const volumeAttachmentKind: GatedKind = (gates) => ({
       fill.inside('status', fill.inside(name, fill.without('errorCode'))),
     ),
   ),
-  validate: (attachment, old) =>
-{
+  validate: (attachment, old) => {
     const checksNames = old === undefined || gates.isEnabled('DeclarativeClassValidation');
     const errors = (checksNames ? spec : specWithAnyNames)(attachment['spec'], 'spec');
-    return withOlderCauses(gates, [emptyDriverName], errors);
+    return withOlderCauses(gates, [checksNames ? emptyDriverName : emptyInlineDriver], errors);
   },
   validateUpdate: immutable('spec'),
   validateStatusUpdate: always(

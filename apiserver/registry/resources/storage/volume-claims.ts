@@ -4,7 +4,7 @@ import { forbiddenField, invalidField, unsupportedField } from '../../../machine
 import { listAt, objectAt, textAt, valueAt, withoutFields } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
 import { gated } from '../gated-fields';
@@ -16,13 +16,7 @@ import {
   volumeModeCells,
   volumeModeColumns,
 } from '../printers/volumes';
-import {
-  allChanges,
-  always,
-  immutableValue,
-  onChange,
-  type ChangeCheck,
-} from '../validation/change';
+import { allChanges, immutableValue, onChange, type ChangeCheck } from '../validation/change';
 import {
   eachEntry,
   fields,
@@ -35,6 +29,7 @@ import {
 } from '../validation/check';
 import { claimSpec, claimSpecWarnings } from '../validation/claims';
 import { qualifiedName } from '../validation/formats';
+import { withOlderCauses, type OlderCause } from '../validation/older-causes';
 import { amountOf, isNative } from '../validation/quantities';
 
 const CLASS_ANNOTATION = 'volume.beta.kubernetes.io/storage-class';
@@ -168,6 +163,12 @@ const claimStatus = fields({
   ),
 });
 
+const singularStatus: OlderCause = {
+  before: 'CorrectedStatusCauses',
+  error: /^status\.allocatedResourceStatuses:/,
+  was: (error) => [{ ...error, field: 'status.allocatedResourceStatus' }],
+};
+
 const claimPrinter = printer(
   [
     column('Status'),
@@ -194,7 +195,7 @@ const claimPrinter = printer(
 );
 
 /** Describes PersistentVolumeClaims. */
-export const persistentVolumeClaimKind: BuiltinKind = {
+export const persistentVolumeClaimKind: GatedKind = (gates) => ({
   group: '',
   kind: 'PersistentVolumeClaim',
   shortNames: ['pvc'],
@@ -214,7 +215,7 @@ export const persistentVolumeClaimKind: BuiltinKind = {
       gated('VolumeAttributesClass', fill.inside('status', fill.without(name))),
     ),
   ],
-  prepare(claim, old, { gates }) {
+  prepare(claim, old) {
     const spec = objectAt(claim, 'spec');
     const hadSource = ['dataSource', 'dataSourceRef'].some(
       (name) => valueAt(old, 'spec', name) !== undefined,
@@ -236,10 +237,11 @@ export const persistentVolumeClaimKind: BuiltinKind = {
         : attributesClassKept(claim, old),
   ),
   validate: specErrors,
-  validateStatusUpdate: always(fields({ status: claimStatus })),
+  validateStatusUpdate: ({ status }) =>
+    withOlderCauses(gates, [singularStatus], claimStatus(status, 'status')),
   warnings: (claim) => [
     ...classAnnotationWarnings(claim),
     ...claimSpecWarnings(claim['spec'], 'spec'),
   ],
   printer: claimPrinter,
-};
+});
