@@ -28,6 +28,7 @@ const ADDED_LIBRARIES: readonly AddedLibrary[] = [
       '.transformList/2 .transformMap/2 .transformMapEntry/2',
     gateIfNew: 'CelTwoVariableMacrosInNewExpressions',
   },
+  { names: '.existsOne', gate: 'CelOneVariableExistsOne', gateIfNew: 'CelOneVariableExistsOne' },
   {
     names: 'semver isSemver .major .minor .patch',
     gate: 'CelSemverLibrary',

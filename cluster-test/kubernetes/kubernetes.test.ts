@@ -3,7 +3,7 @@ import t from 'tap';
 import { featureGatesOf } from '../../apiserver/features';
 import { isLongRun } from '../../base/test-support/run-size';
 import { loadSamples } from './cases/samples';
-import { servedSuites, sweep } from './cases/sweep';
+import { reachableSuites, servedSuites, sweep } from './cases/sweep';
 import { compare } from './compare';
 import { normalise } from './normalise';
 import { RecordedReference } from './recorded-reference';
@@ -56,7 +56,10 @@ for (const kubernetesVersion of isLongRun ? REFERENCE_VERSIONS : ['1.34']) {
     t.same(await servedApi(keelson), await servedApi(await reference.server()), 'what is served');
     const samples = await loadSamples(keelson, featureGatesOf({ kubernetesVersion }));
     const suites = isLongRun
-      ? [...sweep(samples, 'test', 10_000), ...servedSuites(SCENARIOS, samples)]
+      ? [
+          ...sweep(samples, 'test', 10_000),
+          ...servedSuites(reachableSuites(SCENARIOS, kubernetesVersion), samples),
+        ]
       : sweep(
           samples.filter((_, i) => i % 6 === 0),
           'test',

@@ -11,7 +11,7 @@ import {
 import { packageRoot } from '../../base/node/package-info';
 import { isolated, type Case, type Suite } from './cases/case';
 import { loadSamples, type Sample } from './cases/samples';
-import { servedSuites, sweep } from './cases/sweep';
+import { reachableSuites, servedSuites, sweep } from './cases/sweep';
 import * as cel from './cel';
 import { RecordedReference } from './recorded-reference';
 import { describeGroups, describeTotals } from './report';
@@ -138,7 +138,10 @@ async function main(): Promise<number> {
   const keelson = await startKeelson(features);
   try {
     const samples = select(await loadSamples(keelson, featureGatesOf(features)), options.resource);
-    const scenarios = options.resource === undefined ? servedSuites(SCENARIOS, samples) : [];
+    const scenarios =
+      options.resource === undefined
+        ? servedSuites(reachableSuites(SCENARIOS, version), samples)
+        : [];
     const suites =
       options.replay === undefined
         ? [...sweep(samples, options.seed, Number(options.cases)), ...scenarios]

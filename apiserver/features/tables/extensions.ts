@@ -19,6 +19,8 @@ export const EXTENSION_CHANGES = {
   /** `sort`, `distinct`, `slice` and the like. */
   CelListLibrary: '1.34',
   CelListLibraryInNewExpressions: '1.35',
+  /** `existsOne(v, …)`. Kubernetes has only `exists_one(v, …)`, but keelson's default has both. */
+  CelOneVariableExistsOne: '1.36',
   /** Costs follow sizes through optionals, `dyn()`, literals and macros (cel-go 0.23). */
   CelSizeTracking: '1.33',
   /** An escape of a surrogate code point is a syntax error, and not U+FFFD. */

@@ -43,6 +43,18 @@ export function sweep(samples: readonly Sample[], seed: string, count: number): 
   return [...fixed, ...mutated];
 }
 
+/** Before 1.34, kube-apiserver finds a Service by its Endpoints, which cannot hold loopback. */
+const NEEDS_SLICES = /^(aggregation: (?!no Service)|admission matching: service(-name)?$)/;
+
+/** Leaves out the cases in which this kube-apiserver could not reach the suite's server. */
+export function reachableSuites(suites: readonly Suite[], version: string): readonly Suite[] {
+  if (Number(version.split('.')[1]) >= 34) return suites;
+  return suites.map((suite) => ({
+    ...suite,
+    cases: suite.cases.filter(({ name }) => !NEEDS_SLICES.test(name)),
+  }));
+}
+
 /** Leaves out the suites that set up mutating policies, unless these are among the samples. */
 export function servedSuites(
   suites: readonly Suite[],

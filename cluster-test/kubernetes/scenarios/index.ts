@@ -3,7 +3,7 @@ import type { Suite } from '../cases/case';
 import { AGGREGATION_SUITE } from './aggregation';
 import { CONVERSION_SUITES } from './conversion';
 import { POLICY_SUITES } from './policies';
-import { VERSION_SUITE } from './versions';
+import { SELECTOR_SUITE, VERSION_SUITE } from './versions';
 import { WEBHOOK_MATCHING_SUITES } from './webhook-matching';
 import { WEBHOOK_RESPONSE_SUITES } from './webhook-responses';
 import { WEBHOOK_WRITE_SUITES } from './webhook-writes';
@@ -17,4 +17,5 @@ export const SCENARIOS: readonly Suite[] = [
   ...CONVERSION_SUITES,
   AGGREGATION_SUITE,
   VERSION_SUITE,
+  SELECTOR_SUITE,
 ];

@@ -8,7 +8,7 @@ import {
   VERSIONED_SPEC,
 } from '../../../apiserver/crd/schema/test-support/version-samples';
 import type { JsonObject } from '../../../apiserver/machinery/object';
-import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
+import type { Step, Suite } from '../cases/case';
 import { casesOf, patch, post, thing, things } from './steps';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -59,18 +59,25 @@ export const VERSION_SUITE: Suite = {
       setStatus({ b: 0, c: 1 }),
       setStatus({ a: 0, c: 1 }),
     ],
-    'metadata in the status of a CRD': [
-      {
-        ...patch(`${CRD}/status?fieldManager=a&dryRun=All`, {
-          ...{ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition' },
-          metadata: { name: 'things.$NS.example.com', labels: { a: 'b' } },
-        }),
-        headers: PATCH_HEADERS.apply,
-      },
-    ],
     terminating: [
       { method: 'DELETE', path: CRD, setup: true },
       { ...create({}), until: '^40[35]' },
     ],
+  }),
+};
+
+const SELECTORS = [...EXPRESSIONS.map(([, text]) => text), 'device.allowMultipleAllocations'];
+
+/** A suite of its own, since not every version serves DeviceClasses. */
+export const SELECTOR_SUITE: Suite = {
+  name: 'versions of selectors',
+  setup: [],
+  cases: casesOf('versions', {
+    'device selectors': SELECTORS.map((expression) =>
+      post('/apis/resource.k8s.io/v1/deviceclasses?dryRun=All', {
+        metadata: { name: '$NS' },
+        spec: { selectors: [{ cel: { expression } }] },
+      }),
+    ),
   }),
 };

@@ -18,7 +18,7 @@ const ruled = (schema: JsonObject, rule: string) => ({
 /** Each with the first version that accepts it as a new expression, and the error before. */
 export const EXPRESSIONS: readonly (readonly [KubernetesVersion, string, RegExp?])[] = [
   ['1.32', "!format.dns1123Subdomain().validate('a').hasValue()"],
-  ['1.32', '[1].existsOne(v, v == 1) && sets.contains([1], [1])'],
+  ['1.32', '[1].exists_one(v, v == 1) && sets.contains([1], [1])'],
   ['1.33', '[1].all(i, v, i < v)', /undeclared reference to 'all'/],
   ['1.33', '[1].transformList(i, v, v) == [1]', /undeclared reference to 'transformList'/],
   ['1.33', '[1].first().hasValue()', /undeclared reference to 'first'/],
@@ -27,6 +27,7 @@ export const EXPRESSIONS: readonly (readonly [KubernetesVersion, string, RegExp?
   ['1.35', '[2, 1].sort() == [1, 2]', /undeclared reference to 'sort'/],
   ['1.35', '[1].sortBy(v, v) == [1]', /undeclared reference to 'sortBy'/],
   ['1.35', 'lists.range(1) == [0]', /undeclared reference to 'lists'/],
+  ['1.36', '[1].existsOne(v, v == 1)', /undeclared reference to 'existsOne'/],
 ];
 
 const QUANTITY = {
