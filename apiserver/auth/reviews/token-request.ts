@@ -89,7 +89,7 @@ function completeRequest(
       ...object.metadata,
       ...referenceTo(account),
       ...(!gates.isEnabled('TokenRequestServiceAccountUIDValidation') && {
-        uid: object.metadata.uid,
+        uid: undefined,
       }),
       namespace,
       creationTimestamp: formatTime(nowMs),

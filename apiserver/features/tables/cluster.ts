@@ -28,7 +28,7 @@ export const CLUSTER_CHANGES = {
   ArchitectureAndDefaultColumns: '1.36',
   /** A list with a malformed resourceVersion is a 400, not a 500. */
   BadListVersionIsBadRequest: '1.33',
-  /** Errors in a CSINode's drivers are at `spec.drivers`, and a repeated pod CIDR is no Duplicate. */
+  /** A CSINode's errors are at `spec.drivers`, and a repeated pod CIDR is no Duplicate. */
   CorrectedNodeCauses: '1.33',
   /** Errors in the status of claims and certificate requests name their fields. */
   CorrectedStatusCauses: '1.34',

@@ -99,7 +99,7 @@ export function storeSample(sample: Sample, status: Json | undefined): readonly 
 }
 
 function withoutGated(manifest: JsonObject, gates: FeatureGates): JsonObject {
-  const paths = Object.keys(objectAt(manifest, 'x-gated') ?? {})
+  const paths = Object.keys(objectAt(manifest, 'x-gated'))
     .filter((gate) => !gates.isEnabled(gate as FeatureGate))
     .flatMap((gate) => textsAt(manifest, 'x-gated', gate))
     .map((path) => path.split('.').map((key) => (/^\d+$/.test(key) ? Number(key) : key)));
