@@ -112,7 +112,7 @@ t.test('finalizers and the grace period decide what a deletion does (K48)', (t) 
 t.test(
   'a propagation policy is recorded as a finalizer for the garbage collector (K47, K48)',
   (t) => {
-    const jobs = { garbageCollection: jobKind.garbageCollection };
+    const jobs = { garbageCollection: jobKind(featureGatesOf()).garbageCollection };
     const events = { garbageCollection: coreEventKind.garbageCollection };
     const table: readonly [string, object, string[], PropagationPolicy | undefined, string][] = [
       ['nothing said', {}, [], undefined, 'remove'],

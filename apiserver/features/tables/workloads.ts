@@ -8,7 +8,6 @@ export const WORKLOAD_GATES = {
   ContainerRestartRules: { '1.34': 'off', '1.35': 'on' },
   ContainerStopSignals: { '1.33': 'fixedOff' },
   DeploymentReplicaSetTerminatingReplicas: { '1.33': 'off', '1.35': 'on' },
-  DRAAdminAccess: { '1.32': 'fixedOff', '1.34': 'on', '1.36': 'locked' },
   DRAConsumableCapacity: { '1.34': 'off', '1.36': 'on' },
   DRADeviceBindingConditions: { '1.34': 'off', '1.36': 'on' },
   DRADeviceTaints: { '1.33': 'fixedOff', '1.34': 'off', '1.36': 'on' },
@@ -36,6 +35,7 @@ export const WORKLOAD_GATES = {
   PodLevelResources: { '1.32': 'off', '1.34': 'on' },
   PodLifecycleSleepActionAllowZero: { '1.32': 'off', '1.33': 'on', '1.34': 'locked' },
   PodObservedGenerationTracking: { '1.33': 'off', '1.34': 'on', '1.35': 'locked' },
+  PodTopologyLabelsAdmission: { '1.33': 'fixedOff', '1.35': 'on' },
   ProcMountType: { '1.32': 'off', '1.33': 'on', '1.36': 'locked' },
   RelaxedDNSSearchValidation: { '1.32': 'off', '1.33': 'on', '1.34': 'locked' },
   ResourceHealthStatus: { '1.32': 'off', '1.36': 'on' },
@@ -48,8 +48,66 @@ export const WORKLOAD_GATES = {
 
 /** Changes without a gate in Kubernetes. */
 export const WORKLOAD_CHANGES = {
+  /** A new Pod's AppArmor fields are not copied to annotations. */
+  AppArmorFieldsOnly: '1.34',
+  /** An invalid `resourceClaimName` in a Pod's status is reported there, and not at `name`. */
+  ClaimStatusNamePath: '1.36',
+  /** Without ContainerRestartRules, a container's restart policy is dropped and not rejected. */
+  ContainerRestartPolicyDropped: '1.34',
+  /** The conditions in a CronJob's pod failure policy default to `True`. */
+  CronJobConditionDefault: '1.34',
+  /** Errors of resource.k8s.io have the paths and reasons of declarative validation. */
+  DRADeclarativeValidation: '1.35',
+  DRADriverCaseWarning: '1.35',
+  /** An invalid name of an attribute, capacity or counter is reported at its map. */
+  DRAKeyErrorsAtMap: '1.36',
+  /** A ResourceSlice has either devices or counter sets, with other limits. */
+  DRASeparateCounterSlices: '1.35',
+  /** The status of a ResourceClaim owns no metadata in `managedFields`. */
+  DRAStatusOwnsNoMetadata: '1.36',
+  /** A device may have 16 taints, and they may have the effect `None`. */
+  DRATaintEffectNone: '1.35',
   /** An empty name of a CSI or DRA driver is not also reported as malformed. */
   EmptyDriverNameOnlyRequired: '1.35',
+  /** A suspended Job with no completions may finish without a start time. */
+  EmptyJobWithoutStartTime: '1.33',
+  /** A write through `/ephemeralcontainers` is recorded in `managedFields`. */
+  EphemeralContainerOwners: '1.33',
+  /** The warning for a `gitRepo` volume says that it is disabled. */
+  GitRepoDisabledWarning: '1.33',
+  HPAAPIVersionValidation: '1.34',
+  HPAMaxReplicasRequired: '1.36',
+  HPAToleranceField: '1.33',
+  /** The restart rules of an init container need a restart policy. */
+  InitContainerRestartRules: '1.35',
+  /** An init container that is no sidecar cannot have the resize policy `RestartContainer`. */
+  InitResizePolicyValidation: '1.36',
+  /** A changed `startTime` of a Job is reported as invalid, and not as required. */
+  JobStartTimeInvalid: '1.36',
+  JobStatusShowsSuccessCriteria: '1.34',
+  /** A resize may lower a memory limit without a restart. */
+  MemoryLimitDecrease: '1.34',
+  /** The values in a required node affinity must be label values. */
+  NodeSelectorValueValidation: '1.33',
+  /** Invalid conditions of a Pod are reported under `status`, and not `metadata`. */
+  PodConditionPath: '1.33',
   /** Pods have a `metadata.generation`. */
   PodGeneration: '1.33',
+  /** The Status column shows a failed container before a completed one. */
+  PodStatusShowsFailure: '1.35',
+  /** `pods/status` drops gated fields, which before were dropped by the next update. */
+  PodStatusWriteDropsFields: '1.33',
+  PortNameWarning: '1.33',
+  /** In warnings, a projection without items does not repeat the previous one's paths. */
+  ProjectedPathsPerSource: '1.34',
+  /** A repeated address in a Pod's status is not also reported as a duplicate. */
+  RepeatedPodIPOnlyInvalid: '1.33',
+  /** An extended resource of a container may map to several requests. */
+  SeveralRequestsPerResource: '1.35',
+  StatefulSetServiceNameValidation: '1.33',
+  /** The pod spec and the claim templates of a StatefulSet are validated. */
+  StatefulSetTemplateValidation: '1.34',
+  UnlimitedHistoryWarning: '1.33',
+  /** A Pod with `hostUsers: false` cannot have `volumeDevices`. */
+  UserNamespacesWithoutDevices: '1.34',
 } as const satisfies ChangeTable;

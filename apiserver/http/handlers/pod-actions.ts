@@ -89,7 +89,7 @@ async function handleBinding(
       // Kubernetes records no field manager for a binding.
       hasOwners: true,
       apply: (pod = { metadata: {} }) => {
-        const onNode = bound(pod, body, formatTime(parts.clock.wallMs()));
+        const onNode = bound(pod, body, formatTime(parts.clock.wallMs()), parts.types.gates);
         // The binding's uid and resourceVersion are preconditions, as in any update.
         const metadata = {
           ...onNode.metadata,

@@ -1,4 +1,5 @@
 /** The `binding` subresource, through which a scheduler assigns a pod to a node (K46). Pure. */
+import type { FeatureGates } from '../../features';
 import { requiredField, unsupportedField } from '../../machinery/field-error';
 import { objectAt, withoutFields } from '../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../machinery/json';
@@ -27,6 +28,7 @@ export function bound(
   pod: KubernetesObject,
   binding: KubernetesObject,
   now: string,
+  gates: FeatureGates,
 ): KubernetesObject {
   const { name = '', deletionTimestamp, annotations, labels } = pod.metadata;
   const spec = isJsonObject(pod['spec']) ? pod['spec'] : {};
@@ -43,9 +45,15 @@ export function bound(
   const target = binding['target'] as JsonObject;
   const metadata = {
     annotations: { ...annotations, ...binding.metadata.annotations },
-    labels: { ...labels, ...binding.metadata.labels },
+    labels: {
+      ...labels,
+      ...(gates.isEnabled('PodTopologyLabelsAdmission') && binding.metadata.labels),
+    },
   };
-  const status = withoutFields(objectAt(pod, 'status'), 'nominatedNodeName');
+  const cleared = gates.isEnabled('ClearingNominatedNodeNameAfterBinding')
+    ? ['nominatedNodeName']
+    : [];
+  const status = withoutFields(objectAt(pod, 'status'), ...cleared);
   return {
     ...withMetadata(pod, metadata),
     spec: { ...spec, nodeName: target['name'] },

@@ -9,6 +9,10 @@ export interface GatedFields {
   readonly gate: FeatureGate;
   /** Removes them, and returns its argument if none is set. */
   readonly drop: Fill;
+  /** The change from which they are dropped. Before it, they are left to validation. */
+  readonly since?: FeatureGate;
+  /** Whether a stored object uses the feature through a field that is never dropped. */
+  readonly isUsedBy?: (old: KubernetesObject) => boolean;
 }
 
 /** Says which fields `drop` removes while the gate is off. */
@@ -24,10 +28,12 @@ export function dropping(
   old: KubernetesObject | undefined,
   context: Pick<StrategyContext, 'gates'>,
 ) => KubernetesObject {
-  const drops = features.map(({ gate, drop }) => ({ gate, drop: ofObject(drop) }));
+  const drops = features.map((feature) => ({ ...feature, drop: ofObject(feature.drop) }));
   return (object, old, { gates }) =>
-    drops.reduce((kept, { gate, drop }) => {
-      const dropped = gates.isEnabled(gate) ? kept : drop(kept);
-      return dropped === kept || (old !== undefined && drop(old) !== old) ? kept : dropped;
+    drops.reduce((kept, { gate, drop, since, isUsedBy }) => {
+      if (gates.isEnabled(gate) || (since !== undefined && !gates.isEnabled(since))) return kept;
+      const dropped = drop(kept);
+      if (dropped === kept || old === undefined) return dropped;
+      return drop(old) !== old || isUsedBy?.(old) === true ? kept : dropped;
     }, object);
 }

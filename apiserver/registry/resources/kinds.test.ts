@@ -34,14 +34,14 @@ t.test('the selectable fields of built-in kinds, and their values (K24)', (t) =>
   };
   const valuesOf = ({ selectableFields = [] }: BuiltinKind) =>
     Object.fromEntries(selectableFields.map((field) => [field.name, field.valueOf(object)]));
-  t.has(valuesOf(kinds.podKind), {
+  t.has(valuesOf(kinds.podKind(gates)), {
     'spec.hostNetwork': 'true',
     'spec.nodeName': 'n',
     'status.podIPs': '10.0.0.1,fd00::1',
     'status.phase': '',
   });
   t.strictSame(valuesOf(kinds.nodeKind(gates)), { 'spec.unschedulable': 'false' });
-  t.strictSame(valuesOf(kinds.deploymentKind), {});
+  t.strictSame(valuesOf(kinds.deploymentKind(gates)), {});
   t.has(valuesOf(kinds.coreEventKind), { source: 'kubelet', 'involvedObject.name': 'p' });
   t.notOk('regarding.name' in valuesOf(kinds.coreEventKind));
   t.equal(valuesOf(kinds.eventKind)['regarding.name'], 'p');

@@ -94,7 +94,10 @@ cronjob:
         manualSelector: false
         backoffLimit: 1
         podFailurePolicy:
-          { rules: [{ action: Count, onPodConditions: [{ type: DisruptionTarget }] }] }
+          {
+            rules:
+              [{ action: Count, onPodConditions: [{ type: DisruptionTarget, status: 'True' }] }],
+          }
         template: *template
   status:
     active: [{ apiVersion: batch/v1, kind: Job, name: a }]

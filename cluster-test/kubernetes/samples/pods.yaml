@@ -6,6 +6,7 @@ pod: &pod
 
 pod-container:
   <<: *pod
+  x-gated: { ContainerRestartRules: [spec.containers.0.restartPolicy] }
   spec:
     restartPolicy: OnFailure
     terminationGracePeriodSeconds: 20
@@ -55,6 +56,7 @@ pod-container:
 
 pod-environment:
   <<: *pod
+  x-gated: { EnvFiles: [spec.containers.0.env.5] }
   spec:
     volumes: [{ name: files }]
     containers:
@@ -83,6 +85,9 @@ pod-environment:
 
 pod-resources:
   <<: *pod
+  x-gated:
+    DynamicResourceAllocation:
+      [status.resourceClaimStatuses, status.containerStatuses.0.allocatedResourcesStatus.0]
   spec:
     resources: { limits: { cpu: '2', memory: 1Gi }, requests: { cpu: '1' } }
     resourceClaims:

@@ -99,6 +99,8 @@ resourceslice: &slice
 
 resourceslice-per-device:
   <<: *slice
+  # Without its kind, the whole sample is left out.
+  x-gated: { DRAPartitionableDevices: [kind] }
   spec:
     driver: gpu.example.com
     pool: *pool

@@ -43,7 +43,7 @@ import { dnsSubdomain } from '../validation/formats';
 import { warningsAt } from '../validation/lists';
 import { nodeLabelWarnings } from '../validation/node-labels';
 import { withOlderCauses } from '../validation/older-causes';
-import { nodeSelector } from '../validation/scheduling';
+import { nodeSelector, uncheckedNodeValues } from '../validation/scheduling';
 import {
   emptyDriverName,
   iscsiInterfaceProblems,
@@ -261,7 +261,8 @@ export const persistentVolumeKind: GatedKind = (gates) => ({
   ),
   initialStatus: (_, { now }) => ({ phase: 'Pending', lastPhaseTransitionTime: now }),
   gatedFields: [attributesClassName],
-  validate: (volume) => withOlderCauses(gates, [emptyDriverName], volumeErrors(volume)),
+  validate: (volume) =>
+    withOlderCauses(gates, [emptyDriverName, uncheckedNodeValues], volumeErrors(volume)),
   validateUpdate: allChanges(
     sourceChange,
     onChange('spec.volumeMode', immutableValue, 'volumeMode'),

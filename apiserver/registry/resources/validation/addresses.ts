@@ -1,9 +1,10 @@
 /** IP addresses, with the messages of k8s apimachinery/util/validation/ip.go. */
 import { BlockList, isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
-import { featureGatesOf, type FeatureGates } from '../../../features';
+import type { FeatureGates } from '../../../features';
 import type { FieldError } from '../../../machinery/field-error';
 import type { KubernetesObject } from '../../../machinery/object';
 import { all, text, type FieldErrors } from './check';
+import type { OlderCause } from './older-causes';
 
 const ipExample = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 
@@ -17,6 +18,13 @@ export const ipAddress = text((value) => {
 
 const AMBIGUOUS =
   /: must not (have leading 0s|(be|have) an IPv4-mapped|have bits set beyond)[^"]*$/;
+
+/** For fields that predate StrictIPCIDRValidation, and whose stored values get no exception. */
+export const ambiguousAddress: OlderCause = {
+  before: 'StrictIPCIDRValidation',
+  error: AMBIGUOUS,
+  was: () => [],
+};
 
 /**
  * For fields that predate StrictIPCIDRValidation: accepts ambiguous addresses and CIDRs while the
@@ -70,9 +78,6 @@ export function invalidity(gates: FeatureGates): string {
     ? 'is invalid'
     : 'will be considered invalid in a future Kubernetes release';
 }
-
-/** At the default gates. */
-export const ipWarnings = ipWarningsFor(featureGatesOf());
 
 /** `IPv4` or `IPv6`, as services name them. */
 export function familyOf(address: string): 'IPv4' | 'IPv6' {

@@ -1,9 +1,9 @@
-/** Errors that older versions report at another path or with another reason. */
+/** Errors that older versions report at another path, with another reason, or not at all. */
 import type { FeatureGate, FeatureGates } from '../../../features';
 import type { FieldError } from '../../../machinery/field-error';
 import type { FieldErrors } from './check';
 
-/** How one error is reported while a change is off. The write is rejected either way. */
+/** How one error is reported while a change is off. */
 export interface OlderCause {
   readonly before: FeatureGate;
   /** Matches the error as `field: message`. */

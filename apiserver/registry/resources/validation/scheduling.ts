@@ -1,4 +1,5 @@
 /** Where pods may run: node selectors, affinity, tolerations, spreading (k8s: core/validation). */
+import type { FeatureGates } from '../../../features';
 import {
   duplicateField,
   forbiddenField,
@@ -28,6 +29,7 @@ import {
   type FieldErrors,
 } from './check';
 import { dnsLabel, qualifiedName } from './formats';
+import type { OlderCause } from './older-causes';
 
 const labelKey = orEmpty(qualifiedName);
 
@@ -118,6 +120,13 @@ const nodeTerm = (isStrict: boolean): Check =>
 export const nodeSelector = fields({
   nodeSelectorTerms: required(each(nodeTerm(true)), 'must have at least one node selector term'),
 });
+
+/** A {@link nodeSelector} may have values that no label can have. */
+export const uncheckedNodeValues: OlderCause = {
+  before: 'NodeSelectorValueValidation',
+  error: /^[^:]*\.nodeSelectorTerms\[\d+\]\.matchExpressions\[\d+\]\.values\[/,
+  was: () => [],
+};
 
 const podAffinityTerm = object((term, at) => [
   ...labelSelectorErrors(term['labelSelector'], `${at}.labelSelector`),
@@ -247,24 +256,40 @@ export const taints: Check = (value, at) => {
 const nodePolicy = oneOf('Honor', 'Ignore');
 
 /** `spec.topologySpreadConstraints` */
-export const topologySpread: Check = all(
-  each(
-    fields({
-      maxSkew: orZero(greaterThanZero),
-      topologyKey: required(undefined, 'can not be empty'),
-      whenUnsatisfiable: alwaysOneOf('DoNotSchedule', 'ScheduleAnyway'),
-    }),
-    object((constraint, at) => [
-      ...minDomainsErrors(constraint, `${at}.minDomains`),
-      ...nodePolicy(constraint['nodeAffinityPolicy'], `${at}.nodeAffinityPolicy`),
-      ...nodePolicy(constraint['nodeTaintsPolicy'], `${at}.nodeTaintsPolicy`),
-      ...labelKeysErrors(constraint, 'matchLabelKeys', at),
-      ...labelKeyConflicts(constraint, at),
-      ...labelSelectorErrors(constraint['labelSelector'], `${at}.labelSelector`),
-    ]),
-  ),
-  repeatedConstraints,
-);
+export const topologySpread = (gates: FeatureGates): Check =>
+  all(
+    each(
+      fields({
+        maxSkew: orZero(greaterThanZero),
+        topologyKey: required(undefined, 'can not be empty'),
+        whenUnsatisfiable: alwaysOneOf('DoNotSchedule', 'ScheduleAnyway'),
+      }),
+      object((constraint, at) => [
+        ...minDomainsErrors(constraint, `${at}.minDomains`),
+        ...nodePolicy(constraint['nodeAffinityPolicy'], `${at}.nodeAffinityPolicy`),
+        ...nodePolicy(constraint['nodeTaintsPolicy'], `${at}.nodeTaintsPolicy`),
+        ...labelKeysErrors(constraint, 'matchLabelKeys', at),
+        ...(gates.isEnabled('MatchLabelKeysInPodTopologySpreadSelectorMerge')
+          ? labelKeyConflicts(constraint, at)
+          : selectedKeyErrors(constraint, at)),
+        ...labelSelectorErrors(constraint['labelSelector'], `${at}.labelSelector`),
+      ]),
+    ),
+    repeatedConstraints,
+  );
+
+/** Keys that are not merged into the selector may not occur in it at all. */
+function selectedKeyErrors({ labelSelector, matchLabelKeys }: JsonObject, at: string): FieldErrors {
+  const selected = new Set([
+    ...Object.keys(objectAt(labelSelector, 'matchLabels')),
+    ...listAt(labelSelector, 'matchExpressions').map((expression) => textAt(expression, 'key')),
+  ]);
+  const detail = 'exists in both matchLabelKeys and labelSelector';
+  return each(textThat((key) => !selected.has(key), detail))(
+    matchLabelKeys,
+    `${at}.matchLabelKeys`,
+  );
+}
 
 function minDomainsErrors(constraint: JsonObject, at: string): FieldErrors {
   const found = numberAt(constraint, 'minDomains');

@@ -45,7 +45,7 @@ export const driverName = required(
 /** An empty {@link driverName} is also reported as malformed. */
 export const emptyDriverName: OlderCause = {
   before: 'EmptyDriverNameOnlyRequired',
-  error: /(\.driver|\.attacher|\.drivers\[\d+\]\.name): Required/,
+  error: /((?<!flexVolume)\.driver|\.attacher|\.drivers\[\d+\]\.name): Required/,
   was: (error) => [error, ...text(dnsSubdomainProblems)('', error.field)],
 };
 

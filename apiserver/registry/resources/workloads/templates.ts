@@ -1,4 +1,5 @@
 /** What the kinds with `spec.selector` and `spec.template` share. */
+import type { FeatureGates } from '../../../features';
 import { invalidField } from '../../../machinery/field-error';
 import { objectAt, valueAt } from '../../../machinery/fields';
 import { isJsonObject } from '../../../machinery/json';
@@ -24,8 +25,11 @@ import { hostNameWarnings, podWarnings } from './pod/warnings/pod-warnings';
 export const dropGatedTemplateFields = dropping(podSpecGatesAt('spec', 'template', 'spec'));
 
 /** How to validate `spec.template` of an object that replaces `old`. */
-export function templateOptions(old: KubernetesObject | undefined): PodOptions {
-  return podOptions(valueAt(old, 'spec', 'template', 'spec'));
+export function templateOptions(
+  gates: FeatureGates,
+  old: KubernetesObject | undefined,
+): PodOptions {
+  return podOptions(gates, valueAt(old, 'spec', 'template', 'spec'));
 }
 
 /** Warnings about a spec are not repeated while it stays the same. */
@@ -38,21 +42,23 @@ export function isNewGeneration(
 
 /** Warnings about `spec.template`, if the spec is new. */
 export function templateWarnings(
+  gates: FeatureGates,
   object: KubernetesObject,
   old?: KubernetesObject,
 ): readonly string[] {
   if (!isNewGeneration(object, old)) return [];
-  return podWarnings(objectAt(object, 'spec', 'template'), 'spec.template');
+  return podWarnings(gates, objectAt(object, 'spec', 'template'), 'spec.template');
 }
 
 /** The same, and for a new object those about its name. */
 export function nameAndTemplateWarnings(
+  gates: FeatureGates,
   object: KubernetesObject,
   old?: KubernetesObject,
 ): readonly string[] {
   return [
     ...(old === undefined ? hostNameWarnings(object.metadata) : []),
-    ...templateWarnings(object, old),
+    ...templateWarnings(gates, object, old),
   ];
 }
 

@@ -1,11 +1,18 @@
 /** Defaults, validation and warnings of the workload kinds, through the API. */
 import t from 'tap';
 import { utf8 } from '../../../../base/encoding/bytes';
+import { KUBERNETES_VERSIONS } from '../../../features';
 import { listAt, textAt } from '../../../machinery/fields';
 import type { Json } from '../../../machinery/object';
 import { allPlugins } from '../../../test-support/guarded-api';
 import { startTestApi, type TestAnswer, type TestApi } from '../../../test-support/test-api';
-import { readCases, requestsOf, type WorkloadCase } from './test-support/cases';
+import {
+  readCases,
+  requestsOf,
+  verdictIn,
+  type Verdict,
+  type WorkloadCase,
+} from './test-support/cases';
 
 async function play(api: TestApi, one: WorkloadCase, name: string): Promise<TestAnswer> {
   let response: TestAnswer | undefined;
@@ -38,6 +45,21 @@ function pick({ json }: TestAnswer, path: string): unknown {
   return value ?? null;
 }
 
+/** The verdict of the server, and the expected one in the same form. */
+async function verdicts(
+  api: TestApi,
+  one: WorkloadCase,
+  name: string,
+  { causes = [], warnings = [], has = {} }: Verdict,
+): Promise<[found: unknown, expected: Verdict]> {
+  const response = await play(api, one, name);
+  const found = Object.fromEntries(Object.keys(has).map((path) => [path, pick(response, path)]));
+  return [
+    { causes: causesOf(response), warnings: warningsOf(response), has: found },
+    { causes, warnings, has },
+  ];
+}
+
 t.test('workload kinds', async (t) => {
   // Any user but the administrator is allowed the claim permissions that its groups name.
   const api = await startTestApi(t, {
@@ -57,16 +79,7 @@ t.test('workload kinds', async (t) => {
 
   await t.test('are validated as kube-apiserver validates them', async (t) => {
     for (const [i, [name, one]] of readCases().entries()) {
-      const response = await play(api, one, `case-${i}`);
-      const { causes = [], warnings = [], has = {} } = one;
-      const found = Object.fromEntries(
-        Object.keys(has).map((path) => [path, pick(response, path)]),
-      );
-      t.strictSame(
-        { causes: causesOf(response), warnings: warningsOf(response), has: found },
-        { causes, warnings, has },
-        name,
-      );
+      t.strictSame(...(await verdicts(api, one, `case-${i}`, one)), name);
     }
   });
 
@@ -187,4 +200,30 @@ t.test('workload kinds', async (t) => {
       201,
     );
   });
+});
+
+t.test('older versions give their own verdicts on workloads', async (t) => {
+  for (const kubernetesVersion of KUBERNETES_VERSIONS.slice(0, -1)) {
+    const api = await startTestApi(t, { admissionPlugins: allPlugins, kubernetesVersion });
+    for (const [i, [name, one]] of readCases().entries()) {
+      const verdict = one.upTo === undefined ? null : verdictIn(one, kubernetesVersion);
+      if (verdict === null) continue;
+      const title = `${kubernetesVersion}: ${name}`;
+      t.strictSame(...(await verdicts(api, one, `case-${i}`, verdict)), title);
+    }
+  }
+});
+
+t.test('gates decide what a pod may have, but a stored one keeps its features', async (t) => {
+  const spec = { hostnameOverride: 'a', securityContext: { seLinuxChangePolicy: 'MountOption' } };
+  const options = { admissionPlugins: allPlugins, kubernetesVersion: '1.34' };
+  const featureGates = { HostnameOverride: true, SELinuxMount: true };
+  const on = await startTestApi(t, { ...options, featureGates });
+  t.match((await play(on, { spec }, 'p')).json.spec, spec);
+  const off = await startTestApi(t, { ...options, kv: on.kv });
+  const label = { metadata: { labels: { a: 'b' } } };
+  t.match((await off.patch('/api/v1/namespaces/default/pods/p', 'merge', label)).json.spec, spec);
+  t.strictSame(causesOf(await play(off, { spec }, 'q')), [
+    'spec.securityContext.seLinuxChangePolicy NotSupported',
+  ]);
 });

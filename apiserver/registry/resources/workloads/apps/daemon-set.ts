@@ -6,7 +6,7 @@ import type { KubernetesObject } from '../../../../machinery/object';
 import { badRequest } from '../../../../machinery/status';
 import { withMetadata } from '../../../object-meta';
 import type { StrategyContext } from '../../../strategy';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { column, countAt, labelsText, printer } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
@@ -115,7 +115,7 @@ const daemonSetPrinter = printer(
 );
 
 /** Describes DaemonSets. */
-export const daemonSetKind: BuiltinKind = {
+export const daemonSetKind: GatedKind = (gates) => ({
   group: 'apps',
   kind: 'DaemonSet',
   shortNames: ['ds'],
@@ -125,9 +125,9 @@ export const daemonSetKind: BuiltinKind = {
   prepare,
   prepareForStatusUpdate: (set, old, context) =>
     prepare({ ...set, spec: old['spec'] }, old, context),
-  validate: ({ spec }, old) => daemonSetSpec(templateOptions(old))(spec, 'spec'),
+  validate: ({ spec }, old) => daemonSetSpec(templateOptions(gates, old))(spec, 'spec'),
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: daemonSetStatusErrors,
-  warnings: (set, old) => (hasNewTemplate(set, old) ? templateWarnings(set) : []),
+  warnings: (set, old) => (hasNewTemplate(set, old) ? templateWarnings(gates, set) : []),
   printer: daemonSetPrinter,
-};
+});

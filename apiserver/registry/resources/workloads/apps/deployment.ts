@@ -2,7 +2,7 @@
 import { unsupportedField } from '../../../../machinery/field-error';
 import { numberAt } from '../../../../machinery/fields';
 import { withMetadata } from '../../../object-meta';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { column, countAt, printer } from '../../printers/columns';
 import { readyText, templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
@@ -13,7 +13,7 @@ import { perOptions } from '../pod/spec/options';
 import { dropGatedTemplateFields, nameAndTemplateWarnings, templateOptions } from '../templates';
 import { deploymentDefaults } from './defaults';
 import { replicaSetSpec } from './replica-set';
-import { deploymentStatusErrors } from './status';
+import { deploymentStatusErrors, terminatingReplicas } from './status';
 
 const rollingUpdate = all(
   fields({ maxUnavailable: countOrShare, maxSurge: countOrPercent }),
@@ -60,7 +60,7 @@ const deploymentPrinter = printer(
 );
 
 /** Describes Deployments. */
-export const deploymentKind: BuiltinKind = {
+export const deploymentKind: GatedKind = (gates) => ({
   group: 'apps',
   kind: 'Deployment',
   shortNames: ['deploy'],
@@ -69,12 +69,13 @@ export const deploymentKind: BuiltinKind = {
   generationFields: ['spec', 'metadata.annotations'],
   defaults: deploymentDefaults,
   prepare: dropGatedTemplateFields,
+  gatedFields: [terminatingReplicas],
   prepareForStatusUpdate: (deployment, old) =>
     withMetadata({ ...deployment, spec: old['spec'] }, { labels: old.metadata.labels }),
-  validate: ({ spec }, old) => deploymentSpec(templateOptions(old))(spec, 'spec'),
+  validate: ({ spec }, old) => deploymentSpec(templateOptions(gates, old))(spec, 'spec'),
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: deploymentStatusErrors,
-  warnings: nameAndTemplateWarnings,
+  warnings: (object, old) => nameAndTemplateWarnings(gates, object, old),
   unownedFields: { status: ['metadata.labels'] },
   printer: deploymentPrinter,
-};
+});

@@ -3,7 +3,7 @@ import { pathField } from '../../../../machinery/field-selector';
 import { valueAt } from '../../../../machinery/fields';
 import type { KubernetesObject } from '../../../../machinery/object';
 import type { TableCells } from '../../../../machinery/table';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { column, containerCells, countAt, labelsText, printer } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
@@ -22,7 +22,7 @@ import {
   templateWarnings,
 } from '../templates';
 import { replicaSetDefaults, replicationControllerDefaults } from './defaults';
-import { replicaSetStatusErrors } from './status';
+import { replicaSetStatusErrors, terminatingReplicas } from './status';
 
 /** What the spec of a Deployment shares with that of a ReplicaSet, down to the messages. */
 export const replicaSetSpec = perOptions((options) =>
@@ -45,7 +45,7 @@ function replicaCells(object: KubernetesObject): TableCells {
 }
 
 /** Describes ReplicaSets. */
-export const replicaSetKind: BuiltinKind = {
+export const replicaSetKind: GatedKind = (gates) => ({
   group: 'apps',
   kind: 'ReplicaSet',
   shortNames: ['rs'],
@@ -53,12 +53,13 @@ export const replicaSetKind: BuiltinKind = {
   generationFields: ['spec'],
   defaults: replicaSetDefaults,
   prepare: dropGatedTemplateFields,
-  validate: ({ spec }, old) => replicaSetSpec(templateOptions(old))(spec, 'spec'),
+  gatedFields: [terminatingReplicas],
+  validate: ({ spec }, old) => replicaSetSpec(templateOptions(gates, old))(spec, 'spec'),
   validateUpdate: immutable('spec.selector'),
   validateStatusUpdate: replicaSetStatusErrors,
-  warnings: nameAndTemplateWarnings,
+  warnings: (object, old) => nameAndTemplateWarnings(gates, object, old),
   printer: printer(replicaColumns, replicaCells, templateColumns, templateCells),
-};
+});
 
 const controllerSpec = perOptions((options) =>
   all(
@@ -73,7 +74,7 @@ const controllerSpec = perOptions((options) =>
 );
 
 /** Describes ReplicationControllers. */
-export const replicationControllerKind: BuiltinKind = {
+export const replicationControllerKind: GatedKind = (gates) => ({
   group: '',
   kind: 'ReplicationController',
   shortNames: ['rc'],
@@ -82,15 +83,17 @@ export const replicationControllerKind: BuiltinKind = {
   generationFields: ['spec'],
   defaults: replicationControllerDefaults,
   prepare: dropGatedTemplateFields,
-  validate: ({ spec }, old) => controllerSpec(templateOptions(old))(spec, 'spec'),
+  validate: ({ spec }, old) => controllerSpec(templateOptions(gates, old))(spec, 'spec'),
   validateStatusUpdate: replicaSetStatusErrors,
   // On an update, Kubernetes warns about the old template and not the new one.
   warnings: (controller, old) =>
-    old === undefined ? nameAndTemplateWarnings(controller) : templateWarnings(old, controller),
+    old === undefined
+      ? nameAndTemplateWarnings(gates, controller)
+      : templateWarnings(gates, old, controller),
   garbageCollection: 'orphanDependents',
   selectableFields: [pathField('status.replicas', { absent: '0' })],
   printer: printer(replicaColumns, replicaCells, templateColumns, (object) => [
     ...containerCells(object, 'spec', 'template', 'spec'),
     labelsText(valueAt(object, 'spec', 'selector')),
   ]),
-};
+});

@@ -1,4 +1,5 @@
 /** StatefulSets (k8s: apps/validation, registry/apps/statefulset). */
+import type { FeatureGates } from '../../../../features';
 import { forbiddenField, invalidField } from '../../../../machinery/field-error';
 import {
   listAt,
@@ -10,7 +11,7 @@ import {
 } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import type { KubernetesObject } from '../../../../machinery/object';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { inside, without } from '../../defaults/fill';
 import { dropping, gated } from '../../gated-fields';
 import { column, containerCells, printer } from '../../printers/columns';
@@ -27,6 +28,8 @@ import {
   present,
   required,
   textThat,
+  when,
+  type Check,
   type FieldErrors,
 } from '../../validation/check';
 import { claimSpec, claimSpecWarnings } from '../../validation/claims';
@@ -34,7 +37,7 @@ import { dnsLabel, isZeroCount } from '../../validation/formats';
 import { countOrShare, counts } from '../counts';
 import { podSpecGatesAt } from '../pod/gated-fields';
 import { perOptions } from '../pod/spec/options';
-import { podTemplate } from '../pod/validation';
+import { podTemplate, podTemplateMetadata } from '../pod/validation';
 import {
   narrowSelector,
   neverEnding,
@@ -96,15 +99,27 @@ const statefulSetSpec = perOptions((options) =>
       ordinals: counts('start'),
       selector: required(narrowSelector('statefulset')),
     }),
-    selectedTemplate('', completedTemplate(options)),
+    selectedTemplate(
+      '',
+      options.gates.isEnabled('StatefulSetTemplateValidation')
+        ? completedTemplate(options)
+        : fields({ template: podTemplateMetadata }),
+    ),
     fields({ template: neverEnding('StatefulSet') }),
   ),
 );
 
-const newSpec = fields({
-  volumeClaimTemplates: each(fields({ spec: claimSpec })),
-  serviceName: present(dnsLabel),
-});
+const newSpec = (gates: FeatureGates): Check =>
+  all(
+    when(
+      () => gates.isEnabled('StatefulSetTemplateValidation'),
+      fields({ volumeClaimTemplates: each(fields({ spec: claimSpec })) }),
+    ),
+    when(
+      () => gates.isEnabled('StatefulSetServiceNameValidation'),
+      fields({ serviceName: present(dnsLabel) }),
+    ),
+  );
 
 const mutableFields = [
   'replicas',
@@ -131,15 +146,20 @@ const unlimitedHistory =
   'spec.revisionHistoryLimit: a negative value retains all historical revisions; ' +
   'a value >= 0 is recommended';
 
-function warnings(set: KubernetesObject, old?: KubernetesObject): readonly string[] {
+function warnings(
+  gates: FeatureGates,
+  set: KubernetesObject,
+  old?: KubernetesObject,
+): readonly string[] {
+  const isUnlimited = (numberAt(set, 'spec', 'revisionHistoryLimit') ?? 0) < 0;
   // Kubernetes spells this path in two ways.
   const suffix = old === undefined ? '' : '.Spec';
   return [
-    ...templateWarnings(set, old),
+    ...templateWarnings(gates, set, old),
     ...objectsAt(set, 'spec', 'volumeClaimTemplates').flatMap(({ spec }, i) =>
       claimSpecWarnings(spec, `spec.volumeClaimTemplates[${i}]${suffix}`),
     ),
-    ...((numberAt(set, 'spec', 'revisionHistoryLimit') ?? 0) < 0 ? [unlimitedHistory] : []),
+    ...(isUnlimited && gates.isEnabled('UnlimitedHistoryWarning') ? [unlimitedHistory] : []),
   ];
 }
 
@@ -149,7 +169,7 @@ const maxUnavailableGate = gated(
 );
 
 /** Describes StatefulSets. */
-export const statefulSetKind: BuiltinKind = {
+export const statefulSetKind: GatedKind = (gates) => ({
   group: 'apps',
   kind: 'StatefulSet',
   shortNames: ['sts'],
@@ -159,16 +179,16 @@ export const statefulSetKind: BuiltinKind = {
   defaults: statefulSetDefaults,
   prepare: dropping([maxUnavailableGate, ...podSpecGatesAt('spec', 'template', 'spec')]),
   validate: ({ spec }, old) => [
-    ...(old === undefined ? newSpec(spec, 'spec') : []),
-    ...statefulSetSpec(templateOptions(old))(spec, 'spec'),
+    ...(old === undefined ? newSpec(gates)(spec, 'spec') : []),
+    ...statefulSetSpec(templateOptions(gates, old))(spec, 'spec'),
   ],
   validateUpdate,
   validateStatusUpdate: statefulSetStatusErrors,
-  warnings,
+  warnings: (set, old) => warnings(gates, set, old),
   printer: printer(
     [column('Ready')],
     (object) => [readyText(object)],
     imageColumns,
     (object) => containerCells(object, 'spec', 'template', 'spec'),
   ),
-};
+});

@@ -1,9 +1,17 @@
 /** Replica counts in the status of workloads (k8s: apps/validation). */
 import { invalidField } from '../../../../machinery/field-error';
 import { numberAt } from '../../../../machinery/fields';
+import { inside, without } from '../../defaults/fill';
+import { gated } from '../../gated-fields';
 import type { ChangeCheck } from '../../validation/change';
 import { all, collect, object, type Check } from '../../validation/check';
 import { counts } from '../counts';
+
+/** For the status of a Deployment or ReplicaSet. */
+export const terminatingReplicas = gated(
+  'DeploymentReplicaSetTerminatingReplicas',
+  inside('status', without('terminatingReplicas')),
+);
 
 /** None of these exceeds the field `total`, which the message calls `shown`. */
 function atMost(total: string, shown: string, ...names: readonly string[]): Check {

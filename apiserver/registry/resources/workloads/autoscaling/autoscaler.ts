@@ -1,7 +1,10 @@
 /** HorizontalPodAutoscalers, in their stored form, v2 (k8s: autoscaling/validation). */
+import { invalidField } from '../../../../machinery/field-error';
 import { numberAt, objectsAt } from '../../../../machinery/fields';
 import type { JsonObject } from '../../../../machinery/object';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
+import { inside, without } from '../../defaults/fill';
+import { gated } from '../../gated-fields';
 import {
   all,
   alwaysOneOf,
@@ -19,10 +22,11 @@ import {
   untilError,
   when,
 } from '../../validation/check';
+import { withOlderCauses, type OlderCause } from '../../validation/older-causes';
 import { notNegative } from '../../validation/quantities';
 import { greaterThanZero } from '../../validation/scheduling';
 import { counts, upTo } from '../counts';
-import { autoscalerFromV2, autoscalerToV2 } from './conversion';
+import { autoscalerFromV2, autoscalerToV2, withoutNullTolerance } from './conversion';
 import { autoscalerDefaults } from './defaults';
 import { groupVersion, kindAndName, metricSpec } from './metrics';
 import { autoscalerPrinter } from './printer';
@@ -85,21 +89,41 @@ const autoscalerSpec = all(
   fields({ behavior: fields({ scaleUp: scalingRules, scaleDown: scalingRules }) }),
 );
 
+const olderCauses: readonly OlderCause[] = [
+  {
+    before: 'HPAMaxReplicasRequired',
+    error: /^spec\.maxReplicas: Required/,
+    was: ({ field }) => [invalidField(field, 0, 'must be greater than 0')],
+  },
+  { before: 'HPAAPIVersionValidation', error: /^[^:]*\.apiVersion: /, was: () => [] },
+];
+
+const tolerances = ['scaleUp', 'scaleDown'].map((rules) => inside(rules, without('tolerance')));
+
 const autoscalerStatus = counts('currentReplicas', 'desiredReplicas');
 
 /** Describes HorizontalPodAutoscalers. */
-export const autoscalerKind: BuiltinKind = {
+export const autoscalerKind: GatedKind = (gates) => ({
   group: 'autoscaling',
   kind: 'HorizontalPodAutoscaler',
   shortNames: ['hpa'],
   categories: ['all'],
   defaults: autoscalerDefaults,
-  validate: ({ spec }) => autoscalerSpec(spec, 'spec'),
+  gatedFields: [
+    gated('HPAConfigurableTolerance', inside('spec', inside('behavior', ...tolerances))),
+  ],
+  validate: ({ spec }) => withOlderCauses(gates, olderCauses, autoscalerSpec(spec, 'spec')),
   validateStatusUpdate: ({ status }) => autoscalerStatus(status, 'status'),
   storedAs: { group: 'autoscaling', version: 'v2' },
   otherVersions: [
-    { apiVersion: 'autoscaling/v1', toStored: autoscalerToV2, fromStored: autoscalerFromV2 },
+    {
+      apiVersion: 'autoscaling/v1',
+      toStored: autoscalerToV2,
+      fromStored: gates.isEnabled('HPAToleranceField')
+        ? autoscalerFromV2
+        : (stored) => withoutNullTolerance(autoscalerFromV2(stored)),
+    },
   ],
   upgradeStored: upgradeAutoscaler,
   printer: autoscalerPrinter,
-};
+});

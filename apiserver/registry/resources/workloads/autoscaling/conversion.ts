@@ -74,6 +74,14 @@ export function autoscalerFromV2(object: KubernetesObject): KubernetesObject {
   };
 }
 
+/** The autoscaling/v1 form as a version without tolerances writes it. */
+export function withoutNullTolerance(object: KubernetesObject): KubernetesObject {
+  const { annotations = {} } = object.metadata;
+  const behavior = annotations[`${PREFIX}behavior`]?.replaceAll(',"Tolerance":null', '');
+  if (behavior === undefined) return object;
+  return withMetadata(object, { annotations: { ...annotations, [`${PREFIX}behavior`]: behavior } });
+}
+
 /** The metric for a target CPU utilisation, in percent. */
 export function cpuMetric(averageUtilization: number): JsonObject {
   const target = { averageUtilization, type: 'Utilization' };

@@ -3,7 +3,7 @@ import { parseSchedule } from '../../../../machinery/cron-schedule';
 import { invalidField, unsupportedField } from '../../../../machinery/field-error';
 import { listAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { dropping } from '../../gated-fields';
 import { column, containerCells, none, printer, selectorText, since } from '../../printers/columns';
 import { templateColumns } from '../../printers/templates';
@@ -87,7 +87,6 @@ const cronJobSpec = perOptions((options) =>
 /** Its jobs add 11 characters for their start time. */
 const shortName = textThat((name) => name.length <= 52, 'must be no more than 52 characters');
 
-const specWarnings = jobWarnings('spec.jobTemplate.spec');
 const zoneWarning =
   'cannot use TZ or CRON_TZ in spec.spec.schedule, use timeZone instead, see ' +
   'https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/ for more details';
@@ -123,22 +122,22 @@ function booleanText(value: Json | undefined): string {
 }
 
 /** Describes CronJobs. */
-export const cronJobKind: BuiltinKind = {
+export const cronJobKind: GatedKind = (gates) => ({
   group: 'batch',
   kind: 'CronJob',
   shortNames: ['cj'],
   categories: ['all'],
   generationFields: ['spec'],
-  defaults: cronJobDefaults,
+  defaults: cronJobDefaults(gates),
   prepare: dropping(podSpecGatesAt(...POD_SPEC)),
   validate: (job, old) => [
     ...scheduleZoneErrors(job, old),
-    ...cronJobSpec(podOptions(valueAt(old, ...POD_SPEC)))(job['spec'], 'spec'),
+    ...cronJobSpec(podOptions(gates, valueAt(old, ...POD_SPEC)))(job['spec'], 'spec'),
     ...(old === undefined ? shortName(job.metadata.name, 'metadata.name') : []),
   ],
   warnings: (job, old) => [
-    ...specWarnings(job, old),
+    ...jobWarnings(gates, 'spec.jobTemplate.spec')(job, old),
     ...(hasZoneInSchedule(job) ? [zoneWarning] : []),
   ],
   printer: cronJobPrinter,
-};
+});

@@ -1,19 +1,29 @@
 /** Defaults of Jobs and CronJobs (k8s: apis/batch/v1/defaults.go). */
-import { absent, all, each, emptyText, ensured, inside, when } from '../../defaults/fill';
+import type { FeatureGates } from '../../../../features';
+import {
+  absent,
+  all,
+  each,
+  emptyText,
+  ensured,
+  inside,
+  when,
+  type Fill,
+} from '../../defaults/fill';
 import { templateDefaults } from '../pod/defaults';
 import { labelsFromTemplate } from '../templates';
 
-/** The only defaults that a CronJob's job template gets. */
-const nested = all(
-  templateDefaults,
-  inside('podFailurePolicy', each('rules', each('onPodConditions', emptyText({ status: 'True' })))),
+const conditionStatus = inside(
+  'podFailurePolicy',
+  each('rules', each('onPodConditions', emptyText({ status: 'True' }))),
 );
 
 /** The defaults of a Job's spec, including its pod template. */
 export const jobDefaults = all(
   ensured(
     'spec',
-    nested,
+    templateDefaults,
+    conditionStatus,
     when(
       ({ parallelism }) => parallelism === undefined,
       absent({ completions: 1, parallelism: 1 }),
@@ -37,10 +47,18 @@ export const jobDefaults = all(
   labelsFromTemplate,
 );
 
-/** The defaults of a CronJob's spec, including its job template. */
-export const cronJobDefaults = ensured(
-  'spec',
-  emptyText({ concurrencyPolicy: 'Allow' }),
-  absent({ failedJobsHistoryLimit: 1, successfulJobsHistoryLimit: 3, suspend: false }),
-  inside('jobTemplate', inside('spec', nested)),
-);
+/** The defaults of a CronJob's spec, including the few of its job template. */
+export const cronJobDefaults = (gates: FeatureGates): Fill =>
+  ensured(
+    'spec',
+    emptyText({ concurrencyPolicy: 'Allow' }),
+    absent({ failedJobsHistoryLimit: 1, successfulJobsHistoryLimit: 3, suspend: false }),
+    inside(
+      'jobTemplate',
+      inside(
+        'spec',
+        templateDefaults,
+        when(() => gates.isEnabled('CronJobConditionDefault'), conditionStatus),
+      ),
+    ),
+  );

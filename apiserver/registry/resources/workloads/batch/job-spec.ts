@@ -1,4 +1,5 @@
 /** The spec of a Job, also as a CronJob's template (k8s: batch/validation, api/job). */
+import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField, unsupportedField } from '../../../../machinery/field-error';
 import { numberAt, objectAt, textAt } from '../../../../machinery/fields';
 import type { Json, JsonObject } from '../../../../machinery/object';
@@ -122,7 +123,7 @@ const tooManyIndexes =
   '10^4, Kubernetes might not be able to track completedIndexes when a big number of indexes fail';
 
 /** Warnings about an object whose job spec is at `at`. */
-export function jobWarnings(at: string): Strategy['warnings'] {
+export function jobWarnings(gates: FeatureGates, at: string): Strategy['warnings'] {
   return (owner, old) => {
     if (!isNewGeneration(owner, old)) return [];
     const spec = objectAt(owner, ...at.split('.'));
@@ -130,7 +131,7 @@ export function jobWarnings(at: string): Strategy['warnings'] {
     return [
       ...(old === undefined ? hostNameWarnings(owner.metadata) : []),
       ...(isIndexed(spec) && isLarge(spec) && isWide ? [`${at}: ${tooManyIndexes}`] : []),
-      ...podWarnings(objectAt(spec, 'template'), `${at}.template`),
+      ...podWarnings(gates, objectAt(spec, 'template'), `${at}.template`),
     ];
   };
 }

@@ -2,6 +2,7 @@
  * `jobs/status` (k8s: ValidateJobStatusUpdate). Most rules apply only when something that they read
  * changes, so that an inconsistent stored status does not block other writes.
  */
+import type { FeatureGates } from '../../../../features';
 import {
   duplicateField,
   invalidField,
@@ -33,6 +34,7 @@ function factsOf(job: KubernetesObject): JsonObject {
 }
 
 interface Update {
+  readonly gates: FeatureGates;
   readonly spec: JsonObject;
   readonly now: JsonObject;
   readonly before: JsonObject;
@@ -45,10 +47,15 @@ interface Update {
 const podCounts = counts('active', 'succeeded', 'failed', 'ready', 'terminating');
 
 /** Errors of a write through `/status`. */
-export function jobStatusErrors(job: KubernetesObject, old: KubernetesObject): FieldErrors {
+export function jobStatusErrors(
+  gates: FeatureGates,
+  job: KubernetesObject,
+  old: KubernetesObject,
+): FieldErrors {
   const now = factsOf(job);
   const before = factsOf(old);
   const update: Update = {
+    gates,
     spec: objectAt(job, 'spec'),
     now,
     before,
@@ -138,15 +145,19 @@ function* completionTimeErrors({
 }
 
 function* startTimeErrors(update: Update): Iterable<FieldError> {
-  const { spec, now, before, is, was, changes, invalid } = update;
+  const { gates, spec, now, before, is, was, changes, invalid } = update;
   const isSuspended = spec['suspend'] === true;
-  const mustHaveStarted = is('Finished') && !(isSuspended && spec['completions'] === 0);
+  const isEmpty = isSuspended && spec['completions'] === 0;
+  const mustHaveStarted =
+    is('Finished') && !(isEmpty && gates.isEnabled('EmptyJobWithoutStartTime'));
   if (mustHaveStarted && now['startTime'] === undefined && changes('Finished', 'startTime')) {
     yield requiredField('status.startTime', 'startTime is required for finished job');
   }
   const isResuming = was('Suspended') && hasJobCondition(now, 'Suspended', 'False');
   if (before['startTime'] !== undefined && changes('startTime') && !isSuspended && !isResuming) {
-    yield invalid('startTime', 'field is immutable for unsuspended job once set');
+    yield gates.isEnabled('JobStartTimeInvalid')
+      ? invalid('startTime', 'field is immutable for unsuspended job once set')
+      : requiredField('status.startTime', 'startTime cannot be removed for unsuspended job');
   }
 }
 

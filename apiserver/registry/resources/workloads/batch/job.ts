@@ -1,37 +1,22 @@
 /** Jobs (k8s: batch/validation, registry/batch/job). */
+import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField } from '../../../../machinery/field-error';
 import { pathField } from '../../../../machinery/field-selector';
-import {
-  isTrueAt,
-  numberAt,
-  objectAt,
-  objectsAt,
-  textAt,
-  valueAt,
-  withoutFields,
-} from '../../../../machinery/fields';
-import { isJsonObject, sameJson } from '../../../../machinery/json';
+import { isTrueAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
+import { isJsonObject } from '../../../../machinery/json';
 import { labelSelectorErrors, selectorMatches } from '../../../../machinery/label-validation';
 import { dnsLabelProblems, labelValueProblems } from '../../../../machinery/name-validation';
-import type { Json, JsonObject, KubernetesObject, ObjectMeta } from '../../../../machinery/object';
+import type { KubernetesObject, ObjectMeta } from '../../../../machinery/object';
+import type { TablePrinter } from '../../../../machinery/table';
 import { humanDuration, parseTime } from '../../../../machinery/time';
 import { withMetadata } from '../../../object-meta';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { absent, ensured } from '../../defaults/fill';
 import { between, column, conditionOf, countAt, printer, unknown } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { allChanges, immutable, type ChangeCheck } from '../../validation/change';
-import {
-  all,
-  collect,
-  fields,
-  isUnset,
-  required,
-  when,
-  type FieldErrors,
-} from '../../validation/check';
+import { all, collect, fields, required, when, type FieldErrors } from '../../validation/check';
 import { perOptions } from '../pod/spec/options';
-import { withoutNodeSelection } from '../pod/update';
 import {
   dropGatedTemplateFields,
   hasUsableSelector,
@@ -40,7 +25,8 @@ import {
 } from '../templates';
 import { jobDefaults } from './defaults';
 import { isIndexed, jobSpec, jobWarnings } from './job-spec';
-import { hasJobCondition, jobStatusErrors } from './job-status';
+import { jobStatusErrors } from './job-status';
+import { templateChange } from './template-change';
 
 const PREFIX = 'batch.kubernetes.io/';
 
@@ -128,42 +114,21 @@ const completionsChange: ChangeCheck = (job, old) => {
   return [invalidField('spec.completions', now, detail)];
 };
 
-/** While a suspended job has no pods, their metadata, placement and resources may change. */
-const templateChange: ChangeCheck = (job, old) => {
-  const status = objectAt(old, 'status');
-  const isStopped = status['startTime'] === undefined || hasJobCondition(status, 'Suspended');
-  if (!isTrueAt(old, 'spec', 'suspend') || !isStopped || !isUnset(status['active'])) {
-    return immutable('spec.template')(job, old);
-  }
-  const spec = objectAt(job, 'spec', 'template', 'spec');
-  const before = objectAt(old, 'spec', 'template', 'spec');
-  if (sameJson(immutableWhileSuspended(spec), immutableWhileSuspended(before))) return [];
-  return [invalidField('spec.template.spec', spec, 'field is immutable')];
-};
+const jobPrinter = (gates: FeatureGates): TablePrinter =>
+  printer(
+    [column('Status'), column('Completions'), column('Duration')],
+    (job, nowMs) => [statusText(gates, job), completionsText(job), durationText(job, nowMs)],
+    templateColumns,
+    templateCells,
+  );
 
-function immutableWhileSuspended(spec: JsonObject): JsonObject {
-  const withoutResources = (list: string): readonly Json[] =>
-    objectsAt(spec, list).map((container) => withoutFields(container, 'resources'));
-  return {
-    ...withoutFields(withoutNodeSelection(spec), 'tolerations', 'schedulingGates'),
-    containers: withoutResources('containers'),
-    initContainers: withoutResources('initContainers'),
-  };
-}
-
-const jobPrinter = printer(
-  [column('Status'), column('Completions'), column('Duration')],
-  (job, nowMs) => [statusText(job), completionsText(job), durationText(job, nowMs)],
-  templateColumns,
-  templateCells,
-);
-
-function statusText(job: KubernetesObject): string {
+function statusText(gates: FeatureGates, job: KubernetesObject): string {
   const has = (type: string): boolean => textAt(conditionOf(job, type), 'status') === 'True';
   if (has('Complete')) return 'Complete';
   if (has('Failed')) return 'Failed';
   if (job.metadata.deletionTimestamp !== undefined) return 'Terminating';
-  const others = ['Suspended', 'FailureTarget', 'SuccessCriteriaMet'];
+  const others = ['Suspended', 'FailureTarget'];
+  if (gates.isEnabled('JobStatusShowsSuccessCriteria')) others.push('SuccessCriteriaMet');
   return others.find(has) ?? 'Running';
 }
 
@@ -185,7 +150,7 @@ function durationText(job: KubernetesObject, nowMs: number): string {
 }
 
 /** Describes Jobs. */
-export const jobKind: BuiltinKind = {
+export const jobKind: GatedKind = (gates) => ({
   group: 'batch',
   kind: 'Job',
   categories: ['all'],
@@ -195,13 +160,13 @@ export const jobKind: BuiltinKind = {
     dropGatedTemplateFields(old === undefined ? withGeneratedSelector(job) : job, old, context),
   validate: (job, old) => [
     ...generatedSelectorErrors(job, old),
-    ...specWithSelector(templateOptions(old))(job['spec'], 'spec'),
+    ...specWithSelector(templateOptions(gates, old))(job['spec'], 'spec'),
     ...hostNameErrors(job),
   ],
   validateUpdate: allChanges(
     completionsChange,
     immutable('spec.selector'),
-    templateChange,
+    templateChange(gates),
     immutable(
       'spec.completionMode',
       'spec.podFailurePolicy',
@@ -210,12 +175,12 @@ export const jobKind: BuiltinKind = {
       'spec.successPolicy',
     ),
   ),
-  validateStatusUpdate: jobStatusErrors,
-  warnings: jobWarnings('spec'),
+  validateStatusUpdate: (job, old) => jobStatusErrors(gates, job, old),
+  warnings: jobWarnings(gates, 'spec'),
   garbageCollection: 'orphanDependents',
   missingPolicyWarning:
     'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background ' +
     'to remove them or set propagationPolicy=Orphan to suppress this warning',
   selectableFields: [pathField('status.successful', { path: 'status.succeeded', absent: '0' })],
-  printer: jobPrinter,
-};
+  printer: jobPrinter(gates),
+});

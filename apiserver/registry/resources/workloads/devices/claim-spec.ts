@@ -1,4 +1,6 @@
 /** The devices that a ResourceClaim requests (k8s: resource/validation). */
+import type { Origin } from '../../../../cel';
+import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField } from '../../../../machinery/field-error';
 import { listAt, objectsAt, textAt } from '../../../../machinery/fields';
 import { labelValueProblems } from '../../../../machinery/name-validation';
@@ -30,26 +32,32 @@ import {
   deviceTaintEffect,
   keyedBy,
 } from './device-fields';
+import { deviceSelectors } from './selectors';
 
 /** The most requests, constraints, configurations and results of a claim. */
 export const CLAIM_ITEMS_MAX = 32;
 
-const toleration = all(
-  fields({ key: qualifiedName, operator: oneOf('Equal', 'Exists'), effect: deviceTaintEffect }),
-  when(
-    ({ operator }) => operator === 'Exists',
-    fields({ value: invalidIfSet('must be empty for operator `Exists`') }),
-  ),
-  when(({ operator }) => operator === 'Equal', fields({ value: text(labelValueProblems) })),
-);
+const toleration = (gates: FeatureGates): Check =>
+  all(
+    fields({
+      key: qualifiedName,
+      operator: oneOf('Equal', 'Exists'),
+      effect: deviceTaintEffect(gates),
+    }),
+    when(
+      ({ operator }) => operator === 'Exists',
+      fields({ value: invalidIfSet('must be empty for operator `Exists`') }),
+    ),
+    when(({ operator }) => operator === 'Equal', fields({ value: text(labelValueProblems) })),
+  );
 
-const exactly = (selectors: Check): Check =>
+const exactRequest = (gates: FeatureGates, origin: Origin): Check =>
   all(
     fields({
       deviceClassName: required(dnsSubdomain),
-      selectors,
+      selectors: deviceSelectors(gates, origin),
       allocationMode: oneOf('All', 'ExactCount'),
-      tolerations: each(toleration),
+      tolerations: each(toleration(gates)),
     }),
     when(
       ({ allocationMode }) => allocationMode === 'All',
@@ -71,12 +79,9 @@ const oneRequestKind = object((request, at) => {
     : [invalidField(at, null, `${detail}, but multiple fields are set`)];
 });
 
-function request(selectors: Check): Check {
-  const firstAvailable = boundedSet(8, all(named, exactly(selectors)), keyedBy('name'));
-  return all(
-    named,
-    untilError(oneRequestKind, fields({ exactly: exactly(selectors), firstAvailable })),
-  );
+function request(exactly: Check): Check {
+  const firstAvailable = boundedSet(8, all(named, exactly), keyedBy('name'));
+  return all(named, untilError(oneRequestKind, fields({ exactly, firstAvailable })));
 }
 
 const attributeWithDomain = all(
@@ -117,14 +122,18 @@ export function requestReference(devices: Json | undefined): Check {
 }
 
 /** The spec of a ResourceClaim. */
-export const deviceClaimSpec = (selectors: Check): Check =>
+export const deviceClaimSpec = (gates: FeatureGates, origin: Origin): Check =>
   fields({
     devices: (devices, at) => {
       const references = fields({
         requests: boundedSet(CLAIM_ITEMS_MAX, requestReference(devices)),
       });
       return fields({
-        requests: boundedSet(CLAIM_ITEMS_MAX, request(selectors), keyedBy('name')),
+        requests: boundedSet(
+          CLAIM_ITEMS_MAX,
+          request(exactRequest(gates, origin)),
+          keyedBy('name'),
+        ),
         constraints: boundedList(CLAIM_ITEMS_MAX, all(references, constrainedAttribute)),
         config: boundedList(CLAIM_ITEMS_MAX, all(references, deviceConfiguration)),
       })(devices, at);

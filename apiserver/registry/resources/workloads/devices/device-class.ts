@@ -6,6 +6,8 @@ import { ageOnly } from '../../printers/columns';
 import { fields, textThat } from '../../validation/check';
 import { isExtended } from '../../validation/quantities';
 import { boundedList, deviceConfiguration } from './device-fields';
+import { dropGatedClassFields } from './gated-fields';
+import { deviceErrors } from './older-causes';
 import { deviceSelectors } from './selectors';
 
 const classSpec = fields({
@@ -19,12 +21,13 @@ export const deviceClassKind: GatedKind = (gates) => ({
   kind: 'DeviceClass',
   returnsDeletedObject: true,
   generationFields: ['spec'],
+  prepare: dropGatedClassFields,
   validate: ({ spec }, old) => {
     const selectors = valueAt(spec, 'selectors');
     const origin = sameJson(selectors, valueAt(old, 'spec', 'selectors')) ? 'unchanged' : 'new';
     return [
       ...deviceSelectors(gates, origin)(selectors, 'spec.selectors'),
-      ...classSpec(spec, 'spec'),
+      ...deviceErrors(gates, classSpec(spec, 'spec')),
     ];
   },
   printer: ageOnly,

@@ -1,11 +1,12 @@
 /** Checks that the kinds of resource.k8s.io share (k8s: resource/validation). */
+import type { FeatureGates } from '../../../../features';
 import {
   duplicateField,
   invalidField,
   requiredField,
   tooLongField,
 } from '../../../../machinery/field-error';
-import { listAt, textAt, textsAt } from '../../../../machinery/fields';
+import { listAt, objectAt, textAt, textsAt } from '../../../../machinery/fields';
 import { encodeJson, isJsonObject } from '../../../../machinery/json';
 import { mismatch } from '../../../../machinery/name-validation';
 import type { Json } from '../../../../machinery/object';
@@ -49,6 +50,24 @@ export function boundedSet(
     );
   };
   return untilError(maxItems(most), all(each(item), unique));
+}
+
+/** The number of entries of a map. */
+export const sizeOf = (map: Json | undefined): number => Object.keys(objectAt(map)).length;
+
+const KEY_LENGTH_MAX = 96;
+
+/** Checks the keys and values of a map. A long key is shortened in the path of its value. */
+export function entries(gates: FeatureGates, key: Check, value: Check = all()): Check {
+  const isKeyAtMap = gates.isEnabled('DRAKeyErrorsAtMap');
+  return object((map, at) =>
+    collect(Object.keys(map), (name) => {
+      const shown =
+        name.length > KEY_LENGTH_MAX ? `${name.slice(0, 47)}...${name.slice(-46)}` : name;
+      const path = `${at}[${shown}]`;
+      return [...key(name, isKeyAtMap ? at : path), ...value(map[name], path)];
+    }),
+  );
 }
 
 /** Takes the key of an item from one of its fields. */
@@ -108,7 +127,13 @@ export const deviceConfiguration = fields({
 });
 
 /** The effect of a device's taint. */
-export const deviceTaintEffect = oneOf('NoExecute', 'NoSchedule', 'None');
+export function deviceTaintEffect(gates: FeatureGates): Check {
+  return oneOf(
+    'NoExecute',
+    'NoSchedule',
+    ...(gates.isEnabled('DRATaintEffectNone') ? ['None'] : []),
+  );
+}
 
 const conditionTypes = all(boundedList(4, qualifiedName), distinct());
 

@@ -1,11 +1,9 @@
 /** A device of a ResourceSlice, except for its node selection (k8s: resource/validation). */
-import { invalidField, requiredField, tooManyField } from '../../../../machinery/field-error';
-import { objectAt } from '../../../../machinery/fields';
+import type { FeatureGates } from '../../../../features';
+import { invalidField } from '../../../../machinery/field-error';
 import { labelValueProblems } from '../../../../machinery/name-validation';
-import type { Json } from '../../../../machinery/object';
 import {
   all,
-  collect,
   fields,
   forbidden,
   maxBytes,
@@ -16,38 +14,18 @@ import {
   type Check,
 } from '../../validation/check';
 import { dnsLabel, qualifiedName } from '../../validation/formats';
+import { consumedCounters } from './counters';
 import {
   attributeName,
   bindingConditions,
   boundedList,
-  boundedSet,
   deviceTaintEffect,
-  keyedBy,
+  entries,
+  sizeOf,
 } from './device-fields';
 import { capacityRequestPolicy } from './request-policy';
 
 const ENTRIES_MAX = 32;
-const KEY_LENGTH_MAX = 96;
-
-const sizeOf = (map: Json | undefined): number => Object.keys(objectAt(map)).length;
-
-/** Keys are reported at the map; a long one is shortened in the path of its value. */
-function entries(key: Check, value: Check = all()): Check {
-  return object((map, at) =>
-    collect(Object.keys(map), (name) => {
-      const shown =
-        name.length > KEY_LENGTH_MAX ? `${name.slice(0, 47)}...${name.slice(-46)}` : name;
-      return [...key(name, at), ...value(map[name], `${at}[${shown}]`)];
-    }),
-  );
-}
-
-/** The `counters` that a counter set has, or that a device consumes. */
-export const deviceCounters: Check = (value, at) => {
-  const size = sizeOf(value);
-  if (size === 0) return [requiredField(at, '')];
-  return size > ENTRIES_MAX ? [tooManyField(at, size, ENTRIES_MAX)] : entries(dnsLabel)(value, at);
-};
 
 function isSemanticVersion(version: string): boolean {
   const match = /^(\d+\.\d+\.\d+)(?:-([a-z\d.-]+))?(?:\+([a-z\d.-]+))?$/i.exec(version);
@@ -79,36 +57,27 @@ const entryCount = object(({ attributes, capacity }, at) => {
   return count > ENTRIES_MAX ? [invalidField(at, count, detail)] : [];
 });
 
-const sharedCapacity = entries(attributeName, capacityRequestPolicy);
-const exclusiveCapacity = entries(
-  attributeName,
-  fields({ requestPolicy: forbidden('allowMultipleAllocations must be true') }),
-);
+const exclusive = fields({ requestPolicy: forbidden('allowMultipleAllocations must be true') });
 
 /** An item of `spec.devices`. */
-export const publishedDevice = all(
-  fields({ name: dnsLabel, attributes: entries(attributeName, attribute) }),
-  entryCount,
-  object(({ allowMultipleAllocations, capacity }, at) =>
-    (allowMultipleAllocations === true ? sharedCapacity : exclusiveCapacity)(
-      capacity,
-      `${at}.capacity`,
-    ),
-  ),
-  fields({
-    taints: boundedList(
-      16,
-      fields({
-        key: qualifiedName,
-        value: text(labelValueProblems),
-        effect: required(deviceTaintEffect),
-      }),
-    ),
-    consumesCounters: boundedSet(
-      2,
-      fields({ counterSet: required(dnsLabel), counters: deviceCounters }),
-      keyedBy('counterSet'),
-    ),
-  }),
-  bindingConditions,
-);
+export const publishedDevice = (gates: FeatureGates): Check =>
+  all(
+    fields({ name: dnsLabel, attributes: entries(gates, attributeName, attribute) }),
+    entryCount,
+    object(({ allowMultipleAllocations, capacity }, at) => {
+      const value = allowMultipleAllocations === true ? capacityRequestPolicy : exclusive;
+      return entries(gates, attributeName, value)(capacity, `${at}.capacity`);
+    }),
+    fields({
+      taints: boundedList(
+        gates.isEnabled('DRATaintEffectNone') ? 16 : 4,
+        fields({
+          key: qualifiedName,
+          value: text(labelValueProblems),
+          effect: required(deviceTaintEffect(gates)),
+        }),
+      ),
+    }),
+    consumedCounters(gates),
+    bindingConditions,
+  );

@@ -8,7 +8,8 @@ import { templateMetadata } from '../template-metadata';
 import { deviceClaimSpec } from './claim-spec';
 import { prepareClaimStatus, resourceClaimStatusErrors } from './claim-status';
 import { claimTemplateDefaults, resourceClaimDefaults } from './defaults';
-import { deviceSelectors } from './selectors';
+import { dropGatedClaimFields, dropGatedClaimTemplateFields } from './gated-fields';
+import { deviceErrors } from './older-causes';
 
 const claimPrinter = printer([column('State')], (object) => {
   const states: string[] = [];
@@ -25,12 +26,17 @@ export const resourceClaimKind: GatedKind = (gates) => ({
   kind: 'ResourceClaim',
   returnsDeletedObject: true,
   defaults: resourceClaimDefaults,
-  prepareForStatusUpdate: prepareClaimStatus,
-  validate: ({ spec }, old) =>
-    old === undefined ? deviceClaimSpec(deviceSelectors(gates))(spec, 'spec') : [],
+  prepare: dropGatedClaimFields,
+  prepareForStatusUpdate: (claim, old, context) =>
+    prepareClaimStatus(dropGatedClaimFields(claim, old, context), old),
+  validate({ spec }, old) {
+    if (old !== undefined && gates.isEnabled('DRADeclarativeValidation')) return [];
+    const origin = old === undefined ? 'new' : 'unchanged';
+    return deviceErrors(gates, deviceClaimSpec(gates, origin)(spec, 'spec'));
+  },
   validateUpdate: immutable('spec'),
-  validateStatusUpdate: resourceClaimStatusErrors,
-  unownedFields: { status: ['metadata'] },
+  validateStatusUpdate: (claim, old) => deviceErrors(gates, resourceClaimStatusErrors(claim, old)),
+  unownedFields: gates.isEnabled('DRAStatusOwnsNoMetadata') ? { status: ['metadata'] } : {},
   printer: claimPrinter,
 });
 
@@ -40,11 +46,13 @@ export const resourceClaimTemplateKind: GatedKind = (gates) => ({
   kind: 'ResourceClaimTemplate',
   returnsDeletedObject: true,
   defaults: claimTemplateDefaults,
+  prepare: dropGatedClaimTemplateFields,
   validate: ({ spec }, old) => {
-    const claimSpec = deviceClaimSpec(
-      deviceSelectors(gates, old === undefined ? 'new' : 'unchanged'),
+    const claimSpec = deviceClaimSpec(gates, old === undefined ? 'new' : 'unchanged');
+    return deviceErrors(
+      gates,
+      fields({ metadata: templateMetadata, spec: claimSpec })(spec, 'spec'),
     );
-    return fields({ metadata: templateMetadata, spec: claimSpec })(spec, 'spec');
   },
   validateUpdate: immutable('spec'),
   printer: ageOnly,

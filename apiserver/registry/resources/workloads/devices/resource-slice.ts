@@ -1,12 +1,11 @@
 /** ResourceSlices (k8s: resource/validation, registry/resource/resourceslice). */
+import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField } from '../../../../machinery/field-error';
 import { pathField } from '../../../../machinery/field-selector';
 import { listAt, objectAt, objectsAt, textAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
-import type { BuiltinKind } from '../../builtin-kind';
-import type { Fill } from '../../defaults/fill';
-import * as fill from '../../defaults/fill';
-import { dropping, gated } from '../../gated-fields';
+import { withMetadata } from '../../../object-meta';
+import type { GatedKind } from '../../builtin-kind';
 import { column, printer } from '../../printers/columns';
 import { immutable } from '../../validation/change';
 import {
@@ -15,18 +14,20 @@ import {
   isUnset,
   number,
   object,
-  required,
   textThat,
   untilError,
   when,
   type Check,
 } from '../../validation/check';
-import { dnsLabel, dnsSubdomain } from '../../validation/formats';
+import { dnsSubdomain } from '../../validation/formats';
 import { greaterThanZero, nodeSelector } from '../../validation/scheduling';
 import { driverName } from '../../validation/volumes';
+import { sharedCounters } from './counters';
 import { taintsAddedAt } from './defaults';
-import { deviceCounters, publishedDevice } from './device';
+import { publishedDevice } from './device';
 import { boundedSet, keyedBy, poolName } from './device-fields';
+import { dropGatedSliceFields, unimplementedSliceFields } from './gated-fields';
+import { deviceErrors } from './older-causes';
 
 const nodeFields = ['nodeName', 'nodeSelector', 'allNodes'];
 
@@ -57,7 +58,6 @@ function exactlyOne(names: readonly string[], detail: string, ifSeveral = ''): C
 const perDevice = '`perDeviceNodeSelection` is set to true in the ResourceSlice spec';
 
 const deviceWithNodes = all(
-  publishedDevice,
   nodeSelection('must not be empty'),
   exactlyOne(
     nodeFields,
@@ -65,92 +65,80 @@ const deviceWithNodes = all(
   ),
 );
 
-const deviceWithoutNodes = all(
-  publishedDevice,
-  object((device, at) => {
-    if (nodeFields.every((name) => device[name] === undefined)) return [];
-    const detail = '`nodeName`, `nodeSelector` and `allNodes` can only be set if ' + perDevice;
-    return [invalidField(at, null, detail)];
-  }),
-);
-
-const deviceList = object(({ devices, perDeviceNodeSelection }, at) => {
-  const areLarge = objectsAt(devices).some(
-    ({ taints, consumesCounters }) => !isUnset(taints) || !isUnset(consumesCounters),
-  );
-  const device = perDeviceNodeSelection === true ? deviceWithNodes : deviceWithoutNodes;
-  return boundedSet(areLarge ? 64 : 128, device, keyedBy('name'))(devices, `${at}.devices`);
+const deviceWithoutNodes = object((device, at) => {
+  if (nodeFields.every((name) => device[name] === undefined)) return [];
+  const detail = '`nodeName`, `nodeSelector` and `allNodes` can only be set if ' + perDevice;
+  return [invalidField(at, null, detail)];
 });
+
+const deviceList = (gates: FeatureGates): Check =>
+  object(({ devices, perDeviceNodeSelection }, at) => {
+    const areLarge =
+      gates.isEnabled('DRASeparateCounterSlices') &&
+      objectsAt(devices).some(
+        ({ taints, consumesCounters }) => !isUnset(taints) || !isUnset(consumesCounters),
+      );
+    const device = all(
+      publishedDevice(gates),
+      perDeviceNodeSelection === true ? deviceWithNodes : deviceWithoutNodes,
+    );
+    return boundedSet(areLarge ? 64 : 128, device, keyedBy('name'))(devices, `${at}.devices`);
+  });
 
 const oneTerm: Check = (terms, at) =>
   listAt(terms).length === 1
     ? []
     : [invalidField(at, terms, 'must have exactly one node selector term')];
 
-const sliceSpec = all(
-  fields({
-    driver: driverName,
-    pool: fields({
-      name: poolName,
-      resourceSliceCount: greaterThanZero,
-      generation: number((found) => found >= 0, 'must be greater than or equal to zero'),
+const sliceSpec = (gates: FeatureGates): Check =>
+  all(
+    fields({
+      driver: driverName,
+      pool: fields({
+        name: poolName,
+        resourceSliceCount: greaterThanZero,
+        generation: number((found) => found >= 0, 'must be greater than or equal to zero'),
+      }),
     }),
-  }),
-  nodeSelection('must be either unset or set to a non-empty string'),
-  fields({ nodeSelector: fields({ nodeSelectorTerms: oneTerm }) }),
-  exactlyOne(
-    [...nodeFields, 'perDeviceNodeSelection'],
-    'exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required',
-    ', but multiple fields are set',
-  ),
-  when(
-    ({ sharedCounters, devices }) => !isUnset(sharedCounters) && !isUnset(devices),
-    (_, at) => [invalidField(at, '', 'only one of `sharedCounters` or `devices` is allowed')],
-  ),
-  deviceList,
-  fields({
-    sharedCounters: boundedSet(
-      8,
-      fields({ name: required(dnsLabel), counters: deviceCounters }),
-      keyedBy('name'),
+    nodeSelection('must be either unset or set to a non-empty string'),
+    fields({ nodeSelector: fields({ nodeSelectorTerms: oneTerm }) }),
+    exactlyOne(
+      [...nodeFields, 'perDeviceNodeSelection'],
+      'exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required',
+      ', but multiple fields are set',
     ),
-  }),
-);
-
-const listValues = fill.without('bools', 'ints', 'strings', 'versions');
-const listAttributes: Fill = (attributes) => {
-  const entries = Object.keys(attributes).map(
-    (name) => [name, listValues(objectAt(attributes, name))] as const,
+    when(
+      ({ sharedCounters, devices }) =>
+        gates.isEnabled('DRASeparateCounterSlices') &&
+        !isUnset(sharedCounters) &&
+        !isUnset(devices),
+      (_, at) => [invalidField(at, '', 'only one of `sharedCounters` or `devices` is allowed')],
+    ),
+    deviceList(gates),
+    sharedCounters(gates),
   );
-  return entries.every(([name, value]) => value === attributes[name])
-    ? attributes
-    : Object.fromEntries(entries);
-};
-
-const inDevices = (drop: Fill): Fill => fill.inside('spec', fill.each('devices', drop));
-
-const dropGatedSliceFields = dropping([
-  gated('DRANodeAllocatableResources', inDevices(fill.without('nodeAllocatableResourceMappings'))),
-  gated('DRAListTypeAttributes', inDevices(fill.inside('attributes', listAttributes))),
-]);
 
 /** Describes ResourceSlices. */
-export const resourceSliceKind: BuiltinKind = {
+export const resourceSliceKind: GatedKind = (gates) => ({
   group: 'resource.k8s.io',
   kind: 'ResourceSlice',
   returnsDeletedObject: true,
-  generationFields: ['spec'],
-  prepare(sent, old, { now, gates }) {
-    const slice = dropGatedSliceFields(sent, old, { gates });
+  generationFields: ['spec', 'metadata.generation'],
+  gatedFields: unimplementedSliceFields,
+  prepare(sent, old, { now }) {
+    const kept = dropGatedSliceFields(sent, old, { gates });
+    // Kubernetes compares the specs first, so a dropped field begins a new generation too.
+    const generation = (old?.metadata.generation ?? 0) + 1;
+    const slice = kept === sent ? kept : withMetadata(kept, { generation });
     // Earlier releases stored taints without a time; dating them alone is no new generation.
     if (sameJson(slice['spec'], old?.['spec'])) return slice;
     return { ...slice, spec: taintsAddedAt(now)(objectAt(slice, 'spec')) };
   },
-  validate: ({ spec }) => sliceSpec(spec, 'spec'),
+  validate: ({ spec }) => deviceErrors(gates, sliceSpec(gates)(spec, 'spec')),
   validateUpdate: immutable('spec.pool.name', 'spec.driver', 'spec.nodeName'),
   warnings({ spec }) {
     const driver = textAt(spec, 'driver');
-    if (driver === driver.toLowerCase()) return [];
+    if (driver === driver.toLowerCase() || !gates.isEnabled('DRADriverCaseWarning')) return [];
     return [
       `spec.driver: driver names should be lowercase; "${driver}" contains uppercase characters`,
     ];
@@ -161,4 +149,4 @@ export const resourceSliceKind: BuiltinKind = {
     textAt(object, 'spec', 'driver'),
     textAt(object, 'spec', 'pool', 'name'),
   ]),
-};
+});

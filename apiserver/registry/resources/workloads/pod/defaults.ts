@@ -1,4 +1,5 @@
 /** Defaults of pods and pod templates (K88). k8s: pkg/apis/core/v1/defaults.go. */
+import type { FeatureGates } from '../../../../features';
 import { amountsJson, amountsOfContainers } from '../../../../machinery/amounts';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
@@ -105,8 +106,9 @@ const volume = all(
   ),
   volumeSource,
   inside('ephemeral', inside('volumeClaimTemplate', volumeClaimDefaults)),
-  inside('image', pullPolicy('pullPolicy', 'reference')),
 );
+
+const imageVolumes = each('volumes', inside('image', pullPolicy('pullPolicy', 'reference')));
 
 /** Host ports follow container ports where the pod uses the host's network. */
 const hostPorts = when(
@@ -162,7 +164,11 @@ const obsoleteAnnotations = inside(
 );
 
 /** Defaults the field `template`. */
-export const templateDefaults = inside('template', obsoleteAnnotations, ensured('spec', podSpec));
+export const templateDefaults = inside(
+  'template',
+  obsoleteAnnotations,
+  ensured('spec', podSpec, imageVolumes),
+);
 
 function only(amounts: JsonObject, isKept: (name: string) => boolean): JsonObject {
   return Object.fromEntries(Object.entries(amounts).filter(([name]) => isKept(name)));
@@ -204,22 +210,24 @@ const podAddresses: Fill = (status) => {
 const statusAmounts = all(inside('allocatedResources', roundedAmounts), roundedResources);
 
 /** A pod gets more defaults than a template. */
-export const podDefaults = all(
-  obsoleteAnnotations,
-  ensured(
-    'spec',
-    podSpec,
-    absent({ enableServiceLinks: true }),
-    each('containers', requestsFromLimits),
-    each('initContainers', requestsFromLimits),
-    podLevelResources,
-    hostPorts,
-    positiveGrace,
-  ),
-  inside(
-    'status',
-    podAddresses,
-    statusAmounts,
-    ...containerStatusLists.map((list) => each(list, statusAmounts)),
-  ),
-);
+export const podDefaults = (gates: FeatureGates): Fill =>
+  all(
+    obsoleteAnnotations,
+    ensured(
+      'spec',
+      podSpec,
+      when(() => gates.isEnabled('ImageVolume'), imageVolumes),
+      absent({ enableServiceLinks: true }),
+      each('containers', requestsFromLimits),
+      each('initContainers', requestsFromLimits),
+      when(() => gates.isEnabled('PodLevelResources'), podLevelResources),
+      hostPorts,
+      positiveGrace,
+    ),
+    inside(
+      'status',
+      podAddresses,
+      statusAmounts,
+      ...containerStatusLists.map((list) => each(list, statusAmounts)),
+    ),
+  );

@@ -1,9 +1,12 @@
 /** The fields of pods that are behind feature gates. */
-import { valueAt } from '../../../../machinery/fields';
+import { objectsAt, textAt, valueAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
+import type { JsonObject } from '../../../../machinery/object';
 import { all, each, inside, when, without, type Fill } from '../../defaults/fill';
 import { dropping, gated, type GatedFields } from '../../gated-fields';
-import { containerLists, containerStatusLists } from './container-lists';
+import { byName, containerLists, containerStatusLists } from './container-lists';
+
+const inContainers = (drop: Fill): Fill => all(...containerLists.map((list) => each(list, drop)));
 
 const stopSignal = when(
   ({ lifecycle }) => valueAt(lifecycle, 'stopSignal') !== undefined,
@@ -14,35 +17,102 @@ const stopSignal = when(
 const projection = (name: string): Fill =>
   each('volumes', inside('projected', each('sources', without(name))));
 
+function withoutItems(list: string, isDropped: (item: JsonObject) => boolean): Fill {
+  return (owner) => {
+    const kept = objectsAt(owner, list).filter((item) => !isDropped(item));
+    if (kept.length === objectsAt(owner, list).length) return owner;
+    return kept.length === 0 ? without(list)(owner) : { ...owner, [list]: kept };
+  };
+}
+
+/** An image volume goes as a whole, with its mounts. */
+const imageVolumes: Fill = (spec) => {
+  const isImage = ({ image }: JsonObject): boolean => image !== undefined;
+  const images = byName(objectsAt(spec, 'volumes').filter(isImage));
+  const mounts = withoutItems('volumeMounts', ({ name }) => images.has(textAt(name)));
+  return images.size === 0
+    ? spec
+    : all(withoutItems('volumes', isImage), inContainers(mounts))(spec);
+};
+
+const procMount = when(
+  (context) => (context['procMount'] ?? 'Default') !== 'Default',
+  (context) => ({ ...context, procMount: 'Default' }),
+);
+
+const restartRules = all(
+  inContainers(without('restartPolicyRules')),
+  each(
+    'initContainers',
+    when(({ restartPolicy }) => restartPolicy !== 'Always', without('restartPolicy')),
+  ),
+  each('containers', without('restartPolicy')),
+  each('ephemeralContainers', without('restartPolicy')),
+);
+
+const claims = all(without('resourceClaims'), inContainers(inside('resources', without('claims'))));
+const groupsPolicy = inside('securityContext', without('supplementalGroupsPolicy'));
+const resizePolicy = inContainers(without('resizePolicy'));
+
 const podSpecGates = [
   gated('ClusterTrustBundleProjection', projection('clusterTrustBundle')),
-  gated('ContainerStopSignals', all(...containerLists.map((list) => each(list, stopSignal)))),
+  { ...gated('ContainerRestartRules', restartRules), since: 'ContainerRestartPolicyDropped' },
+  gated('ContainerStopSignals', inContainers(stopSignal)),
+  gated('DynamicResourceAllocation', claims),
+  gated('EnvFiles', inContainers(each('env', inside('valueFrom', without('fileKeyRef'))))),
   gated('GenericWorkload', without('schedulingGroup', 'workloadRef')),
+  gated('HostnameOverride', without('hostnameOverride')),
+  gated('ImageVolume', imageVolumes),
+  gated('InPlacePodVerticalScaling', resizePolicy),
   gated('PodCertificateRequest', projection('podCertificate')),
-];
+  gated('PodLevelResources', without('resources')),
+  gated('ProcMountType', inContainers(inside('securityContext', procMount))),
+  gated('SELinuxChangePolicy', inside('securityContext', without('seLinuxChangePolicy'))),
+  gated('SupplementalGroupsPolicy', groupsPolicy),
+  gated('UserNamespacesSupport', without('hostUsers')),
+] as const;
 
 /** The gates of the pod spec at a path. */
 export function podSpecGatesAt(...path: readonly string[]): readonly GatedFields[] {
-  return podSpecGates.map(({ gate, drop }) =>
-    gated(
-      gate,
-      path.reduceRight((fill, name) => inside(name, fill), drop),
-    ),
-  );
+  return podSpecGates.map((feature) => ({
+    ...feature,
+    drop: path.reduceRight((fill, name) => inside(name, fill), feature.drop),
+  }));
 }
 
 /** For a pod's spec. */
 export const dropGatedPodFields = dropping(podSpecGatesAt('spec'));
 
-const volumeStatus = all(
-  ...containerStatusLists.map((list) => each(list, each('volumeMounts', without('volumeStatus')))),
-);
+const ofStatus = (...names: readonly string[]): Fill => inside('status', without(...names));
+const inStatuses = (drop: Fill): Fill =>
+  inside('status', ...containerStatusLists.map((list) => each(list, drop)));
 
-/** For a pod's status. */
+/** For a pod's status. A drop names the spec too, if a feature in use there keeps its status. */
 export const dropGatedPodStatus = dropping([
+  gated('DRAExtendedResource', ofStatus('extendedResourceClaimStatus')),
+  gated('DRANodeAllocatableResources', ofStatus('nodeAllocatableResourceClaimStatuses')),
   gated(
-    'DRANodeAllocatableResources',
-    inside('status', without('nodeAllocatableResourceClaimStatuses')),
+    'DynamicResourceAllocation',
+    all(inside('spec', claims), ofStatus('resourceClaimStatuses')),
   ),
-  gated('ImageVolumeWithDigest', inside('status', volumeStatus)),
+  gated('ImageVolumeWithDigest', inStatuses(each('volumeMounts', without('volumeStatus')))),
+  gated('InPlacePodLevelResourcesVerticalScaling', ofStatus('allocatedResources', 'resources')),
+  gated(
+    'InPlacePodVerticalScaling',
+    all(
+      inside('spec', resizePolicy),
+      ofStatus('resize'),
+      inStatuses(without('allocatedResources', 'resources')),
+    ),
+  ),
+  gated(
+    'PodObservedGenerationTracking',
+    inside(
+      'status',
+      without('observedGeneration'),
+      each('conditions', without('observedGeneration')),
+    ),
+  ),
+  gated('ResourceHealthStatus', inStatuses(without('allocatedResourcesStatus'))),
+  gated('SupplementalGroupsPolicy', all(inside('spec', groupsPolicy), inStatuses(without('user')))),
 ]);

@@ -3,13 +3,13 @@ import { pathField, type SelectableField } from '../../../../machinery/field-sel
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { KubernetesObject } from '../../../../machinery/object';
 import type { TablePrinter } from '../../../../machinery/table';
-import type { BuiltinKind } from '../../builtin-kind';
+import type { GatedKind } from '../../builtin-kind';
 import { dropping } from '../../gated-fields';
 import { column, containerCells, labelsText } from '../../printers/columns';
 import { isNewGeneration } from '../templates';
 import { podDefaults, templateDefaults } from './defaults';
-import { dropGatedPodFields, podSpecGatesAt } from './gated-fields';
-import { initialStatus, prepareNewPod, preparePodStatus } from './prepare';
+import { podSpecGatesAt } from './gated-fields';
+import { initialStatus, prepareNewPod, preparePod, preparePodStatus } from './prepare';
 import { podPrinter } from './printer';
 import { podOptions } from './spec/options';
 import { ephemeralContainersPart } from './subresources/ephemeral-containers';
@@ -39,29 +39,32 @@ const podIpsField: SelectableField = {
 };
 
 /** Describes Pods. */
-export const podKind: BuiltinKind = {
+export const podKind: GatedKind = (gates) => ({
   group: '',
   kind: 'Pod',
   shortNames: ['po'],
   categories: ['all'],
   returnsDeletedObject: true,
-  generationFields: ['spec'],
-  defaults: podDefaults,
+  ...(gates.isEnabled('PodGeneration') && { generationFields: ['spec'] }),
+  defaults: podDefaults(gates),
   initialStatus,
   prepare: (pod, old, context) =>
-    old === undefined ? prepareNewPod(pod, context) : dropGatedPodFields(pod, old, context),
+    old === undefined ? prepareNewPod(pod, context) : preparePod(pod, old, context),
   prepareForStatusUpdate: preparePodStatus,
-  validate: podErrors,
+  validate: (pod, old) => podErrors(gates, pod, old),
   validateUpdate: podChangeErrors,
-  validateStatusUpdate: podStatusErrors,
+  validateStatusUpdate: (pod, old) => podStatusErrors(gates, pod, old),
   warnings: (pod, old) =>
     old === undefined
-      ? [...hostNameWarnings(pod.metadata, "the Pod's hostname"), ...podWarnings(pod, '')]
+      ? [...hostNameWarnings(pod.metadata, "the Pod's hostname"), ...podWarnings(gates, pod, '')]
       : [],
-  statusWarnings: podStatusWarnings,
+  statusWarnings: (pod) => podStatusWarnings(gates, pod),
   gracePeriodSeconds,
-  parts: { ephemeralcontainers: ephemeralContainersPart, resize: resizePart },
-  unownedFields: { status: ['metadata.deletionTimestamp', 'metadata.ownerReferences'] },
+  parts: { ephemeralcontainers: ephemeralContainersPart, resize: resizePart(gates) },
+  unownedFields: {
+    status: ['metadata.deletionTimestamp', 'metadata.ownerReferences'],
+    ...(!gates.isEnabled('EphemeralContainerOwners') && { ephemeralcontainers: ['spec'] }),
+  },
   selectableFields: [
     pathField('spec.nodeName', { isIndexed: true }),
     pathField('spec.host', { path: 'spec.nodeName' }),
@@ -74,8 +77,8 @@ export const podKind: BuiltinKind = {
     podIpsField,
     pathField('status.nominatedNodeName'),
   ],
-  printer: podPrinter,
-};
+  printer: podPrinter(gates),
+});
 
 const templatePrinter: TablePrinter = {
   columns: [
@@ -92,7 +95,7 @@ const templatePrinter: TablePrinter = {
 };
 
 /** Describes PodTemplates. */
-export const podTemplateKind: BuiltinKind = {
+export const podTemplateKind: GatedKind = (gates) => ({
   group: '',
   kind: 'PodTemplate',
   returnsDeletedObject: true,
@@ -100,8 +103,10 @@ export const podTemplateKind: BuiltinKind = {
   defaults: templateDefaults,
   prepare: dropping(podSpecGatesAt('template', 'spec')),
   validate: ({ template }, old) =>
-    podTemplate(podOptions(valueAt(old, 'template', 'spec')))(template, 'template'),
+    podTemplate(podOptions(gates, valueAt(old, 'template', 'spec')))(template, 'template'),
   warnings: (object, old) =>
-    isNewGeneration(object, old) ? podWarnings(objectAt(object, 'template'), 'template') : [],
+    isNewGeneration(object, old)
+      ? podWarnings(gates, objectAt(object, 'template'), 'template')
+      : [],
   printer: templatePrinter,
-};
+});

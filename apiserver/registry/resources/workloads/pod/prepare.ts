@@ -1,12 +1,21 @@
 /** What the server writes into a pod before it is validated (k8s: registry/core/pod/strategy). */
-import { listAt, objectAt, textAt, textsAt, valueAt } from '../../../../machinery/fields';
+import type { FeatureGates } from '../../../../features';
+import {
+  listAt,
+  objectAt,
+  textAt,
+  textsAt,
+  valueAt,
+  withoutFields,
+} from '../../../../machinery/fields';
 import { isJsonObject } from '../../../../machinery/json';
 import type { Json, JsonObject, KubernetesObject, ObjectMeta } from '../../../../machinery/object';
+import { withMetadata } from '../../../object-meta';
 import type { StrategyContext } from '../../../strategy';
-import { absent, all, each, ensured, inside, type Fill } from '../../defaults/fill';
-import { containerLists } from './container-lists';
+import { absent, all, each, ensured, inside, when, type Fill } from '../../defaults/fill';
+import { containerLists, containerStatusLists } from './container-lists';
 import { dropGatedPodFields, dropGatedPodStatus } from './gated-fields';
-import { annotatedAppArmor, appArmorWarnings } from './profile-annotations';
+import { annotatedAppArmor, appArmorAnnotations, appArmorWarnings } from './profile-annotations';
 import { qualityOfService } from './quality-of-service';
 import { isWindows } from './spec/operating-system';
 
@@ -28,7 +37,11 @@ function labelKeysInSelector(labels: JsonObject): Fill {
   };
 }
 
-function withLabelKeys(spec: JsonObject, { labels = {} }: ObjectMeta): JsonObject {
+function withLabelKeys(
+  spec: JsonObject,
+  { labels = {} }: ObjectMeta,
+  gates: FeatureGates,
+): JsonObject {
   if (spec['affinity'] === undefined && spec['topologySpreadConstraints'] === undefined)
     return spec;
   const term = labelKeysInSelector(labels);
@@ -38,7 +51,10 @@ function withLabelKeys(spec: JsonObject, { labels = {} }: ObjectMeta): JsonObjec
   );
   return all(
     inside('affinity', inside('podAffinity', terms), inside('podAntiAffinity', terms)),
-    each('topologySpreadConstraints', term),
+    when(
+      () => gates.isEnabled('MatchLabelKeysInPodTopologySpreadSelectorMerge'),
+      each('topologySpreadConstraints', term),
+    ),
   )(spec);
 }
 
@@ -57,10 +73,11 @@ function specWithAppArmor(pod: KubernetesObject, context: StrategyContext): Json
 }
 
 /** The status of a new pod. */
-export function initialStatus(pod: KubernetesObject, { now }: StrategyContext): JsonObject {
+export function initialStatus(pod: KubernetesObject, { now, gates }: StrategyContext): JsonObject {
+  const kept = dropGatedPodFields(pod, undefined, { gates });
   const status = {
     phase: 'Pending',
-    qosClass: textAt(pod, 'status', 'qosClass') || qualityOfService(pod),
+    qosClass: textAt(pod, 'status', 'qosClass') || qualityOfService(kept),
   };
   if (listAt(pod, 'spec', 'schedulingGates').length === 0) return status;
   const condition = {
@@ -76,7 +93,30 @@ export function initialStatus(pod: KubernetesObject, { now }: StrategyContext): 
 /** A pod as it is to be created. */
 export function prepareNewPod(sent: KubernetesObject, context: StrategyContext): KubernetesObject {
   const pod = dropGatedPodFields(sent, undefined, context);
-  return { ...pod, spec: withLabelKeys(specWithAppArmor(pod, context), pod.metadata) };
+  const spec = withLabelKeys(specWithAppArmor(pod, context), pod.metadata, context.gates);
+  if (context.gates.isEnabled('AppArmorFieldsOnly') || isWindows(spec)) return { ...pod, spec };
+  const annotations = {
+    ...appArmorAnnotations(objectAt(pod, 'spec')),
+    ...pod.metadata.annotations,
+  };
+  return withMetadata({ ...pod, spec }, { annotations });
+}
+
+/** A pod as it is to be updated. What `/status` did not drop goes now, unless the spec uses it. */
+export function preparePod(
+  sent: KubernetesObject,
+  old: KubernetesObject,
+  context: StrategyContext,
+): KubernetesObject {
+  const pod = dropGatedPodFields(sent, old, context);
+  if (context.gates.isEnabled('PodStatusWriteDropsFields')) return pod;
+  const status = withoutFields(
+    objectAt(old, 'status'),
+    ...containerStatusLists,
+    'resize',
+    'resourceClaimStatuses',
+  );
+  return dropGatedPodStatus(pod, { ...old, status }, context);
 }
 
 /** Keeps a field that a client left out, perhaps because it does not know it. */
@@ -106,5 +146,8 @@ export function preparePodStatus(
     ),
   )(objectAt(pod, 'status'));
   const metadata = { ...pod.metadata, ownerReferences: old.metadata['ownerReferences'] };
-  return dropGatedPodStatus({ ...old, metadata, status }, old, context);
+  const written = { ...old, metadata, status };
+  return context.gates.isEnabled('PodStatusWriteDropsFields')
+    ? dropGatedPodStatus(written, old, context)
+    : written;
 }

@@ -1,4 +1,5 @@
 /** The columns of pods. k8s: pkg/printers/internalversion/printers.go, printPod. */
+import type { FeatureGates } from '../../../../features';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
 import type { TableCells, TablePrinter } from '../../../../machinery/table';
 import {
@@ -12,10 +13,10 @@ import {
 import { column, conditionOf, countAt, none, printer, since, wide } from '../../printers/columns';
 
 /** Ready, Status, Restarts, Age; IP, Node, Nominated Node, Readiness Gates. */
-export const podPrinter: TablePrinter = {
+export const podPrinter = (gates: FeatureGates): TablePrinter => ({
   ...printer(
     [column('Ready'), column('Status'), column('Restarts')],
-    podCells,
+    (pod, nowMs) => podCells(gates, pod, nowMs),
     [wide('IP'), wide('Node'), wide('Nominated Node'), wide('Readiness Gates')],
     podWideCells,
   ),
@@ -25,14 +26,14 @@ export const podPrinter: TablePrinter = {
     const message = reason === 'Failed' ? 'The pod failed.' : 'The pod has completed successfully.';
     return [{ type: 'Completed', status: 'True', reason, message }];
   },
-};
+});
 
 interface Restarts {
   count: number;
   lastFinished: string;
 }
 
-function podCells(pod: KubernetesObject, nowMs: number): TableCells {
+function podCells(gates: FeatureGates, pod: KubernetesObject, nowMs: number): TableCells {
   const statuses = listAt(pod, 'status', 'containerStatuses');
   const initStatuses = listAt(pod, 'status', 'initContainerStatuses');
   const sidecars = new Set(
@@ -57,7 +58,7 @@ function podCells(pod: KubernetesObject, nowMs: number): TableCells {
     restarts.lastFinished = '';
     ready += statuses.filter(isRunningAndReady).length;
     for (const each of runningSidecars) addRestarts(restarts, each);
-    reason = containersReason(pod, statuses, initializing ?? reason, restarts);
+    reason = containersReason(gates, pod, statuses, initializing ?? reason, restarts);
   } else {
     reason = initializing;
   }
@@ -90,6 +91,7 @@ function initReason(
 }
 
 function containersReason(
+  gates: FeatureGates,
   pod: KubernetesObject,
   statuses: readonly Json[],
   phase: string,
@@ -109,7 +111,8 @@ function containersReason(
   const failure = statuses
     .map((status) => objectAt(status, 'state', 'terminated'))
     .find((state) => countAt(state, 'exitCode') !== 0);
-  if (failure !== undefined) return terminatedReason(failure);
+  if (failure !== undefined && gates.isEnabled('PodStatusShowsFailure'))
+    return terminatedReason(failure);
   return hasRunning ? 'NotReady' : reason;
 }
 

@@ -22,6 +22,26 @@ function profileOf(annotation: string): JsonObject | undefined {
   return { localhostProfile: annotation.slice(LOCALHOST.length), type: 'Localhost' };
 }
 
+/** The annotations that stand for the AppArmor fields of a spec. */
+export function appArmorAnnotations(spec: JsonObject): Readonly<Record<string, string>> {
+  const entries = containersOf(spec).flatMap(({ container }) => {
+    const [own, ofPod] = [container, spec].map((one) =>
+      valueAt(one, 'securityContext', 'appArmorProfile'),
+    );
+    const profile = own ?? ofPod;
+    const name = valueAt(profile, 'localhostProfile');
+    const annotation = [
+      'unconfined',
+      'runtime/default',
+      ...(name === undefined ? [] : [LOCALHOST + textAt(name)]),
+    ].find((found) => textAt(profileOf(found), 'type') === textAt(profile, 'type'));
+    return annotation === undefined
+      ? []
+      : [[APP_ARMOR_PREFIX + textAt(container, 'name'), annotation] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
 function seccompProfileOf(annotation: string): JsonObject | undefined {
   return profileOf(annotation === 'docker/default' ? 'runtime/default' : annotation);
 }

@@ -1,4 +1,5 @@
 /** Pods and pod templates as a whole (k8s: ValidatePodCreate, ValidatePodTemplateSpec). */
+import type { FeatureGates } from '../../../../features';
 import { objectAt } from '../../../../machinery/fields';
 import { annotationErrors, labelErrors } from '../../../../machinery/label-validation';
 import type { KubernetesObject } from '../../../../machinery/object';
@@ -42,11 +43,15 @@ const specOfNewPod = all(
 );
 
 /** Errors of a pod; `old` is the one that it replaces. */
-export function podErrors(pod: KubernetesObject, old?: KubernetesObject): FieldErrors {
+export function podErrors(
+  gates: FeatureGates,
+  pod: KubernetesObject,
+  old?: KubernetesObject,
+): FieldErrors {
   const spec = objectAt(pod, 'spec');
   const errors = [
     ...podAnnotationErrors(pod, 'metadata.annotations'),
-    ...podSpecErrors(spec, 'spec', podOptions(old?.['spec']), pod.metadata),
+    ...podSpecErrors(spec, 'spec', podOptions(gates, old?.['spec']), pod.metadata),
     ...specOfPod(spec, 'spec'),
   ];
   if (old !== undefined) return errors;
@@ -57,11 +62,16 @@ const specOfTemplate = fields({
   ephemeralContainers: forbidden('ephemeral containers not allowed in pod template'),
 });
 
+/** The labels and annotations of a template. */
+export const podTemplateMetadata = all(
+  misplaced('metadata', fields({ labels: labelErrors, annotations: annotationErrors })),
+  object((template, at) => podAnnotationErrors(template, `${at}.annotations`)),
+);
+
 export const podTemplate = perOptions((options) =>
   all(
-    misplaced('metadata', fields({ labels: labelErrors, annotations: annotationErrors })),
+    podTemplateMetadata,
     object((template, at) => [
-      ...podAnnotationErrors(template, `${at}.annotations`),
       ...podSpecErrors(objectAt(template, 'spec'), `${at}.spec`, options),
       ...profileMismatchErrors(template, `${at}.spec`),
     ]),

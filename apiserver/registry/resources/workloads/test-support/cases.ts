@@ -1,16 +1,18 @@
 /**
  * Reads `cases/*.yaml`. A case creates a minimal object with some changes, may then patch it, and
  * says what the last response holds. Causes and warnings were recorded from kube-apiserver 1.34,
- * with the feature gates of 1.36; those of a case marked `since` follow the source of 1.36.
+ * with the feature gates of 1.36; those of a case marked `since` follow the source of 1.36. Those
+ * under `upTo` were recorded from 1.32, 1.33 and 1.34, and follow the source for 1.35.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { isAtLeast, KUBERNETES_VERSIONS, type KubernetesVersion } from '../../../../features';
 import { applyMergePatch } from '../../../../machinery/merge-patch';
 import type { JsonObject } from '../../../../machinery/object';
 
 /** An object to create, patches to apply to it, and the expected last response. */
-export interface WorkloadCase {
+export interface WorkloadCase extends Verdict {
   /** Pod, if left out. */
   readonly kind?: string;
   readonly metadata?: JsonObject;
@@ -20,11 +22,24 @@ export interface WorkloadCase {
   readonly container?: JsonObject;
   /** Strategic merge patches; `via` names a subresource, and a status goes to `/status`. */
   readonly patches?: readonly (JsonObject & { readonly via?: string })[];
+  /** The verdicts of older versions, each by the last version that gives it. Null skips those. */
+  readonly upTo?: Readonly<Partial<Record<KubernetesVersion, Verdict | null>>>;
+}
+
+/** What the last response of a case holds. */
+export interface Verdict {
   /** `field Reason`, sorted. Without causes, the write succeeds. */
   readonly causes?: readonly string[];
   readonly warnings?: readonly string[];
   /** Values in the response by their dotted path; null stands for an absent one. */
   readonly has?: JsonObject;
+}
+
+/** The verdict of a version on a case, or null if the case does not apply to it. */
+export function verdictIn(one: WorkloadCase, version: KubernetesVersion): Verdict | null {
+  const { upTo = {} } = one;
+  const last = KUBERNETES_VERSIONS.find((each) => each in upTo && isAtLeast(each, version));
+  return last === undefined ? one : (upTo[last] ?? null);
 }
 
 /** A request of a case. */

@@ -4,7 +4,6 @@ import { listAt, numberAt, objectsAt, textAt } from '../../../../../machinery/fi
 import type { Json, JsonObject } from '../../../../../machinery/object';
 import {
   all,
-  alwaysOneOf,
   collect,
   distinct,
   each,
@@ -12,16 +11,12 @@ import {
   fields,
   forbiddenIfSet,
   isRepeat,
-  isUnset,
-  maxItems,
   misplaced,
   oneOf,
   optional,
   present,
   required,
-  requiredPointer,
   textThat,
-  untilError,
   when,
   type FieldErrors,
   type ObjectCheck,
@@ -30,12 +25,15 @@ import { dnsLabel, portName, portNumber } from '../../../validation/formats';
 import { containerResourceName, resourceRequirements } from '../../../validation/quantities';
 import { env, envFrom } from './environment';
 import { blockDeviceErrors, mountErrors } from './mounts';
+import { perOptions, type PodOptions } from './options';
 import { probeErrors } from './probes';
 import { claimReferenceErrors, type PodClaims } from './resource-claims';
+import { containerRestarts, initContainerRestarts } from './restart-rules';
 import { containerSecurityContext } from './security';
 
 /** What a container is validated against. */
 export interface ContainerContext {
+  readonly options: PodOptions;
   readonly spec: JsonObject;
   readonly claims: PodClaims;
   /** The valid volumes of the pod by name. */
@@ -118,44 +116,26 @@ function commonErrors(
   ];
 }
 
-const policyForRules = when(
-  ({ restartPolicyRules }) => !isUnset(restartPolicyRules),
-  fields({
-    restartPolicy: requiredPointer('must specify restartPolicy when restart rules are used'),
-  }),
-);
-
-const restartRule = fields({
-  action: alwaysOneOf('Restart', 'RestartAllContainers'),
-  exitCodes: required(
-    fields({ operator: alwaysOneOf('In', 'NotIn'), values: maxItems(255) }),
-    'must be specified',
-  ),
-});
-
-const restartRules = fields({
-  restartPolicy: oneOf('Always', 'Never', 'OnFailure'),
-  restartPolicyRules: all(maxItems(20), each(restartRule)),
-});
-
 const sidecarsOnly = forbiddenIfSet(
   'may not be set for init containers without restartPolicy=Always',
 );
 
-const runsToCompletion = fields({
-  lifecycle: sidecarsOnly,
-  livenessProbe: sidecarsOnly,
-  readinessProbe: sidecarsOnly,
-  startupProbe: sidecarsOnly,
-  resizePolicy: each(
-    fields({
-      restartPolicy: textThat(
-        (policy) => policy !== 'RestartContainer',
-        "must not be set to 'RestartContainer' for non-sidecar initContainers",
-      ),
-    }),
+const withoutRestart = fields({
+  restartPolicy: textThat(
+    (policy) => policy !== 'RestartContainer',
+    "must not be set to 'RestartContainer' for non-sidecar initContainers",
   ),
 });
+
+const runsToCompletion = perOptions(({ gates }) =>
+  fields({
+    lifecycle: sidecarsOnly,
+    livenessProbe: sidecarsOnly,
+    readinessProbe: sidecarsOnly,
+    startupProbe: sidecarsOnly,
+    resizePolicy: each(when(() => gates.isEnabled('InitResizePolicyValidation'), withoutRestart)),
+  }),
+);
 
 const notEphemeral = forbiddenIfSet('cannot be set for an Ephemeral Container');
 
@@ -177,7 +157,8 @@ const ephemeralFields = all(
 
 /** Errors of all containers of the spec at `at`. */
 export function containerErrors(context: ContainerContext, at: string): FieldErrors {
-  const { spec } = context;
+  const { spec, options } = context;
+  const { gates } = options;
   const graceSeconds = numberAt(spec, 'terminationGracePeriodSeconds') ?? 0;
   const names = new Set<string>();
   const errorsOf = (list: string, check: ObjectCheck): FieldErrors =>
@@ -193,18 +174,17 @@ export function containerErrors(context: ContainerContext, at: string): FieldErr
   const errors = [
     ...required()(spec['containers'], `${at}.containers`),
     ...errorsOf('containers', (container, path) => [
-      ...probeErrors(container, path, graceSeconds),
-      ...policyForRules(container, path),
-      ...restartRules(container, path),
+      ...probeErrors(container, path, graceSeconds, gates),
+      ...containerRestarts(options)(container, path),
     ]),
     ...hostPortErrors(listAt(spec, 'containers'), `${at}.containers`),
     ...errorsOf('initContainers', (container, path) => [
-      ...untilError(policyForRules, restartRules)(container, path),
+      ...initContainerRestarts(options)(container, path),
       // They run one at a time, so their ports conflict only within each.
       ...hostPortErrors([container], `${at}.initContainers`),
       ...(container['restartPolicy'] === 'Always'
-        ? probeErrors(container, path, graceSeconds)
-        : runsToCompletion(container, path)),
+        ? probeErrors(container, path, graceSeconds, gates)
+        : runsToCompletion(options)(container, path)),
     ]),
   ];
   if (spec['ephemeralContainers'] === undefined) return errors;

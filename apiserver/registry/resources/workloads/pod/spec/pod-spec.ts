@@ -1,8 +1,10 @@
 /** The spec of a pod, in pods and in templates (k8s: core/validation, ValidatePodSpec). */
+import type { FeatureGates } from '../../../../../features';
 import { invalidField } from '../../../../../machinery/field-error';
 import { listAt, objectsAt, textAt, textsAt } from '../../../../../machinery/fields';
+import { dnsSubdomainProblems } from '../../../../../machinery/name-validation';
 import type { JsonObject, ObjectMeta } from '../../../../../machinery/object';
-import { ipAddress } from '../../../validation/addresses';
+import { ambiguousAddress, ipAddress } from '../../../validation/addresses';
 import {
   all,
   distinct,
@@ -16,12 +18,14 @@ import {
   optional,
   present,
   required,
+  text,
   untilError,
   when,
   type Check,
   type FieldErrors,
 } from '../../../validation/check';
 import { dnsLabel, dnsSubdomain, qualifiedName, searchDomain } from '../../../validation/formats';
+import { withOlderCauses } from '../../../validation/older-causes';
 import { containerResourceName, resourceRequirements } from '../../../validation/quantities';
 import {
   affinity,
@@ -29,11 +33,13 @@ import {
   nodeLabels,
   tolerations,
   topologySpread,
+  uncheckedNodeValues,
 } from '../../../validation/scheduling';
+import { emptyDriverName } from '../../../validation/volumes';
 import { containerErrors } from './containers';
 import { environmentFiles } from './environment';
 import { hostProcesses, operatingSystem } from './operating-system';
-import type { PodOptions } from './options';
+import { perOptions, type PodOptions } from './options';
 import { podResources } from './pod-resources';
 import { podClaimErrors, podClaimsOf } from './resource-claims';
 import { podSecurity, userNamespace } from './security';
@@ -50,19 +56,22 @@ function atMost(
       : [];
 }
 
-const dnsConfig = fields({
-  nameservers: all(atMost(3, 'nameservers'), each(ipAddress)),
-  searches: all(
-    atMost(32, 'search paths'),
-    atMost(
-      2048,
-      'characters (including spaces) in the search list',
-      (list) => list.join(' ').length,
+const strictSearchDomain = text((domain) => dnsSubdomainProblems(domain.replace(/\.$/, '')));
+
+const dnsConfig = (gates: FeatureGates): Check =>
+  fields({
+    nameservers: all(atMost(3, 'nameservers'), each(ipAddress)),
+    searches: all(
+      atMost(32, 'search paths'),
+      atMost(
+        2048,
+        'characters (including spaces) in the search list',
+        (list) => list.join(' ').length,
+      ),
+      each(gates.isEnabled('RelaxedDNSSearchValidation') ? searchDomain : strictSearchDomain),
     ),
-    each(searchDomain),
-  ),
-  options: each(misplaced('name', required(undefined, 'must not be empty'))),
-});
+    options: each(misplaced('name', required(undefined, 'must not be empty'))),
+  });
 
 const ownNameservers = required(
   fields({
@@ -74,9 +83,9 @@ const ownNameservers = required(
   'must provide `dnsConfig` when `dnsPolicy` is None',
 );
 
-const dns = untilError(
-  when(({ dnsPolicy }) => dnsPolicy === 'None', fields({ dnsConfig: ownNameservers })),
-  fields({ dnsConfig }),
+const dnsWithoutPolicy = when(
+  ({ dnsPolicy }) => dnsPolicy === 'None',
+  fields({ dnsConfig: ownNameservers }),
 );
 
 const gateNames = all(each(qualifiedName), distinct());
@@ -116,35 +125,39 @@ const beforeSecurity = all(
   }),
 );
 
-const afterSecurity = all(
-  fields({ affinity }),
-  dns,
-  fields({
-    readinessGates: each(fields({ conditionType: qualifiedName })),
-    schedulingGates,
-    topologySpreadConstraints: optional(topologySpread),
-  }),
-  hostProcesses,
-  userNamespace,
-  excludesHostnameOverride('setHostnameAsFQDN'),
-  excludesHostnameOverride('hostNetwork'),
-  fields({
-    hostnameOverride: optional(all(maxBytes(64), dnsSubdomain)),
-    serviceAccountName: dnsSubdomain,
-    nodeName: dnsSubdomain,
-    activeDeadlineSeconds: deadlineSeconds,
-    hostname: dnsLabel,
-    subdomain: dnsLabel,
-    tolerations,
-    hostAliases: each(fields({ ip: ipAddress, hostnames: each(dnsSubdomain) })),
-    priorityClassName: present(dnsSubdomain),
-    runtimeClassName: dnsSubdomain,
-    preemptionPolicy: optional(required(oneOf('PreemptLowerPriority', 'Never'))),
-    overhead: optional((limits, at) => requirements({ limits }, at)),
-  }),
-  operatingSystem,
-  environmentFiles,
+const afterSecurity = perOptions(({ gates }) =>
+  all(
+    fields({ affinity }),
+    untilError(dnsWithoutPolicy, fields({ dnsConfig: dnsConfig(gates) })),
+    fields({
+      readinessGates: each(fields({ conditionType: qualifiedName })),
+      schedulingGates,
+      topologySpreadConstraints: optional(topologySpread(gates)),
+    }),
+    hostProcesses,
+    userNamespace(gates),
+    excludesHostnameOverride('setHostnameAsFQDN'),
+    excludesHostnameOverride('hostNetwork'),
+    fields({
+      hostnameOverride: optional(all(maxBytes(64), dnsSubdomain)),
+      serviceAccountName: dnsSubdomain,
+      nodeName: dnsSubdomain,
+      activeDeadlineSeconds: deadlineSeconds,
+      hostname: dnsLabel,
+      subdomain: dnsLabel,
+      tolerations,
+      hostAliases: each(fields({ ip: ipAddress, hostnames: each(dnsSubdomain) })),
+      priorityClassName: present(dnsSubdomain),
+      runtimeClassName: dnsSubdomain,
+      preemptionPolicy: optional(required(oneOf('PreemptLowerPriority', 'Never'))),
+      overhead: optional((limits, at) => requirements({ limits }, at)),
+    }),
+    operatingSystem,
+    environmentFiles,
+  ),
 );
+
+const olderCauses = [ambiguousAddress, emptyDriverName, uncheckedNodeValues];
 
 /** Errors of a pod spec; `pod` is the metadata of the pod, and undefined in a template. */
 export function podSpecErrors(
@@ -154,10 +167,10 @@ export function podSpecErrors(
   pod?: ObjectMeta,
 ): FieldErrors {
   const volumes = checkVolumes(objectsAt(spec, 'volumes'), `${at}.volumes`, pod);
-  return [
+  return withOlderCauses(options.gates, olderCauses, [
     ...volumes.errors,
     ...podClaimErrors(spec, at, pod),
-    ...containerErrors({ spec, volumes: volumes.valid, claims: podClaimsOf(spec) }, at),
-    ...all(beforeSecurity, podSecurity(options), afterSecurity)(spec, at),
-  ];
+    ...containerErrors({ options, spec, volumes: volumes.valid, claims: podClaimsOf(spec) }, at),
+    ...all(beforeSecurity, podSecurity(options), afterSecurity(options))(spec, at),
+  ]);
 }

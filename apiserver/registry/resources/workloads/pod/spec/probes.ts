@@ -1,4 +1,5 @@
 /** Probes and lifecycle hooks of containers (k8s: core/validation). */
+import type { FeatureGates } from '../../../../../features';
 import { forbiddenField, invalidField, requiredField } from '../../../../../machinery/field-error';
 import { numberAt, objectAt } from '../../../../../machinery/fields';
 import type { JsonObject } from '../../../../../machinery/object';
@@ -77,18 +78,30 @@ const probesAndHooks = fields({
   startupProbe: restartingProbe,
 });
 
-function sleepErrors(container: JsonObject, at: string, graceSeconds: number): FieldErrors {
+function sleepErrors(
+  container: JsonObject,
+  at: string,
+  graceSeconds: number,
+  gates: FeatureGates,
+): FieldErrors {
+  const allowsZero = gates.isEnabled('PodLifecycleSleepActionAllowZero');
   return collect(['postStart', 'preStop'], (hook) => {
     const found = objectAt(container, 'lifecycle', hook);
     const seconds = numberAt(found, 'sleep', 'seconds');
     if (seconds === undefined || Object.keys(found).length > 1) return [];
-    if (seconds >= 0 && seconds <= graceSeconds) return [];
-    const detail = 'must be non-negative and less than terminationGracePeriodSeconds';
+    if (seconds >= (allowsZero ? 0 : 1) && seconds <= graceSeconds) return [];
+    const least = allowsZero ? 'non-negative' : 'greater than 0';
+    const detail = `must be ${least} and less than terminationGracePeriodSeconds`;
     return [invalidField(`${at}.lifecycle.${hook}.sleep`, seconds, `${detail} (${graceSeconds})`)];
   });
 }
 
 /** Errors of the probes and hooks of a regular or sidecar container. */
-export function probeErrors(container: JsonObject, at: string, graceSeconds: number): FieldErrors {
-  return [...sleepErrors(container, at, graceSeconds), ...probesAndHooks(container, at)];
+export function probeErrors(
+  container: JsonObject,
+  at: string,
+  graceSeconds: number,
+  gates: FeatureGates,
+): FieldErrors {
+  return [...sleepErrors(container, at, graceSeconds, gates), ...probesAndHooks(container, at)];
 }

@@ -1,4 +1,5 @@
 /** Security contexts and user namespaces of pods and containers (k8s: core/validation). */
+import type { FeatureGates } from '../../../../../features';
 import { listAt } from '../../../../../machinery/fields';
 import {
   all,
@@ -143,8 +144,8 @@ const withOwnUsers = all(
   fields({ hostNetwork: needsHostUsers }),
   misplaced('hostPID', needsHostUsers, 'HostPID'),
   misplaced('hostIPC', needsHostUsers, 'HostIPC'),
-  everyContainer(fields({ volumeDevices: needsHostUsers })),
 );
+const withoutDevices = everyContainer(fields({ volumeDevices: needsHostUsers }));
 
 const maskedProc = textThat(
   (type) => type !== 'Unmasked',
@@ -155,6 +156,9 @@ const withHostUsers = everyContainer(
 );
 
 /** Checks a pod spec for what `hostUsers` allows. */
-export const userNamespace = object((spec, at) =>
-  (spec['hostUsers'] === false ? withOwnUsers : withHostUsers)(spec, at),
-);
+export function userNamespace(gates: FeatureGates): Check {
+  const own = gates.isEnabled('UserNamespacesWithoutDevices')
+    ? all(withOwnUsers, withoutDevices)
+    : withOwnUsers;
+  return object((spec, at) => (spec['hostUsers'] === false ? own : withHostUsers)(spec, at));
+}

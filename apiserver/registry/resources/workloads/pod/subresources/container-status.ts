@@ -1,4 +1,5 @@
 /** The statuses of a pod's containers (k8s: ValidatePodStatusUpdate). */
+import type { FeatureGates } from '../../../../../features';
 import { forbiddenField } from '../../../../../machinery/field-error';
 import { listAt, numberAt, objectAt, objectsAt, textAt } from '../../../../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../../../machinery/object';
@@ -45,7 +46,11 @@ const resourceHealth = all(
 );
 
 /** Errors of all container statuses of a pod. */
-export function containerStatusErrors(pod: KubernetesObject, old: KubernetesObject): FieldErrors {
+export function containerStatusErrors(
+  gates: FeatureGates,
+  pod: KubernetesObject,
+  old: KubernetesObject,
+): FieldErrors {
   const spec = objectAt(pod, 'spec');
   const restartsAll = containersOf(spec).some(({ container }) =>
     objectsAt(container, 'restartPolicyRules').some(
@@ -64,8 +69,9 @@ export function containerStatusErrors(pod: KubernetesObject, old: KubernetesObje
       const exitCode = exitCodeOf(before);
       const isRestarted = current.has(name) && exitCodeOf(current.get(name)) === undefined;
       if (exitCode === undefined || !isRestarted) return [];
-      if (!isEphemeral && (restartsAll || restarts(containers.get(name), spec, exitCode)))
-        return [];
+      const container =
+        containers.get(name) ?? (gates.isEnabled('ContainerRestartRules') ? undefined : {});
+      if (!isEphemeral && (restartsAll || restarts(container, spec, exitCode))) return [];
       return [forbiddenField(`${at}.state`, 'may not be transitioned to non-terminated state')];
     });
     const check = each(

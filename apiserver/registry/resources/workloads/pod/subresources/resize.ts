@@ -2,6 +2,7 @@
  * `pods/resize` (K46): changes the resources of a running pod's containers, and nothing else. Pure.
  * k8s: core/validation, ValidatePodResize.
  */
+import type { FeatureGates } from '../../../../../features';
 import {
   forbiddenField,
   invalidField,
@@ -19,6 +20,7 @@ import { sameJson } from '../../../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../../../machinery/object';
 import { withOwnersOf } from '../../../../object-meta';
 import type { ObjectPart } from '../../../../strategy';
+import { amountOf } from '../../../validation/quantities';
 import { isMirrorPod } from '../annotations';
 import { qualityOfService } from '../quality-of-service';
 import { isWindows } from '../spec/operating-system';
@@ -30,17 +32,26 @@ const LISTS = ['containers', 'initContainers'] as const;
 const RESIZABLE = ['cpu', 'memory'];
 
 /** Writes the resources of a pod and its containers. */
-export const resizePart: ObjectPart = { prepare: withNewResources, errors: resizeErrors };
+export function resizePart(gates: FeatureGates): ObjectPart {
+  return {
+    prepare: (pod, old) => withNewResources(gates, pod, old),
+    errors: (pod, old) => resizeErrors(gates, pod, old),
+  };
+}
 
 /** The old pod with the resources of the new one. */
-function withNewResources(object: KubernetesObject, old: KubernetesObject): KubernetesObject {
+function withNewResources(
+  gates: FeatureGates,
+  object: KubernetesObject,
+  old: KubernetesObject,
+): KubernetesObject {
   const [spec, before] = [objectAt(object, 'spec'), objectAt(old, 'spec')];
   // If the number of containers changed, the pod is validated, and rejected, as it was sent.
   if (LISTS.some((list) => listAt(spec, list).length !== listAt(before, list).length))
     return object;
   const lists = LISTS.filter((name) => before[name] !== undefined || spec[name] !== undefined);
   const containers = lists.map((name) => [name, resized(objectsAt(spec, name), before, name)]);
-  const { resources } = spec;
+  const { resources } = gates.isEnabled('InPlacePodLevelResourcesVerticalScaling') ? spec : before;
   const changed = { ...before, resources, ...(Object.fromEntries(containers) as JsonObject) };
   return { ...withOwnersOf(old, object), spec: changed };
 }
@@ -60,7 +71,7 @@ function haveSameNames(some: Containers, others: Containers): boolean {
   return sameJson(namesOf(some), namesOf(others));
 }
 
-function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Errors {
+function resizeErrors(gates: FeatureGates, pod: KubernetesObject, old: KubernetesObject): Errors {
   if (isMirrorPod(old.metadata)) {
     return [forbiddenField('[]', 'static pods cannot be resized')];
   }
@@ -68,6 +79,10 @@ function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Errors {
     return [forbiddenField('[]', 'windows pods cannot be resized')];
   }
   const [spec, before] = [objectAt(pod, 'spec'), objectAt(old, 'spec')];
+  const hasPodLevel = Object.keys(objectAt(before, 'resources')).length > 0;
+  if (hasPodLevel && !gates.isEnabled('InPlacePodLevelResourcesVerticalScaling')) {
+    return [forbiddenField('[]', 'pods with pod-level resources cannot be resized')];
+  }
   const qosClass = textAt(old, 'status', 'qosClass') || qualityOfService(old);
   const detail = 'Pod QOS Class may not change as a result of resizing';
   const errors = [
@@ -79,7 +94,7 @@ function resizeErrors(pod: KubernetesObject, old: KubernetesObject): Errors {
   ];
   const others = LISTS.flatMap((name) => orderErrors(spec, before, name));
   if (others.length > 0) return [...errors, ...others];
-  return [...errors, ...LISTS.flatMap((list) => containerChangeErrors(spec, before, list))];
+  return [...errors, ...LISTS.flatMap((list) => containerChangeErrors(gates, spec, before, list))];
 }
 
 /** A kubelet that supports resizing reports the resources of its running containers. */
@@ -117,30 +132,61 @@ function podLevelErrors(spec: JsonObject, before: JsonObject): Errors {
   ];
 }
 
-function containerChangeErrors(spec: JsonObject, before: JsonObject, field: string): Errors {
+function containerChangeErrors(
+  gates: FeatureGates,
+  spec: JsonObject,
+  before: JsonObject,
+  field: string,
+): Errors {
   const containers = objectsAt(spec, field);
   const isInit = field === 'initContainers';
+  const resizesInit = gates.isEnabled('InPlacePodVerticalScalingInitContainers');
   return objectsAt(before, field).flatMap((was, i) => {
     const now = containers[i] ?? {};
     const at = `spec.${field}[${i}]`;
+    const runsOnce = isInit && now['restartPolicy'] !== 'Always';
+    if (runsOnce && !resizesInit) {
+      const detail = 'resources for non-sidecar init containers are immutable';
+      return sameJson(now, was) ? [] : [forbiddenField('spec', detail)];
+    }
     const errors = shortenedLists(now, was).map((list) =>
       forbiddenField(`${at}.resources.${list}`, `resource ${list} cannot be removed`),
     );
+    if (!gates.isEnabled('MemoryLimitDecrease')) errors.push(...memoryLimitErrors(now, was, at));
     // Kubernetes compares the old container with the new one less its claims.
     if (!sameJson({ ...withoutResizable(now), claims: [] }, withoutResizable(was))) {
       const what = isInit ? 'resources for init or sidecar containers' : 'resources';
-      errors.push(forbiddenField(isInit ? at : 'spec', `only cpu and memory ${what} are mutable`));
+      errors.push(
+        forbiddenField(
+          isInit && resizesInit ? at : 'spec',
+          `only cpu and memory ${what} are mutable`,
+        ),
+      );
     }
     const needsRestart = objectsAt(now, 'resizePolicy').some(
       ({ restartPolicy }) => restartPolicy === 'RestartContainer',
     );
-    if (isInit && now['restartPolicy'] !== 'Always' && needsRestart && !sameJson(now, was)) {
+    if (runsOnce && needsRestart && !sameJson(now, was)) {
       const detail =
         'non-sidecar init containers with a resize policy of RestartContainer cannot be resized';
       errors.push(forbiddenField(at, detail));
     }
     return errors;
   });
+}
+
+/** A running container may already use more memory than a new or lower limit allows. */
+function memoryLimitErrors(now: JsonObject, was: JsonObject, at: string): Errors {
+  const [limit, before] = [now, was].map((one) => valueAt(one, 'resources', 'limits', 'memory'));
+  const restarts = objectsAt(now, 'resizePolicy').some(
+    (policy) =>
+      policy['resourceName'] === 'memory' && policy['restartPolicy'] === 'RestartContainer',
+  );
+  if (restarts || limit === undefined) return [];
+  if (before !== undefined && amountOf(limit) >= amountOf(before)) return [];
+  const verb = before === undefined ? 'added' : 'decreased';
+  const detail = `memory limits cannot be ${verb} unless resizePolicy is RestartContainer`;
+  return [forbiddenField(`${at}.resources.limits[memory]`, detail)];
 }
 
 /** Which of `requests` and `limits` lost a resource. */

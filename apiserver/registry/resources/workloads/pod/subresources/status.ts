@@ -1,9 +1,23 @@
 /** `pods/status` (k8s: ValidatePodStatusUpdate). */
+import type { FeatureGates } from '../../../../../features';
 import { duplicateField, forbiddenField, invalidField } from '../../../../../machinery/field-error';
-import { listAt, objectAt, objectsAt, textAt, valueAt } from '../../../../../machinery/fields';
+import {
+  listAt,
+  objectAt,
+  objectsAt,
+  textAt,
+  valueAt,
+  withoutFields,
+} from '../../../../../machinery/fields';
 import { canonicalJson } from '../../../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../../../machinery/object';
-import { canonicalIp, familyOf, ipAddress, ipWarnings } from '../../../validation/addresses';
+import {
+  ambiguousAddress,
+  canonicalIp,
+  familyOf,
+  ipAddress,
+  ipWarningsFor,
+} from '../../../validation/addresses';
 import { immutable } from '../../../validation/change';
 import {
   all,
@@ -22,6 +36,7 @@ import {
   type FieldErrors,
 } from '../../../validation/check';
 import { dnsLabel, dnsSubdomain, qualifiedName } from '../../../validation/formats';
+import { withOlderCauses, type OlderCause } from '../../../validation/older-causes';
 import { annotationChangeErrors, podAnnotationErrors } from '../annotations';
 import { byName } from '../container-lists';
 import { containerStatusErrors } from './container-status';
@@ -33,38 +48,58 @@ const progress = fields({
   observedGeneration,
 });
 
+const olderCauses: readonly OlderCause[] = [
+  ambiguousAddress,
+  {
+    before: 'PodConditionPath',
+    error: /^status\.conditions\[/,
+    was: (error) => [{ ...error, field: error.field.replace('status', 'metadata') }],
+  },
+  {
+    before: 'ClaimStatusNamePath',
+    error: /^status\.resourceClaimStatuses\[\d+\]\.resourceClaimName:/,
+    was: (error) => [{ ...error, field: error.field.replace(/resourceClaimName$/, 'name') }],
+  },
+];
+
 /** Errors of a write through `/status`. */
-export function podStatusErrors(pod: KubernetesObject, old: KubernetesObject): FieldErrors {
+export function podStatusErrors(
+  gates: FeatureGates,
+  pod: KubernetesObject,
+  old: KubernetesObject,
+): FieldErrors {
   const status = objectAt(pod, 'status');
   // Earlier releases let a status update remove the class; such a pod may get it back.
   const hasClass = valueAt(old, 'status', 'qosClass') !== undefined;
-  return [
+  return withOlderCauses(gates, olderCauses, [
     ...annotationChangeErrors(pod, old),
     ...podAnnotationErrors(pod, 'metadata.annotations'),
     ...progress(status, 'status'),
-    ...nominationErrors(textAt(status, 'nominatedNodeName'), old),
+    ...nominationErrors(gates, textAt(status, 'nominatedNodeName'), old),
     ...(hasClass ? immutable('status.qosClass')(pod, old) : []),
-    ...containerStatusErrors(pod, old),
+    ...containerStatusErrors(gates, pod, old),
     ...claimStatusErrors(pod),
-    ...extendedClaimErrors(pod),
-    ...addressErrors(pod, old, 'podIPs'),
+    ...extendedClaimErrors(gates, pod),
+    ...addressErrors(gates, pod, old, 'podIPs'),
     ...primaryHostErrors(status),
-    ...addressErrors(pod, old, 'hostIPs'),
-  ];
+    ...addressErrors(gates, pod, old, 'hostIPs'),
+  ]);
 }
 
 /** Warnings of a write through `/status`. */
-export function podStatusWarnings(pod: KubernetesObject): readonly string[] {
+export function podStatusWarnings(gates: FeatureGates, pod: KubernetesObject): readonly string[] {
+  const ipWarnings = ipWarningsFor(gates);
   return ['podIPs', 'hostIPs'].flatMap((list) =>
     addressesOf(pod, list).flatMap((ip, i) => ipWarnings(ip, `status.${list}[${i}].ip`)),
   );
 }
 
-function nominationErrors(node: string, old: KubernetesObject): FieldErrors {
+function nominationErrors(gates: FeatureGates, node: string, old: KubernetesObject): FieldErrors {
   if (node === '' || node === textAt(old, 'status', 'nominatedNodeName')) return [];
   const at = 'status.nominatedNodeName';
   const errors = dnsSubdomain(node, at);
-  if (textAt(old, 'spec', 'nodeName') === '') return errors;
+  const isBound = textAt(old, 'spec', 'nodeName') !== '';
+  if (!isBound || !gates.isEnabled('ClearingNominatedNodeNameAfterBinding')) return errors;
   return [...errors, forbiddenField(at, 'may not be set on pods that are already bound to a node')];
 }
 
@@ -72,7 +107,12 @@ function addressesOf(pod: KubernetesObject, list: string): readonly string[] {
   return listAt(pod, 'status', list).map((item) => textAt(item, 'ip'));
 }
 
-function addressErrors(pod: KubernetesObject, old: KubernetesObject, list: string): FieldErrors {
+function addressErrors(
+  gates: FeatureGates,
+  pod: KubernetesObject,
+  old: KubernetesObject,
+  list: string,
+): FieldErrors {
   const at = `status.${list}`;
   const addresses = addressesOf(pod, list);
   const known = new Set(addressesOf(old, list));
@@ -80,6 +120,7 @@ function addressErrors(pod: KubernetesObject, old: KubernetesObject, list: strin
     ...collect(addresses, (ip, i) => (known.has(ip) ? [] : ipAddress(ip, `${at}[${i}]`))),
   ];
   if (addresses.length < 2) return errors;
+  if (!gates.isEnabled('RepeatedPodIPOnlyInvalid')) errors.push(...distinct()(addresses, at));
   const parsed = addresses.map(canonicalIp);
   const broken = parsed.indexOf(undefined);
   if (broken !== -1) {
@@ -119,7 +160,7 @@ function claimStatusErrors(pod: KubernetesObject): FieldErrors {
   return check(statuses, 'status.resourceClaimStatuses');
 }
 
-function extendedClaimErrors(pod: KubernetesObject): FieldErrors {
+function extendedClaimErrors(gates: FeatureGates, pod: KubernetesObject): FieldErrors {
   const claim = valueAt(pod, 'status', 'extendedResourceClaimStatus');
   if (claim === undefined) return [];
   const containers = byName([
@@ -127,11 +168,13 @@ function extendedClaimErrors(pod: KubernetesObject): FieldErrors {
     ...objectsAt(pod, 'spec', 'containers'),
   ]);
   const seen = new Set<string>();
-  const unique = object((mapping, at) =>
-    isRepeat(seen, canonicalJson(mapping))
-      ? Object.keys(mapping).map((name) => duplicateField(`${at}.${name}`, textAt(mapping, name)))
-      : [],
-  );
+  const unique = object((mapping, at) => {
+    const key = gates.isEnabled('SeveralRequestsPerResource')
+      ? mapping
+      : withoutFields(mapping, 'requestName');
+    if (!isRepeat(seen, canonicalJson(key))) return [];
+    return Object.keys(key).map((name) => duplicateField(`${at}.${name}`, textAt(key, name)));
+  });
   return all(
     fields({
       requestMappings: required(

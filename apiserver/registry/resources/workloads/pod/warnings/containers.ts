@@ -1,4 +1,5 @@
 /** Warnings about a pod's containers (k8s: pkg/api/pod/warnings.go). */
+import type { FeatureGates } from '../../../../../features';
 import { listAt, numberAt, objectsAt, textAt, valueAt } from '../../../../../machinery/fields';
 import { isJsonObject } from '../../../../../machinery/json';
 import type { Json, JsonObject } from '../../../../../machinery/object';
@@ -8,7 +9,11 @@ import { containersOf } from '../container-lists';
 import { COMPARED_ITEMS_MAX } from './limits';
 
 /** Warnings about the containers and the overhead of the spec at `at`. */
-export function* containerWarnings(spec: JsonObject, at: string): Iterable<string> {
+export function* containerWarnings(
+  gates: FeatureGates,
+  spec: JsonObject,
+  at: string,
+): Iterable<string> {
   yield* byteWarnings(spec['overhead'], `${at}.overhead`);
   const ports: LocatedPort[] = [];
   for (const { container, path } of containersOf(spec, at)) {
@@ -21,7 +26,7 @@ export function* containerWarnings(spec: JsonObject, at: string): Iterable<strin
   }
   if (ports.length === 0) return;
   yield* portWarnings(ports);
-  yield* portNameWarnings(ports);
+  if (gates.isEnabled('PortNameWarning')) yield* portNameWarnings(ports);
 }
 
 function byteWarnings(amounts: Json | undefined, at: string): readonly string[] {

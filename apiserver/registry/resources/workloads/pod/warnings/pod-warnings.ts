@@ -1,4 +1,5 @@
 /** Warnings about valid pods and pod templates (k8s: pkg/api/pod/warnings.go). */
+import type { FeatureGates } from '../../../../../features';
 import {
   listAt,
   numberAt,
@@ -11,7 +12,7 @@ import {
 import { isJsonObject } from '../../../../../machinery/json';
 import { dnsLabelProblems, labelValueProblems } from '../../../../../machinery/name-validation';
 import type { Json, JsonObject, ObjectMeta } from '../../../../../machinery/object';
-import { ipWarnings } from '../../../validation/addresses';
+import { ipWarningsFor } from '../../../validation/addresses';
 import { fieldAt, isRepeat } from '../../../validation/check';
 import {
   deprecatedNodeLabels,
@@ -35,15 +36,15 @@ const deprecatedAnnotations = Object.entries({
 });
 
 /** Warnings about the template at `at`, or about a pod if `at` is empty. */
-export function podWarnings(pod: JsonObject, at: string): readonly string[] {
+export function podWarnings(gates: FeatureGates, pod: JsonObject, at: string): readonly string[] {
   const spec = objectAt(pod, 'spec');
   const specAt = fieldAt(at, 'spec');
   const sources = [
-    schedulingWarnings(spec, specAt),
+    schedulingWarnings(gates, spec, specAt),
     annotationWarnings(pod, at),
-    volumeWarnings(spec, specAt),
-    fieldWarnings(spec, specAt),
-    containerWarnings(spec, specAt),
+    volumeWarnings(gates, spec, specAt),
+    fieldWarnings(gates, spec, specAt),
+    containerWarnings(gates, spec, specAt),
   ];
   const warnings: string[] = [];
   for (const source of sources) {
@@ -78,14 +79,15 @@ function* annotationWarnings(pod: JsonObject, at: string): Iterable<string> {
   if (at !== '') yield* appArmorWarnings(pod, at);
 }
 
-function* schedulingWarnings(spec: JsonObject, at: string): Iterable<string> {
+function* schedulingWarnings(gates: FeatureGates, spec: JsonObject, at: string): Iterable<string> {
   for (const key of Object.keys(objectAt(spec, 'nodeSelector'))) {
     const notice = deprecatedNodeLabels.get(key);
     if (notice !== undefined) yield `${at}.nodeSelector[${key}]: ${notice}`;
   }
   for (const [kind, terms] of Object.entries(objectAt(spec, 'affinity'))) {
-    const warningsOf = kind === 'nodeAffinity' ? nodeAffinityWarnings : podAffinityWarnings;
-    yield* warningsOf(objectAt(terms), `${at}.affinity.${kind}`);
+    const path = `${at}.affinity.${kind}`;
+    if (kind === 'nodeAffinity') yield* nodeAffinityWarnings(gates, objectAt(terms), path);
+    else yield* podAffinityWarnings(objectAt(terms), path);
   }
   for (const [i, constraint] of listAt(spec, 'topologySpreadConstraints').entries()) {
     const path = `${at}.topologySpreadConstraints[${i}]`;
@@ -94,13 +96,18 @@ function* schedulingWarnings(spec: JsonObject, at: string): Iterable<string> {
   }
 }
 
-function* nodeAffinityWarnings(affinity: JsonObject, at: string): Iterable<string> {
+function* nodeAffinityWarnings(
+  gates: FeatureGates,
+  affinity: JsonObject,
+  at: string,
+): Iterable<string> {
   for (const [i, term] of listAt(affinity, REQUIRED, 'nodeSelectorTerms').entries()) {
     yield* nodeTermWarnings(term, `${at}.${REQUIRED}.nodeSelectorTerms[${i}]`);
   }
   for (const [i, { preference }] of objectsAt(affinity, PREFERRED).entries()) {
     const path = `${at}.${PREFERRED}[${i}].preference`;
     yield* nodeTermWarnings(preference, path);
+    if (!gates.isEnabled('NodeSelectorValueValidation')) continue;
     for (const [j, expression] of listAt(preference, 'matchExpressions').entries()) {
       yield* labelValueWarnings(
         textsAt(expression, 'values'),
@@ -130,7 +137,8 @@ function nullSelectorWarnings(term: Json | undefined, at: string): readonly stri
   return [`${at}.labelSelector: a null labelSelector results in matching no pod`];
 }
 
-function* fieldWarnings(spec: JsonObject, at: string): Iterable<string> {
+function* fieldWarnings(gates: FeatureGates, spec: JsonObject, at: string): Iterable<string> {
+  const ipWarnings = ipWarningsFor(gates);
   const addresses = new Set<string>();
   for (const [i, alias] of listAt(spec, 'hostAliases').entries()) {
     const ip = textAt(alias, 'ip');

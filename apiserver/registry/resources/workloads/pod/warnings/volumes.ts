@@ -1,4 +1,5 @@
 /** Warnings about a pod's volumes (k8s: pkg/api/pod/warnings.go). */
+import type { FeatureGates } from '../../../../../features';
 import { listAt, objectsAt, textAt, valueAt } from '../../../../../machinery/fields';
 import type { JsonObject } from '../../../../../machinery/object';
 import { claimSpecWarnings } from '../../../validation/claims';
@@ -20,12 +21,17 @@ const deprecatedSources: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Warnings about the volumes of the spec at `at`. */
-export function* volumeWarnings(spec: JsonObject, at: string): Iterable<string> {
+export function* volumeWarnings(
+  gates: FeatureGates,
+  spec: JsonObject,
+  at: string,
+): Iterable<string> {
   const volumes = objectsAt(spec, 'volumes');
   for (const [i, volume] of volumes.entries()) {
     const path = `${at}.volumes[${i}]`;
     for (const source of Object.keys(volume)) {
-      const notice = deprecatedSources.get(source);
+      const isStillOn = source === 'gitRepo' && !gates.isEnabled('GitRepoDisabledWarning');
+      const notice = isStillOn ? 'deprecated in v1.11' : deprecatedSources.get(source);
       if (notice === undefined) continue;
       yield `${path}.${source === 'storageos' ? 'storageOS' : source}: ${notice}`;
     }
@@ -33,7 +39,7 @@ export function* volumeWarnings(spec: JsonObject, at: string): Iterable<string> 
     if (claim === undefined) continue;
     yield* claimSpecWarnings(claim, `${path}.ephemeral.volumeClaimTemplate.spec`);
   }
-  for (const volume of volumes) yield* overlapWarnings(volume);
+  for (const volume of volumes) yield* overlapWarnings(gates, volume);
 }
 
 /** A file in a volume, and the volume or projection that it comes from. */
@@ -64,14 +70,20 @@ function contains(folder: string, path: string): boolean {
   return path === folder || (path[folder.length] === '/' && path.startsWith(folder));
 }
 
-function* overlapWarnings(volume: JsonObject): Iterable<string> {
+function* overlapWarnings(gates: FeatureGates, volume: JsonObject): Iterable<string> {
   const subject = (): string => `volume "${textAt(volume, 'name')}" (${describe(volume)})`;
   const shown = ({ path, source }: VolumeFile): string =>
     JSON.stringify(path) + (source === volume ? '' : ` (${describe(source)})`);
   const earlier: VolumeFile[] = [];
+  let files: readonly VolumeFile[] = [];
   for (const source of [volume, ...objectsAt(volume, 'projected', 'sources')]) {
-    if (Object.keys(source).length === 0) yield `${subject()} has no sources provided`;
-    for (const file of filesOf(source)) {
+    if (Object.keys(source).length === 0) {
+      yield `${subject()} has no sources provided`;
+      continue;
+    }
+    const own = filesOf(source);
+    if (own.length > 0 || gates.isEnabled('ProjectedPathsPerSource')) files = own;
+    for (const file of files) {
       for (const other of earlier) {
         if (!contains(file.path, other.path) && !contains(other.path, file.path)) continue;
         yield `${subject()}: overlapping paths: ${shown(file)} with ${shown(other)}`;

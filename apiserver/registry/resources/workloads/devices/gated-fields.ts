@@ -1,0 +1,74 @@
+/** The fields of resource.k8s.io that are behind feature gates. */
+import { objectAt, objectsAt } from '../../../../machinery/fields';
+import { all, each, inside, without, type Fill } from '../../defaults/fill';
+import { dropping, gated } from '../../gated-fields';
+
+function inValues(name: string, drop: Fill): Fill {
+  return (owner) =>
+    inside(name, ...Object.keys(objectAt(owner, name)).map((key) => inside(key, drop)))(owner);
+}
+
+const inDevices = (...drops: readonly Fill[]): Fill => inside('spec', each('devices', ...drops));
+const conditions = without('bindingConditions', 'bindingFailureConditions');
+
+/** The fields of a ResourceSlice that keelson does not implement. */
+export const unimplementedSliceFields = [
+  gated(
+    'DRAListTypeAttributes',
+    inDevices(inValues('attributes', without('bools', 'ints', 'strings', 'versions'))),
+  ),
+  gated('DRANodeAllocatableResources', inDevices(without('nodeAllocatableResourceMappings'))),
+];
+
+/** For the other fields of a ResourceSlice. */
+export const dropGatedSliceFields = dropping([
+  gated(
+    'DRAConsumableCapacity',
+    inDevices(without('allowMultipleAllocations'), inValues('capacity', without('requestPolicy'))),
+  ),
+  gated('DRADeviceBindingConditions', inDevices(conditions, without('bindsToNode'))),
+  gated('DRADeviceTaints', inDevices(without('taints'))),
+  gated(
+    'DRAPartitionableDevices',
+    all(
+      inside('spec', without('sharedCounters', 'perDeviceNodeSelection')),
+      inDevices(without('consumesCounters', 'nodeName', 'nodeSelector', 'allNodes')),
+    ),
+  ),
+]);
+
+/** For a DeviceClass. */
+export const dropGatedClassFields = dropping([
+  gated('DRAExtendedResource', inside('spec', without('extendedResourceName'))),
+]);
+
+const capacity = without('capacity');
+const inRequests = each('requests', inside('exactly', capacity), each('firstAvailable', capacity));
+const claimedCapacity = inside('spec', inside('devices', inRequests));
+const inResults = (drop: Fill): Fill => inside('devices', each('results', drop));
+
+/** For a ResourceClaim and its status. Kubernetes keeps `distinctAttribute` and `tolerations`. */
+export const dropGatedClaimFields = dropping([
+  {
+    gate: 'DRAConsumableCapacity',
+    isUsedBy: ({ spec }) =>
+      objectsAt(spec, 'devices', 'constraints').some((one) => 'distinctAttribute' in one),
+    drop: all(
+      claimedCapacity,
+      inside(
+        'status',
+        inside('allocation', inResults(without('shareID', 'consumedCapacity'))),
+        each('devices', without('shareID')),
+      ),
+    ),
+  },
+  gated(
+    'DRADeviceBindingConditions',
+    inside('status', inside('allocation', without('allocationTimestamp'), inResults(conditions))),
+  ),
+]);
+
+/** For a ResourceClaimTemplate. */
+export const dropGatedClaimTemplateFields = dropping([
+  gated('DRAConsumableCapacity', inside('spec', claimedCapacity)),
+]);
