@@ -1,5 +1,5 @@
 /**
- * How the libraries differ by version of Kubernetes (k8s: cel/environment/base.go). A new expression
+ * How the libraries differ by version (k8s: cel/environment/base.go). A new expression
  * gets the libraries of the version before, so that the server can be rolled back.
  */
 import type { FeatureGate, FeatureGates } from '../features';

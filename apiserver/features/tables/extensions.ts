@@ -12,7 +12,7 @@ export const EXTENSION_GATES = {
 export const EXTENSION_CHANGES = {
   /** `first`, `last`, `unwrapOpt` and `optional.unwrap`, which came with cel-go 0.23. */
   CelOptionalsOfLists: '1.33',
-  /** `all(i, v, …)`, `transformList` and the like. Every version has them for stored expressions. */
+  /** `all(i, v, …)`, `transformList` and the like. Stored expressions always have them. */
   CelTwoVariableMacrosInNewExpressions: '1.33',
   CelSemverLibrary: '1.33',
   CelSemverLibraryInNewExpressions: '1.34',
