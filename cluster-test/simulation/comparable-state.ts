@@ -118,10 +118,8 @@ function stableNames(objects: readonly StoredObject[]): readonly (readonly [stri
     const { name, generateName, labels = {} } = object.metadata;
     const isGenerated = generateName !== undefined && name.length === generateName.length + 5;
     if (isGenerated) generated.set(name, `${generateName}*`);
-    const hash =
-      labels['pod-template-hash'] ??
-      labels['controller.kubernetes.io/hash'] ??
-      labels['controller-revision-hash'];
+    // The hash of a StatefulSet's revision is the same on both sides.
+    const hash = labels['pod-template-hash'] ?? labels['controller-revision-hash'];
     if (hash === undefined || object.kind === 'Pod') continue;
     const template = valueAt(object, object.kind === 'ReplicaSet' ? 'spec' : 'data');
     hashes.set(hash, `(${/"image":"(.*?)"/.exec(JSON.stringify(template))?.[1] ?? ''})`);
@@ -162,9 +160,9 @@ function normalized(value: Json, mask: (text: string) => string, field = ''): Js
   }
   if (!isJsonObject(value)) return value;
   const entries = Object.entries(value)
-    .filter(([name]) => !IGNORED_FIELDS.includes(name))
+    .filter(([name, each]) => each !== undefined && !IGNORED_FIELDS.includes(name))
     .map(([name, each = null]) => [name, normalized(each, mask, name)] as const)
-    .filter(([name, each]) => each !== null && !(name === 'annotations' && isEmpty(each)));
+    .filter(([name, each]) => !(name === 'annotations' && isEmpty(each)));
   return Object.fromEntries(entries);
 }
 
