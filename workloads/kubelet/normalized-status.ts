@@ -53,7 +53,7 @@ function withGatedResources(status: PodStatus, gates: FeatureGates): PodStatus {
   };
 }
 
-/** Drops gated fields. Sorts containers by name, except init containers, and conditions by owner. */
+/** Drops gated fields. Sorts conditions by owner, and all but init containers by name. */
 export function normalizedStatus(pod: Pod, full: PodStatus, gates: FeatureGates): PodStatus {
   const status = withGatedResources(withGatedGeneration(full, gates), gates);
   const byName = (a: ContainerStatus, b: ContainerStatus): number => (a.name < b.name ? -1 : 1);
