@@ -6,6 +6,7 @@ import type { ApiServerOptions, ApiServerParts } from './api-server-options';
 import { ComponentStatuses } from './component-statuses';
 import type { Control } from './control';
 import type { ResourceTable } from './controllers';
+import type { FeatureGate } from './features';
 import { healthChecks, storeProblem } from './health-checks';
 import {
   DiscoveryEndpoint,
@@ -185,12 +186,14 @@ function nonResourceEndpoints(
 ): readonly NonResourceEndpoint[] {
   const { kv, clock, serviceAccountTokens: tokens } = options;
   const { types, requestMetrics } = assembly;
+  const { gates, kubernetesVersion } = types;
+  const paths = ROOT_PATHS.filter((path) => !PAGE_GATES[path] || gates.isEnabled(PAGE_GATES[path]));
   return [
     healthEndpoint(healthChecks({ ...assembly, kv, clock, undecodable: options.undecodable })),
     metricsEndpoint(requestMetrics.registry),
-    versionEndpoint(types.kubernetesVersion),
-    statuszEndpoint({ clock, kubernetesVersion: types.kubernetesVersion, paths: ROOT_PATHS }),
-    flagzEndpoint(options.flags ?? {}),
+    versionEndpoint(gates),
+    ...(paths.includes('/statusz') ? [statuszEndpoint({ clock, kubernetesVersion, paths })] : []),
+    ...(paths.includes('/flagz') ? [flagzEndpoint(options.flags ?? {})] : []),
     discoveryEndpoint(discovery),
     openapiEndpoint(openapi),
     openapiV2Endpoint({
@@ -199,9 +202,14 @@ function nonResourceEndpoints(
       customDocuments: () => openapi.custom,
     }),
     openidEndpoint(tokens),
-    rootEndpoint(() => ROOT_PATHS),
+    rootEndpoint(() => paths),
   ];
 }
+
+const PAGE_GATES: Readonly<Record<string, FeatureGate>> = {
+  '/flagz': 'ComponentFlagz',
+  '/statusz': 'ComponentStatusz',
+};
 
 const ROOT_PATHS = [
   '/.well-known/openid-configuration',

@@ -114,20 +114,18 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   loopback.connect(handle);
   const running = new AbortController();
   const background = new Background();
-  const keptObjects = keptObjectsOf(options, clusterIpRanges, definitions);
-  const toCreate = { ...options, steps: options.bootstrap, loopback, keptObjects, definitions };
+  const keptWith = (authorities = options.authorities ?? {}): readonly KeptObject[] =>
+    keptObjectsOf({ ...options, authorities }, clusterIpRanges, definitions);
+  const keptObjects = keptWith();
+  const toCreate = { ...options, ...forControl, steps: given.bootstrap, keptObjects, definitions };
   const controllers = createControllers(given, { client: loopback, keptObjects, resources, types });
   return {
     handle,
     metrics,
     limits,
-    isReady: () =>
-      state.isStarted && !shutdown.hasBegun && storages.all().every((each) => each.isReady()),
+    isReady: () => state.isStarted && !shutdown.hasBegun && areReady(storages),
     idle,
-    replaceAuthorities: (authorities) =>
-      controllers.replaceKeptObjects(
-        keptObjectsOf({ ...options, authorities }, clusterIpRanges, definitions),
-      ),
+    replaceAuthorities: (authorities) => controllers.replaceKeptObjects(keptWith(authorities)),
     run: () => background.run(),
     start: async (address) => {
       background.add(storages.run(running.signal));
@@ -146,6 +144,10 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
       await background.close();
     },
   };
+}
+
+function areReady(storages: Storages): boolean {
+  return storages.all().every((each) => each.isReady());
 }
 
 function controlOptions(

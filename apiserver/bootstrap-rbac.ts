@@ -11,6 +11,7 @@ import {
   RBAC_GROUP,
   type Change,
 } from './auth';
+import { objectsFor, type FeatureGates } from './features';
 import type { Loopback } from './loopback';
 import type { KubernetesObject } from './machinery/object';
 import { isApiError } from './machinery/status';
@@ -29,10 +30,14 @@ const RESOURCES = [
 ] as const;
 
 /** Resolves when every default object is up to date or has been skipped. */
-export async function bootstrapRbac(loopback: Loopback, signal: AbortSignal): Promise<void> {
+export async function bootstrapRbac(
+  loopback: Loopback,
+  gates: FeatureGates,
+  signal: AbortSignal,
+): Promise<void> {
   const collections = new Map<string, KubernetesObject[]>();
   for (const [resource, objects] of RESOURCES) {
-    for (const object of objects) {
+    for (const object of objectsFor(gates, objects)) {
       const { namespace } = object.metadata;
       const place = namespace === undefined ? '' : `/namespaces/${namespace}`;
       const path = `${API}${place}/${resource}`;

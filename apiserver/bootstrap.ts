@@ -3,6 +3,7 @@ import { delay, type Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import { bootstrapRbac } from './bootstrap-rbac';
 import { Client, keepObject } from './controllers';
+import { objectsFor, type FeatureGates } from './features';
 import type { Loopback } from './loopback';
 import type { KubernetesObject } from './machinery/object';
 import { isApiError } from './machinery/status';
@@ -20,7 +21,7 @@ import {
 } from './registry';
 import { isTolerated, type UndecodablePolicy } from './undecodable';
 
-/** `defaults` are the same in every cluster; `keptObjects` depend on certificates and flags. */
+/** `defaults` depend only on the gates; `keptObjects` depend on certificates and flags. */
 export type BootstrapStep = 'defaults' | 'keptObjects';
 
 /** The objects to bootstrap, and the dependencies for doing so. */
@@ -30,6 +31,7 @@ export interface BootstrapParts {
   /** Defaults that depend on an undecodable object are skipped if this tolerates it. */
   readonly undecodable?: UndecodablePolicy;
   readonly loopback: Loopback;
+  readonly gates: FeatureGates;
   readonly keptObjects: readonly KeptObject[];
   /** All built-in resources. */
   readonly definitions: readonly ResourceDefinition[];
@@ -83,15 +85,15 @@ export async function resumeBootstrap(parts: BootstrapParts, signal: AbortSignal
  * so that a new cluster waits for two rounds of writes rather than two hundred.
  */
 async function createDefaults(parts: BootstrapParts, signal: AbortSignal): Promise<void> {
-  const { loopback, definitions } = parts;
+  const { loopback, gates, definitions } = parts;
   const create = (path: string, objects: readonly KubernetesObject[]): Promise<void> =>
     unlessUndecodable(parts, createMissing(collection(loopback, path, signal), objects));
   await create('/api/v1/namespaces', BOOTSTRAP_NAMESPACES);
   await Promise.all([
-    unlessUndecodable(parts, bootstrapRbac(loopback, signal)),
+    unlessUndecodable(parts, bootstrapRbac(loopback, gates, signal)),
     create('/apis/scheduling.k8s.io/v1/priorityclasses', BOOTSTRAP_PRIORITY_CLASSES),
     create(`${FLOW_CONTROL}/prioritylevelconfigurations`, BOOTSTRAP_PRIORITY_LEVELS),
-    create(`${FLOW_CONTROL}/flowschemas`, BOOTSTRAP_FLOW_SCHEMAS),
+    create(`${FLOW_CONTROL}/flowschemas`, objectsFor(gates, BOOTSTRAP_FLOW_SCHEMAS)),
     create('/apis/apiregistration.k8s.io/v1/apiservices', builtinApiServices(definitions)),
   ]);
 }

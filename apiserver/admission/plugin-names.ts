@@ -1,4 +1,4 @@
-/** The admission plugins of Kubernetes 1.36, and which of them a server runs. */
+/** The admission plugins of Kubernetes, and which of them a server runs. */
 
 /**
  * In kube-apiserver's order (K74).

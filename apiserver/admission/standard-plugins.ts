@@ -1,4 +1,5 @@
 /** Builds the admission plugins of a server (K74). */
+import type { FeatureGate } from '../features';
 import type { Storage } from '../storage';
 import { dynamicPlugins } from './dynamic/plugins';
 import type { AdmissionParts } from './parts';
@@ -38,6 +39,13 @@ export interface StandardPluginsParts extends AdmissionParts {
   readonly certificates: CertificateReader;
 }
 
+/** The plugins that do nothing, or do not exist, without a gate. */
+const PLUGIN_GATES: Readonly<Partial<Record<PluginName, FeatureGate>>> = {
+  NodeDeclaredFeatureValidator: 'NodeDeclaredFeatures',
+  PodResizeValidator: 'PodResizeValidator',
+  PodTopologyLabels: 'PodTopologyLabelsAdmission',
+};
+
 /** Returns Kubernetes' default plugins, changed by `selection`, in Kubernetes' order. */
 export function standardPlugins(
   parts: StandardPluginsParts,
@@ -48,8 +56,10 @@ export function standardPlugins(
     // Kubernetes makes these checks in its registry, so no flag turns them off.
     certificateContent(parts.certificates),
     new RbacEscalation(parts),
-    deviceAccess(parts.storageOf({ group: '', resource: 'namespaces' }), parts.authorizer),
-    ...selectPlugins(selection).map((name) => plugins[name]),
+    deviceAccess(parts.storageOf({ group: '', resource: 'namespaces' }), parts),
+    ...selectPlugins(selection)
+      .filter((name) => !PLUGIN_GATES[name] || parts.gates.isEnabled(PLUGIN_GATES[name]))
+      .map((name) => plugins[name]),
   ];
 }
 
@@ -65,7 +75,7 @@ function pluginsByName(parts: StandardPluginsParts): Record<PluginName, Admissio
     LimitRanger: new LimitRanger(storage('limitranges')),
     ServiceAccount: new ServiceAccount({ accounts: storage('serviceaccounts'), clock, random }),
     TaintNodesByCondition: taintNodesByCondition,
-    PodSecurity: new PodSecurity({ namespaces, pods: storage('pods') }),
+    PodSecurity: new PodSecurity({ namespaces, pods: storage('pods'), gates: parts.gates }),
     Priority: new Priority(storage('priorityclasses', 'scheduling.k8s.io')),
     DefaultTolerationSeconds: defaultTolerationSeconds,
     DefaultStorageClass: new DefaultClass(DEFAULT_STORAGE_CLASS, storageClasses),

@@ -7,6 +7,7 @@ export {
   type FeatureGates,
   type FeatureSettings,
 } from './feature-gates';
+export { objectsFor, onlyWith } from './gated-objects';
 export {
   DEFAULT_KUBERNETES_VERSION,
   isAtLeast,

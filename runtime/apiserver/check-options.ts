@@ -1,7 +1,13 @@
 /** Validates an API server's options and files, without starting anything. */
 import { selectPlugins } from '../../apiserver/admission';
 import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
-import { featureGatesOf } from '../../apiserver/features';
+import {
+  featureGatesOf,
+  gateProblem,
+  KUBERNETES_VERSIONS,
+  type FeatureSettings,
+  type KubernetesVersion,
+} from '../../apiserver/features';
 import { parseClusterIpRanges } from '../../apiserver/registry';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
@@ -13,19 +19,37 @@ import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from './config-file';
 import { controllersOf, workloadsOf } from './selected-controllers';
 
-/** Throws a `CommandError` for an unknown version, gate, plugin or the like, or an invalid value. */
+/** Throws a `CommandError` for an unknown version, gate or plugin, or an invalid value. */
 export function checkApiFeatures(options: ApiFeatureOptions): void {
   const unmet = unmetRequirement(API_SETTINGS, options);
   if (unmet !== undefined) {
     throw new CommandError(`--${flagName(unmet.name)} requires --${flagName(unmet.requires)}.`);
   }
-  try {
-    featureGatesOf(options);
+  if (!maySuitStoredVersion(options)) checkVersion(options);
+  asCommandError(() => {
     selectPlugins(options);
     controllersOf(options);
     workloadsOf(options);
     parseClusterIpRanges(options.serviceClusterIpRange);
     parseServiceAddresses(options.serviceAddress);
+  });
+}
+
+/** Returns the version, the default one if none is given. Throws for a gate that it cannot set. */
+export function checkVersion(settings: FeatureSettings): KubernetesVersion {
+  return asCommandError(() => featureGatesOf(settings).kubernetesVersion);
+}
+
+/** Without a version, a durable cluster keeps its own, which only its store knows. */
+function maySuitStoredVersion({ kubernetesVersion, featureGates = {} }: FeatureSettings): boolean {
+  const suits = (version: KubernetesVersion): boolean =>
+    Object.entries(featureGates).every((pair) => gateProblem(...pair, version) === undefined);
+  return kubernetesVersion === undefined && KUBERNETES_VERSIONS.some(suits);
+}
+
+function asCommandError<T>(check: () => T): T {
+  try {
+    return check();
   } catch (error) {
     throw error instanceof RangeError ? new CommandError(error.message) : error;
   }

@@ -20,6 +20,7 @@ import {
   type Authorizer,
   type ServiceAccountTokens,
 } from '../../apiserver/auth';
+import type { FeatureSettings } from '../../apiserver/features';
 import { ApiHttpServer } from '../../apiserver/http';
 import { isDecodeFailure } from '../../apiserver/storage';
 import { UndecodableObjectsError } from '../../apiserver/undecodable';
@@ -50,6 +51,7 @@ import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
 import { controllersOf, workloadsOf } from './selected-controllers';
 import { shownFlags } from './shown-flags';
+import { VersionedApi } from './versioned-api';
 import { certManagerHint, workloadsHint } from './workloads-hint';
 
 /** The options of an API server that do not depend on its store. */
@@ -78,6 +80,8 @@ export interface ServingCertificates {
 /** The store and credentials of an API server. */
 export interface ApiBackend {
   readonly kv: Kv;
+  /** The data ends with the server, so its Kubernetes version is not recorded. */
+  readonly isInMemory?: boolean;
   readonly serving: ServingCertificates;
   readonly tokens: ServiceAccountTokens;
   /** Used unless the options name front-proxy files. */
@@ -116,19 +120,25 @@ export async function serveApi(
   const shared = apiServerOptions(options, backend, context, defer);
   const { hint } = context;
   const hints = hint === undefined || shared.workloads !== undefined ? [] : [workloadsHint(hint)];
-  const api = createApiServer({
-    ...shared,
-    admissionPlugins: (parts) => [
-      ...wrapAdmission(shared.admissionPlugins(parts)),
-      ...hints,
-      ...(shared.workloads === undefined ? [] : [certManagerHint(parts)]),
-    ],
-    ...backend.overrides,
-    control: { ...shared.control, ...backend.overrides?.control },
-  });
+  const create = (features: FeatureSettings): ApiServer =>
+    createApiServer({
+      ...shared,
+      ...features,
+      admissionPlugins: (parts) => [
+        ...wrapAdmission(shared.admissionPlugins(parts)),
+        ...hints,
+        ...(shared.workloads === undefined ? [] : [certManagerHint(parts)]),
+      ],
+      ...backend.overrides,
+      control: { ...shared.control, ...backend.overrides?.control },
+    });
+  const closed = new AbortController();
+  const { kv, overrides: { keyPrefix } = {} } = backend;
+  const store = { ...context, kv, keyPrefix, signal: closed.signal };
+  const versioned = new VersionedApi(create, options, backend.isInMemory ? undefined : store);
   const http = new ApiHttpServer({
-    handle: api.handle,
-    limits: api.limits,
+    handle: versioned.handle,
+    limits: versioned.server.limits,
     sendMessages,
     clock: context.clock,
     logger: context.logger,
@@ -137,9 +147,13 @@ export async function serveApi(
   const address = await listen(http, options.listen);
   backend.onListening?.(address);
   defer(() => http.close());
-  defer(() => api.close());
+  defer(() => versioned.server.close());
+  defer(() => closed.abort());
   const advertised = await resolveAdvertised(address, options.advertise);
-  await Promise.all([backend.checkAccess?.(), api.start(advertised).catch(explainStartFailure)]);
+  await backend.checkAccess?.();
+  await versioned.settle();
+  const api = versioned.server;
+  await api.start(advertised).catch(explainStartFailure);
   return { api, http, address, processes: shared.workloads?.processes };
 }
 

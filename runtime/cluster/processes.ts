@@ -49,7 +49,7 @@ export function apiServerSpec(
   knownAddress: () => string | undefined,
 ): ChildSpec {
   const { options } = context;
-  const settings = apiArguments(options, name, options.apiservers === 1);
+  let settings = apiArguments(options, name, options.apiservers === 1);
   const storage = argumentsOf(STORAGE_SETTINGS, options);
   const spec = processSpec(context, name, 'apiserver', () => {
     const listen = knownAddress() ?? apiServerAddress(options, index);
@@ -58,7 +58,11 @@ export function apiServerSpec(
   });
   // Long lines from several processes would interleave in one pipe.
   const sharesStdout = options.auditLogPath === AUDIT_TO_STDOUT && options.apiservers === 1;
-  return { ...spec, sharesStdout };
+  // A restart takes the version from the store: another server may have moved the cluster up.
+  const onReady = (): void => {
+    settings = settings.filter((each) => !each.startsWith('--kubernetes-version='));
+  };
+  return { ...spec, sharesStdout, onReady };
 }
 
 /** The settings of the API server `name`. Each of several servers has its own audit log. */

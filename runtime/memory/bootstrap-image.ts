@@ -4,6 +4,7 @@
  * certificate or key, and each server gives its objects new uids and timestamps.
  */
 import type { ControllerName } from '../../apiserver/controllers';
+import type { KubernetesVersion } from '../../apiserver/features';
 import { formatTime } from '../../apiserver/machinery/time';
 import { newUid } from '../../apiserver/registry';
 import { utf8 } from '../../base/encoding/bytes';
@@ -11,8 +12,10 @@ import { readApiFile } from '../../base/node';
 import type { ServiceContext } from '../service';
 import type { Entry, State } from './reset/changes';
 
-/** In `dist/api`. */
-export const IMAGE_FILE = 'bootstrap.json';
+/** The name of a version's image in `dist/api`. */
+export function imageFile(version: KubernetesVersion): string {
+  return `bootstrap-${version}.json`;
+}
 
 /** The content of that file. */
 export interface BootstrapImage {
@@ -24,12 +27,13 @@ export interface BootstrapImage {
   readonly aggregated: Readonly<Record<string, string>>;
 }
 
-/** The state after the bootstrap step `defaults`. */
+/** The state after the bootstrap step `defaults`, with the version's default gates. */
 export function loadBootstrapImage(
+  version: KubernetesVersion,
   controllers: readonly ControllerName[],
   context: ServiceContext,
 ): State {
-  const image = JSON.parse(readApiFile(IMAGE_FILE)) as BootstrapImage;
+  const image = JSON.parse(readApiFile(imageFile(version))) as BootstrapImage;
   const aggregated = controllers.includes('cluster-role-aggregation') ? image.aggregated : {};
   const now = formatTime(context.clock.wallMs());
   const random = context.random.fork('bootstrap-image');

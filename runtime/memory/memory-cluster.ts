@@ -5,6 +5,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
+import { checkVersion } from '../apiserver/check-options';
 import { apiServerAddress, apiUrl, servingNames, type ClusterOptions } from '../cluster/options';
 import { checkPorts, takeDirectory } from '../cluster/preparation';
 import { UpFileWriter } from '../cluster/up-file';
@@ -36,6 +37,7 @@ export async function startMemoryCluster(
   options: MemoryClusterOptions,
   context: ServiceContext,
 ): Promise<MemoryCluster> {
+  checkVersion(options);
   const paths = dataPaths(options.dataDir);
   if (existsSync(paths.cluster)) {
     throw new CommandError(`${paths.root} holds a durable cluster. Use a different --data-dir.`);

@@ -12,7 +12,7 @@ import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import type { Revision } from '../../store';
-import { IMAGE_FILE, loadBootstrapImage } from './bootstrap-image';
+import { imageFile, loadBootstrapImage } from './bootstrap-image';
 import { advance, STEPS_MAX } from './clock/advance';
 import { ClusterClock } from './clock/cluster-clock';
 import { readManifests } from './manifests/read-manifests';
@@ -27,36 +27,45 @@ const clock = Object.assign(new RealClock(), { wallMs: () => Date.parse('2030-05
 const context = { clock, random: new SeededRandom('memory'), logger: nullLogger };
 const UID = /"uid":"[^"]*"/g;
 
-t.test('the image equals a real bootstrap, and has new uids and no credentials', async (t) => {
-  const store = await MemoryStore.open(context);
-  const controllers = ['cluster-role-aggregation'] as const;
-  const api = createApiServer({
-    ...context,
-    kv: store.kv,
-    readApiFile,
-    authenticators: () => [],
-    authorizer: () => allowAllAuthorizer,
-    admissionPlugins: (parts) =>
-      standardPlugins({ ...parts, certificates: { isCertificate, requestedOrganizations } }),
-    serviceAccountTokens: serviceAccountTokens(),
-    bootstrap: ['defaults'],
-    controllers,
-    leadership: new SoleLeader(),
-    limits: { shutdownWatchSpreadMs: 0 },
-  });
-  t.teardown(() => api.close().then(() => store.close()));
-  await api.start();
-  await api.idle();
-  const textOf = (state: State) =>
-    [...state].map(([key, { value }]) => `${key} ${fromUtf8(value)}`).join('\n');
-  const loaded = textOf(loadBootstrapImage(controllers, context));
-  const real = textOf((await store.read()).state);
-  t.equal(loaded.replace(UID, ''), real.replace(UID, ''), 'if stale, see tools/build/main.ts');
+for (const kubernetesVersion of ['1.32', '1.36'] as const) {
+  t.test(
+    `the image of ${kubernetesVersion} equals a real bootstrap, with new uids and no credentials`,
+    async (t) => {
+      const store = await MemoryStore.open(context);
+      const controllers = ['cluster-role-aggregation'] as const;
+      const api = createApiServer({
+        ...context,
+        kv: store.kv,
+        kubernetesVersion,
+        readApiFile,
+        authenticators: () => [],
+        authorizer: () => allowAllAuthorizer,
+        admissionPlugins: (parts) =>
+          standardPlugins({ ...parts, certificates: { isCertificate, requestedOrganizations } }),
+        serviceAccountTokens: serviceAccountTokens(),
+        bootstrap: ['defaults'],
+        controllers,
+        leadership: new SoleLeader(),
+        limits: { shutdownWatchSpreadMs: 0 },
+      });
+      t.teardown(() => api.close().then(() => store.close()));
+      await api.start();
+      await api.idle();
+      const textOf = (state: State) =>
+        [...state].map(([key, { value }]) => `${key} ${fromUtf8(value)}`).join('\n');
+      const loaded = textOf(loadBootstrapImage(kubernetesVersion, controllers, context));
+      const real = textOf((await store.read()).state);
+      t.equal(loaded.replace(UID, ''), real.replace(UID, ''), 'if stale, see tools/build/main.ts');
 
-  const other = loadBootstrapImage([], { ...context, random: new SeededRandom('other') });
-  t.equal(new Set((loaded + textOf(other)).match(UID)).size, 2 * other.size);
-  t.notMatch(readApiFile(IMAGE_FILE), '-----BEGIN');
-});
+      const other = loadBootstrapImage(kubernetesVersion, [], {
+        ...context,
+        random: new SeededRandom('other'),
+      });
+      t.equal(new Set((loaded + textOf(other)).match(UID)).size, 2 * other.size);
+      t.notMatch(readApiFile(imageFile(kubernetesVersion)), '-----BEGIN');
+    },
+  );
+}
 
 t.test('restored keys expire, also after their lease has, and share one lease', async (t) => {
   const store = await MemoryStore.open(context);

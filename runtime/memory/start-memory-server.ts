@@ -13,7 +13,7 @@ import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
 import { createSigningKey, isLoopback, parseAddress, type HostPort } from '../../base/node';
 import type { PodRuntime } from '../../workloads';
-import { checkApiFeatures } from '../apiserver/check-options';
+import { checkApiFeatures, checkVersion } from '../apiserver/check-options';
 import { controllersOf } from '../apiserver/selected-controllers';
 import {
   serveApi,
@@ -114,6 +114,7 @@ export async function startMemoryServer(
   context: ServiceContext,
 ): Promise<MemoryServer> {
   const options = { ...DEFAULTS, ...given };
+  checkVersion(options);
   checkApiFeatures(options);
   if (options.podRuntime !== undefined && !isLoopback(options.listen)) {
     throw new CommandError(
@@ -150,6 +151,7 @@ async function assemble(
   const backend: ApiBackend = {
     ...credentials,
     kv: store.kv,
+    isInMemory: true,
     podRuntime,
     onListening: (bound) => (apiAddress = bound),
     wrapAdmission: (plugins) => fence.around(plugins),
@@ -223,9 +225,12 @@ async function preload(
   options: Recipe['options'],
   context: ServiceContext,
 ): Promise<readonly BootstrapStep[]> {
-  // The image is not encrypted.
-  if (options.encryptionProviderConfig !== undefined) return ['defaults', 'keptObjects'];
-  await store.write([], loadBootstrapImage(controllersOf(options), context));
+  // An image is not encrypted, and has the roles of the default gates.
+  const hasGates = Object.keys(options.featureGates ?? {}).length > 0;
+  if (hasGates || options.encryptionProviderConfig !== undefined)
+    return ['defaults', 'keptObjects'];
+  const version = checkVersion(options);
+  await store.write([], loadBootstrapImage(version, controllersOf(options), context));
   return ['keptObjects'];
 }
 

@@ -1,12 +1,13 @@
 /** `keelson explore`: records clean runs of a scenario, then disturbs the operator once per run. */
 import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
-import type { FeatureSettings } from '../../apiserver/features';
+import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { quoteForShell } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
+import { VERSION_SETTINGS } from '../../runtime/settings';
 import { CleanRuns } from './clean-runs';
 import { commonFindings } from './model/judge';
 import { makePlans, type Plan } from './model/plans';
@@ -24,7 +25,7 @@ import { RunPool, type PoolOptions } from './run/pool';
 import { Trials } from './trials';
 
 /** What to explore, and how far. A version or gate replaces that of the scenario. */
-export interface ExploreOptions extends FeatureSettings {
+export interface ExploreOptions extends GivenOptions<typeof VERSION_SETTINGS> {
   /** The path of the scenario file. */
   readonly scenario: string;
   /** The operator: a program and its arguments. Not with the scenario's `images`. */
@@ -227,10 +228,12 @@ function findingOfCleanRuns(symptom: Symptom): ExploreFinding {
   return { plans: [], trigger, symptoms: [symptom], timeline: [], replay: undefined };
 }
 
-function replayCommand({ scenario, command = [], cwd }: ExploreOptions, { id }: Plan): string {
+function replayCommand(options: ExploreOptions, { id }: Plan): string {
+  const { scenario, command = [], cwd } = options;
+  const flags = argumentsOf(VERSION_SETTINGS, options);
   const file = cwd === undefined ? scenario : relative(cwd, scenario);
   const operator = command.length === 0 ? [] : ['--', ...command];
-  const words = ['keelson', 'explore', file, '--plan', id, '--hold', ...operator];
+  const words = ['keelson', 'explore', file, ...flags, '--plan', id, '--hold', ...operator];
   const prefix = cwd === undefined ? '' : `cd ${quoteForShell(cwd)} && `;
   return prefix + words.map(quoteForShell).join(' ');
 }

@@ -39,7 +39,8 @@ runIfChanged('api', apiInputs, () => runNode(apiGenerator));
 
 const productSources = sources.filter((path) => !path.endsWith('.test.ts'));
 // Only the code that decides the stored bytes. A test compares the image with a real bootstrap.
-const imageSource = /bootstrap|role-aggregation|generate-image|^apiserver\/(apply|registry|schema)/;
+const imageSource =
+  /bootstrap|role-aggregation|generate-image|^apiserver\/(apply|auth|features|registry|schema)/;
 const imageInputs = [...apiInputs, ...productSources.filter((path) => imageSource.test(path))];
 runIfChanged('image', imageInputs, () => runNode('dist/tools/generate-image/main.js'));
 

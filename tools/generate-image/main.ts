@@ -1,14 +1,15 @@
-/** Bootstraps an API server, and records what it stored as the in-memory server's image. */
+/** Bootstraps an API server of each version, and records what it stored as an image. */
 import { writeFileSync } from 'node:fs';
 import { createApiServer } from '../../apiserver/api-server';
 import { allowAllAuthorizer, ServiceAccountTokens } from '../../apiserver/auth';
 import type { ControllerName } from '../../apiserver/controllers';
+import { KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
 import { fromUtf8 } from '../../base/encoding/bytes';
 import { createSigningKey, readApiFile, RealClock } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
-import { IMAGE_FILE, type BootstrapImage } from '../../runtime/memory/bootstrap-image';
+import { imageFile, type BootstrapImage } from '../../runtime/memory/bootstrap-image';
 import { MemoryStore } from '../../runtime/memory/memory-store';
 import { SoleLeader } from '../../runtime/memory/sole-leader';
 
@@ -23,12 +24,14 @@ const context = {
 
 async function record(
   store: MemoryStore,
+  kubernetesVersion: KubernetesVersion,
   controllers: readonly ControllerName[],
 ): Promise<BootstrapImage['values']> {
   const keys = { issuer: 'https://unused', signingKey: createSigningKey(), acceptedKeys: [] };
   const api = createApiServer({
     ...context,
     kv: store.kv,
+    kubernetesVersion,
     readApiFile,
     authenticators: () => [],
     authorizer: () => allowAllAuthorizer,
@@ -44,13 +47,17 @@ async function record(
   return Object.fromEntries([...state].map(([key, { value }]) => [key, fromUtf8(value)]));
 }
 
-async function main(): Promise<void> {
+async function writeImage(version: KubernetesVersion): Promise<void> {
   const store = await MemoryStore.open(context);
-  const values = await record(store, []);
-  const after = await record(store, ['cluster-role-aggregation']);
+  const values = await record(store, version, []);
+  const after = await record(store, version, ['cluster-role-aggregation']);
   const changed = Object.entries(after).filter(([key, value]) => value !== values[key]);
   const image: BootstrapImage = { time: TIME, values, aggregated: Object.fromEntries(changed) };
-  writeFileSync(builtPath(`api/${IMAGE_FILE}`), JSON.stringify(image));
+  writeFileSync(builtPath(`api/${imageFile(version)}`), JSON.stringify(image));
+}
+
+async function main(): Promise<void> {
+  for (const version of KUBERNETES_VERSIONS) await writeImage(version);
   // A graceful shutdown would only make the build slower.
   process.exit();
 }

@@ -14,18 +14,25 @@ import { canonicalJson, sameJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
 import { forbidden, invalid } from '../../machinery/status';
 import type { Storage } from '../../storage';
+import type { AdmissionParts } from '../parts';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 
 const ADMIN_LABEL = 'resource.kubernetes.io/admin-access';
 
 /** Guards admin access to devices, allocations, and the status that each driver reports. */
-export function deviceAccess(namespaces: Storage, authorizer: Authorizer): AdmissionPlugin {
+export function deviceAccess(
+  namespaces: Storage,
+  { authorizer, gates }: Pick<AdmissionParts, 'authorizer' | 'gates'>,
+): AdmissionPlugin {
   return {
     name: 'DeviceAccess',
     resources: ['resourceclaims.resource.k8s.io', 'resourceclaimtemplates.resource.k8s.io'],
     async validate(write) {
       const errors = await adminAccessErrors(write, namespaces);
-      if (write.subresource === 'status') {
+      if (
+        write.subresource === 'status' &&
+        gates.isEnabled('DRAResourceClaimGranularStatusAuthorization')
+      ) {
         errors.push(...(await bindingErrors(write, authorizer)));
         errors.push(...(await driverErrors(write, authorizer)));
       }

@@ -2,6 +2,7 @@
  * Enforces the Pod Security Standard that a namespace's labels name (K74). A violating pod is
  * rejected, and a workload that would create such pods gets a warning. k8s: PodSecurity.
  */
+import type { FeatureGates, KubernetesVersion } from '../../features';
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
 import { groupResourceName, type JsonObject, type KubernetesObject } from '../../machinery/object';
 import { forbidden, invalid } from '../../machinery/status';
@@ -38,10 +39,11 @@ const POD_PARTS: ReadonlySet<string> = new Set(['', 'ephemeralcontainers', 'resi
 /** k8s: at most this many pods are checked when a namespace gets a stricter standard. */
 const PODS_MAX = 3_000;
 
-/** The storages that the plugin reads. */
+/** What the plugin reads. */
 export interface PodSecurityParts {
   readonly namespaces: Pick<Storage, 'get'>;
   readonly pods: Pick<Storage, 'list'>;
+  readonly gates: FeatureGates;
 }
 
 /** The PodSecurity plugin. */
@@ -72,9 +74,10 @@ export class PodSecurity implements AdmissionPlugin {
     if (modes.every(({ level }) => level === 'privileged')) return;
     if (name === 'pods' && oldObject !== undefined && !isOther(object, oldObject)) return;
     const pod = checkedPod(objectAt(object, ...template));
-    if (name === 'pods') enforce(attributes, policy.enforce, pod);
+    const server = this.#parts.gates.kubernetesVersion;
+    if (name === 'pods') enforce(attributes, policy.enforce, pod, server);
     const told = (standard: Standard): string | undefined => {
-      const violations = violationsOf(standard, pod);
+      const violations = violationsOf(standard, pod, server);
       if (violations.length === 0) return undefined;
       const which = JSON.stringify(standardName(standard));
       return `would violate PodSecurity ${which}: ${violationsText(violations)}`;
@@ -105,15 +108,21 @@ export class PodSecurity implements AdmissionPlugin {
     const isOtherVersion = now.level !== 'privileged' && now.version !== before.version;
     if (oldObject === undefined || !(isStricter || isOtherVersion)) return;
     const pods = await findAll(this.#parts.pods, name);
-    for (const warning of warningsAbout(pods, now, name)) attributes.warn(warning);
+    const server = this.#parts.gates.kubernetesVersion;
+    for (const warning of warningsAbout(pods, now, name, server)) attributes.warn(warning);
   }
 }
 
-function enforce(attributes: AdmissionAttributes, standard: Standard, pod: CheckedPod): void {
+function enforce(
+  attributes: AdmissionAttributes,
+  standard: Standard,
+  pod: CheckedPod,
+  server: KubernetesVersion,
+): void {
   const { resource, name } = attributes;
   const which = standardName(standard);
   attributes.annotate('pod-security.kubernetes.io/enforce-policy', which);
-  const violations = violationsOf(standard, pod);
+  const violations = violationsOf(standard, pod, server);
   if (violations.length === 0) return;
   const why = `violates PodSecurity ${JSON.stringify(which)}: ${violationsText(violations)}`;
   throw forbidden(resource, name, why);
@@ -139,10 +148,11 @@ function warningsAbout(
   pods: readonly KubernetesObject[],
   standard: Standard,
   namespace: string,
+  server: KubernetesVersion,
 ): readonly string[] {
   const byReason = new Map<string, string[]>();
   for (const pod of pods.slice(0, PODS_MAX)) {
-    const reasons = reasonsText(violationsOf(standard, checkedPod(pod)));
+    const reasons = reasonsText(violationsOf(standard, checkedPod(pod), server));
     if (reasons === '') continue;
     byReason.set(reasons, [...(byReason.get(reasons) ?? []), pod.metadata.name ?? '']);
   }

@@ -22,7 +22,7 @@ function judge(
     { name: 'b', securityContext: safe },
   ];
   const pod = { annotations: annotations as Record<string, string>, spec: { containers, ...spec } };
-  return violationsText(violationsOf({ level: level as Level, version }, pod));
+  return violationsText(violationsOf({ level: level as Level, version }, pod, '1.36'));
 }
 
 const context = (securityContext: JsonObject): JsonObject => ({ securityContext });

@@ -1,4 +1,5 @@
 /** ClusterRoles of the cluster's own components (K73): nodes, scheduler, proxies, add-ons. */
+import { onlyWith } from '../../features';
 import type { KubernetesObject } from '../../machinery/object';
 import { clusterRole, EVENTS, inGroups, named, READ, rule, WRITE } from './objects';
 
@@ -6,6 +7,7 @@ const AUTHENTICATION = rule('create', 'authentication.k8s.io', 'tokenreviews');
 const AUTHORIZATION = rule('create', 'authorization.k8s.io', 'subjectaccessreviews');
 const CERTIFICATES = 'certificates.k8s.io';
 const READ_UPDATE = `${READ} patch update`;
+const DRA = 'DynamicResourceAllocation';
 const SIGNER = 'kubernetes.io/';
 
 const node = clusterRole('system:node', [
@@ -31,9 +33,9 @@ const node = clusterRole('system:node', [
   rule(READ, 'storage.k8s.io', 'csidrivers'),
   rule('create delete get patch update', 'storage.k8s.io', 'csinodes'),
   rule(READ, 'node.k8s.io', 'runtimeclasses'),
-  rule('get', 'resource.k8s.io', 'resourceclaims'),
-  rule('deletecollection', 'resource.k8s.io', 'resourceslices'),
-  rule('get', '', 'serviceaccounts'),
+  onlyWith(DRA, rule('get', 'resource.k8s.io', 'resourceclaims')),
+  onlyWith(DRA, rule('deletecollection', 'resource.k8s.io', 'resourceslices')),
+  onlyWith('KubeletServiceAccountTokenForCredentialProviders', rule('get', '', 'serviceaccounts')),
 ]);
 
 const scheduler = clusterRole('system:kube-scheduler', [
@@ -57,12 +59,16 @@ const scheduler = clusterRole('system:kube-scheduler', [
   rule(READ, '', 'namespaces'),
   rule(READ, 'storage.k8s.io', 'csidrivers'),
   rule(READ, 'storage.k8s.io', 'csistoragecapacities'),
-  rule(READ, 'resource.k8s.io', 'deviceclasses'),
-  rule(READ_UPDATE, 'resource.k8s.io', 'resourceclaims'),
-  rule(READ_UPDATE, 'resource.k8s.io', 'resourceclaims/status'),
-  rule('patch update', 'resource.k8s.io', 'resourceclaims/binding'),
-  rule(READ_UPDATE, '', 'pods/finalizers'),
-  rule(READ, 'resource.k8s.io', 'resourceslices'),
+  onlyWith(DRA, rule(READ, 'resource.k8s.io', 'deviceclasses')),
+  onlyWith(DRA, rule(READ_UPDATE, 'resource.k8s.io', 'resourceclaims')),
+  onlyWith(DRA, rule(READ_UPDATE, 'resource.k8s.io', 'resourceclaims/status')),
+  onlyWith(
+    'DRAResourceClaimGranularStatusAuthorization',
+    rule('patch update', 'resource.k8s.io', 'resourceclaims/binding'),
+  ),
+  onlyWith(DRA, rule('update', '', 'pods/finalizers')),
+  onlyWith(DRA, rule(READ, 'resource.k8s.io', 'resourceslices')),
+  onlyWith('DRAExtendedResource', rule('create delete', 'resource.k8s.io', 'resourceclaims')),
 ]);
 
 const controllerManager = clusterRole('system:kube-controller-manager', [
@@ -102,7 +108,7 @@ export const COMPONENT_ROLES: readonly KubernetesObject[] = [
     rule('list watch', '', 'endpoints services'),
     rule(READ, '', 'nodes'),
     EVENTS,
-    rule('list watch', 'networking.k8s.io', 'servicecidrs'),
+    onlyWith('MultiCIDRServiceAllocator', rule('list watch', 'networking.k8s.io', 'servicecidrs')),
     rule('list watch', 'discovery.k8s.io', 'endpointslices'),
   ]),
   clusterRole('system:node-problem-detector', [
@@ -117,7 +123,7 @@ export const COMPONENT_ROLES: readonly KubernetesObject[] = [
     rule(READ, '', 'nodes'),
     rule('proxy', '', 'nodes'),
     rule('*', '', 'nodes/log nodes/metrics nodes/proxy nodes/stats'),
-    rule('*', '', 'nodes/configz nodes/healthz nodes/pods'),
+    onlyWith('KubeletFineGrainedAuthz', rule('*', '', 'nodes/configz nodes/healthz nodes/pods')),
   ]),
   clusterRole('system:auth-delegator', [AUTHENTICATION, AUTHORIZATION]),
   clusterRole('system:kube-aggregator', [rule(READ, '', 'endpoints services')]),

@@ -3,6 +3,7 @@
  * `kube-system`. keelson runs few of these controllers, but an external kube-controller-manager
  * needs the roles.
  */
+import { onlyWith } from '../../features';
 import type { JsonObject } from '../../machinery/object';
 import { EVENTS, inGroups, named, READ, rule } from './objects';
 
@@ -188,7 +189,10 @@ export const CONTROLLER_RULES: Readonly<Record<string, readonly JsonObject[]>> =
     rule('update', '', 'pods/finalizers'),
     rule(`create delete ${READ}`, 'resource.k8s.io', 'resourceclaims'),
     rule('patch update', 'resource.k8s.io', 'resourceclaims resourceclaims/status'),
-    rule('patch update', 'resource.k8s.io', 'resourceclaims/binding'),
+    onlyWith(
+      'DRAResourceClaimGranularStatusAuthorization',
+      rule('patch update', 'resource.k8s.io', 'resourceclaims/binding'),
+    ),
     rule('patch update', '', 'pods/status'),
     EVENTS,
   ],

@@ -1,8 +1,9 @@
 /**
  * The roles and bindings that every cluster begins with (K73), as data. The rules are those of
- * Kubernetes 1.36 with its default features (k8s: rbac/bootstrappolicy), so that components and
- * charts find the permissions that they expect.
+ * Kubernetes (k8s: rbac/bootstrappolicy), so that components and charts find the permissions that
+ * they expect. `objectsFor` selects those of a server's version.
  */
+import { onlyWith, type FeatureGate } from '../../features';
 import type { KubernetesObject } from '../../machinery/object';
 import { WELL_KNOWN } from '../user';
 import { COMPONENT_ROLES } from './component-roles';
@@ -16,10 +17,24 @@ const { authenticatedGroup, mastersGroup, serviceAccountsGroup, unauthenticatedG
 
 const controllers = Object.entries(CONTROLLER_RULES);
 
+const CONTROLLER_GATES: Readonly<Record<string, FeatureGate>> = {
+  'resource-claim-controller': 'DynamicResourceAllocation',
+  'selinux-warning-controller': 'SELinuxChangePolicy',
+  'service-cidrs-controller': 'MultiCIDRServiceAllocator',
+  'volumeattributesclass-protection-controller': 'VolumeAttributesClass',
+};
+
+function ofController(name: string, object: KubernetesObject): KubernetesObject {
+  const gate = CONTROLLER_GATES[name];
+  return gate === undefined ? object : onlyWith(gate, object);
+}
+
 export const BOOTSTRAP_CLUSTER_ROLES: readonly KubernetesObject[] = [
   ...USER_ROLES,
   ...COMPONENT_ROLES,
-  ...controllers.map(([name, rules]) => clusterRole(`system:controller:${name}`, rules)),
+  ...controllers.map(([name, rules]) =>
+    ofController(name, clusterRole(`system:controller:${name}`, rules)),
+  ),
 ];
 
 /** All ClusterRoleBindings; each is named after its role. */
@@ -41,6 +56,6 @@ export const BOOTSTRAP_CLUSTER_ROLE_BINDINGS: readonly KubernetesObject[] = [
   // No subjects, as in Kubernetes, where nodes have their own authorizer.
   clusterRoleBinding('system:node', []),
   ...controllers.map(([name]) =>
-    clusterRoleBinding(`system:controller:${name}`, [systemAccount(name)]),
+    ofController(name, clusterRoleBinding(`system:controller:${name}`, [systemAccount(name)])),
   ),
 ];

@@ -13,11 +13,13 @@ function leaderLocking(component: string): KubernetesObject {
   return role(SYSTEM, `system::leader-locking-${component}`, [
     rule('watch', '', 'configmaps'),
     named(component, rule('get update', '', 'configmaps')),
+    rule(`create ${READ} update`, 'coordination.k8s.io', 'leases'),
+    rule(`create ${READ} update`, 'coordination.k8s.io', 'leasecandidates'),
   ]);
 }
 
-function leaderLockingBinding(component: string): KubernetesObject {
-  const subjects = [user(`system:${component}`), systemAccount(component)];
+function leaderLockingBinding(component: string, ...others: readonly string[]): KubernetesObject {
+  const subjects = [user(`system:${component}`), ...[component, ...others].map(systemAccount)];
   return roleBinding(SYSTEM, { name: `system::leader-locking-${component}` }, subjects);
 }
 
@@ -49,7 +51,7 @@ export const BOOTSTRAP_ROLE_BINDINGS: readonly KubernetesObject[] = [
     user(MANAGER),
     user(SCHEDULER),
   ]),
-  leaderLockingBinding('kube-controller-manager'),
+  leaderLockingBinding('kube-controller-manager', 'leader-election-controller'),
   leaderLockingBinding('kube-scheduler'),
   controllerBinding(SYSTEM, 'bootstrap-signer'),
   controllerBinding(SYSTEM, 'cloud-provider'),

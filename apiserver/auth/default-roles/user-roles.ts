@@ -2,6 +2,7 @@
  * User-facing ClusterRoles (K73). `admin`, `edit` and `view` each aggregate the roles that carry
  * their label, so an operator can add its own kinds by labelling a role.
  */
+import { onlyWith } from '../../features';
 import type { KubernetesObject } from '../../machinery/object';
 import { aggregatedRole, clusterRole, paths, READ, rule, WRITE } from './objects';
 
@@ -15,6 +16,7 @@ const OLD_WORKLOADS =
   'daemonsets deployments deployments/scale ingresses networkpolicies replicasets ' +
   'replicasets/scale replicationcontrollers/scale';
 
+const CLAIMS = 'resourceclaims resourceclaimtemplates';
 const ACCESS_TO_PODS = 'pods/attach pods/exec pods/portforward pods/proxy';
 
 /** Permissions to manage RBAC, which `admin` has beyond `edit`. */
@@ -54,6 +56,7 @@ const toEdit = clusterRole(
     rule(WRITE, 'policy', 'poddisruptionbudgets'),
     rule(WRITE, 'networking.k8s.io', 'ingresses networkpolicies'),
     rule(`${READ} ${WRITE}`, 'coordination.k8s.io', 'leases'),
+    onlyWith('DynamicResourceAllocation', rule(WRITE, 'resource.k8s.io', CLAIMS)),
   ],
   { [TO_EDIT]: 'true' },
 );
@@ -93,6 +96,10 @@ const toView = clusterRole(
     ),
     rule(READ, 'policy', 'poddisruptionbudgets poddisruptionbudgets/status'),
     rule(READ, 'networking.k8s.io', 'ingresses ingresses/status networkpolicies'),
+    onlyWith(
+      'DynamicResourceAllocation',
+      rule(READ, 'resource.k8s.io', `${CLAIMS} resourceclaims/status`),
+    ),
   ],
   { [TO_VIEW]: 'true' },
 );
@@ -114,9 +121,9 @@ export const USER_ROLES: readonly KubernetesObject[] = [
   clusterRole('system:public-info-viewer', [paths(`${HEALTH} /version /version/`)]),
   clusterRole('system:monitoring', [
     paths(`${HEALTH} /healthz/* /livez/* /metrics /metrics/slis /readyz/*`),
-    rule('get', '', 'nodes/metrics'),
-    paths('/flagz'),
-    paths('/statusz'),
+    onlyWith('MonitoringOfKubelets', rule('get', '', 'nodes/metrics')),
+    onlyWith('ComponentFlagz', paths('/flagz')),
+    onlyWith('ComponentStatusz', paths('/statusz')),
   ]),
   clusterRole('system:basic-user', [
     rule('create', 'authorization.k8s.io', 'selfsubjectaccessreviews selfsubjectrulesreviews'),

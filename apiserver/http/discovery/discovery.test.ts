@@ -4,6 +4,7 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import { builtinResources } from '../../registry';
 import { loadBuiltinTypes } from '../../schema';
 import { OpenapiEndpoint } from '../endpoints/openapi-endpoint';
+import { featureGatesOf } from '../../features';
 import { versionDocument } from '../endpoints/version';
 import { aggregatedDocument } from './aggregated';
 import { DiscoveryEndpoint } from './discovery-endpoint';
@@ -339,7 +340,7 @@ t.test('OpenAPI by hash is cacheable for a year, and a stale hash redirects (K60
 });
 
 t.test('/version is what Helm and kubectl parse (K62)', (t) => {
-  const document = versionDocument('1.36');
+  const document = versionDocument(featureGatesOf());
   t.match(document, { major: '1', minor: '36', gitVersion: 'v1.36.0+keelson' });
   for (const value of Object.values(document)) t.type(value, 'string');
   t.end();

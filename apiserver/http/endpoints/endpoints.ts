@@ -1,5 +1,6 @@
 /** The non-resource paths (K57 to K64), each as one endpoint of the router. */
 import type { MetricsRegistry } from '../../../base/metrics';
+import type { FeatureGates } from '../../features';
 import type { ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { methodNotAllowed, notAcceptable } from '../../machinery/status';
@@ -59,8 +60,8 @@ export function openapiEndpoint(openapi: OpenapiEndpoint): NonResourceEndpoint {
 }
 
 /** `/version` (K62). */
-export function versionEndpoint(kubernetesVersion: string): NonResourceEndpoint {
-  const document = versionDocument(kubernetesVersion);
+export function versionEndpoint(gates: FeatureGates): NonResourceEndpoint {
+  const document = versionDocument(gates);
   return (context) => {
     if (context.info.path !== '/version') return Promise.resolve(undefined);
     const representation = representationFor(context, PLAIN);

@@ -1,15 +1,19 @@
 /** `/version` (K62): clients compare it with their own, Helm parses it. */
+import type { FeatureGates } from '../../features';
 import type { JsonObject } from '../../machinery/object';
 
-/**
- * The document. `kubernetesVersion` is the release whose API is served, as `1.36`; numbers are
- * strings, and the build metadata says that this is not Kubernetes itself.
- */
-export function versionDocument(kubernetesVersion: string): JsonObject {
-  const [major = '', minor = ''] = kubernetesVersion.split('.');
+/** Numbers are strings, and the build metadata says that this is not Kubernetes itself. */
+export function versionDocument(gates: FeatureGates): JsonObject {
+  const [major = '', minor = ''] = gates.kubernetesVersion.split('.');
   return {
     major,
     minor,
+    ...(gates.isEnabled('VersionCompatibilityFields') && {
+      emulationMajor: major,
+      emulationMinor: minor,
+      minCompatibilityMajor: major,
+      minCompatibilityMinor: String(Number(minor) - 1),
+    }),
     gitVersion: `v${major}.${minor}.0+keelson`,
     gitCommit: '',
     gitTreeState: '',

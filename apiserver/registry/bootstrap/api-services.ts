@@ -40,7 +40,7 @@ const GROUP_PRIORITIES: Readonly<Record<string, number>> = {
 const VERSION_PRIORITIES: Readonly<Record<string, number>> = {
   'v1.': 1,
   'v2.autoscaling': 30,
-  'v1.events.k8s.io': 5,
+  'v1.resource.k8s.io': 21,
   'v1.flowcontrol.apiserver.k8s.io': 21,
 };
 

@@ -2,6 +2,7 @@
  * The default priority levels and flow schemas of API Priority and Fairness (K71, K73). k8s:
  * apis/flowcontrol/bootstrap.
  */
+import { onlyWith } from '../../features';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 
 const API = 'flowcontrol.apiserver.k8s.io/v1';
@@ -58,9 +59,12 @@ const groups = (...names: readonly string[]): readonly JsonObject[] =>
   names.map((name) => ({ kind: 'Group', group: { name } }));
 const users = (...names: readonly string[]): readonly JsonObject[] =>
   names.map((name) => ({ kind: 'User', user: { name } }));
-const systemAccounts: readonly JsonObject[] = [
-  { kind: 'ServiceAccount', serviceAccount: { name: '*', namespace: 'kube-system' } },
-];
+const accounts = (...names: readonly string[]): readonly JsonObject[] =>
+  names.map((name) => ({
+    kind: 'ServiceAccount',
+    serviceAccount: { name, namespace: 'kube-system' },
+  }));
+const systemAccounts = accounts('*');
 const allUsers = groups('system:unauthenticated', 'system:authenticated');
 
 function rule(apiGroup: string, resources: readonly string[], more: JsonObject = {}): JsonObject {
@@ -99,6 +103,9 @@ function schema(name: string, matching: Matching): KubernetesObject {
 }
 
 const leases = (more: JsonObject = {}): JsonObject => rule('coordination.k8s.io', ['leases'], more);
+const locking = { verbs: ['get', 'create', 'update'] };
+const retired = (object: KubernetesObject): KubernetesObject =>
+  onlyWith('LeaseOnlyFlowSchemas', object, false);
 
 /** The flow schemas, in the order of their precedence. */
 export const BOOTSTRAP_FLOW_SCHEMAS: readonly KubernetesObject[] = [
@@ -115,8 +122,24 @@ export const BOOTSTRAP_FLOW_SCHEMAS: readonly KubernetesObject[] = [
       ...users('system:kube-controller-manager', 'system:kube-scheduler'),
       ...systemAccounts,
     ],
-    rules: { resourceRules: [leases({ verbs: ['get', 'create', 'update'] })] },
+    rules: { resourceRules: [leases(locking)] },
   }),
+  retired(
+    schema('endpoint-controller', {
+      ...{ level: 'workload-high', precedence: 150, by: 'ByUser' },
+      subjects: [
+        ...users('system:kube-controller-manager'),
+        ...accounts('endpoint-controller', 'endpointslicemirroring-controller'),
+      ],
+      rules: { resourceRules: [rule('', ['endpoints'], locking)] },
+    }),
+  ),
+  retired(
+    schema('workload-leader-election', {
+      ...{ level: 'leader-election', precedence: 200, by: 'ByUser', subjects: systemAccounts },
+      rules: { resourceRules: [rule('', ['endpoints', 'configmaps'], locking), leases(locking)] },
+    }),
+  ),
   schema('system-node-high', {
     ...{ level: 'node-high', precedence: 400, by: 'ByUser', subjects: groups('system:nodes') },
     rules: { resourceRules: [rule('', ['nodes', 'nodes/status'], clusterScope), leases()] },

@@ -5,7 +5,7 @@ import {
   type GivenOptions,
   type OfferedBy,
 } from '../../../base/arguments/settings';
-import { checkApiFeatures } from '../../../runtime/apiserver/check-options';
+import { checkApiFeatures, checkVersion } from '../../../runtime/apiserver/check-options';
 import { writeAssets } from '../../../testing/envtest/assets';
 import { API_SETTINGS } from '../../../runtime/settings';
 import { print } from '../../output/print';
@@ -19,6 +19,7 @@ export interface EnvtestFlags extends GivenOptions<OfferedBy<typeof API_SETTINGS
 
 /** Prints nothing but the folder, for use in `$(…)`. */
 export function runEnvtest(flags: EnvtestFlags): void {
+  checkVersion(flags);
   checkApiFeatures(flags);
   const args = [
     ...(flags.controllers ?? []).map((name) => `--controllers=${name}`),

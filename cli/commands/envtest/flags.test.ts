@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
 import { isLongRun } from '../../../base/test-support/run-size';
-import { standInOptionsOf } from './apiserver-options';
+import { honouredGates, standInOptionsOf } from './apiserver-options';
 import { APISERVER_FLAGS } from './flags/apiserver-flags';
 import { ETCD_FLAGS } from './flags/etcd-flags';
 import { helpText, typeOfFlag } from '../../flags/go/flag-table';
@@ -37,6 +37,19 @@ t.test('flags that kube-apiserver 1.36 and etcd 3.6 added are known', (t) => {
   t.same(parse(`${flag}=1.35`).unmet('ignored'), [flag]);
   const etcd = new GoFlags(ETCD_FLAGS, ['--memory-mlock', '--max-learners', '2']);
   t.same(etcd.unmet('ignored'), ['--max-learners', '--memory-mlock']);
+  t.end();
+});
+
+t.test('the gates that keelson implements are honoured, and any other is only a warning', (t) => {
+  const warnings: string[] = [];
+  const flags = parse(
+    '--feature-gates=kube:ComponentFlagz=T,AllBeta=true --feature-gates ImageVolume=false,x',
+  );
+  t.strictSame(
+    honouredGates(flags, '1.36', (text) => warnings.push(text)),
+    { ComponentFlagz: true },
+  );
+  t.same(warnings, ['--feature-gates without effect: AllBeta=true, ImageVolume=false, x']);
   t.end();
 });
 

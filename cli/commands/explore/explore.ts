@@ -1,10 +1,11 @@
 /** `keelson explore`: shows progress, prints the report and sets the exit code. */
 import { writeFileSync } from 'node:fs';
-import type { FeatureSettings } from '../../../apiserver/features';
+import { valuesOf, type GivenOptions } from '../../../base/arguments/settings';
 import { whenAborted } from '../../../base/async/abortable';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError, describeFailure } from '../../../base/failure';
+import { VERSION_SETTINGS } from '../../../runtime/settings';
 import { exitCodeOf } from '../../../testing/command/start-command';
 import { explore, type ExploreHooks, type Progress } from '../../../testing/explore/explore';
 import { exitCodeFor, whyInconclusive } from '../../../testing/explore/report/exit-code';
@@ -15,7 +16,7 @@ import { reportFailure } from '../../output/failure';
 import { print, printJson } from '../../output/print';
 
 /** The command's flags. */
-export interface ExploreFlags extends FeatureSettings {
+export interface ExploreFlags extends GivenOptions<typeof VERSION_SETTINGS> {
   readonly plan?: readonly string[];
   readonly hold?: boolean;
   readonly step?: readonly number[];
@@ -37,14 +38,7 @@ export async function runExplore(
   const interrupt = new AbortController();
   const { signal } = interrupt;
   for (const name of SIGNALS) process.on(name, () => interrupt.abort(name));
-  const {
-    plan: plans,
-    step: steps,
-    jobs,
-    budget: budgetMs,
-    kubernetesVersion,
-    featureGates,
-  } = flags;
+  const { plan: plans, step: steps, jobs, budget: budgetMs } = flags;
   const hooks: ExploreHooks = {
     signal,
     onProgress: showProgress,
@@ -58,7 +52,7 @@ export async function runExplore(
     // An unwritable path should not cost a whole exploration.
     writeJunit(flags, formatJunitError(scenario, 'The search did not finish.'));
     const options = { scenario, command, env: process.env, plans, steps, jobs, budgetMs };
-    const report = await explore({ ...options, kubernetesVersion, featureGates }, hooks);
+    const report = await explore({ ...options, ...valuesOf(VERSION_SETTINGS, flags) }, hooks);
     if (flags.hold !== true) deliver(report, flags);
     if (signal.aborted && flags.hold !== true) throw signal.reason;
   } catch (error) {

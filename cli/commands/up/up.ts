@@ -4,6 +4,7 @@ import { LineWriter } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
+import { checkProcessOptions } from '../../../runtime/cluster/preparation';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
 import { undecodableObjects } from '../../../runtime/client/control/undecodable';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
@@ -37,7 +38,11 @@ export async function runUp(flags: UpFlags): Promise<void> {
   if (flags.exitOnStdinClose === true && flags.manifests?.includes('-') === true) {
     throw new CommandError('--manifests - cannot be used with --exit-on-stdin-close. Use a file.');
   }
-  if (flags.detach === true && !isDetached()) return startDetached(flags.dataDir);
+  if (flags.detach === true && !isDetached()) {
+    // Wrong flags must not leave a directory with a log behind.
+    checkProcessOptions(flags);
+    return startDetached(flags.dataDir);
+  }
   try {
     if (flags.memory !== true) await supervise(flags);
     else await (require('./memory') as typeof import('./memory')).serveFromMemory(flags);

@@ -29,6 +29,8 @@ export interface ChildSpec {
   readonly execPath?: string;
   /** Arguments for `node`: flags, the script, its arguments; asked for at every start. */
   readonly args: () => readonly string[];
+  /** Called each time that it becomes ready. */
+  readonly onReady?: () => void;
   /** Beside the supervisor's own, which it may also take away: undefined. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Undefined: the child shares the supervisor's output. */

@@ -209,6 +209,7 @@ export class SupervisedChild {
     this.#state = { kind: 'running', running, sinceMs: this.#options.clock.monotonicMs() };
     this.#places = places;
     this.#wasReady = true;
+    this.spec.onReady?.();
     if (this.#backups !== undefined) running.reportBackups(this.#backups);
     if (this.#failures > 0) this.#options.say(`${this.spec.name} is running again`);
     this.#changed();

@@ -49,6 +49,38 @@ t.test('parsed flags may come along with what they configure', async (t) => {
   t.equal((await get1(target, { path: '/api' })).status, 401);
 });
 
+t.test('a store remembers its Kubernetes version, which moves only up', async (t) => {
+  await using store = await openMemoryStore();
+  const { kv } = store;
+  const key = Buffer.from('/registry/kubernetes-version');
+  const put = (name: string, text: string, revision = 0) =>
+    kv.optimisticPut(Buffer.from(name), Buffer.from(text), revision as never);
+  const start = async (kubernetesVersion?: string, keyPrefix = '/registry') => {
+    const limits = { shutdownWatchSpreadMs: 0 };
+    const options = { kv, limits, kubernetesVersion, keyPrefix, controllers: [], bootstrap: [] };
+    await using api = createApiServer(options);
+    await api.start();
+  };
+  await Promise.all([start('1.33'), start('1.33')]);
+  const revision = await kv.currentRevision();
+  await t.rejects(start('1.32'), /is at Kubernetes 1.33 and cannot move down to 1.32/);
+  await t.rejects(start(), /is at Kubernetes 1.33. Set "kubernetesVersion"/);
+  t.equal(await kv.currentRevision(), revision, 'nothing was changed');
+  await start('1.36');
+  await t.rejects(start('1.35'), /is at Kubernetes 1.36/);
+  await put(String(key), '1.99', (await kv.get(key)).keyValue!.modRevision);
+  await t.rejects(start(), /at Kubernetes "1.99".* Upgrade keelson/);
+
+  await put('/old/namespaces/kube-system', '{"metadata":{"name":"kube-system"}}');
+  await t.rejects(
+    start('1.35', '/old'),
+    /is at Kubernetes 1.36/,
+    'data of a release without the key',
+  );
+  await put('/old/ranges/servicenodeports', 'bitmap');
+  await t.resolves(start('1.35', '/old'), 'data of kube-apiserver');
+});
+
 t.test('a wrong option is a TypeError that names it', async (t) => {
   await using store = await openMemoryStore();
   for (const [extra, message] of [

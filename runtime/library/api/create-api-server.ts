@@ -8,6 +8,7 @@ import {
   unionAuthorizer,
   X509Authenticator,
 } from '../../../apiserver/auth';
+import { featureGatesOf } from '../../../apiserver/features';
 import { STRINGS } from '../../../base/arguments/check-fields';
 import { essential, readFields } from '../../../base/arguments/read-fields';
 import {
@@ -19,6 +20,7 @@ import {
 } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { simulatedWorkloads } from '../../../workloads';
+import { readVersion, recordVersion } from '../../apiserver/stored-version';
 import { serviceAccountTokens } from '../../memory/start-memory-server';
 import { listen, type Endpoint, type EndpointOptions } from './listen';
 import { readOptions, type CreateApiServerOptions } from './options';
@@ -34,7 +36,7 @@ type PluginParts = Parameters<typeof apiserver.standardPlugins>[0];
 
 /** Kubernetes' default admission plugins, changed by `selection`, in Kubernetes' order. */
 export function standardPlugins(
-  parts: AdmissionParts & Partial<PluginParts>,
+  parts: Omit<AdmissionParts, 'gates'> & Partial<PluginParts>,
   selection: apiserver.PluginSelection = {},
 ): readonly AdmissionPlugin[] {
   const names = readFields('standardPlugins', selection, {
@@ -42,7 +44,8 @@ export function standardPlugins(
     disableAdmissionPlugins: essential(STRINGS),
   });
   const { certificates = { isCertificate, requestedOrganizations } } = parts;
-  return apiserver.standardPlugins({ ...parts, certificates }, names);
+  const { gates = featureGatesOf() } = parts;
+  return apiserver.standardPlugins({ ...parts, certificates, gates }, names);
 }
 
 /**
@@ -54,12 +57,18 @@ export function createApiServer(given: CreateApiServerOptions): ListeningApiServ
   const options = withDefaults(readOptions(given));
   const api = apiserver.createApiServer(options);
   const ports: apiserver.ApiHttpServer[] = [];
+  const closed = new AbortController();
   const close = async (): Promise<void> => {
+    closed.abort();
     await api.close();
     await Promise.all(ports.splice(0).map((http) => http.close()));
   };
   return {
     ...api,
+    start: async (address) => {
+      await settleVersion(options, closed.signal);
+      await api.start(address);
+    },
     listen: async (where = {}) => {
       const { endpoint, http } = await listen(api, options, where);
       ports.push(http);
@@ -68,6 +77,24 @@ export function createApiServer(given: CreateApiServerOptions): ListeningApiServ
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+/** The server is built before its store can be read, so it cannot take over the stored version. */
+async function settleVersion(
+  options: apiserver.ApiServerOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const store = { ...options, signal };
+  const stored = await readVersion(store);
+  const { kubernetesVersion } = featureGatesOf(options);
+  const { version = kubernetesVersion } = stored;
+  if (options.kubernetesVersion === undefined && version !== kubernetesVersion) {
+    throw new RangeError(
+      `createApiServer: the store is at Kubernetes ${version}. Set "kubernetesVersion" to ` +
+        `'${version}' to keep that, or to a later version to move up.`,
+    );
+  }
+  await recordVersion(store, kubernetesVersion, stored);
 }
 
 function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions {

@@ -7,7 +7,7 @@ import {
   type KubernetesVersion,
 } from '../../../apiserver/features';
 import type { ConfigField } from '../../../apiserver/machinery/config-field';
-import { checkApiFeatures } from '../../../runtime/apiserver/check-options';
+import { checkVersion } from '../../../runtime/apiserver/check-options';
 import type { Scenario } from '../model/scenario';
 import { reject } from './values';
 
@@ -19,8 +19,7 @@ export function featuresOf(
 ): Scenario['features'] {
   const written = versionOf(fields.kubernetesVersion, text);
   const kubernetesVersion = chosen.kubernetesVersion ?? written;
-  checkApiFeatures({ kubernetesVersion, featureGates: chosen.featureGates ?? {} });
-  const version = parseKubernetesVersion(kubernetesVersion);
+  const version = checkVersion({ kubernetesVersion, featureGates: chosen.featureGates });
   const gates = fields.featureGates.fields(...Object.keys(fields.featureGates.value ?? {}));
   const pairs = Object.entries(gates).map(([name, field]) => {
     const value = chosen.featureGates?.[name] ?? field.flag();

@@ -1,0 +1,64 @@
+/**
+ * An API server over a durable store, whose version may have to be read from that store. Probes
+ * need an answer while the store is down, so a server of the default version stands in until then.
+ */
+import type { ApiServer } from '../../apiserver/api-server';
+import { DEFAULT_KUBERNETES_VERSION, type FeatureSettings } from '../../apiserver/features';
+import { errorResponse } from '../../apiserver/http';
+import type { ApiHandler } from '../../apiserver/machinery/api-handler';
+import { serviceUnavailable } from '../../apiserver/machinery/status';
+import { checkVersion } from './check-options';
+import { readVersion, recordVersion, type VersionedStore } from './stored-version';
+
+/** Clients cache these answers, so they must not get those of another version. */
+const VERSIONED_PATH = /^\/(version|apis?|openapi)(\/|$)/;
+
+/** The server, which `settle` may replace. */
+export class VersionedApi {
+  readonly #create: (features: FeatureSettings) => ApiServer;
+  readonly #wanted: FeatureSettings;
+  readonly #store: VersionedStore | undefined;
+  #server: ApiServer;
+  #isProvisional: boolean;
+
+  /** Without a `store`, the data ends with the server and nothing is remembered. */
+  constructor(
+    create: (features: FeatureSettings) => ApiServer,
+    { kubernetesVersion, featureGates }: FeatureSettings,
+    store: VersionedStore | undefined,
+  ) {
+    this.#create = create;
+    this.#wanted = { kubernetesVersion, featureGates };
+    this.#store = store;
+    this.#isProvisional = store !== undefined && kubernetesVersion === undefined;
+    this.#server = create(this.#isProvisional ? { featureGates: {} } : this.#wanted);
+  }
+
+  get server(): ApiServer {
+    return this.#server;
+  }
+
+  readonly handle: ApiHandler = (request) => {
+    if (!this.#isProvisional || !VERSIONED_PATH.test(request.path))
+      return this.#server.handle(request);
+    const error = serviceUnavailable('the server is waiting for its store', 1);
+    return Promise.resolve(errorResponse({ request }, error));
+  };
+
+  /** Call before the server's start. Throws a `CommandError` if the version would move down. */
+  async settle(): Promise<void> {
+    if (this.#store === undefined) return;
+    const stored = await readVersion(this.#store);
+    const { featureGates } = this.#wanted;
+    const { kubernetesVersion = stored.version } = this.#wanted;
+    const version = checkVersion({ kubernetesVersion, featureGates });
+    await recordVersion(this.#store, version, stored);
+    const isAsBuilt = featureGates === undefined && version === DEFAULT_KUBERNETES_VERSION;
+    if (this.#isProvisional && !isAsBuilt) {
+      const provisional = this.#server;
+      this.#server = this.#create({ kubernetesVersion, featureGates });
+      await provisional.close();
+    }
+    this.#isProvisional = false;
+  }
+}
