@@ -9,7 +9,6 @@ export const SERVER_GATES = {
   KubeletFineGrainedAuthz: { '1.32': 'off', '1.33': 'on', '1.36': 'locked' },
   KubeletServiceAccountTokenForCredentialProviders: { '1.33': 'fixedOff', '1.34': 'fixedOn' },
   MultiCIDRServiceAllocator: { '1.32': 'fixedOff', '1.33': 'fixedOn', '1.34': 'locked' },
-  PodTopologyLabelsAdmission: { '1.33': 'fixedOff', '1.35': 'on' },
 } as const satisfies GateTable;
 
 /** Changes without a gate in Kubernetes. */
