@@ -53,7 +53,7 @@ t.test('a dependent is collected while an earlier one of its owner terminates', 
   const api = await startTestApi(t, { controllers: ['garbage-collection'] });
   await api.post(CONFIG_MAPS, ownedByAbsent('slow', ['example.com/hold']));
   const slow = async () => (await api.get(`${CONFIG_MAPS}/slow`)).json.metadata;
-  await api.until(async () => (await slow()).deletionTimestamp !== undefined);
+  await api.until(async () => 'deletionTimestamp' in (await slow()));
   // Once this one is gone, the collector has seen the deletion above.
   await api.post(CONFIG_MAPS, ownedByAbsent('marker', [], 'other'));
   await api.untilGone(`${CONFIG_MAPS}/marker`);

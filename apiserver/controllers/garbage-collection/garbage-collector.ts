@@ -101,7 +101,7 @@ export class GarbageCollector implements Controller, Observer {
     }
   }
 
-  /** Other dependents may rely on a check that this one will now make only for the `kept` owners. */
+  /** Others may rely on this dependent's checks, which it now makes only for the `kept` owners. */
   #passOnChecks(dependent: GraphNode | undefined, kept: readonly OwnerReference[]): void {
     const { namespace = '' } = dependent?.metadata ?? {};
     for (const owner of dependent?.owners ?? []) {
