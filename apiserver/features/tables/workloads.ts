@@ -54,6 +54,8 @@ export const WORKLOAD_CHANGES = {
   ClaimStatusNamePath: '1.36',
   /** Without ContainerRestartRules, a container's restart policy is dropped and not rejected. */
   ContainerRestartPolicyDropped: '1.34',
+  /** An invalid user in a container's status is reported under `user`. */
+  ContainerUserPath: '1.33',
   /** The conditions in a CronJob's pod failure policy default to `True`. */
   CronJobConditionDefault: '1.34',
   /** Errors of resource.k8s.io have the paths and reasons of declarative validation. */
@@ -87,6 +89,7 @@ export const WORKLOAD_CHANGES = {
   JobStatusShowsSuccessCriteria: '1.34',
   /** A resize may lower a memory limit without a restart. */
   MemoryLimitDecrease: '1.34',
+  MutableStatefulSetHistoryLimit: '1.33',
   /** The values in a required node affinity must be label values. */
   NodeSelectorValueValidation: '1.33',
   /** Invalid conditions of a Pod are reported under `status`, and not `metadata`. */

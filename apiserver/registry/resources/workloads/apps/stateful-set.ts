@@ -131,12 +131,17 @@ const mutableFields = [
   'minReadySeconds',
 ];
 
-function validateUpdate(set: KubernetesObject, old: KubernetesObject): FieldErrors {
-  const [now, was] = [set, old].map((one) =>
-    withoutFields(objectAt(one, 'spec'), ...mutableFields),
+function specChangeErrors(
+  gates: FeatureGates,
+  set: KubernetesObject,
+  old: KubernetesObject,
+): FieldErrors {
+  const mutable = mutableFields.filter(
+    (name) => name !== 'revisionHistoryLimit' || gates.isEnabled('MutableStatefulSetHistoryLimit'),
   );
+  const [now, was] = [set, old].map((one) => withoutFields(objectAt(one, 'spec'), ...mutable));
   if (sameJson(now, was)) return [];
-  const names = mutableFields.map((name) => `'${name}'`);
+  const names = mutable.map((name) => `'${name}'`);
   const list = `${names.slice(0, -1).join(', ')} and ${names.at(-1) ?? ''}`;
   const detail = `updates to statefulset spec for fields other than ${list} are forbidden`;
   return [forbiddenField('spec', detail)];
@@ -182,7 +187,7 @@ export const statefulSetKind: GatedKind = (gates) => ({
     ...(old === undefined ? newSpec(gates)(spec, 'spec') : []),
     ...statefulSetSpec(templateOptions(gates, old))(spec, 'spec'),
   ],
-  validateUpdate,
+  validateUpdate: (set, old) => specChangeErrors(gates, set, old),
   validateStatusUpdate: statefulSetStatusErrors,
   warnings: (set, old) => warnings(gates, set, old),
   printer: printer(

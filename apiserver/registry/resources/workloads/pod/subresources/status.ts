@@ -51,6 +51,11 @@ const progress = fields({
 const olderCauses: readonly OlderCause[] = [
   ambiguousAddress,
   {
+    before: 'ContainerUserPath',
+    error: /^[^:]*\.user\.linux\b/,
+    was: (error) => [{ ...error, field: error.field.replace('.user.', '.') }],
+  },
+  {
     before: 'PodConditionPath',
     error: /^status\.conditions\[/,
     was: (error) => [{ ...error, field: error.field.replace('status', 'metadata') }],

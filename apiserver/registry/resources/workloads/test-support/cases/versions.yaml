@@ -326,3 +326,8 @@ the conditions in the failure policy of a CronJob have a default:
   upTo:
     '1.33':
       causes: ['spec.jobTemplate.spec.podFailurePolicy.rules[0].onPodConditions[0].status Required']
+
+the history limit of a StatefulSet may change:
+  kind: StatefulSet
+  patches: [{ spec: { revisionHistoryLimit: 3 } }]
+  upTo: { '1.32': { causes: [spec Forbidden] } }
