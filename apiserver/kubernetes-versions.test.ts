@@ -198,6 +198,31 @@ t.test('a known source of a variable replaces a newer one', async (t) => {
   }
 });
 
+t.test('a variable with a newer source does not block writes', async (t) => {
+  const { older, newer } = await started;
+  const url = `${DEPLOYMENTS}/file`;
+  const volumes = [{ name: 'v', emptyDir: {} }];
+  const withEnv = (...env: JsonObject[]) =>
+    deployment('file', { volumes, containers: [{ ...plain, env }] });
+  const valueFrom = { fileKeyRef: { volumeName: 'v', path: 'p', key: 'K' } };
+  await newer.apply(url, 'first', withEnv({ name: 'A', valueFrom }));
+  const writes = {
+    merge: () => older.patch(url, 'merge', { metadata: { labels } }),
+    scale: () => older.patch(`${url}/scale`, 'merge', { spec: { replicas: 3 } }),
+    update: async () => older.put(url, (await older.get(url)).json),
+    apply: () => older.apply(url, 'first', withEnv({ name: 'B', value: 'x' }, { name: 'A' })),
+  };
+  for (const [name, write] of Object.entries(writes)) {
+    t.equal((await write()).status, 200, name);
+    const now = await newer.get(url);
+    const [{ env }] = at(now, 'spec.template.spec.containers') as [{ env: JsonObject[] }];
+    t.match(env.at(-1), { name: 'A', valueFrom }, name);
+    t.same(ownersOf(now, 'fileKeyRef'), ['first'], name);
+  }
+  t.equal((await older.delete(url, { propagationPolicy: 'Orphan' })).status, 200);
+  await older.until(async () => (await older.get(url)).status === 404);
+});
+
 t.test('a newer field survives a write in another API version', async (t) => {
   const { older, newer } = await started;
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'd' };

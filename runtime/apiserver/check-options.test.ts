@@ -3,10 +3,12 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
-import { ciphers } from '../../base/node';
+import { ciphers, RealClock } from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
 import type { ClusterOptions } from '../cluster/options';
 import { prepareCluster } from '../cluster/start-cluster';
 import { checkApiFiles, loadTokens } from './check-options';
+import { VersionedApi } from './versioned-api';
 
 const directory = t.testdir();
 let count = 0;
@@ -119,4 +121,23 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
     await t.rejects(preparing, { name: 'CommandError', message });
   }
   t.notOk(existsSync(dataDir));
+});
+
+t.test('a server is built again only for gates or a stored version', async (t) => {
+  const kv = { get: () => Promise.resolve({}) } as never;
+  const { signal } = new AbortController();
+  const store = { kv, signal, clock: new RealClock(), logger: nullLogger };
+  for (const [featureGates, expected] of [
+    [undefined, 1],
+    [{}, 1],
+    [{ ComponentFlagz: false }, 2],
+  ] as const) {
+    let builds = 0;
+    const create = () => {
+      builds += 1;
+      return { close: () => Promise.resolve() } as never;
+    };
+    await new VersionedApi(create, { featureGates }, store).settle();
+    t.equal(builds, expected);
+  }
 });

@@ -53,7 +53,8 @@ export class VersionedApi {
     const { kubernetesVersion = stored.version } = this.#wanted;
     const version = checkVersion({ kubernetesVersion, featureGates });
     await recordVersion(this.#store, version, stored);
-    const isAsBuilt = featureGates === undefined && version === DEFAULT_KUBERNETES_VERSION;
+    const hasGates = Object.keys(featureGates ?? {}).length > 0;
+    const isAsBuilt = !hasGates && version === DEFAULT_KUBERNETES_VERSION;
     if (this.#isProvisional && !isAsBuilt) {
       const provisional = this.#server;
       this.#server = this.#create({ kubernetesVersion, featureGates });
