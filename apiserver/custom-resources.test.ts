@@ -118,6 +118,9 @@ t.test('an established custom resource is served and described (K57, K60, K89, T
   const document = await api.get(url);
   t.match(document.headers['cache-control'], /immutable/);
   t.match(document.text, /"com.example.v1.Widget":\{.*"minimum":1/);
+  const metadata = { description: /^Standard object's metadata/, allOf: [{ $ref: /ObjectMeta$/ }] };
+  const schemas = { 'com.example.v1.Widget': { properties: { metadata } } };
+  t.match(document.json, { components: { schemas } });
   const v1 = { ...V1, schema: { openAPIV3Schema: { ...SCHEMA, description: 'Changed.' } } };
   await redefine(api, [v1], async () => (await urlOf()) !== url);
   t.match((await api.get(await urlOf())).text, /Changed\./);

@@ -96,11 +96,16 @@ function listSchema(resource: DocumentedCustomResource, builtin: JsonObject): Js
 const conventions =
   'https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md';
 
-/** Kind, apiVersion and metadata, with the descriptions that Scale has for them. */
+/** Kind, apiVersion and metadata, as Scale has them, but for the description of metadata. */
 function headProperties(builtin: JsonObject): JsonObject {
   const { properties } = isJsonObject(builtin[scale]) ? builtin[scale] : {};
   const { apiVersion, kind, metadata } = isJsonObject(properties) ? properties : {};
-  return { apiVersion, kind, metadata };
+  const description = `Standard object's metadata. More info: ${conventions}#metadata`;
+  return {
+    apiVersion,
+    kind,
+    metadata: { ...(isJsonObject(metadata) ? metadata : {}), description },
+  };
 }
 
 /** A schema as it is published: with the fields that embedded resources always have. */
