@@ -260,6 +260,32 @@ t.test('a Pod waits for what an ordinary Node lacks, and says why', async (t) =>
   t.same(sim.warnings, []);
 });
 
+t.test('a subPathExpr must expand to a path inside its volume', async (t) => {
+  const sim = await startPodSimulation(t);
+  const stateWith = async (name: string, source: object) => {
+    const env = [
+      { name: 'UP', value: '..' },
+      { name: 'DIR', ...source },
+    ];
+    const volumeMounts = [{ name: 'v', mountPath: '/v', subPathExpr: '$(DIR)/logs' }];
+    const spec = {
+      containers: [{ ...APP, env, volumeMounts }],
+      volumes: [{ name: 'v', emptyDir: {} }],
+    };
+    return (await sim.run(name, spec)).status.containerStatuses?.[0]?.state;
+  };
+  const waiting = { reason: 'CreateContainerConfigError', message: /must be a relative path/ };
+  t.match(await stateWith('absolute', { value: '/tmp' }), { waiting });
+  t.match(await stateWith('backstep', { value: 'a/$(UP)' }), { waiting });
+  t.ok((await stateWith('dots', { value: 'a$(UP)' }))?.running);
+  for (const fieldPath of ['metadata.name', 'status.podIP'])
+    t.ok(
+      (await stateWith(fieldPath.toLowerCase(), { valueFrom: { fieldRef: { fieldPath } } }))
+        ?.running,
+      fieldPath,
+    );
+});
+
 t.test('a Pod of a higher priority takes the place of others', async (t) => {
   const sim = await startPodSimulation(t, { workloads: { nodes: { count: 2, cpu: '4' } } });
   const post = (path: string, body: Json) => sim.client.send({ method: 'POST', path, body });

@@ -1,5 +1,7 @@
 /** Why a container cannot be created: its image or its configuration. Pure. */
 import { amountsAt, pieces } from '../../apiserver/machinery/amounts';
+import { fieldValue } from './downward-api';
+import { escapeProblem, expand } from './expansion';
 import { environmentProblem, type Referenced } from './references';
 import { podLabel, type PodEvent, type SimulatedContainer } from './simulated-container';
 
@@ -31,6 +33,7 @@ export function startProblem(
   const message =
     environmentProblem(container.pod, container.spec, objects) ??
     subPathProblem(container) ??
+    expandedPathProblem(container) ??
     userProblem(container);
   if (message === undefined) return memoryProblem(container);
   return { reason: 'CreateContainerConfigError', message, events: [failed(`Error: ${message}`)] };
@@ -100,6 +103,20 @@ function subPathProblem({ spec }: SimulatedContainer): string | undefined {
     .flatMap(({ subPathExpr = '' }) => [...subPathExpr.matchAll(/\$\$|\$\(([^)]*)\)/g)])
     .flatMap(([, name]) => (name === undefined || isSet(name) ? [] : [name]));
   return missing.length === 0 ? undefined : `missing value for ${missing.join(', ')}`;
+}
+
+/** Only literal values and the Pod's fields are known here. Other references stay unexpanded. */
+function expandedPathProblem({ pod, spec }: SimulatedContainer): string | undefined {
+  const expressions = (spec.volumeMounts ?? []).flatMap(({ subPathExpr }) => subPathExpr ?? []);
+  if (expressions.length === 0) return undefined;
+  const known = new Map<string, string>();
+  for (const { name, value = '', valueFrom } of spec.env ?? []) {
+    const field = valueFrom?.fieldRef;
+    const text = field === undefined ? expand(value, known) : fieldValue(pod, field.fieldPath);
+    if (text === '') known.delete(name);
+    else known.set(name, text);
+  }
+  return expressions.flatMap((each) => escapeProblem(expand(each, known)) ?? [])[0];
 }
 
 function userProblem({ pod, spec }: SimulatedContainer): string | undefined {

@@ -8,7 +8,8 @@ import {
   type VolumeMount,
 } from '../../../apiserver/controllers';
 import type { ContainerLaunch, ContainerMount, PodIdentity } from '../../pod-runtime';
-import { environmentOf, expand, type EnvironmentParts } from './environment';
+import { escapeProblem, expand } from '../expansion';
+import { environmentOf, type EnvironmentParts } from './environment';
 import { projectionsOf } from './volume-files';
 
 const PROBES = ['startupProbe', 'readinessProbe', 'livenessProbe'] as const;
@@ -110,7 +111,7 @@ function subPathOf(
   );
   if (missing.length > 0) throw new Error(`missing value for ${missing.join(', ')}`);
   const path = expand(subPathExpr, variables);
-  if (path.startsWith('/') || path.split('/').includes('..'))
-    throw new Error(`subPath "${path}" must be a relative path without '..'`);
+  const problem = escapeProblem(path);
+  if (problem !== undefined) throw new Error(problem);
   return path;
 }

@@ -1,12 +1,13 @@
-/** A container's variables, and the expansion of `$(VAR)`. Pure. */
+/** A container's variables. Pure. */
 import type {
   Container,
   EnvFromSource,
   EnvVarSource,
   Service,
 } from '../../../apiserver/controllers';
+import { fieldValue, resourceValue, type Placement } from '../downward-api';
+import { expand } from '../expansion';
 import type { Referenced } from '../references';
-import { fieldValue, resourceValue, type Placement } from './downward-api';
 
 /** Looks up the Secrets and ConfigMaps of the Pod's namespace. */
 export type Sources = Pick<Referenced, 'Secret' | 'ConfigMap'>;
@@ -18,13 +19,6 @@ export interface EnvironmentParts extends Placement {
   readonly services: readonly Service[];
   /** `host:port`, which takes the place of the address of the Service `kubernetes`. */
   readonly apiAddress: string;
-}
-
-/** Replaces `$(NAME)` if the variable exists, and `$$` by `$`. A value is not expanded again. */
-export function expand(text: string, variables: ReadonlyMap<string, string>): string {
-  return text.replace(/\$(?:\$|\(([^)]*)\))/g, (match, name: string | undefined) =>
-    name === undefined ? '$' : (variables.get(name) ?? match),
-  );
 }
 
 /** A later source overrides an earlier one: Services, then `envFrom`, then `env`. */

@@ -15,7 +15,7 @@ import {
   startProcessSimulation,
   type ProcessSimulation,
 } from '../../test-support/processes';
-import { expand } from './environment';
+import { expand } from '../expansion';
 
 const named = (name: string) => ({ name, namespace: 'default' });
 const statusOf = (pod: Pod) => pod.status.containerStatuses![0]!;

@@ -7,7 +7,7 @@ import type {
   VolumeProjection,
 } from '../../../apiserver/controllers';
 import type { VolumeFile } from '../../pod-runtime';
-import { fieldValue, resourceValue, type Placement } from './downward-api';
+import { fieldValue, resourceValue, type Placement } from '../downward-api';
 import type { Sources } from './environment';
 
 /** What files are taken from. */

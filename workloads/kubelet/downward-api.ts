@@ -1,7 +1,7 @@
 /** The values of `fieldRef` and `resourceFieldRef`. Pure. */
-import type { Container, Node, Pod, ResourceFieldSelector } from '../../../apiserver/controllers';
-import { textAt } from '../../../apiserver/machinery/fields';
-import { parseQuantity } from '../../../apiserver/machinery/quantity';
+import type { Container, Node, Pod, ResourceFieldSelector } from '../../apiserver/controllers';
+import { textAt } from '../../apiserver/machinery/fields';
+import { parseQuantity } from '../../apiserver/machinery/quantity';
 
 /** A Pod on its Node. */
 export interface Placement {
