@@ -322,6 +322,30 @@ t.test('an ephemeral volume lives as long as its Pod', async (t) => {
   t.equal(await claimOf('pod-tmp'), undefined);
 });
 
+t.test('the attacher ignores a driver until a volume or a CSIDriver names it', async (t) => {
+  const attach = (name: string) => {
+    const source = { persistentVolumeName: name };
+    const spec = { attacher: name, nodeName: 'keelson-node-1', source };
+    return settled(sim.client.create(VOLUME_ATTACHMENTS, { metadata: { name }, spec }));
+  };
+  const names = ['volume.test', 'driver.test'];
+  const attached = () =>
+    Promise.all(
+      names.map(async (name) => (await sim.client.get(VOLUME_ATTACHMENTS, name))?.status.attached),
+    );
+  for (const name of names) await attach(name);
+  t.same(await attached(), [false, false]);
+  const spec = {
+    accessModes,
+    capacity: { storage: '1Gi' },
+    csi: { driver: 'volume.test', volumeHandle: 'a' },
+  };
+  await settled(sim.client.create(VOLUMES, { metadata: { name: 'volume.test' }, spec }));
+  t.same(await attached(), [true, false]);
+  await settled(sim.client.create(CSI_DRIVERS, { metadata: { name: 'driver.test' }, spec: {} }));
+  t.same(await attached(), [true, true]);
+});
+
 t.test('a claim that is older than the default class gets it', async (t) => {
   await sim.client.delete(STORAGE_CLASSES, { metadata: { name: 'standard' } });
   await addClaim('early', sized('20Gi'));
