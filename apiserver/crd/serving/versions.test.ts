@@ -83,6 +83,11 @@ for (const kubernetesVersion of KUBERNETES_VERSIONS) {
         t.match(await tryOut(CRDS, crdOf(spec)), since(first) ? /^$/ : error, JSON.stringify(spec));
       }
     });
+    await t.test('formats of defaults', async (t) => {
+      const name = { type: 'string', format: 'k8s-short-name', default: 'A' };
+      const answer = await api.post(`${CRDS}?dryRun=All`, crdOf(objectOf({ name })));
+      t.equal(answer.status, since('1.34') ? 422 : 201);
+    });
     await t.test('warnings', async (t) => {
       const warningOf = (type: string, format: string) => tryOut(CRDS, crdOf({ type, format }));
       t.equal((await warningOf('string', 'other')) !== '', since('1.34'));

@@ -1,4 +1,5 @@
 /** A default must be valid under its own schema (k8s: ValidateDefaults). */
+import type { FeatureGates } from '../../../features';
 import {
   appendErrors,
   fieldErrorsText,
@@ -12,6 +13,7 @@ import type { StructuralSchema } from '../../../schema';
 import {
   embeddedResourceErrors,
   isResourceField,
+  laterFormatsOfDefaults,
   PATTERN_STEPS_MAX,
   unknownFieldsOf,
   validateValue,
@@ -31,13 +33,15 @@ const asResource = (fields: JsonObject): JsonObject => ({
 });
 
 /** Validates the defaults of a structural schema. */
-export function defaultErrors(schema: StructuralSchema, at: string): Errors {
+export function defaultErrors(schema: StructuralSchema, at: string, gates: FeatureGates): Errors {
   const errors: FieldError[] = [];
   const spend = limitedSteps(PATTERN_STEPS_MAX);
+  const ignoredFormats = laterFormatsOfDefaults(gates);
   const visit = (each: StructuralSchema, place: string, inResource?: InResource): void => {
     const { items, properties = {}, default: value } = each;
     if (value !== undefined) {
-      appendErrors(errors, errorsOf(each, value, { at: `${place}.default`, spend, inResource }));
+      const here = { at: `${place}.default`, spend, ignoredFormats, inResource };
+      appendErrors(errors, errorsOf(each, value, here));
     }
     if (items !== undefined) {
       visit(items, `${place}.items`, inResource && ((item) => inResource([item])));
@@ -56,15 +60,16 @@ export function defaultErrors(schema: StructuralSchema, at: string): Errors {
 interface DefaultPlace {
   readonly at: string;
   readonly spend: SpendSteps;
+  readonly ignoredFormats: readonly string[];
   readonly inResource: InResource | undefined;
 }
 
 function errorsOf(
   schema: StructuralSchema,
   value: Json,
-  { at, spend, inResource }: DefaultPlace,
+  { at, inResource, ...options }: DefaultPlace,
 ): Errors {
-  const validated = (): Errors => validateValue(schema, value, { prefix: at, spend });
+  const validated = (): Errors => validateValue(schema, value, { ...options, prefix: at });
   if (inResource !== undefined) {
     // Unknown fields are allowed here: a later version of Kubernetes may know them.
     const problems = resourceErrors(ANY_RESOURCE, inResource(value), '');

@@ -52,7 +52,7 @@ export function schemaErrors(
   // Each stage relies on the one before.
   let blocking = structuralErrors(schema, at);
   if (blocking.length > 0 && isUnpruned) return plain;
-  if (blocking.length === 0) blocking = defaultErrors(schema, at);
+  if (blocking.length === 0) blocking = defaultErrors(schema, at, compiler.gates);
   if (blocking.length === 0 && !isOld)
     blocking = validateDefaultsByRules(schema, at, compiler.gates);
   if (blocking.length > 0) return [...errors, ...blocking, ...words];

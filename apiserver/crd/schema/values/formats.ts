@@ -16,6 +16,11 @@ export function laterFormats(gates: FeatureGates): readonly string[] {
   ];
 }
 
+/** The same for the defaults of a schema, which must have every format that the server knows. */
+export function laterFormatsOfDefaults(gates: FeatureGates): readonly string[] {
+  return gates.isEnabled('CrdNameFormatsInDefaults') ? [] : NAME_FORMATS;
+}
+
 /** Empty for a format that Kubernetes ignores: an unknown one, or one of another type. */
 export function usedFormat(
   { type = '', format = '' }: { readonly type?: string; readonly format?: string },
