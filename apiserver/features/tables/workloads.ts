@@ -87,8 +87,10 @@ export const WORKLOAD_CHANGES = {
   /** A changed `startTime` of a Job is reported as invalid, and not as required. */
   JobStartTimeInvalid: '1.36',
   JobStatusShowsSuccessCriteria: '1.34',
-  /** A resize may lower a memory limit without a restart. */
+  /** Lifts `MemoryLimitDecreaseBan`. */
   MemoryLimitDecrease: '1.34',
+  /** A resize cannot lower a memory limit without a restart. */
+  MemoryLimitDecreaseBan: '1.33',
   MutableStatefulSetHistoryLimit: '1.33',
   /** The values in a required node affinity must be label values. */
   NodeSelectorValueValidation: '1.33',

@@ -171,3 +171,16 @@ t.test('before 1.36, tables show no architecture and no default IngressClass', (
   }
   t.end();
 });
+
+t.test('before 1.33, the node affinity of a volume may have any values', (t) => {
+  const matchExpressions = [{ key: 'a', operator: 'In', values: ['-'] }];
+  const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions }] } };
+  const errorsIn = (kubernetesVersion: string) =>
+    kinds
+      .persistentVolumeKind(featureGatesOf({ kubernetesVersion }))
+      .validate?.({ metadata: {}, spec: { nodeAffinity } })
+      .filter(({ field }) => field.startsWith('spec.nodeAffinity'));
+  t.equal(errorsIn('1.32')?.length, 0);
+  t.equal(errorsIn('1.33')?.length, 1);
+  t.end();
+});

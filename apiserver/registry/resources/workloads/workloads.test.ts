@@ -227,3 +227,13 @@ t.test('gates decide what a pod may have, but a stored one keeps its features', 
     'spec.securityContext.seLinuxChangePolicy NotSupported',
   ]);
 });
+
+t.test('in 1.32, a resize may lower a memory limit', async (t) => {
+  const featureGates = { InPlacePodVerticalScaling: true };
+  const api = await startTestApi(t, { kubernetesVersion: '1.32', featureGates });
+  const container = { resources: { limits: { memory: '2Gi' }, requests: { memory: '1Mi' } } };
+  const containers = [{ name: 'c', resources: { limits: { memory: '1Gi' } } }];
+  const patches = [{ via: 'resize', spec: { containers } }];
+  const resized = await play(api, { container, patches }, 'p');
+  t.equal(pick(resized, 'spec.containers.0.resources.limits.memory'), '1Gi');
+});

@@ -141,6 +141,8 @@ function containerChangeErrors(
   const containers = objectsAt(spec, field);
   const isInit = field === 'initContainers';
   const resizesInit = gates.isEnabled('InPlacePodVerticalScalingInitContainers');
+  const keepsMemory =
+    gates.isEnabled('MemoryLimitDecreaseBan') && !gates.isEnabled('MemoryLimitDecrease');
   return objectsAt(before, field).flatMap((was, i) => {
     const now = containers[i] ?? {};
     const at = `spec.${field}[${i}]`;
@@ -152,7 +154,7 @@ function containerChangeErrors(
     const errors = shortenedLists(now, was).map((list) =>
       forbiddenField(`${at}.resources.${list}`, `resource ${list} cannot be removed`),
     );
-    if (!gates.isEnabled('MemoryLimitDecrease')) errors.push(...memoryLimitErrors(now, was, at));
+    if (keepsMemory) errors.push(...memoryLimitErrors(now, was, at));
     // Kubernetes compares the old container with the new one less its claims.
     if (!sameJson({ ...withoutResizable(now), claims: [] }, withoutResizable(was))) {
       const what = isInit ? 'resources for init or sidecar containers' : 'resources';
