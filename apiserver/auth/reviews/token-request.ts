@@ -14,7 +14,7 @@ import {
 import { badRequest, conflict, invalid, notFound } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
 import type { Storage } from '../../storage';
-import { objectAt, textAt, textsAt, valueAt } from '../../machinery/fields';
+import { objectAt, textAt, textsAt, valueAt, withoutFields } from '../../machinery/fields';
 import { serviceAccountUser } from '../service-account-name';
 import type { ServiceAccountTokens, TokenClaims, TokenReference } from '../service-account-tokens';
 import type { Review, ReviewRequest } from './review';
@@ -83,14 +83,13 @@ function completeRequest(
   { audiences, nowMs }: { readonly audiences: readonly string[]; readonly nowMs: number },
 ): KubernetesObject {
   const given = textsAt(object, 'spec', 'audiences');
+  const { name, uid } = referenceTo(account);
   return {
     ...object,
     metadata: {
-      ...object.metadata,
-      ...referenceTo(account),
-      ...(!gates.isEnabled('TokenRequestServiceAccountUIDValidation') && {
-        uid: undefined,
-      }),
+      ...withoutFields(object.metadata, 'uid'),
+      name,
+      ...(gates.isEnabled('TokenRequestServiceAccountUIDValidation') && { uid }),
       namespace,
       creationTimestamp: formatTime(nowMs),
     },
