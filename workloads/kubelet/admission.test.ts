@@ -13,6 +13,7 @@ import {
 } from '../../apiserver/controllers';
 import type { Json } from '../../apiserver/machinery/object';
 import { SIMULATED_CONTROLLER_NAMES } from '..';
+import { Placements } from '../scheduler/placements';
 import { APP, startPodSimulation } from '../test-support/pods';
 import { OPERATOR, startProcessSimulation } from '../test-support/processes';
 
@@ -307,10 +308,15 @@ t.test('a Pod of a higher priority takes the place of others', async (t) => {
   await run('b', 'middle', '2', 'keelson-node-2');
   await run('c', 'low', '2', 'keelson-node-2');
   const stopSlowly = await sim.rule({ action: 'slow-stop', match: { name: 'c' }, ms: 20_000 });
+  const { prototype } = Placements;
+  const removals = t.capture(prototype, 'delete', Reflect.get(prototype, 'delete'));
+  await sim.run('elsewhere', { priorityClassName: 'high', nodeSelector: { no: 'node' } });
+  const tried = removals.args().filter(([key]) => /\/[abc]$/.test(key));
+  t.same(tried, [], 'no victim is tried on a Node that the Pod cannot use');
   await run('equal', 'low', '1');
   await run('never', 'polite', '3');
   await run('huge', 'high', '5');
-  t.same(await deleted(), [], 'these three have no victims');
+  t.same(await deleted(), [], 'these four have no victims');
 
   const urgent = await run('urgent', 'high', '1');
   t.match(urgent.status, { phase: 'Pending', nominatedNodeName: 'keelson-node-2' });

@@ -61,15 +61,27 @@ export function fitsOn(node: Node, pod: Pod, view: ClusterView): boolean {
   return firstRejection(filtersOf(pod, view, volumes.filter), node) === undefined;
 }
 
+/** Tells whether a Node rejects the Pod whichever Pods leave it. */
+export function unresolvableFor(pod: Pod, view: ClusterView): (node: Node) => boolean {
+  const filters = fixedFiltersOf(pod, view);
+  return (node) => firstRejection(filters, node) !== undefined;
+}
+
 function unschedulable(message: string): Decision {
   return { kind: 'unschedulable', message };
 }
 
-function filtersOf(pod: Pod, view: ClusterView, volumeFilter: Filter): readonly Filter[] {
+function fixedFiltersOf(pod: Pod, view: ClusterView): readonly Filter[] {
   const names = namedNodes(pod.spec);
   return [
     ({ metadata }) => (names?.has(metadata.name) === false ? NOT_NAMED : undefined),
     nodeFilter(pod, view),
+  ];
+}
+
+function filtersOf(pod: Pod, view: ClusterView, volumeFilter: Filter): readonly Filter[] {
+  return [
+    ...fixedFiltersOf(pod, view),
     portFilter(pod, view),
     resourceFilter(pod, view),
     volumeFilter,

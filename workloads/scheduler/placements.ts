@@ -72,6 +72,11 @@ export class Placements {
     return placement.node;
   }
 
+  /** Whether any Pod has a lower priority. */
+  hasBelow(pod: Pod): boolean {
+    return [...this.#byPriority.keys()].some((each) => each < priorityOf(pod));
+  }
+
   /** The keys of the Pods with a lower priority. */
   below(pod: Pod): readonly string[] {
     return [...this.#byPriority].flatMap(([each, keys]) =>

@@ -4,7 +4,7 @@
  */
 import { keyOf, type Node, type Pod, type PodDisruptionBudget } from '../../apiserver/controllers';
 import { selectorMatches } from '../../apiserver/machinery/label-validation';
-import { fitsOn } from './choose-node';
+import { fitsOn, unresolvableFor } from './choose-node';
 import type { ClusterView } from './cluster-view';
 import { priorityOf } from './demand';
 
@@ -40,8 +40,10 @@ export function choosePreemption(
     if (others === undefined) byNode.set(each.spec.nodeName, [each]);
     else others.push(each);
   }
+  const isUnresolvable = unresolvableFor(pod, view);
   const on = (node: Node | undefined): Preemption | undefined => {
-    const here = node && byNode.get(node.metadata.name);
+    if (node === undefined || isUnresolvable(node)) return undefined;
+    const here = byNode.get(node.metadata.name);
     return here && preemptionOn(node, pod, view, { pods: here, budgets });
   };
   const nominated = on(view.nodes.get(pod.status.nominatedNodeName ?? ''));

@@ -118,8 +118,7 @@ class Scheduler {
     if (key === RETRY_ALL || key === RETRY_ATTRACTED) {
       // A Pod that has just been bound may be a victim.
       this.#retry(
-        (pod) =>
-          key === RETRY_ALL || dependsOnOtherPods(pod) || this.#placements.below(pod).length > 0,
+        (pod) => key === RETRY_ALL || dependsOnOtherPods(pod) || this.#placements.hasBelow(pod),
       );
       return;
     }
