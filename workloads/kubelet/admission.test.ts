@@ -335,6 +335,23 @@ t.test('a Pod of a higher priority takes the place of others', async (t) => {
   t.same(sim.warnings, []);
 });
 
+t.test('a Pod of a higher priority takes the place that another is nominated for', async (t) => {
+  const sim = await startPodSimulation(t, { workloads: { nodes: { count: 1, cpu: '4' } } });
+  const path = '/apis/scheduling.k8s.io/v1/priorityclasses';
+  const containers = [{ ...APP, resources: { requests: { cpu: '4' } } }];
+  const stopSlowly = await sim.rule({ action: 'slow-stop', match: { name: 'low' }, ms: 20_000 });
+  for (const [value, name] of ['low', 'middle', 'high'].entries()) {
+    await sim.client.send({ method: 'POST', path, body: { metadata: { name }, value } });
+    await sim.run(name, { priorityClassName: name, containers });
+  }
+  t.equal((await sim.pod('high')).status.nominatedNodeName, 'keelson-node-1');
+  t.equal((await sim.pod('middle')).status.nominatedNodeName, undefined);
+  await stopSlowly();
+  t.ok(isPodReady(await sim.pod('high')));
+  t.equal((await sim.pod('middle')).status.phase, 'Pending', 'it is not started and then deleted');
+  t.same(sim.warnings, []);
+});
+
 t.test("a Pod's status has the form of a kubelet's", async (t) => {
   const sim = await startPodSimulation(t);
   const named = (...names: string[]) => names.map((name) => ({ ...APP, name }));

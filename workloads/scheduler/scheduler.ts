@@ -35,7 +35,7 @@ import { formatTime } from '../../apiserver/machinery/time';
 import type { SimulationContext } from '../context';
 import { withConditions, withGatedGeneration } from '../pod-conditions';
 import { AssumedObjects } from './assumed-objects';
-import { chooseNode } from './choose-node';
+import { chooseNode, type Decision } from './choose-node';
 import type { ClusterView } from './cluster-view';
 import { claimsOf, priorityOf } from './demand';
 import { Placements } from './placements';
@@ -54,6 +54,13 @@ const PREEMPTED: PodCondition = {
 /** Keys that requeue waiting Pods. The queue merges a burst of changes into one pass. */
 const RETRY_ALL = '#all';
 const RETRY_ATTRACTED = '#attracted';
+
+interface Outcome {
+  readonly decision: Decision;
+  readonly preemption: Preemption | undefined;
+  /** The chosen or nominated Node. */
+  readonly node: string | undefined;
+}
 
 export function schedulerController(context: SimulationContext): Controller {
   const scheduler = new Scheduler(context);
@@ -74,6 +81,8 @@ class Scheduler {
   readonly #placements = new Placements();
   /** The Pods that did not fit, or wait for a volume. */
   readonly #waiting = new Set<string>();
+  /** The Pods that hold a place while their victims stop. */
+  readonly #nominated = new Set<string>();
   #sortedNodes: ClusterView['nodes'] | undefined;
 
   constructor(context: SimulationContext) {
@@ -123,18 +132,20 @@ class Scheduler {
       return;
     }
     this.#waiting.delete(key);
+    this.#nominated.delete(key);
     const pod = this.#pods.get(key);
     if (pod === undefined || !isSchedulable(pod)) return;
     const reserved = this.#placements.delete(key);
     const view = { ...this.#lookups, nodes: this.#nodesByName(), reserved };
-    const decision = chooseNode(pod, view);
-    const preemption = decision.kind === 'chosen' ? undefined : this.#choosePreemption(pod, view);
-    const node = decision.kind === 'chosen' ? decision.node : preemption?.node;
+    const { decision, preemption, node } = this.#decide(pod, view);
     if (reserved !== undefined && reserved !== node) this.#context.queue.add(RETRY_ALL);
     if (decision.kind === 'unschedulable') {
       this.#waiting.add(key);
       // The place is held while the victims stop, or their replacements would take it.
-      if (node !== undefined) this.#placements.set(key, pod, node);
+      if (node !== undefined) {
+        this.#placements.set(key, pod, node);
+        this.#nominated.add(key);
+      }
       await this.#reportUnschedulable(pod, decision.message, node);
       if (preemption !== undefined) await this.#preempt(pod, preemption);
       return;
@@ -147,6 +158,22 @@ class Scheduler {
     }
     this.#waiting.add(key);
     await this.#reserve(decision.reservation);
+  }
+
+  /** k8s: a Pod ignores nominations of a lower priority. Those on its Node are decided again. */
+  #decide(pod: Pod, view: ClusterView): Outcome {
+    const ignored = [...this.#nominated]
+      .flatMap((key) => this.#pods.get(key) ?? [])
+      .filter((other) => isSchedulable(other) && priorityOf(other) < priorityOf(pod))
+      .map((other) => ({ other, place: this.#placements.delete(keyOf(other)) }));
+    const decision = chooseNode(pod, view);
+    const preemption = decision.kind === 'chosen' ? undefined : this.#choosePreemption(pod, view);
+    const node = decision.kind === 'chosen' ? decision.node : preemption?.node;
+    for (const { other, place } of ignored) {
+      if (place !== undefined) this.#placements.set(keyOf(other), other, place);
+      if (place === node) this.#context.queue.add(keyOf(other));
+    }
+    return { decision, preemption, node };
   }
 
   #podChanged(previous: Pod | undefined, current: Pod | undefined): readonly string[] {
@@ -162,6 +189,7 @@ class Scheduler {
       return isRecreated && this.#placements.delete(key) ? [key, RETRY_ALL] : [key];
     }
     this.#waiting.delete(key);
+    this.#nominated.delete(key);
     return this.#placements.delete(key) ? [RETRY_ALL] : [];
   }
 
