@@ -21,6 +21,13 @@ const ALLOWED: readonly AllowedDifference[] = [
     at: /are stored but have no effect in keelson/,
   },
   {
+    reason: 'keelson reads an empty list of items as absent, which warns of an overlap before 1.34',
+    caseName: /^pod-files: .*projected\.sources\..*items empty$/,
+    aspects: ['warnings'],
+    at: /overlapping paths/,
+    reference: ABSENT,
+  },
+  {
     reason: 'the condition of an APIService without an address also names the flag that sets one',
     caseName: /^aggregation/,
     aspects: ['body'],

@@ -3,8 +3,6 @@ import type { ChangeTable, GateTable } from '../gate-history';
 
 /** Kubernetes' own gates. */
 export const EXTENSION_GATES = {
-  // Only a write through /status can set the field, and that keeps it with either value.
-  CRDObservedGenerationTracking: { '1.35': 'off', '1.36': 'on' },
   CRDValidationRatcheting: { '1.32': 'fixedOn', '1.33': 'locked' },
 } as const satisfies GateTable;
 
