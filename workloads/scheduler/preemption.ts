@@ -4,6 +4,7 @@
  */
 import { keyOf, type Node, type Pod, type PodDisruptionBudget } from '../../apiserver/controllers';
 import { selectorMatches } from '../../apiserver/machinery/label-validation';
+import { parseTime } from '../../apiserver/machinery/time';
 import { fitsOn, unresolvableFor } from './choose-node';
 import type { ClusterView } from './cluster-view';
 import { priorityOf } from './demand';
@@ -68,7 +69,10 @@ function preemptionOn(
   const remove = (each: Pod): void => void view.placements.delete(keyOf(each));
   const restore = (each: Pod): void => void view.placements.set(keyOf(each), each, name);
   pods.forEach(remove);
-  if (!fits()) return void pods.forEach(restore);
+  if (!fits()) {
+    pods.forEach(restore);
+    return undefined;
+  }
   const sorted = [...pods].sort(byImportance);
   const guarded = protectedPods(sorted, budgets);
   const victims = [...new Set([...guarded, ...sorted])].filter((each) => {
@@ -118,7 +122,7 @@ function harmOf({ victims, violations }: Preemption): readonly number[] {
 }
 
 function startMsOf({ status: { startTime } }: Pod): number {
-  return startTime ? Date.parse(startTime) : Number.MAX_SAFE_INTEGER;
+  return parseTime(startTime ?? '') ?? Number.MAX_SAFE_INTEGER;
 }
 
 function isDeleted({ metadata }: Pod): boolean {
