@@ -79,6 +79,8 @@ for (const [maxSurge, maxUnavailable, most, fewest] of [
         revisionHistoryLimit: 1,
         updateStrategy: { rollingUpdate: { maxSurge, maxUnavailable } },
       });
+      // Of two outdated Pods from the same second, the name decides which one stays.
+      await apps.advance(1000);
       await apps.change({ template: templateOf('broken') });
       const stuck = await apps.startPods();
       await apps.change({ template: templateOf('v2') });
