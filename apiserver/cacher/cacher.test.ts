@@ -197,3 +197,22 @@ for (const [name, run] of Object.entries(HARMLESS)) {
     t.same([subject.kv.calls.list, subject.storage.problem()], [1, undefined]);
   });
 }
+
+t.test(
+  'K13: five minutes after its first page, a list continues only from the store',
+  async (t) => {
+    const { storage, kv, clock, close } = await makeCached({ limits: { idleProgressMs: 1e9 } });
+    t.teardown(close);
+    await createPods(storage, 'a/1', 'a/2');
+    const { continueToken } = await storage.list(listing({ limit: 1 }));
+    const next = () => storage.list(listing({ limit: 1, continueToken }));
+    await createPods(storage, 'a/3');
+    clock.advance(300_000);
+    t.same(pathsOf(await next()), ['a/2'], 'the store may keep more');
+    const { continueToken: later } = await storage.list(listing({ limit: 1 }));
+    await createPods(storage, 'a/4');
+    await kv.compact(kv.revision);
+    await t.rejects(next(), { code: 410 });
+    t.same(pathsOf(await storage.list(listing({ limit: 1, continueToken: later }))), ['a/2']);
+  },
+);

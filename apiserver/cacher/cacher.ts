@@ -14,9 +14,11 @@ import type { Revision } from '../../store/index';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { tooManyRequests } from '../machinery/status';
 import {
+  continueExpired,
   decodeContinueToken,
   everything,
   revisionOf,
+  translated,
   type ContinuePosition,
   type EncodedObject,
   type Freshness,
@@ -40,6 +42,7 @@ import { DEFAULT_CACHER_LIMITS, type CacherLimits } from './limits';
 import { ProgressRequester } from './progress-requester';
 import { Readiness } from './readiness';
 import { Reflector } from './reflector';
+import { leaveRevision, TokenAges } from './token-ages';
 import { WatchCache, type DecodeFailure } from './watch-cache';
 import { WatchStreams } from './watch-streams';
 
@@ -63,12 +66,16 @@ export class Cacher implements Storage {
   readonly #reflector: Reflector;
   readonly #freshness: FreshnessGate;
   readonly #streams: WatchStreams;
+  readonly #limits: CacherLimits;
+  readonly #tokenAges: TokenAges;
 
   constructor(options: CacherOptions) {
     const { storage, clock, logger = nullLogger, faultPoint = noFaults } = options;
     this.resource = storage.resource;
     this.#storage = storage;
     const limits = { ...DEFAULT_CACHER_LIMITS, ...options.limits };
+    this.#limits = limits;
+    this.#tokenAges = new TokenAges(clock);
     const resource = storage.parts;
     this.#cache = new WatchCache({ resource, clock, limits });
     const target = {
@@ -156,6 +163,22 @@ export class Cacher implements Storage {
     if (request.trace !== undefined) request.trace.servedFrom = 'cache';
     const { continueToken } = request;
     const position = continueToken === undefined ? undefined : decodeContinueToken(continueToken);
+    if (position === undefined || position.revision < 0) {
+      const first = await this.#list(request, position);
+      if (first.continueToken !== undefined)
+        this.#tokenAges.start(revisionOf(first.resourceVersion));
+      return first;
+    }
+    const ageMs = this.#tokenAges.ageMs(position.revision);
+    if (ageMs >= this.#limits.continueExpiresMs) {
+      await translated(leaveRevision(this.#storage.parts.kv, position.revision));
+      throw continueExpired(position);
+    }
+    const isCached = ageMs < this.#limits.continueCachedMs;
+    return isCached ? this.#list(request, position) : this.#storage.list(request);
+  }
+
+  async #list(request: ListRequest, position: ContinuePosition | undefined): Promise<StoredList> {
     const known = { continueRevision: position?.revision, isReady: this.isReady() };
     const decision = decideList(listFacts(request, known));
     switch (decision.kind) {

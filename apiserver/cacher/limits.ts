@@ -17,6 +17,10 @@ export interface CacherLimits {
   readonly progressPeriodMs: number;
   /** The most events that an exact read undoes. Beyond that, the store serves it (K22). */
   readonly exactUndoEventsMax: number;
+  /** A list that began this long ago continues in the store, which may have compacted it (K13). */
+  readonly continueCachedMs: number;
+  /** Its token expires at this age, even if the store still has the revision. */
+  readonly continueExpiresMs: number;
   /** A watcher with more queued events is slow, and has a grace period to catch up. */
   readonly watcherQueueSoft: number;
   /** A watcher with this many queued events is terminated at once (K20). */
@@ -48,6 +52,8 @@ export const DEFAULT_CACHER_LIMITS: CacherLimits = {
   objectWaitMs: 500,
   progressPeriodMs: 100,
   exactUndoEventsMax: 20_000,
+  continueCachedMs: 300_000,
+  continueExpiresMs: Infinity,
   watcherQueueSoft: 1_000,
   watcherQueueMax: 10_000,
   watcherQueueBytesMax: 64 * 1024 * 1024,

@@ -12,18 +12,23 @@ import {
   timeout,
   tooManyRequests,
 } from '../machinery/status';
+import { atNewestRevision, type ContinuePosition } from './continue-token';
 
 /** K13: an unpaged read at a compacted revision. */
 export const LIST_TOO_OLD = 'The resourceVersion for the provided list is too old.';
 /** K14: a watch from a compacted revision, straight from the store. */
 export const WATCH_TOO_OLD = 'The resourceVersion for the provided watch is too old.';
-/** K13: a page at a compacted revision. */
-export const CONTINUE_TOO_OLD =
+const CONTINUE_TOO_OLD =
   'The provided continue parameter is too old to display a consistent list result. You can start ' +
   'a new list without the continue parameter, or use the continue token in this response to ' +
   'retrieve the remainder of the results. Continuing with the provided token results in an ' +
   'inconsistent list - objects that were created, modified, or deleted between the time the first ' +
   'chunk was returned and now may show up in the list.';
+
+/** K13: a page at a compacted revision, with a token for the rest at the newest one. */
+export function continueExpired(position: ContinuePosition): ApiError {
+  return expired(CONTINUE_TOO_OLD, atNewestRevision(position));
+}
 
 type Mapping = (message: string, cause: unknown) => ApiError;
 

@@ -9,7 +9,7 @@ export {
   type SelectableField,
   type SelectionPredicate,
 } from './selection-predicate';
-export { translated } from './errors';
+export { continueExpired, translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { Encryption } from './encryption';
 export { parseEncryptionConfig } from './encryption-config';

@@ -12,13 +12,8 @@ import {
 } from '../../store/index';
 import { expired, resourceVersionTooLarge } from '../machinery/status';
 import { decodePair, type KvResource } from './kv-resource';
-import {
-  atNewestRevision,
-  continueAfter,
-  decodeContinueToken,
-  type ContinuePosition,
-} from './continue-token';
-import { CONTINUE_TOO_OLD, LIST_TOO_OLD, toApiError, translated } from './errors';
+import { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
+import { continueExpired, LIST_TOO_OLD, toApiError, translated } from './errors';
 import type { Decoded, EncodedObject } from './object-codec';
 import { isInScope, pointPath, scopePrefix } from './object-key';
 import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
@@ -205,7 +200,7 @@ async function listError(resource: KvResource, plan: Plan, error: unknown): Prom
   if (error.code === 'STORE_COMPACTED') {
     const { position } = plan;
     if (position === undefined) return expired(LIST_TOO_OLD);
-    return expired(CONTINUE_TOO_OLD, atNewestRevision(position));
+    return continueExpired(position);
   }
   if (error.code === 'STORE_FUTURE_REVISION') {
     const current = await translated(resource.kv.currentRevision());

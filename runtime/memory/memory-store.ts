@@ -13,7 +13,7 @@ import type { Entry, State } from './reset/changes';
 /** kube-apiserver's compaction interval. */
 const HISTORY_KEPT_MS = 5 * 60_000;
 
-/** Kept whatever their age, for watches that resume, lists that continue and paused tests. */
+/** Kept whatever their age, for watches that resume and paused tests. */
 const REVISIONS_KEPT = 1_000;
 
 /** An open store. */

@@ -5,6 +5,7 @@ import t from 'tap';
 import { standardPlugins } from '../../apiserver/admission';
 import { createApiServer } from '../../apiserver/api-server';
 import { allowAllAuthorizer } from '../../apiserver/auth';
+import { atNewestRevision, decodeContinueToken } from '../../apiserver/storage';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isCertificate, readApiFile, RealClock, requestedOrganizations } from '../../base/node';
 import { delay } from '../../base/ports/clock';
@@ -19,7 +20,7 @@ import { readManifests } from './manifests/read-manifests';
 import { MemoryStore } from './memory-store';
 import type { State } from './reset/changes';
 import { SoleLeader } from './sole-leader';
-import { serviceAccountTokens } from './start-memory-server';
+import { serviceAccountTokens, startMemoryServer } from './start-memory-server';
 
 // What the test kit cannot see: the bootstrap image, leases and history.
 
@@ -106,6 +107,40 @@ t.test('a paused test keeps its last 1,000 revisions, however old', async (t) =>
     store.kv.get(utf8('0'), { revision: (store.revision - count) as Revision });
   t.ok((await readBack(1_000)).keyValue);
   await t.rejects(readBack(1_001), { code: 'STORE_COMPACTED' });
+});
+
+t.test('a continue token expires after five minutes on an idle server', async (t) => {
+  const real = new RealClock();
+  let skippedMs = 0;
+  const clock = Object.assign(new RealClock(), {
+    monotonicMs: () => real.monotonicMs() + skippedMs,
+  });
+  const server = await startMemoryServer({ controllers: [] }, { ...context, clock });
+  t.teardown(() => server.close());
+  const { signal } = new AbortController();
+  const page = async (from = '') => {
+    const request = {
+      method: 'GET',
+      path: '/api/v1/namespaces',
+      query: { limit: '1', continue: from },
+    };
+    return (await server.parts.loopback.send({ ...request, signal })) as {
+      metadata: Record<string, string>;
+      items: [];
+    };
+  };
+  const first = await page();
+  const token = first.metadata['continue']!;
+  const second = await page(token);
+  skippedMs = 290_000;
+  t.same(await page(token), second);
+  skippedMs = 300_000;
+  await t.rejects(page(token), { code: 410, message: /continue parameter is too old/ });
+  const resumed = await page(atNewestRevision(decodeContinueToken(token)));
+  t.same(resumed.items, second.items);
+  t.not(resumed.metadata['resourceVersion'], first.metadata['resourceVersion']);
+  await t.resolves(page(resumed.metadata['continue']), 'the resumed list goes on');
+  await t.rejects(page(token), { code: 410 });
 });
 
 // The order and the limits of an advance, on a real clock that the test controls.

@@ -102,8 +102,13 @@ const DEFAULTS: ServeApiOptions = {
   ...defaultsOf(API_SETTINGS),
 };
 
-/** In production, each cache grows to hold 75 s of events. A fast test suite would fill that. */
-const CACHE_LIMITS = { historyEventsMax: 1_600, historyBytesMax: 16 * 1024 * 1024 };
+const CACHE_LIMITS = {
+  // In production, each cache grows to hold 75 s of events. A fast test suite would fill that.
+  historyEventsMax: 1_600,
+  historyBytesMax: 16 * 1024 * 1024,
+  // The store keeps its last revisions for inspection, so compaction would not end a token.
+  continueExpiresMs: 5 * 60_000,
+};
 
 /** The data ends with the server, so there is nothing to hand over and little to wait for. */
 const LIMITS = { shutdownWatchSpreadMs: 0, shutdownGraceMs: 100 };
