@@ -12,6 +12,7 @@ import type { ApiServerOptions, ApiServerParts, Loop } from './api-server-option
 import { assembleHandler } from './api-server-handler';
 import { Background } from './background';
 import { bootstrap, resumeBootstrap } from './bootstrap';
+import { whenSuperseded, type VersionSource } from './cluster-version';
 import { Control, type ControlOptions } from './control';
 import {
   CONTROLLER_NAMES,
@@ -79,7 +80,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const options = { ...given, clock: requestClock(given) };
   const limits = { ...DEFAULT_API_SERVER_LIMITS, ...options.limits };
   const clusterIpRanges = parseClusterIpRanges(options.serviceClusterIpRange);
-  const types = loadTypes(options);
+  const state = { isStarted: false, isSuperseded: false };
+  const types = loadTypes(options, () => state.isSuperseded);
   const definitions = builtinResources(types);
   const metrics = new MetricsRegistry();
   const { clock, keyPrefix = '/registry' } = options;
@@ -94,7 +96,6 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const forControl = { ...parts, limits, kv, keyPrefix, storages, resources, loopback };
   const idle = (signal?: AbortSignal): Promise<void> => controllers.idle(signal);
   const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options, idle));
-  const state = { isStarted: false };
   const handle = assembleHandler(options, {
     definitions,
     resources,
@@ -135,6 +136,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
       const isComplete = await bootstrap(toCreate, running.signal);
       if (!isComplete) background.add(resumeBootstrap(toCreate, running.signal));
       background.add(controllers.run(address));
+      background.add(followVersion(forControl, { state, controllers, types }, running.signal));
       state.isStarted = true;
     },
     close: async () => {
@@ -144,6 +146,26 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
       await background.close();
     },
   };
+}
+
+/** Leaves the controllers to the servers of a later version, once the cluster has moved to it. */
+async function followVersion(
+  source: VersionSource & Pick<ApiServerParts, 'logger'>,
+  {
+    state,
+    controllers,
+    types,
+  }: { state: { isSuperseded: boolean }; controllers: Controllers; types: BuiltinTypes },
+  signal: AbortSignal,
+): Promise<void> {
+  if (types.newest === undefined) return;
+  const version = await whenSuperseded(source, types.gates.kubernetesVersion, signal);
+  if (version === undefined) return;
+  state.isSuperseded = true;
+  source.logger.warn(
+    `the cluster has moved to Kubernetes ${version}: this server runs no controllers until it restarts with that version`,
+  );
+  await controllers.stop();
 }
 
 function areReady(storages: Storages): boolean {
@@ -290,12 +312,12 @@ function openStorages(
   return storages;
 }
 
-function loadTypes(options: ApiServerOptions): BuiltinTypes {
+function loadTypes(options: ApiServerOptions, isSuperseded: () => boolean): BuiltinTypes {
   return loadBuiltinTypes({
     resources: readJson(options, 'resources.json'),
     schemas: () => readJson(options, 'schemas.json'),
     messages: () => readJson(options, 'proto.json'),
-    gates: featureGatesOf(options),
+    gates: { ...featureGatesOf(options), isSuperseded },
   });
 }
 

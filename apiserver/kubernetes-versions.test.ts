@@ -1,6 +1,8 @@
 /** The fields and resources of older Kubernetes versions, also beside a newer server on one store. */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
+import type { Revision } from '../store';
+import { versionKey } from './cluster-version';
 import { valueAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
 import { encodeProtobuf, PROTOBUF_TYPE } from './schema';
@@ -234,3 +236,48 @@ t.test('a newer field survives a write in another API version', async (t) => {
   const { json } = await newer.get(`/apis/autoscaling/v2/${HPAS}/h`);
   t.match(json.spec, { ...spec, maxReplicas: 3 });
 });
+
+t.test(
+  'once the cluster has moved up, an older server yields the controllers and drops nothing',
+  async (t) => {
+    const controllers = ['namespace-deletion'] as const;
+    const older = await startTestApi(t, { kubernetesVersion: '1.32', name: 'older', controllers });
+    const lease = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/keelson-controllers';
+    const leads = (name: string) =>
+      older.until(async () =>
+        String(at(await older.get(lease), 'spec.holderIdentity')).startsWith(name),
+      );
+    const pods = '/api/v1/namespaces/default/pods';
+    const userAfterUpdate = async (writer: TestApi, name: string) => {
+      await writer.post(pods, { metadata: { name }, spec: { containers: [plain] } });
+      const containerStatuses = [{ ...plain, user: { linux: { uid: 1, gid: 1 } } }];
+      const written = await writer.patch(`${pods}/${name}/status`, 'merge', {
+        status: { containerStatuses },
+      });
+      const updated = await older.patch(`${pods}/${name}`, 'merge', { metadata: { labels } });
+      return [written, updated].map(
+        ({ status, text }) => status === 200 && text.includes('"user"'),
+      );
+    };
+    await leads('older');
+    t.same(await userAfterUpdate(older, 'alone'), [true, false], 'as kube-apiserver 1.32 does');
+
+    await older.kv.optimisticPut(versionKey(), utf8('1.36'), 0 as Revision);
+    const newer = new TestApi({ name: 'newer', controllers }, older.clock, older.kv);
+    await newer.server.start();
+    t.teardown(() => newer.close());
+    t.same(await userAfterUpdate(newer, 'beside'), [true, true]);
+    await leads('newer');
+
+    const claims = '/apis/resource.k8s.io/v1/namespaces/gone/resourceclaims';
+    await newer.post('/api/v1/namespaces', { metadata: { name: 'gone' } });
+    const requests = [{ name: 'r', exactly: { deviceClassName: 'c' } }];
+    const claim = await newer.post(claims, {
+      metadata: { name: 'c' },
+      spec: { devices: { requests } },
+    });
+    await older.delete('/api/v1/namespaces/gone');
+    await older.untilGone('/api/v1/namespaces/gone');
+    t.same([claim.status, (await newer.get(claims)).json.items], [201, []]);
+  },
+);

@@ -41,6 +41,8 @@ export interface FeatureGates {
   /** For display and for the generated tables. */
   readonly kubernetesVersion: KubernetesVersion;
   isEnabled(gate: FeatureGate): boolean;
+  /** Whether the cluster has moved to a later version, whose servers may have written any object. */
+  isSuperseded(): boolean;
 }
 
 /** What a user chooses. */
@@ -64,7 +66,8 @@ export function featureGatesOf(settings: FeatureSettings = {}): FeatureGates {
     if (problem !== undefined) throw new RangeError(`feature gate ${name} ${problem}`);
     enabled.set(name, value);
   }
-  return { kubernetesVersion: version, isEnabled: (gate) => enabled.get(gate) === true };
+  const isEnabled = (gate: FeatureGate): boolean => enabled.get(gate) === true;
+  return { kubernetesVersion: version, isEnabled, isSuperseded: () => false };
 }
 
 /** The gates that can have either value in a version, with their defaults, in order of name. */

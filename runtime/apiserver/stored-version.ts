@@ -1,8 +1,10 @@
 /**
  * A durable cluster remembers its Kubernetes version in one key of the store. The key is below the
- * objects' prefix, so that snapshots, migrations and an etcd user's permissions cover it. A cluster
- * that has only ever been 1.36 does not have it, and so looks as releases before the key left it.
+ * objects' prefix, so that snapshots, migrations and an etcd user's permissions cover it. The first
+ * server of an empty store writes it, so of two that start at once the later version wins. A cluster
+ * from a release before the key is 1.36, and stays as that release left it.
  */
+import { versionKey } from '../../apiserver/cluster-version';
 import { isAtLeast, KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { CommandError } from '../../base/failure';
@@ -37,7 +39,7 @@ export interface StoredVersion {
 /** Waits for the store. Throws a `CommandError` for a version that this release does not know. */
 export function readVersion(store: VersionedStore): Promise<StoredVersion> {
   return whenReachable(store, async () => {
-    const key = keyOf(store, 'kubernetes-version');
+    const key = versionKey(store.keyPrefix);
     let { keyValue } = await store.kv.get(key);
     if (keyValue === undefined) {
       const version = (await hasOwnObjects(store)) ? UNMARKED : undefined;
@@ -73,8 +75,8 @@ export async function recordVersion(
         `${version} or later, or start with new data.`,
     );
   }
-  if (wanted === (modRevision === 0 ? UNMARKED : version)) return;
-  const key = keyOf(store, 'kubernetes-version');
+  if (wanted === version) return;
+  const key = versionKey(store.keyPrefix);
   try {
     const put = await whenReachable(store, () =>
       store.kv.optimisticPut(key, utf8(wanted), modRevision),

@@ -71,6 +71,10 @@ t.test('a store remembers its Kubernetes version, which moves only up', async (t
   await put(String(key), '1.99', (await kv.get(key)).keyValue!.modRevision);
   await t.rejects(start(), /at Kubernetes "1.99".* Upgrade keelson/);
 
+  // The older server is refused if it comes second, and stays below the record otherwise.
+  await Promise.allSettled([start('1.36', '/both'), start('1.33', '/both')]);
+  await t.rejects(start('1.33', '/both'), /is at Kubernetes 1.36/, 'two that start at once');
+
   await put('/old/namespaces/kube-system', '{"metadata":{"name":"kube-system"}}');
   await t.rejects(
     start('1.35', '/old'),

@@ -109,7 +109,9 @@ export function preparePod(
   context: StrategyContext,
 ): KubernetesObject {
   const pod = dropGatedPodFields(sent, old, context);
-  if (context.gates.isEnabled('PodStatusWriteDropsFields')) return pod;
+  // Beside a later server, a gated field of the status may be that server's, and in use.
+  if (context.gates.isEnabled('PodStatusWriteDropsFields') || context.gates.isSuperseded())
+    return pod;
   const status = withoutFields(
     objectAt(old, 'status'),
     ...containerStatusLists,
