@@ -2,9 +2,11 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import type { FeatureSettings } from '../../apiserver/features';
 import { Encryption, parseEncryptionConfig } from '../../apiserver/storage';
 import { ciphers, RealClock } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import type { ClusterOptions } from '../cluster/options';
 import { prepareCluster } from '../cluster/start-cluster';
 import { checkApiFiles, loadTokens } from './check-options';
@@ -123,8 +125,38 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
   t.notOk(existsSync(dataDir));
 });
 
+/** A store in which every key holds this version. */
+function storeAt(version: string): never {
+  const keyValue = { value: Buffer.from(version), modRevision: 1 };
+  return { get: () => Promise.resolve({ keyValue }) } as never;
+}
+
+t.test('/version waits for the stored version, but responds while the store is down', async (t) => {
+  const { signal } = new AbortController();
+  for (const [isDown, expected] of [
+    [false, '1.33'],
+    [true, 'default'],
+  ] as const) {
+    const clock = new ManualClock();
+    const create = ({ kubernetesVersion = 'default' }: FeatureSettings) =>
+      ({
+        handle: () => Promise.resolve(kubernetesVersion),
+        close: () => Promise.resolve(),
+      }) as never;
+    const api = new VersionedApi(
+      create,
+      {},
+      { kv: storeAt('1.33'), signal, clock, logger: nullLogger },
+    );
+    const response = api.handle({ path: '/version', signal } as never);
+    clock.advance(isDown ? 3_000 : 2_999);
+    if (!isDown) await api.settle();
+    t.equal(await response, expected);
+  }
+});
+
 t.test('a server is built again only for gates or a stored version', async (t) => {
-  const kv = { get: () => Promise.resolve({}) } as never;
+  const kv = storeAt('1.36');
   const { signal } = new AbortController();
   const store = { kv, signal, clock: new RealClock(), logger: nullLogger };
   for (const [featureGates, expected] of [

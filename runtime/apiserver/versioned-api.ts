@@ -1,23 +1,27 @@
 /**
  * An API server over a durable store, whose version may have to be read from that store. Probes
  * need an answer while the store is down, so a server of the default version stands in until then.
+ * Requests whose answer depends on the version first wait for the store, as long as a start takes.
  */
 import type { ApiServer } from '../../apiserver/api-server';
 import { DEFAULT_KUBERNETES_VERSION, type FeatureSettings } from '../../apiserver/features';
-import { errorResponse } from '../../apiserver/http';
 import type { ApiHandler } from '../../apiserver/machinery/api-handler';
-import { serviceUnavailable } from '../../apiserver/machinery/status';
+import { Condition } from '../../base/async/condition';
 import { checkVersion } from './check-options';
 import { readVersion, recordVersion, type VersionedStore } from './stored-version';
 
-/** Clients cache these answers, so they must not get those of another version. */
+/** Clients cache these answers, so they should not get those of another version. */
 const VERSIONED_PATH = /^\/(version|apis?|openapi)(\/|$)/;
+/** From the server's start. After that the store counts as down, and the stand-in responds. */
+const STORE_WAIT_MS = 3_000;
 
 /** The server, which `settle` may replace. */
 export class VersionedApi {
   readonly #create: (features: FeatureSettings) => ApiServer;
   readonly #wanted: FeatureSettings;
   readonly #store: VersionedStore | undefined;
+  readonly #settled = new Condition();
+  readonly #waitEndsMs: number;
   #server: ApiServer;
   #isProvisional: boolean;
 
@@ -32,6 +36,7 @@ export class VersionedApi {
     this.#store = store;
     this.#isProvisional = store !== undefined && kubernetesVersion === undefined;
     this.#server = create(this.#isProvisional ? { featureGates: {} } : this.#wanted);
+    this.#waitEndsMs = (store?.clock.monotonicMs() ?? 0) + STORE_WAIT_MS;
   }
 
   get server(): ApiServer {
@@ -39,10 +44,13 @@ export class VersionedApi {
   }
 
   readonly handle: ApiHandler = (request) => {
-    if (!this.#isProvisional || !VERSIONED_PATH.test(request.path))
+    if (!this.#isProvisional || this.#store === undefined || !VERSIONED_PATH.test(request.path))
       return this.#server.handle(request);
-    const error = serviceUnavailable('the server is waiting for its store', 1);
-    return Promise.resolve(errorResponse({ request }, error));
+    const { clock } = this.#store;
+    const ms = Math.max(0, this.#waitEndsMs - clock.monotonicMs());
+    return this.#settled
+      .until(() => !this.#isProvisional, request.signal, { clock, ms })
+      .then(() => this.#server.handle(request));
   };
 
   /** Call before the server's start. Throws a `CommandError` if the version would move down. */
@@ -61,5 +69,6 @@ export class VersionedApi {
       await provisional.close();
     }
     this.#isProvisional = false;
+    this.#settled.notify();
   }
 }
