@@ -358,3 +358,15 @@ t.test('approving and signing a certificate request need permissions (K46, K74)'
     t.match(await patch(user, path, status), { code: 422, message });
   }
 });
+
+t.test('a GET enters a Pod only with the right to create', async (t) => {
+  const api = await startGuarded(t);
+  for (const [user, verbs, status] of [
+    ['reader', ['get'], 403],
+    ['writer', ['get', 'create'], 501],
+  ] as const) {
+    await grant(api, user, { rules: [{ verbs, apiGroups: [''], resources: ['pods/exec'] }] });
+    const answer = await as(api, user, ['GET', '/api/v1/namespaces/default/pods/p/exec']);
+    t.equal(answer.status, status, user);
+  }
+});

@@ -236,6 +236,9 @@ const refuseConnection: VerbHandler = async (context, _, parts) => {
   const { verb, resource, subresource } = context.info;
   if (subresource !== 'proxy' && verb !== 'get' && verb !== 'create') throw methodNotAllowed();
   await admitConnect(context, parts);
+  // A WebSocket opens with a GET, which must not be enough to enter a Pod.
+  const needsCreate = parts.types.gates.isEnabled('AuthorizePodWebsocketUpgradeCreatePermission');
+  if (needsCreate && subresource !== 'proxy' && verb === 'get') await context.authorize('create');
   const simulates = parts.podProxy ? 'cannot enter a Pod' : 'simulates Pods and runs no containers';
   const why = parts.podLogs ? simulates : 'has no kubelet behind it';
   throw notImplemented(`${resource}/${subresource} is not supported: keelson ${why}`);

@@ -112,6 +112,7 @@ export async function prepareNew(
   const valid = beforeCreate(definition, withUniqueOwners(object, context.warn, 'admission'), {
     namespace: context.namespace,
     name,
+    isNameGenerated: name !== object.metadata.name,
     uid: newUid(parts.random),
     now: nowText(parts),
     user: context.user,

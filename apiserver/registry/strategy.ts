@@ -15,6 +15,8 @@ export interface StrategyContext {
   readonly now: string;
   readonly user: UserInfo;
   readonly gates: FeatureGates;
+  /** Whether the server chose a new object's name. */
+  readonly isNameGenerated?: boolean;
   /** Adds a warning to the response to a create, even if the object is then rejected. */
   readonly warn?: (text: string) => void;
 }

@@ -10,6 +10,7 @@ import type { KubernetesObject, ObjectMeta } from '../../../../machinery/object'
 import type { TablePrinter } from '../../../../machinery/table';
 import { humanDuration, parseTime } from '../../../../machinery/time';
 import { withMetadata } from '../../../object-meta';
+import type { StrategyContext } from '../../../strategy';
 import type { GatedKind } from '../../builtin-kind';
 import { absent, ensured } from '../../defaults/fill';
 import { between, column, conditionOf, countAt, printer, unknown } from '../../printers/columns';
@@ -41,9 +42,12 @@ function generatedLabels({ name = '', uid = '' }: ObjectMeta): Readonly<Record<s
 }
 
 /** Unless the client brings its own selector, a job's pods are those with the job's uid. */
-function withGeneratedSelector(job: KubernetesObject): KubernetesObject {
+function withGeneratedSelector(
+  job: KubernetesObject,
+  { isNameGenerated = false }: StrategyContext,
+): KubernetesObject {
   if (isTrueAt(job, 'spec', 'manualSelector')) return job;
-  const { name = '', uid = '', labels, generateName } = job.metadata;
+  const { name = '', uid = '', labels } = job.metadata;
   const generated = generatedLabels(job.metadata);
   const labelled = ensured('template', ensured('metadata', ensured('labels', absent(generated))));
   const selecting = ensured(
@@ -56,8 +60,7 @@ function withGeneratedSelector(job: KubernetesObject): KubernetesObject {
   const inherits =
     labels === undefined
       ? labelValueProblems(name).length === 0
-      : generateName === undefined &&
-        labels === valueAt(job, 'spec', 'template', 'metadata', 'labels');
+      : !isNameGenerated && labels === valueAt(job, 'spec', 'template', 'metadata', 'labels');
   return inherits ? withMetadata(prepared, { labels: { ...generated, ...labels } }) : prepared;
 }
 
@@ -157,7 +160,11 @@ export const jobKind: GatedKind = (gates) => ({
   generationFields: ['spec'],
   defaults: jobDefaults,
   prepare: (job, old, context) =>
-    dropGatedTemplateFields(old === undefined ? withGeneratedSelector(job) : job, old, context),
+    dropGatedTemplateFields(
+      old === undefined ? withGeneratedSelector(job, context) : job,
+      old,
+      context,
+    ),
   validate: (job, old) => [
     ...generatedSelectorErrors(job, old),
     ...specWithSelector(templateOptions(gates, old))(job['spec'], 'spec'),

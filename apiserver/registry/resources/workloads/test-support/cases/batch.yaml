@@ -5,8 +5,13 @@ a Job inherits its template's labels with the generated ones:
 
 a Job with a generated name inherits only its template's own labels:
   kind: Job
-  metadata: { generateName: heir- }
+  metadata: { name: '', generateName: heir- }
   has: { metadata.labels: { app: a } }
+
+a Job with a name inherits the generated labels, although it has generateName:
+  kind: Job
+  metadata: { name: named, generateName: heir- }
+  has: { metadata.labels.job-name: named }
 
 a Job without any labels gets the generated ones:
   kind: Job
