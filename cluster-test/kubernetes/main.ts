@@ -91,6 +91,7 @@ async function compareCel(
   const expressions = cel.generate(options.seed, options.count, {
     hasMutations: gates.includes('MutatingAdmissionPolicy'),
     hasListExtensions: features.kubernetesVersion === version,
+    version,
   });
   const reference = await startReference(gates, command);
   const keelson = await startKeelson(features);

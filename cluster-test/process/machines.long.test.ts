@@ -90,6 +90,16 @@ t.test('start, renew, lose a host, replace it, back up and restore', onLinux, as
   );
 });
 
+t.test('serve passes on a Kubernetes version and its gates', onLinux, async (t) => {
+  const { hosts } = await setUp(t);
+  await hosts.run('admin', `keelson init --data-dir prod --members a=${A}:2379 --api-port 6443`);
+  const flags = '--kubernetes-version 1.32 --feature-gates InPlacePodVerticalScaling=true';
+  hosts.start(A, `keelson serve --data-dir ../admin/prod/bundles/a ${flags}`);
+  await hosts.logged(A, READY);
+  t.match(await hosts.run('admin', `${KUBECTL} get --raw /version`), 'v1.32.0');
+  t.match(await hosts.run('admin', `${KUBECTL} get --raw /api/v1`), 'pods/resize');
+});
+
 if (isLongRun) {
   t.test('lost quorum, lost data, a reused name, a move and a removal', onLinux, async (t) => {
     const { hosts } = await setUp(t);

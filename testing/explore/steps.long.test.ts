@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
+import { findKubectl } from '../../cluster-test/process/kubectl';
 import { explore } from './explore';
 import { CREATE, env, siteOperator, writeScenario } from './test-support/scenarios';
 
@@ -49,6 +50,18 @@ t.test('steps add Pod rules, patch a status, and reach their server with keelson
   });
   t.same(report.baseline.varying, ['Secret.data.token']);
   t.match(report.plans.map(({ trigger }) => trigger).join(), 'down during step 3 (podRule crash)');
+});
+
+t.test("a run's server has the scenario's Kubernetes version and gates", async (t) => {
+  const steps = `
+  - run: |
+      ${findKubectl()} get --raw /version | grep -o 'v1[.0-9]*'
+      ${findKubectl()} get --raw /api/v1 | grep -o pods/resize
+      false`;
+  const featureGates = { InPlacePodVerticalScaling: true };
+  const scenario = writeScenario(t, steps, { kubernetesVersion: '1.32', featureGates });
+  const printed = /\| v1\.32\.0\n +\| pods\/resize/;
+  await t.rejects(explore({ scenario, command: siteOperator(), env }), printed);
 });
 
 t.test("a step's own timeout ends it, and its name stands for it", async (t) => {

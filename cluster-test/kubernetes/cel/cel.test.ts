@@ -24,6 +24,13 @@ t.test('a seed fixes the expressions, which call every function', (t) => {
   t.end();
 });
 
+t.test('a function is left out only for the patch release in which it is broken', (t) => {
+  const calls = (version: string): boolean =>
+    [...generate('test', 2000, { ...ALL, version }).values()].join().includes('containsCIDR');
+  t.same([calls('1.32.3'), calls('1.32.5')], [false, true]);
+  t.end();
+});
+
 t.test('outcomes differ by kind and value, and not by the text of an error', (t) => {
   const cases: readonly (readonly [Evaluation, Evaluation, boolean])[] = [
     [{ kind: 'value', text: '1' }, { kind: 'value', text: '2' }, true],
@@ -50,9 +57,9 @@ const PAIRS = [
 ];
 
 for (const [kubernetesVersion, real] of PAIRS) {
-  const { command, skip } = isLongRun
+  const { command, version, skip } = isLongRun
     ? findReference(real)
-    : { command: '', skip: 'only in a long run' };
+    : { command: '', version: '', skip: 'only in a long run' };
   t.test(
     `expressions in ${kubernetesVersion} fare as in kube-apiserver ${real}`,
     { skip },
@@ -68,6 +75,7 @@ for (const [kubernetesVersion, real] of PAIRS) {
       const expressions = generate('test', 2000, {
         hasMutations,
         hasListExtensions: !hasMutations,
+        version,
       });
       const results = await compareExpressions(expressions, keelson, reference);
       t.same(describeDifferences(results), []);

@@ -47,13 +47,24 @@ export interface Features {
   readonly hasMutations: boolean;
   /** False if only one accepts `sort`, `slice` and the like. */
   readonly hasListExtensions: boolean;
+  /** Of the real server, such as `1.34.3`. */
+  readonly version?: string;
 }
+
+/**
+ * Bugs of one patch release, which later patches fix and keelson does not copy. A wrong value can
+ * surface anywhere in an expression, so such expressions are not sent.
+ */
+const DEFECTS: Readonly<Record<string, RegExp>> = {
+  // `cidr('::/0').containsCIDR('2001:db8::/32')` is false.
+  '1.32.3': /containsCIDR/,
+};
 
 /** About `count` distinct expressions, by site. They include what a version must reject. */
 export function generate(
   seed: string,
   count: number,
-  { hasMutations, hasListExtensions }: Features,
+  { hasMutations, hasListExtensions, version = '' }: Features,
 ): ReadonlyMap<Site, readonly string[]> {
   const sites: readonly Site[] = hasMutations ? SITES : SITES.slice(0, -2);
   const total = sites.reduce((sum, site) => sum + SHARES[site], 0);
@@ -62,7 +73,10 @@ export function generate(
       hasListExtensions,
     });
     const expressions = new Set<string>();
-    while (expressions.size < (count * SHARES[site]) / total) expressions.add(generator.next());
+    while (expressions.size < (count * SHARES[site]) / total) {
+      const expression = generator.next();
+      if (DEFECTS[version]?.test(expression) !== true) expressions.add(expression);
+    }
     return [site, [...expressions]] as const;
   });
   return new Map(entries);
