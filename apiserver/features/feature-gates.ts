@@ -41,7 +41,7 @@ export interface FeatureGates {
   /** For display and for the generated tables. */
   readonly kubernetesVersion: KubernetesVersion;
   isEnabled(gate: FeatureGate): boolean;
-  /** Whether the cluster has moved to a later version, whose servers may have written any object. */
+  /** Whether the cluster has moved to a later version, whose servers write to the store too. */
   isSuperseded(): boolean;
 }
 

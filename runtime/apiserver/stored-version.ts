@@ -1,8 +1,8 @@
 /**
  * A durable cluster remembers its Kubernetes version in one key of the store. The key is below the
  * objects' prefix, so that snapshots, migrations and an etcd user's permissions cover it. The first
- * server of an empty store writes it, so of two that start at once the later version wins. A cluster
- * from a release before the key is 1.36, and stays as that release left it.
+ * server of an empty store writes it, so of two that start at once the later version wins. A
+ * cluster from a release before the key is 1.36, and stays as that release left it.
  */
 import { versionKey } from '../../apiserver/cluster-version';
 import { isAtLeast, KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
