@@ -57,3 +57,11 @@ t.test('a failed start writes no cache', (t) => {
   t.same(readdirSync(directory), ['main.js']);
   t.end();
 });
+
+t.test('a run that changes the flags of V8 writes no cache', (t) => {
+  const code = 'require("node:v8").setFlagsFromString("--heap-growing-percent=100");';
+  const directory = t.testdir({ 'main.js': code });
+  start(join(directory, 'main.js'));
+  t.same(readdirSync(directory), ['main.js']);
+  t.end();
+});

@@ -11,6 +11,7 @@
 import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
+import { cachedDataVersionTag } from 'node:v8';
 import { constants, Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 
@@ -72,11 +73,14 @@ function writeCompiled(cachePath: string, changedMs: number, compiled: Buffer): 
 }
 
 function keepLater(keep: () => void): void {
+  const tag = cachedDataVersionTag();
   const once = (): void => {
     clearTimeout(timer);
     process.off('exit', once);
     // A failed start has compiled too little, and a valid cache is never replaced.
-    if (Number(process.exitCode ?? 0) === 0) keep();
+    const hasFailed = Number(process.exitCode ?? 0) !== 0;
+    // After a change of V8's flags, the next start would reject the cache.
+    if (!hasFailed && cachedDataVersionTag() === tag) keep();
   };
   const timer = setTimeout(once, KEEP_AFTER_MS).unref();
   process.once('exit', once);

@@ -94,9 +94,9 @@ const REPLICA_ENV: ChildSpec['env'] = {
   // Node reads sockets into pieces of 64 KiB, of which a few bytes may live on in the log, and the
   // frames of many writes have half of that. With glibc's defaults what is free of them stays with
   // the process, 80 MB after many writes.
-  MALLOC_ARENA_MAX: '2',
-  MALLOC_MMAP_THRESHOLD_: '32768',
-  MALLOC_TRIM_THRESHOLD_: '131072',
+  MALLOC_ARENA_MAX: process.env['MALLOC_ARENA_MAX'] ?? '2',
+  MALLOC_MMAP_THRESHOLD_: process.env['MALLOC_MMAP_THRESHOLD_'] ?? '32768',
+  MALLOC_TRIM_THRESHOLD_: process.env['MALLOC_TRIM_THRESHOLD_'] ?? '131072',
   // Each request frees many small blocks, which glibc would merge before every large allocation.
   // Of two settings the later one counts, so the user's own come last.
   GLIBC_TUNABLES: ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256']

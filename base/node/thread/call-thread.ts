@@ -1,6 +1,6 @@
 /** Calls methods in a worker thread, which keeps real timers and runs while the test blocks. */
 import { createRequire } from 'node:module';
-import { MessagePort, Worker } from 'node:worker_threads';
+import { MessagePort, Worker, type ResourceLimits } from 'node:worker_threads';
 import type { Call, Methods, Reply } from './messages';
 
 type CallResult = { readonly value: unknown } | { readonly error: Error };
@@ -21,10 +21,14 @@ export class CallThread<Calls extends Methods<Calls>> {
   #failure: Error | undefined;
 
   /** `script` calls `serveCalls`. */
-  constructor(script: string, log?: (serverId: number, line: string) => void) {
+  constructor(
+    script: string,
+    log?: (serverId: number, line: string) => void,
+    resourceLimits: ResourceLimits = {},
+  ) {
     // The test runner's loaders, mocks and coverage are not for the server.
     const env = { ...process.env, NODE_OPTIONS: resolverOptions(), NODE_V8_COVERAGE: '' };
-    this.#worker = new Worker(script, { execArgv: [], env });
+    this.#worker = new Worker(script, { execArgv: [], env, resourceLimits });
     this.#worker.on('message', (reply: Reply) => {
       if (reply.kind === 'log') log?.(reply.serverId, reply.line);
       else this.#pending.get(reply.callId)?.(reply);

@@ -2,6 +2,7 @@
 import { CommandError } from '../../../base/failure';
 import { packageVersion } from '../../../base/node/package-info';
 import { startEtcdStandIn } from '../../../testing/envtest/start-etcd';
+import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
 import type { EnvtestFlags } from './envtest';
 import { ETCD_FLAGS } from './flags/etcd-flags';
@@ -16,6 +17,7 @@ export async function runEtcd(args: readonly string[], own: EnvtestFlags): Promi
     dataDir: flags.text('data-dir') ?? `${flags.text('name') ?? 'default'}.etcd`,
     isPersistent: own.persistent === true,
   };
+  tuneReplicaProcess();
   await runService('etcd', { logLevel: 'info', logFormat: 'human' }, (context) =>
     startEtcdStandIn(options, context),
   );

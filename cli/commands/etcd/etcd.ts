@@ -5,6 +5,7 @@ import { startEtcdMember } from '../../../runtime/etcd/member/start-member';
 import { helpText } from '../../flags/go/flag-table';
 import { UsageError } from '../../flags/go/go-flags';
 import { print } from '../../output/print';
+import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
 import { logOptionsOf, memberOptionsOf } from './member-options';
 import { MEMBER_FLAGS } from './settings';
@@ -25,7 +26,7 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
 
 async function runMember(settings: GivenSettings): Promise<void> {
   const { options, unused, warnings } = memberOptionsOf(settings);
-  process.env['UV_THREADPOOL_SIZE'] ??= '16';
+  tuneReplicaProcess();
   await runService('etcd', logOptionsOf(settings.flags), (context) => {
     const { logger } = context;
     if (unused.length > 0) logger.warn('settings without effect', { settings: unused.join(',') });

@@ -1,10 +1,11 @@
 /** `keelson replica`: runs one in the foreground. */
 import type { LogOptions } from '../../../runtime/options';
 import { startReplica, type StartReplicaOptions } from '../../../runtime/replica/start-replica';
+import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
 
 /** Runs a replica until it is told to stop. */
 export async function runReplica(flags: StartReplicaOptions & LogOptions): Promise<void> {
-  process.env['UV_THREADPOOL_SIZE'] ??= '16';
+  tuneReplicaProcess();
   await runService(flags.name, flags, (parts) => startReplica(flags, parts));
 }

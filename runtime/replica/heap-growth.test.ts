@@ -1,0 +1,45 @@
+/** V8 obeys the limits on a replica's heap, and a user's flags win. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import t from 'tap';
+import { REPLICA_THREAD_LIMITS } from './heap-growth';
+
+const MIB = 1024 * 1024;
+const MODULE = `require(${JSON.stringify(join(__dirname, 'heap-growth.js'))})`;
+
+/** Allocates 100 MiB that survive a collection each, and prints the largest semi-space. */
+const LOAD = `(async () => {
+  const kept = [];
+  let largest = 0;
+  for (let turn = 0; turn < 200; turn++) {
+    for (let i = 0; i < 8; i++) kept.push(new Array(8192).fill(turn));
+    await new Promise(setImmediate);
+    largest = Math.max(largest, ${MODULE}.semiSpaceBytes());
+  }
+  console.log(String(largest));
+})()`;
+
+async function largestSemiSpace(args: readonly string[], NODE_OPTIONS = ''): Promise<number> {
+  const env = { NODE_OPTIONS };
+  return Number((await promisify(execFile)(process.execPath, args, { env })).stdout) / MIB;
+}
+
+t.test('the young generation of a process stops growing, unless a flag sizes it', async (t) => {
+  const limited = `${MODULE}.limitHeapGrowth(); ${LOAD}`;
+  const flag = '--max-semi-space-size=32';
+  // Hides the flag, so that Node.js 20 has the larger default of Node.js 24.
+  const size = await largestSemiSpace([flag, '-e', `process.execArgv = []; ${limited}`]);
+  t.ok(size >= 12 && size < 24, `${size} MiB`);
+  t.ok((await largestSemiSpace([flag, '-e', limited])) > 24, 'an argument wins');
+  t.ok((await largestSemiSpace(['-e', limited], flag)) > 24, 'NODE_OPTIONS wins');
+});
+
+t.test('the young generation of a thread stops at the same size', async (t) => {
+  const options = JSON.stringify({ eval: true, resourceLimits: REPLICA_THREAD_LIMITS });
+  const size = await largestSemiSpace([
+    '-e',
+    `new worker_threads.Worker(${JSON.stringify(LOAD)}, ${options})`,
+  ]);
+  t.ok(size >= 12 && size < 24, `${size} MiB`);
+});

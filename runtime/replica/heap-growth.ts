@@ -1,0 +1,50 @@
+/**
+ * Limits the garbage that V8 lets a replica accumulate. A replica has about 30 MiB of live objects,
+ * but V8 sizes its heap for the machine: under load, Node.js 24 grows the young generation to 128
+ * MiB, and both 20 and 24 grow the old one to four times what is live.
+ *
+ * A running process cannot set a maximum size, but V8 reads its growth factors each time it grows.
+ * They change only under load, because any V8 flag invalidates the code caches that a start uses.
+ */
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import type { ResourceLimits } from 'node:worker_threads';
+
+/** A semi-space doubles until it has this size, so it usually ends at 16 MiB. */
+const SEMI_SPACE_BYTES = 12 * 1024 * 1024;
+/** Half of this would save another 10 MiB, for 4 % more CPU under puts. */
+const OLD_GROWTH_PERCENT = 100;
+
+/**
+ * The same for a replica in a worker thread. The young generation counts as three semi-spaces, and
+ * V8 at most doubles an old generation whose limit is below 2 GiB. The program's V8 flags win.
+ */
+export const REPLICA_THREAD_LIMITS: ResourceLimits = {
+  maxYoungGenerationSizeMb: 48,
+  maxOldGenerationSizeMb: 2_000,
+};
+
+/**
+ * Applies the limits to this process, which must not be a user's program. A generation that the
+ * user has sized with a flag of Node.js is left alone.
+ */
+export function limitHeapGrowth(): void {
+  const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
+  const limitsYoung = !/semi[-_]space|new[-_]space|max[-_]heap[-_]size/.test(given);
+  const limitsOld = !/heap[-_]growing/.test(given);
+  let wasGrown = false;
+  new PerformanceObserver(() => {
+    // V8 shrinks the semi-space of an idle process, and it must then be able to grow again.
+    const isGrown = semiSpaceBytes() >= SEMI_SPACE_BYTES;
+    if (isGrown === wasGrown) return;
+    wasGrown = isGrown;
+    if (limitsYoung) setFlagsFromString(`--semi-space-growth-factor=${isGrown ? 1 : 2}`);
+    if (limitsOld) setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
+  }).observe({ type: 'gc' });
+}
+
+/** The current capacity of one of the young generation's two halves. */
+export function semiSpaceBytes(): number {
+  const space = getHeapSpaceStatistics().find((each) => each.space_name === 'new_space');
+  return space === undefined ? 0 : space.space_used_size + space.space_available_size;
+}
