@@ -178,17 +178,18 @@ class RealFile implements DiskFile {
     this.#onLogSync = onLogSync;
   }
 
-  async readAt(offset: number, length: number): Promise<Uint8Array> {
+  async readAt(offset: number, length: number, spare?: Uint8Array): Promise<Uint8Array> {
     this.#assertOpen();
     // Memory of its own: a slice of Node's pool would pin 8 KiB for each kept record (R94).
-    const bytes = Buffer.allocUnsafeSlow(length);
+    const bytes =
+      spare !== undefined && spare.length >= length ? spare : Buffer.allocUnsafeSlow(length);
     let done = 0;
     while (done < length) {
       const { bytesRead } = await readAsync(this.#fd, bytes, done, length - done, offset + done);
       if (bytesRead === 0) break;
       done += bytesRead;
     }
-    return done === length ? bytes : bytes.subarray(0, done);
+    return done === bytes.length ? bytes : bytes.subarray(0, done);
   }
 
   async writeAt(offset: number, bytes: Uint8Array): Promise<void> {

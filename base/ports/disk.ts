@@ -5,8 +5,11 @@
 
 /** A file opened for reading and writing. */
 export interface DiskFile {
-  /** Up to `length` bytes at `offset`, fewer only at the end of the file; the caller owns them. */
-  readAt(offset: number, length: number): Promise<Uint8Array>;
+  /**
+   * Up to `length` bytes at `offset`, fewer only at the end of the file; the caller owns them. They
+   * may be read into `spare`, instead of new memory.
+   */
+  readAt(offset: number, length: number, spare?: Uint8Array): Promise<Uint8Array>;
   /** Writes at `offset`, growing the file if needed. Durable only after {@link sync}. */
   writeAt(offset: number, bytes: Uint8Array): Promise<void>;
   /**

@@ -1,6 +1,8 @@
 /** LevelDB's checksum of a block or a record, and the only importer of `@node-rs/crc32`. */
 import { crc32c } from '@node-rs/crc32';
 
+export { crc32c };
+
 /** LevelDB's masked CRC-32C. The mask keeps it reliable for data that contains checksums. */
 export function levelChecksum(bytes: Uint8Array): number {
   const crc = crc32c(bytes);

@@ -15,7 +15,8 @@ import { readAll, type KvEngine } from './engine';
 import { openLevelEngine } from './level-engine';
 import { LevelFiles } from './level-files';
 import { LevelManifest } from './level-manifest';
-import { checkTable } from './level-table';
+import { checksumOfFile, checkTable } from './level-table';
+import { ReadKeys } from './read-keys';
 import { uncompressSnappy } from './snappy';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-files-'));
@@ -57,15 +58,19 @@ t.test('every single flipped bit of a table file is found', async (t) => {
   await engine.close();
   const [name] = await namesIn('flips', /\.ldb$/);
   const table = await readFile(join(root, 'flips', name!));
-  const check = (bytes: Uint8Array): Promise<string> => {
-    const readAt = (offset: number, length: number): Promise<Uint8Array> =>
-      Promise.resolve(bytes.subarray(offset, offset + length));
-    return checkTable(readAt, table.length, noPause).then(
+  const reader = (bytes: Uint8Array) => (offset: number, length: number) =>
+    Promise.resolve(bytes.subarray(offset, offset + length));
+  const checksum = await checkTable(reader(table), table.length, noPause);
+  const isUnchanged = async (bytes: Uint8Array): Promise<boolean> =>
+    (await checksumOfFile(reader(bytes), table.length, noPause)) === checksum;
+  const check = async (bytes: Uint8Array): Promise<string> => {
+    if (await isUnchanged(bytes)) return 'unchanged';
+    return checkTable(reader(bytes), table.length, noPause).then(
       () => 'sound',
       (error: unknown) => (error instanceof RangeError ? 'damaged' : String(error)),
     );
   };
-  t.equal(await check(table), 'sound');
+  t.equal(await check(table), 'unchanged');
   t.ok(table.length > 700 && table.length < 2_000, `${table.length} bytes`);
   const missed: number[] = [];
   let bit = 0;
@@ -126,13 +131,25 @@ t.test('tables of any size pass the check, also during merges', async (t) => {
     });
     await write(engine, pairs);
   }
-  await write(engine, [['large', random.bytes(1_500_000)]]);
+  await write(
+    engine,
+    ['large', 'larger'].map((key) => [key, random.bytes(1_500_000)] as const),
+  );
   const pieces: number[] = [];
   const before = await engine.checkFiles((bytes) => {
     pieces.push(bytes);
     return Promise.resolve();
   });
   t.ok(before > 2_000_000 && pieces.length > 5, `${before} bytes in ${pieces.length} pieces`);
+  const files = filesIn('large');
+  for (const table of (await files.tables()).values()) {
+    const fileChecksum = await files.checkTable(table, noPause);
+    let read = 0;
+    await files.checkTable(table, (bytes) => Promise.resolve(void (read += bytes)), {
+      fileChecksum,
+    });
+    t.equal(read, table.size, 'a repeated check reads a table once');
+  }
   let isMerged = false;
   const merge = engine.reclaim({ start: utf8('') }).then(() => (isMerged = true));
   let checks = 0;
@@ -180,11 +197,13 @@ t.test('a corrupt directory is rejected before LevelDB modifies it (S7)', async 
 });
 
 /** A running engine whose newest table has a flipped bit in the key `m-key`. */
-async function withHiddenUpdate(directory: string): Promise<KvEngine> {
+async function withHiddenUpdate(directory: string, wasChecked: boolean): Promise<KvEngine> {
   const engine = await open(directory);
   await write(engine, [['a', utf8('unrelated')]]);
   await write(engine, [['m-key', utf8('old')]]);
   await write(engine, [['m-key', utf8('new')]]);
+  // Unlike a get, a scan leaves no block in LevelDB's cache.
+  if (wasChecked) await readAll(engine, { start: utf8('m') });
   await engine.checkUsedFiles(noPause);
   const path = join(root, directory, (await namesIn(directory, /\.ldb$/)).at(-1)!);
   const table = await readFile(path);
@@ -206,15 +225,34 @@ t.test('a table that is corrupted while open is found by the check after its use
       await t.resolves(engine.checkFiles(noPause), 'the merged table has valid checksums');
     },
   };
-  for (const [name, use] of Object.entries(uses)) {
-    const engine = await withHiddenUpdate(`used-${name}`);
-    engine.getSync(utf8('a'));
+  const cases = Object.entries(uses).flatMap(([name, use]) =>
+    [false, true].map((wasChecked) => ({ name: `${name}-${wasChecked}`, use, wasChecked })),
+  );
+  for (const { name, use, wasChecked } of cases) {
+    const engine = await withHiddenUpdate(`used-${name}`, wasChecked);
+    for (let i = 0; i < 600; i++) engine.getSync(utf8('a'));
     t.ok((await engine.checkUsedFiles(noPause)) > 0, 'only the table that was read is checked');
     t.equal(await engine.checkUsedFiles(noPause), 0, 'an idle engine checks nothing');
     await use(engine);
     await t.rejects(engine.checkUsedFiles(noPause), { code: 'STORE_CORRUPT' }, name);
     await engine.close();
   }
+});
+
+t.test('reads beyond those that are recorded exactly still cover their tables', (t) => {
+  const keys = ['', 'a', 'ab', 'b', 'cz', '\x7f'];
+  const spans = keys.flatMap((first, at) => keys.slice(at).map((last) => [first, last] as const));
+  for (const [first, last] of [...spans, ['b', undefined] as const]) {
+    const [reads, retried] = [new ReadKeys(), new ReadKeys()];
+    for (let i = 0; i < 600; i++) reads.add(utf8('ü'), utf8('ü'));
+    reads.add(utf8(first), last === undefined ? undefined : utf8(last));
+    retried.addAll(reads);
+    const missed = spans
+      .filter(([smallest, largest]) => first <= largest && (last ?? smallest) >= smallest)
+      .filter(([smallest, largest]) => !retried.overlaps({ smallest, largest }));
+    t.same(missed, []);
+  }
+  t.end();
 });
 
 t.test('a growing manifest is read incrementally, across its blocks', async (t) => {

@@ -10,7 +10,7 @@ import { bytesId } from '../../base/encoding/bytes';
 import type { Disk, DiskFile } from '../../base/ports/disk';
 import { damagedState } from '../errors';
 import { LevelManifest, MANIFEST_BLOCK_BYTES, type LevelTable } from './level-manifest';
-import { checkTable } from './level-table';
+import { checksumOfFile, checkTable, PIECE_BYTES, type ReadAt } from './level-table';
 
 /** The location of a LevelDB directory. */
 export interface LevelFilesOptions {
@@ -21,9 +21,19 @@ export interface LevelFilesOptions {
   readonly location: string;
 }
 
+/** What earlier work on a table has left. */
+export interface KnownTable {
+  /** Read instead of the file by that name, and closed. */
+  readonly opened?: DiskFile | undefined;
+  /** The result of its last check. */
+  readonly fileChecksum?: number | undefined;
+}
+
 /** The files of one LevelDB directory, which need not exist yet. */
 export class LevelFiles {
   readonly #options: LevelFilesOptions;
+  /** Reading into new memory costs more than the checksums. Absent while a check uses it. */
+  #spare: Uint8Array | undefined;
 
   constructor(options: LevelFilesOptions) {
     this.#options = options;
@@ -52,15 +62,24 @@ export class LevelFiles {
     return this.#open(nameOf(table));
   }
 
-  /** Checks one table. With `opened` it reads that file, and closes it. */
-  checkTable(
+  /** Checks one table. Resolves with the checksum of its file, or undefined if that is gone. */
+  async checkTable(
     table: LevelTable,
     pause: (bytes: number) => Promise<void>,
-    opened?: DiskFile,
-  ): Promise<void> {
-    const check = (file: DiskFile): Promise<void> =>
-      checkTable((offset, length) => file.readAt(offset, length), table.size, pause);
-    return this.#read(nameOf(table), check, opened);
+    { opened, fileChecksum }: KnownTable = {},
+  ): Promise<number | undefined> {
+    const buffer = this.#spare ?? new Uint8Array(PIECE_BYTES);
+    this.#spare = undefined;
+    const check = async (file: DiskFile): Promise<number> => {
+      const readAt: ReadAt = (offset, length) => file.readAt(offset, length, buffer);
+      const isUnchanged =
+        fileChecksum !== undefined &&
+        fileChecksum === (await checksumOfFile(readAt, table.size, pause));
+      return isUnchanged ? fileChecksum : checkTable(readAt, table.size, pause);
+    };
+    const checksum = await this.#read(nameOf(table), check, opened);
+    this.#spare = buffer;
+    return checksum;
   }
 
   /** The live tables. While LevelDB stays open, reuse `manifest` to read only what is new. */
@@ -86,19 +105,19 @@ export class LevelFiles {
   }
 
   /** Ignores a missing file: it was merged away, or LevelDB will report it when it opens. */
-  async #read(
+  async #read<T>(
     name: string,
-    read: (file: DiskFile) => Promise<void>,
+    read: (file: DiskFile) => Promise<T>,
     opened?: DiskFile,
-  ): Promise<void> {
+  ): Promise<T | undefined> {
     const { location } = this.#options;
     let file = opened;
     try {
       file ??= await this.#open(name);
-      await read(file);
+      return await read(file);
     } catch (error) {
       const code = error instanceof Error && 'code' in error ? error.code : undefined;
-      if (code === 'ENOENT') return;
+      if (code === 'ENOENT') return undefined;
       if (!(error instanceof RangeError) && code !== 'EIO') throw error;
       const reason = error instanceof RangeError ? error.message : 'disk read error';
       throw damagedState(location, `file ${name}: ${reason}`, error);

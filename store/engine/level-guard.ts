@@ -6,19 +6,11 @@
  * - by a merge, which copies corrupt data into a table with valid checksums and deletes the
  *   original. Tables are kept open, so that the original can still be verified afterwards.
  */
-import { bytesId } from '../../base/encoding/bytes';
 import type { DiskFile } from '../../base/ports/disk';
 import type { LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
+import { ReadKeys } from './read-keys';
 
-/** Inclusive bounds as {@link bytesId} strings; no `last` means unbounded. */
-interface KeySpan {
-  readonly first: string;
-  readonly last: string | undefined;
-}
-
-/** After this many reads, all tables count as read. */
-const SPANS_MAX = 512;
 /** File descriptors for the default quota, at 1 MiB per table. */
 const OPEN_TABLES_MAX = 2048;
 /** The share of the process's descriptors. The WAL and LevelDB fail if they cannot get one. */
@@ -29,8 +21,10 @@ export class LevelGuard {
   readonly #files: LevelFiles;
   readonly #manifest = new LevelManifest();
   readonly #open = new Map<number, { readonly table: LevelTable; readonly file: DiskFile }>();
+  /** Of the live tables that have passed a check, by their number. */
+  readonly #fileChecksums = new Map<number, number | undefined>();
   #openMax: number;
-  #spans: KeySpan[] = [];
+  #reads = new ReadKeys();
 
   constructor(files: LevelFiles, openFilesLimit = Infinity) {
     this.#openMax = Math.min(OPEN_TABLES_MAX, Math.floor(openFilesLimit * DESCRIPTOR_SHARE));
@@ -39,8 +33,7 @@ export class LevelGuard {
 
   /** Records a read of the keys from `first` to `last`, whether or not it found any. */
   recordRead(first: Uint8Array, last: Uint8Array | undefined): void {
-    if (this.#spans.length >= SPANS_MAX) return;
-    this.#spans.push({ first: bytesId(first), last: last && bytesId(last) });
+    this.#reads.add(first, last);
   }
 
   /**
@@ -48,35 +41,36 @@ export class LevelGuard {
    * `STORE_CORRUPT`. One call at a time.
    */
   async check(pause: (bytes: number) => Promise<void>): Promise<number> {
-    const spans = this.#spans;
-    this.#spans = [];
+    const reads = this.#reads;
+    this.#reads = new ReadKeys();
     try {
-      return await this.#check(spans, pause);
+      return await this.#check(reads, pause);
     } catch (error) {
       // The next call must cover these reads.
-      this.#spans = [...spans, ...this.#spans].slice(0, SPANS_MAX);
+      this.#reads.addAll(reads);
       if (isOutOfDescriptors(error)) await this.#limitOpenTables(this.#open.size >> 1);
       throw error;
     }
   }
 
-  async #check(
-    spans: readonly KeySpan[],
-    pause: (bytes: number) => Promise<void>,
-  ): Promise<number> {
+  async #check(reads: ReadKeys, pause: (bytes: number) => Promise<void>): Promise<number> {
     const live = await this.#files.tables(this.#manifest);
     for (const table of live.values()) await this.#keepOpen(table);
     let bytes = 0;
+    const check = async (table: LevelTable, opened?: DiskFile): Promise<void> => {
+      const fileChecksum = this.#fileChecksums.get(table.number);
+      const found = await this.#files.checkTable(table, pause, { opened, fileChecksum });
+      this.#fileChecksums.set(table.number, found);
+      bytes += table.size;
+    };
     for (const [number, { table, file }] of this.#open) {
       if (live.has(number)) continue;
       this.#open.delete(number);
-      await this.#files.checkTable(table, pause, file);
-      bytes += table.size;
+      await check(table, file);
     }
-    for (const table of live.values()) {
-      if (spans.length < SPANS_MAX && !spans.some((span) => overlaps(span, table))) continue;
-      await this.#files.checkTable(table, pause);
-      bytes += table.size;
+    for (const table of live.values()) if (reads.overlaps(table)) await check(table);
+    for (const number of this.#fileChecksums.keys()) {
+      if (!live.has(number)) this.#fileChecksums.delete(number);
     }
     return bytes;
   }
@@ -114,8 +108,4 @@ function codeOf(error: unknown): unknown {
 
 function isOutOfDescriptors(error: unknown): boolean {
   return codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE';
-}
-
-function overlaps({ first, last }: KeySpan, table: LevelTable): boolean {
-  return first <= table.largest && (last === undefined || last >= table.smallest);
 }

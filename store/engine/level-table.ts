@@ -11,18 +11,21 @@
  *   footer   handle of the metaindex, handle of the index, zeros up to byte 40, magic number
  *
  * So each byte is covered: by the checksum of its block, or by having only one valid value.
+ *
+ * Tables never change. One that has passed needs only a checksum of the whole file from then on,
+ * which takes no work per block.
  */
-import { viewOf } from '../../base/encoding/bytes';
+import { copyBytes, viewOf } from '../../base/encoding/bytes';
 import { VarintReader } from '../../base/encoding/varint';
-import { levelChecksum } from './level-checksum';
+import { crc32c, levelChecksum } from './level-checksum';
 import { uncompressSnappy } from './snappy';
 
 const TRAILER_BYTES = 5;
 const FOOTER_BYTES = 48;
 const MAGIC_AT = 40;
 const MAGIC = 0xdb47_7524_8b80_fb57n;
-/** The size of one read, unless a block is larger. */
-const PIECE_BYTES = 256 * 1024;
+/** The size of one read, unless a block is larger. It holds a table that a merge has written. */
+export const PIECE_BYTES = 1280 * 1024;
 
 /** Where a block lies, its trailer included. */
 interface Block {
@@ -30,31 +33,44 @@ interface Block {
   readonly end: number;
 }
 
-/** Reads a part of a file; less only at its end. */
+/** Reads a part of a file; less only at its end. The next call may overwrite the result. */
 export type ReadAt = (offset: number, length: number) => Promise<Uint8Array>;
 
+type Pause = (bytes: number) => Promise<void>;
+
 /**
- * Verifies a table of `size` bytes, calling `pause` after each piece. Throws a `RangeError` that
- * describes the defect.
+ * Verifies a table of `size` bytes, calling `pause` after each piece. Returns the checksum of the
+ * file, or throws a `RangeError` that describes the defect.
  */
-export async function checkTable(
-  readAt: ReadAt,
-  size: number,
-  pause: (bytes: number) => Promise<void>,
-): Promise<void> {
-  const read = ({ offset, end }: Block): Promise<Uint8Array> => readAt(offset, end - offset);
+export async function checkTable(readAt: ReadAt, size: number, pause: Pause): Promise<number> {
   const footerAt = Math.max(0, size - FOOTER_BYTES);
-  const { metaindex, index } = readFooter(await read({ offset: footerAt, end: size }), footerAt);
-  const dataBlocks = blocksIn(contentOf(await read(index), index));
-  const filters = blocksIn(contentOf(await read(metaindex), metaindex));
-  for (const blocks of inPieces([...dataBlocks, ...filters], metaindex.offset)) {
-    const start = blocks[0]?.offset ?? 0;
-    const bytes = await read({ offset: start, end: blocks.at(-1)?.end ?? 0 });
-    for (const block of blocks) {
-      checkBlock(bytes.subarray(block.offset - start, block.end - start), block);
-    }
+  const footer = copyBytes(await readAt(footerAt, size - footerAt));
+  const { metaindex, index } = readFooter(footer, footerAt);
+  const indexes = copyBytes(await readAt(metaindex.offset, footerAt - metaindex.offset));
+  const blocks = [index, metaindex].flatMap((block) =>
+    blocksIn(contentOf(indexes, metaindex.offset, block)),
+  );
+  let checksum = 0;
+  for (const piece of inPieces(blocks, metaindex.offset)) {
+    const start = piece[0]?.offset ?? 0;
+    const bytes = await readAt(start, (piece.at(-1)?.end ?? 0) - start);
+    const view = viewOf(bytes);
+    for (const block of piece) checkBlock(bytes, view, start, block);
+    checksum = crc32c(bytes, checksum);
     await pause(bytes.length);
   }
+  return crc32c(footer, crc32c(indexes, checksum));
+}
+
+/** What {@link checkTable} returns, without looking at the blocks. */
+export async function checksumOfFile(readAt: ReadAt, size: number, pause: Pause): Promise<number> {
+  let checksum = 0;
+  for (let start = 0; start < size; start += PIECE_BYTES) {
+    const bytes = await readAt(start, Math.min(PIECE_BYTES, size - start));
+    checksum = crc32c(bytes, checksum);
+    await pause(bytes.length);
+  }
+  return checksum;
 }
 
 function readFooter(bytes: Uint8Array, at: number): { metaindex: Block; index: Block } {
@@ -75,19 +91,21 @@ function readHandle(reader: VarintReader): Block {
   return { offset, end: offset + reader.next() + TRAILER_BYTES };
 }
 
-/** `stored` is the whole block, with its trailer. */
-function checkBlock(stored: Uint8Array, { offset, end }: Block): void {
-  const checksumAt = end - offset - 4;
+/** `bytes` and `view` show the file from `start` on. */
+function checkBlock(bytes: Uint8Array, view: DataView, start: number, block: Block): void {
+  const checksumAt = block.end - start - 4;
   const isWhole =
-    stored.length === end - offset &&
-    levelChecksum(stored.subarray(0, checksumAt)) === viewOf(stored).getUint32(checksumAt, true);
-  if (!isWhole) throw new RangeError(`checksum mismatch in the block at byte ${offset}`);
+    block.end - start <= bytes.length &&
+    levelChecksum(bytes.subarray(block.offset - start, checksumAt)) ===
+      view.getUint32(checksumAt, true);
+  if (!isWhole) throw new RangeError(`checksum mismatch in the block at byte ${block.offset}`);
 }
 
-function contentOf(stored: Uint8Array, block: Block): Uint8Array {
-  checkBlock(stored, block);
-  const content = stored.subarray(0, -TRAILER_BYTES);
-  return stored.at(-TRAILER_BYTES) === 0 ? content : uncompressSnappy(content);
+function contentOf(bytes: Uint8Array, start: number, block: Block): Uint8Array {
+  checkBlock(bytes, viewOf(bytes), start, block);
+  const trailerAt = block.end - start - TRAILER_BYTES;
+  const content = bytes.subarray(block.offset - start, trailerAt);
+  return bytes[trailerAt] === 0 ? content : uncompressSnappy(content);
 }
 
 /**

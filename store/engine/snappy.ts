@@ -18,8 +18,8 @@ export function uncompressSnappy(compressed: Uint8Array): Uint8Array {
   let at = 0;
   const little = (bytes: number): number => {
     let value = 0;
-    for (let i = 0; i < bytes; i++) value += (compressed[from++] as number) * 2 ** (8 * i);
-    return value;
+    for (let i = 0; i < bytes; i++) value |= (compressed[from++] as number) << (8 * i);
+    return value >>> 0;
   };
   while (from < compressed.length) {
     const tag = little(1);
@@ -27,9 +27,8 @@ export function uncompressSnappy(compressed: Uint8Array): Uint8Array {
     if (kind === 0) {
       const size = tag >>> 2;
       const length = 1 + (size < LONG_LITERAL ? size : little(size - LONG_LITERAL + 1));
-      result.set(compressed.subarray(from, from + length), at);
-      from += length;
-      at += length;
+      // The literals of an index are a few bytes each, and cheaper to copy than to make a view of.
+      for (const end = at + length; at < end; at++) result[at] = compressed[from++] as number;
       continue;
     }
     const length = kind === 1 ? ((tag >>> 2) & 7) + 4 : (tag >>> 2) + 1;

@@ -17,7 +17,7 @@ export interface TableCheckerOptions {
 }
 
 const INTERVAL_MS = 5_000;
-/** About 5 % of a core while a pass runs. */
+/** About 4 % of a core while a pass runs. */
 const BYTES_PER_SECOND = 32 * 1024 * 1024;
 
 /** Checks until it is stopped or finds corruption. */
