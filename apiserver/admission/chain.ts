@@ -10,58 +10,78 @@ import { Reinvocation } from './reinvocation';
 
 type Operation = AdmissionAttributes['operation'];
 
-/** Measures one step: of one plugin, or of all together. */
-class StepTimer {
-  readonly #clock: Clock;
+/** The durations of one step: of one plugin, or of all together. */
+class StepDurations {
   readonly #histogram: Histogram;
   readonly #labels: readonly string[];
   /** Cached by operation and outcome, so that a write's many steps need no series lookups. */
   readonly #series = new Map<string, HistogramSeries>();
 
-  constructor(clock: Clock, histogram: Histogram, labels: readonly string[]) {
-    this.#clock = clock;
+  constructor(histogram: Histogram, labels: readonly string[]) {
     this.#histogram = histogram;
     this.#labels = labels;
   }
 
-  async time<T>(operation: Operation, run: () => Promise<T>): Promise<T> {
-    const startMs = this.#clock.monotonicMs();
-    let isRejected = true;
-    try {
-      const result = await run();
-      isRejected = false;
-      return result;
-    } finally {
-      const seconds = (this.#clock.monotonicMs() - startMs) / 1000;
-      this.#seriesOf(operation, isRejected).observe(seconds);
-    }
-  }
-
-  #seriesOf(operation: Operation, isRejected: boolean): HistogramSeries {
+  observe(operation: Operation, isRejected: boolean, ms: number): void {
     const key = isRejected ? `${operation} rejected` : operation;
-    const known = this.#series.get(key);
-    if (known !== undefined) return known;
-    const labels = [...this.#labels, operation.toUpperCase(), String(isRejected)];
-    const series = this.#histogram.series(labels);
-    this.#series.set(key, series);
-    return series;
+    let series = this.#series.get(key);
+    if (series === undefined) {
+      const labels = [...this.#labels, operation.toUpperCase(), String(isRejected)];
+      series = this.#histogram.series(labels);
+      this.#series.set(key, series);
+    }
+    series.observe(ms / 1000);
   }
 }
 
-/** A plugin with the timers of its steps. */
-interface TimedPlugin {
+/** A plugin's turn in one phase. */
+interface Step {
   readonly plugin: AdmissionPlugin;
-  readonly admit: StepTimer;
-  readonly validate: StepTimer;
+  readonly durations: StepDurations;
+}
+
+/** Times one phase of one write. Each step begins when the one before it ends. */
+class PhaseTimer {
+  readonly #clock: Clock;
+  readonly #operation: Operation;
+  readonly #total: StepDurations;
+  readonly #startMs: number;
+  #lastMs: number;
+
+  constructor(clock: Clock, operation: Operation, total: StepDurations) {
+    this.#clock = clock;
+    this.#operation = operation;
+    this.#total = total;
+    this.#startMs = this.#lastMs = clock.monotonicMs();
+  }
+
+  /** A rejection ends the phase too. */
+  endStep({ durations }: Step, isRejected: boolean): void {
+    const nowMs = this.#clock.monotonicMs();
+    durations.observe(this.#operation, isRejected, nowMs - this.#lastMs);
+    this.#lastMs = nowMs;
+    if (isRejected) this.end(true);
+  }
+
+  end(isRejected: boolean): void {
+    this.#total.observe(this.#operation, isRejected, this.#lastMs - this.#startMs);
+  }
+}
+
+/** The steps of both phases. */
+interface Steps {
+  readonly admit: readonly Step[];
+  readonly validate: readonly Step[];
 }
 
 /** The plugins of a server in Kubernetes' order (K74). */
 export class AdmissionChain {
-  readonly #plugins: readonly TimedPlugin[];
-  /** The plugins that apply to each resource, so that a write skips the others. */
-  readonly #byResource = new Map<string, readonly TimedPlugin[]>();
-  readonly #admit: StepTimer;
-  readonly #validate: StepTimer;
+  readonly #clock: Clock;
+  readonly #steps: Steps;
+  /** The steps that apply to each resource, so that a write skips the others. */
+  readonly #byResource = new Map<string, Steps>();
+  readonly #admit: StepDurations;
+  readonly #validate: StepDurations;
 
   constructor(
     plugins: readonly AdmissionPlugin[],
@@ -76,57 +96,63 @@ export class AdmissionChain {
       });
     const steps = histogram('step', 'Time of all plugins together.');
     const controllers = histogram('controller', 'Time of each plugin.', 'name');
-    this.#admit = new StepTimer(clock, steps, ['admit']);
-    this.#validate = new StepTimer(clock, steps, ['validate']);
-    this.#plugins = plugins.map((plugin) => ({
-      plugin,
-      admit: new StepTimer(clock, controllers, [plugin.name, 'admit']),
-      validate: new StepTimer(clock, controllers, [plugin.name, 'validate']),
-    }));
+    const stepsOf = (method: 'mutate' | 'validate', type: string): readonly Step[] =>
+      plugins
+        .filter((plugin) => plugin[method] !== undefined)
+        .map((plugin) => ({
+          plugin,
+          durations: new StepDurations(controllers, [plugin.name, type]),
+        }));
+    this.#clock = clock;
+    this.#admit = new StepDurations(steps, ['admit']);
+    this.#validate = new StepDurations(steps, ['validate']);
+    this.#steps = { admit: stepsOf('mutate', 'admit'), validate: stepsOf('validate', 'validate') };
   }
 
   /** Returns the mutated object, or undefined for a deletion. Throws a plugin's `ApiError`. */
-  mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
-    return this.#admit.time(attributes.operation, async () => {
-      const reinvocation = new Reinvocation();
-      const object = await this.#mutateOnce(attributes, reinvocation);
-      if (!reinvocation.isRequested) return object;
-      reinvocation.round = 1;
-      return this.#mutateOnce({ ...attributes, object }, reinvocation);
-    });
-  }
-
-  /** Resolves if every plugin accepts the write, and otherwise throws the first `ApiError`. */
-  validate(attributes: AdmissionAttributes): Promise<void> {
-    const { operation } = attributes;
-    return this.#validate.time(operation, async () => {
-      for (const { plugin, validate } of this.#pluginsFor(attributes)) {
-        const run = plugin.validate?.bind(plugin, attributes);
-        if (run !== undefined) await validate.time(operation, run);
-      }
-    });
-  }
-
-  async #mutateOnce(
-    attributes: AdmissionAttributes,
-    reinvocation: Reinvocation,
-  ): Promise<KubernetesObject | undefined> {
+  async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
+    const timer = new PhaseTimer(this.#clock, attributes.operation, this.#admit);
+    const reinvocation = new Reinvocation();
     let current = attributes;
-    for (const { plugin, admit } of this.#pluginsFor(attributes)) {
-      if (plugin.mutate === undefined) continue;
-      const mutate = plugin.mutate.bind(plugin, current, reinvocation);
-      const object = await admit.time(attributes.operation, mutate);
-      // Most plugins leave most objects as they are.
-      if (object !== current.object) current = { ...current, object };
-    }
+    do {
+      for (const step of this.#stepsFor(attributes).admit) {
+        let isRejected = true;
+        try {
+          const object = await step.plugin.mutate?.(current, reinvocation);
+          isRejected = false;
+          // Most plugins leave most objects as they are.
+          if (object !== current.object) current = { ...current, object };
+        } finally {
+          timer.endStep(step, isRejected);
+        }
+      }
+    } while (reinvocation.nextRound());
+    timer.end(false);
     return current.object;
   }
 
-  #pluginsFor({ resource }: AdmissionAttributes): readonly TimedPlugin[] {
+  /** Resolves if every plugin accepts the write, and otherwise throws the first `ApiError`. */
+  async validate(attributes: AdmissionAttributes): Promise<void> {
+    const timer = new PhaseTimer(this.#clock, attributes.operation, this.#validate);
+    for (const step of this.#stepsFor(attributes).validate) {
+      let isRejected = true;
+      try {
+        await step.plugin.validate?.(attributes);
+        isRejected = false;
+      } finally {
+        timer.endStep(step, isRejected);
+      }
+    }
+    timer.end(false);
+  }
+
+  #stepsFor({ resource }: AdmissionAttributes): Steps {
     const name = groupResourceName(resource);
     const known = this.#byResource.get(name);
     if (known !== undefined) return known;
-    const found = this.#plugins.filter(({ plugin }) => plugin.resources?.includes(name) ?? true);
+    const applies = ({ plugin }: Step): boolean => plugin.resources?.includes(name) ?? true;
+    const { admit, validate } = this.#steps;
+    const found = { admit: admit.filter(applies), validate: validate.filter(applies) };
     this.#byResource.set(name, found);
     return found;
   }

@@ -18,6 +18,13 @@ export class Reinvocation {
     if (this.round === 1 && !sameJson(log.output, object)) log.objectChanged();
     return log;
   }
+
+  /** Ends a round. Returns whether another one follows. */
+  nextRound(): boolean {
+    if (this.round === 1 || !this.isRequested) return false;
+    this.round = 1;
+    return true;
+  }
 }
 
 /** Which of one plugin's webhooks or policies need another call. */

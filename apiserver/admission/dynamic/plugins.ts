@@ -19,10 +19,22 @@ function isExemptFromPolicies({ resource: { group, resource } }: AdmissionAttrib
 }
 
 const PLUGINS = {
-  MutatingAdmissionPolicy: ['mutatingadmissionpolicies', isExemptFromPolicies],
-  MutatingAdmissionWebhook: ['mutatingwebhookconfigurations', isExemptFromWebhooks],
-  ValidatingAdmissionPolicy: ['validatingadmissionpolicies', isExemptFromPolicies],
-  ValidatingAdmissionWebhook: ['validatingwebhookconfigurations', isExemptFromWebhooks],
+  MutatingAdmissionPolicy: {
+    resource: 'mutatingadmissionpolicies',
+    isExempt: isExemptFromPolicies,
+  },
+  MutatingAdmissionWebhook: {
+    resource: 'mutatingwebhookconfigurations',
+    isExempt: isExemptFromWebhooks,
+  },
+  ValidatingAdmissionPolicy: {
+    resource: 'validatingadmissionpolicies',
+    isExempt: isExemptFromPolicies,
+  },
+  ValidatingAdmissionWebhook: {
+    resource: 'validatingwebhookconfigurations',
+    isExempt: isExemptFromWebhooks,
+  },
 } as const;
 
 type Name = keyof typeof PLUGINS;
@@ -38,7 +50,7 @@ export function dynamicPlugins(parts: AdmissionParts): Record<Name, AdmissionPlu
     name,
     async mutate(attributes, reinvocation = new Reinvocation()) {
       const configurations = await configurationsFor(parts, name, attributes);
-      if (configurations === undefined) return attributes.object;
+      if (!configurations?.[PLUGINS[name].resource].length) return attributes.object;
       return load()[name](attributes, configurations, reinvocation);
     },
   });
@@ -46,7 +58,8 @@ export function dynamicPlugins(parts: AdmissionParts): Record<Name, AdmissionPlu
     name,
     async validate(attributes) {
       const configurations = await configurationsFor(parts, name, attributes);
-      if (configurations !== undefined) await load()[name](attributes, configurations);
+      if (configurations?.[PLUGINS[name].resource].length)
+        await load()[name](attributes, configurations);
     },
   });
   return {
@@ -57,27 +70,24 @@ export function dynamicPlugins(parts: AdmissionParts): Record<Name, AdmissionPlu
   };
 }
 
-/** Undefined if the plugin has nothing to do. */
-async function configurationsFor(
+const byRequest = new WeakMap<object, Promise<Configurations>>();
+
+/**
+ * Undefined if the write is exempt from the plugin. A request asks once: on a slow store, a lease
+ * would expire between any two of its plugins.
+ */
+function configurationsFor(
   parts: AdmissionParts,
   name: Name,
   attributes: AdmissionAttributes,
-): Promise<Configurations | undefined> {
-  const [resource, isExempt] = PLUGINS[name];
-  if (isExempt(attributes) || parts.isEssential?.(attributes) === true) return undefined;
-  const current = await configurationsOf(parts, attributes.request ?? attributes);
-  return current[resource].length === 0 ? undefined : current;
-}
-
-const byRequest = new WeakMap<object, Promise<Configurations>>();
-
-/** A request asks once. On a slow store, a lease would expire between any two of its plugins. */
-function configurationsOf(
-  { configurations, storageOf }: AdmissionParts,
-  request: object,
-): Promise<Configurations> {
-  const current =
-    byRequest.get(request) ?? configurations?.current() ?? readConfigurations(storageOf);
-  byRequest.set(request, current);
+): Promise<Configurations> | undefined {
+  if (PLUGINS[name].isExempt(attributes) || parts.isEssential?.(attributes) === true)
+    return undefined;
+  const request = attributes.request ?? attributes;
+  let current = byRequest.get(request);
+  if (current === undefined) {
+    current = parts.configurations?.current() ?? readConfigurations(parts.storageOf);
+    byRequest.set(request, current);
+  }
   return current;
 }

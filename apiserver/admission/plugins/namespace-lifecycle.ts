@@ -28,31 +28,20 @@ export class NamespaceLifecycle implements AdmissionPlugin {
 
   /** Changes nothing, but runs in this phase so that a missing namespace is the first error. */
   async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
-    await this.#check(attributes);
-    return attributes.object;
-  }
-
-  async #check(attributes: AdmissionAttributes): Promise<void> {
-    const { resource, operation, name, namespace } = attributes;
+    const { resource, operation, name, namespace, object } = attributes;
     const isNamespace = resource.group === '' && resource.resource === 'namespaces';
     if (isNamespace) {
       if (operation === 'delete' && attributes.subresource === '' && IMMORTAL.has(name)) {
         throw forbidden(NAMESPACES, name, 'this namespace may not be deleted');
       }
-      return;
+      return object;
     }
-    if (operation !== 'create' || namespace === '') return;
-    if (ACCESS_REVIEWS.has(resource.resource)) return;
-    const phase = await this.#phase(namespace);
-    if (phase === undefined) throw notFound(NAMESPACES, namespace);
-    if (phase === 'Terminating') throw terminating(attributes);
-  }
-
-  /** The phase of a namespace; undefined if there is none. */
-  async #phase(name: string): Promise<'Active' | 'Terminating' | undefined> {
-    const found = await find(this.#namespaces, name);
-    if (found === undefined) return undefined;
-    return found.metadata.deletionTimestamp === undefined ? 'Active' : 'Terminating';
+    if (operation !== 'create' || namespace === '') return object;
+    if (ACCESS_REVIEWS.has(resource.resource)) return object;
+    const found = await find(this.#namespaces, namespace);
+    if (found === undefined) throw notFound(NAMESPACES, namespace);
+    if (found.metadata.deletionTimestamp !== undefined) throw terminating(attributes);
+    return object;
   }
 }
 
