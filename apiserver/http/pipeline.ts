@@ -67,7 +67,7 @@ interface TimedParts extends PipelineParts {
 }
 
 /** A stage either responds or awaits `next`. It may fill in fields of the context. */
-type Stage = (context: OpenContext, next: Handler) => Promise<ApiResponse>;
+type Stage = (parts: TimedParts, context: OpenContext, next: Handler) => Promise<ApiResponse>;
 
 const UNAUTHENTICATED: RequestContext['user'] = { name: '', uid: '', groups: [], extra: {} };
 
@@ -85,20 +85,20 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
     storeSilence: new StoreSilence(clock, limits.storeSilenceMsMax, storeSilentMs),
   };
   const stages: readonly Stage[] = [
-    (context, next) => meter.serve(context, next),
-    (context, next) => guardPanics(parts, context, next),
-    (context, next) => shutdownGate(parts, context, next),
-    (context, next) => deadline(timed, context, next),
+    (_, context, next) => meter.serve(context, next),
+    guardPanics,
+    shutdownGate,
+    deadline,
     compression,
-    (context, next) => authentication(parts, context, next),
-    (context, next) => audited(parts, context, next),
-    (context, next) => impersonation(parts, context, next),
-    (context, next) => parts.interceptor.intercept(context, next),
-    (context, next) => inFlight.serve(context, next),
-    (context, next) => authorization(parts, context, next),
+    authentication,
+    audited,
+    impersonation,
+    ({ interceptor }, context, next) => interceptor.intercept(context, next),
+    (_, context, next) => inFlight.serve(context, next),
+    authorization,
   ];
   const run = stages.reduceRight<Handler>(
-    (next, stage) => (context) => stage(context, next),
+    (next, stage) => (context) => stage(timed, context, next),
     router,
   );
   return async (request) => {
@@ -118,12 +118,12 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
 
 /** Creates a request's context. A valid `Audit-Id` from the client is kept. */
 function newContext({ random, limits, types }: PipelineParts, request: ApiRequest): OpenContext {
-  const given = request.headers['audit-id'] ?? '';
+  const given = request.headers['audit-id'];
   return {
     request,
     info: requestInfoOf(request),
     types,
-    auditId: /^[\w.-]{1,64}$/.test(given) ? given : newUid(random),
+    auditId: given !== undefined && /^[\w.-]{1,64}$/.test(given) ? given : newUid(random),
     warnings: new Warnings(limits.warningBytesMax),
     record: newRequestRecord(),
     user: UNAUTHENTICATED,
@@ -193,7 +193,8 @@ async function deadline(
   const askedMs = requestedTimeoutMs(context) ?? Infinity;
   const own = askedMs < limits.requestTimeoutMs ? new CommonDeadline(clock, askedMs) : common;
   // Deriving a signal costs a third of a GET on Node.js 20, and a GET has no write to cancel.
-  const { abort, release } = context.info.verb === 'get' ? NO_CANCELLATION : cancellable(context);
+  const needsSignal = context.info.verb !== 'get' && context.request.abortsOnTimeout !== true;
+  const { abort, release } = needsSignal ? cancellable(context) : NO_CANCELLATION;
   let expire = abort;
   const answer = new Promise<ApiResponse>((resolve, reject) => {
     expire = () => {
@@ -234,7 +235,7 @@ function cancellable(context: OpenContext): Cancellation {
 }
 
 /** Runs outside the audit stage, which needs the uncompressed response. */
-function compression(context: RequestContext, next: Handler): Promise<ApiResponse> {
+function compression(_: unknown, context: RequestContext, next: Handler): Promise<ApiResponse> {
   const isRead = context.info.verb === 'get' || context.info.verb === 'list';
   return isRead && acceptsGzip(context.request) ? next(context).then(compressed) : next(context);
 }
@@ -242,7 +243,8 @@ function compression(context: RequestContext, next: Handler): Promise<ApiRespons
 /** Parses `timeout=32s`, `1m30s` or `500ms`. Empty and zero mean the server's limit (K38). */
 function requestedTimeoutMs(context: RequestContext): number | undefined {
   const text = context.request.query.get('timeout') ?? '';
-  const nanos = parseDurationNanos(text || '0');
+  if (text === '') return undefined;
+  const nanos = parseDurationNanos(text);
   if (nanos === undefined) throw badRequest('invalid timeout specified in the request URL');
   return nanos > 0n ? Number(nanos) / 1e6 : undefined;
 }

@@ -106,14 +106,16 @@ export class Router {
   }
 
   /** The last stage of the pipeline. */
-  readonly handle: Handler = async (context) => {
-    if (isForResource(context)) return this.#answerResource(context);
+  readonly handle: Handler = (context) =>
+    isForResource(context) ? this.#answerResource(context) : this.#answerEndpoint(context);
+
+  async #answerEndpoint(context: RequestContext): Promise<ApiResponse> {
     for (const endpoint of this.#endpoints) {
       const response = await endpoint(context);
       if (response !== undefined) return response;
     }
     return pageNotFound();
-  };
+  }
 
   #podStores(): PodStores {
     return {

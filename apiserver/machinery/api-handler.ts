@@ -25,6 +25,8 @@ export interface ApiRequest {
   readonly resetConnection?: () => void;
   /** Aborted when the client goes away or the server shuts down. */
   readonly signal: AbortSignal;
+  /** Whether the sender also aborts `signal` on a 504, so that a deadline needs no signal of its own. */
+  readonly abortsOnTimeout?: true;
 }
 
 /** A response. Its body is a buffer, or a stream that is written as the socket accepts it. */

@@ -24,6 +24,7 @@ export class Warnings {
 
   /** The values of the response's `warning` headers. The transport writes them as UTF-8. */
   headers(): readonly string[] {
+    if (this.#texts.size === 0) return [];
     const isOver = this.#bytes > this.#bytesMax;
     return Array.from(this.#texts, (text) => warningHeader(isOver ? truncated(text) : text));
   }

@@ -25,6 +25,7 @@ export interface WriteOptions {
 /** The kind under which errors in a verb's query parameters are reported. */
 export type OptionsKind = 'CreateOptions' | 'UpdateOptions' | 'PatchOptions' | 'DeleteOptions';
 
+const DEFAULT_OPTIONS: WriteOptions = { isDryRun: false, fieldValidation: 'Warn', sent: {} };
 const FIELD_MANAGER_LENGTH_MAX = 128;
 const UNPRINTABLE = /\p{C}/u;
 const ALL_UNPRINTABLE = new RegExp(UNPRINTABLE, 'gu');
@@ -34,6 +35,7 @@ export function parseWriteOptions(
   query: URLSearchParams,
   kind: OptionsKind | 'ApplyOptions',
 ): WriteOptions {
+  if (query.size === 0 && kind !== 'ApplyOptions') return DEFAULT_OPTIONS;
   const errors: FieldError[] = [];
   const dryRun = query.getAll('dryRun').filter((value) => value !== '');
   errors.push(...dryRunErrors(dryRun));

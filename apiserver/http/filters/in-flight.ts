@@ -67,9 +67,12 @@ export class InFlight {
   /**
    * Runs `next` once a seat is free. Responds with 429 if the queue is full or the wait times out.
    */
-  async serve(context: RequestContext, next: Handler): Promise<ApiResponse> {
+  serve(context: RequestContext, next: Handler): Promise<ApiResponse> {
+    return isExempt(context) ? next(context) : this.#serveSeated(context, next);
+  }
+
+  async #serveSeated(context: RequestContext, next: Handler): Promise<ApiResponse> {
     const { info, user, signal } = context;
-    if (isExempt(context)) return next(context);
     const kind = READS.has(info.verb) ? 'readOnly' : 'mutating';
     const startMs = this.#clock.monotonicMs();
     const seating = await this.#seats[kind].take(user.name, signal);

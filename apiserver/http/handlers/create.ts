@@ -20,9 +20,9 @@ export async function handleCreate(
   const representation = representationFor(context, SERVABLE_OBJECT);
   const options = parseWriteOptions(context.request.query, 'CreateOptions');
   const body = await readObject(context, parts.limits.requestBodyBytesMax, {
-    ...bodyTypeOf(definition),
     types: parts.types,
     fieldValidation: options.fieldValidation,
+    ...bodyTypeOf(definition),
   });
   const { namespace } = context.info;
   checkNamespace(definition, body, namespace);

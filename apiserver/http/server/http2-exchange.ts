@@ -6,7 +6,7 @@ import {
   type Http2Stream,
   type StreamReader,
 } from '../../../base/http';
-import { ABORTED } from '../../../base/async/shared-abort';
+import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
 import { hasOnlyInvalidCertificate, type Peer } from './client-certificate';
@@ -46,7 +46,7 @@ const NO_BYTES = Buffer.alloc(0);
 export class Http2Exchange implements StreamReader {
   readonly #options: ExchangeOptions;
   readonly #stream: Http2Stream;
-  readonly #controller = new AbortController();
+  readonly #controller = sharedAbortController();
   /** The body so far, with spare capacity. Copied, as a chunk may pin a much larger buffer. */
   #body: Buffer = NO_BYTES;
   #bytes = 0;
@@ -122,7 +122,7 @@ export class Http2Exchange implements StreamReader {
   }
 
   #request(headers: Http2Headers, { certificate, address }: Peer): ApiRequest {
-    const [path = '/', query = ''] = splitUrl(headers[':path'] ?? '/');
+    const { path, query } = splitUrl(headers[':path'] ?? '/');
     return {
       method: headers[':method'] ?? '',
       path,
@@ -133,6 +133,7 @@ export class Http2Exchange implements StreamReader {
       readBody: (bytesMax) => this.#readBody(bytesMax, headers),
       resetConnection: this.#options.resetConnection,
       signal: this.#controller.signal,
+      abortsOnTimeout: true,
     };
   }
 
@@ -159,8 +160,9 @@ export class Http2Exchange implements StreamReader {
 
   async #answer({ status, headers, body }: ApiResponse, isHead: boolean): Promise<void> {
     this.#isAnswered = true;
+    this.#isHandlerDone = body instanceof Uint8Array;
     // After a timeout, the handler may still be waiting.
-    this.#isHandlerDone = body instanceof Uint8Array && status !== 504;
+    if (this.#isHandlerDone && status === 504) this.#controller.abort(ABORTED);
     this.#body = NO_BYTES;
     this.#reader = undefined;
     const stream = this.#stream;

@@ -2,17 +2,18 @@
 import { decodeHeaderValue } from '../../../base/http';
 import type { ApiRequest } from '../../machinery/api-handler';
 
-/** The header fields common to HTTP/1.1 and HTTP/2 requests. */
+/** The header fields of an HTTP/1.1 request. */
 interface RequestHead {
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly rawHeaders: readonly string[];
 }
 
 /** Splits path and query, dropping the `https://host` prefix of a proxy-style request. */
-export function splitUrl(url: string): readonly string[] {
-  const local = url.replace(/^https?:\/\/[^/?]*\/?/i, '/');
+export function splitUrl(url: string): { readonly path: string; readonly query: string } {
+  const local = url.startsWith('/') ? url : url.replace(/^https?:\/\/[^/?]*\/?/i, '/');
   const at = local.indexOf('?');
-  return at === -1 ? [local] : [local.slice(0, at), local.slice(at + 1)];
+  if (at === -1) return { path: local, query: '' };
+  return { path: local.slice(0, at), query: local.slice(at + 1) };
 }
 
 /**
@@ -22,8 +23,8 @@ export function splitUrl(url: string): readonly string[] {
  */
 export function plainHeaders({ headers, rawHeaders }: RequestHead): ApiRequest['headers'] {
   const plain: Record<string, string | undefined> = {};
-  for (const [name, value] of Object.entries(headers)) {
-    if (name.startsWith(':')) continue;
+  for (const name of Object.keys(headers)) {
+    const value = headers[name];
     const joined = name.startsWith('impersonate-')
       ? rawValues(rawHeaders, name).join('\n')
       : Array.isArray(value)
@@ -43,8 +44,8 @@ export function isTokenProtocol(name: string): boolean {
 }
 
 function withToken(headers: ApiRequest['headers']): ApiRequest['headers'] {
-  const offered = (headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
-  const token = offered.find((name) => name.startsWith(TOKEN))?.slice(TOKEN.length);
+  const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim());
+  const token = offered?.find((name) => name.startsWith(TOKEN))?.slice(TOKEN.length);
   if (token === undefined || headers['authorization'] !== undefined) return headers;
   return { ...headers, authorization: `Bearer ${Buffer.from(token, 'base64url').toString()}` };
 }

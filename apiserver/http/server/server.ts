@@ -4,30 +4,24 @@
  * disconnect aborts its request. Shutdown lets responses finish and asks clients to reconnect
  * (GOAWAY, `Connection: close`, K41).
  */
-import { ServerResponse, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import { ServerResponse, type IncomingMessage } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { isAborted } from '../../../base/async/is-aborted';
 import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
-import { ABORTED } from '../../../base/async/shared-abort';
-import { HEADER_BYTES_MAX, utf8HeaderValue } from '../../../base/http';
+import { HEADER_BYTES_MAX } from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
 import { ClientTrust, trustAnchors } from '../../../base/tls';
 import type { ApiServerLimits } from '../../limits';
-import type { ApiHandler, ApiRequest, ApiResponse } from '../../machinery/api-handler';
-import { badRequest, requestEntityTooLarge, unauthorized } from '../../machinery/status';
-import {
-  hasOnlyInvalidCertificate,
-  peerOf,
-  type CertifiedSocket,
-  type Peer,
-} from './client-certificate';
+import type { ApiHandler } from '../../machinery/api-handler';
+import { unauthorized } from '../../machinery/status';
+import { hasOnlyInvalidCertificate, peerOf, type CertifiedSocket } from './client-certificate';
 import { ConnectionResets } from './connection-reset';
+import { Http1Exchange } from './http1-exchange';
 import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
-import { isTokenProtocol, plainHeaders, splitUrl } from './request-head';
+import { isTokenProtocol } from './request-head';
 import { TokenRequests, type RequestSelector } from './token-requests';
 import { errorResponse } from '../encoding/respond';
 
@@ -75,7 +69,7 @@ export class ApiHttpServer {
   readonly #resets = new ConnectionResets();
   readonly #clientTrust: ClientTrust;
   readonly #tokenRequests = new TokenRequests();
-  readonly #busy = new Set<AbortController>();
+  readonly #busy = new Set<Http1Exchange>();
   /** The timeout for responses that the client does not read. */
   readonly #unread: CommonDeadline;
   #isStopping = false;
@@ -145,7 +139,7 @@ export class ApiHttpServer {
     this.#http2.close();
     this.#closeIdle();
     const cancel = this.#options.clock.after(this.#options.limits.shutdownGraceMs, () => {
-      for (const controller of this.#busy) controller.abort();
+      for (const exchange of this.#busy) exchange.close();
       for (const socket of this.#sockets) socket.destroy();
       this.#resets.destroyAll();
     });
@@ -212,21 +206,14 @@ export class ApiHttpServer {
     upgrade?: UpgradeRequest,
   ): Promise<void> {
     const { handle, logger, clock } = this.#options;
-    const controller = new AbortController();
-    this.#busy.add(controller);
-    const abort = (): void => controller.abort(ABORTED);
-    response.on('close', abort);
-    // A broken connection also emits 'close', but an 'error' without a listener would throw.
-    response.on('error', abort);
-    request.on('error', abort);
+    const exchange = new Http1Exchange(request, response, this.#unread);
+    this.#busy.add(exchange);
     const disconnect = (): void => void request.socket.destroy();
     try {
       // A pipelined request waits for the response before it, or unread ones would pile up (K20).
-      if (response.socket === null) await settled(response, 'socket', controller.signal);
-      if (isAborted(controller.signal)) return;
+      if (response.socket === null && !(await exchange.awaitTurn())) return;
       const peer = peerOf(request.socket as Socket & CertifiedSocket)(clock.wallMs());
-      const reset = (): void => this.#resets.reset(request.socket);
-      const apiRequest = requestOf(request, peer, controller.signal, reset);
+      const apiRequest = exchange.apiRequest(peer, () => this.#resets.reset(request.socket));
       this.#tokenRequests.add(apiRequest.headers, disconnect);
       const answer = hasOnlyInvalidCertificate(peer, apiRequest)
         ? errorResponse({ request: apiRequest }, unauthorized())
@@ -236,160 +223,19 @@ export class ApiHttpServer {
         answer.hasMessages === true &&
         !(answer.body instanceof Uint8Array)
       ) {
-        upgrade.socket.once('close', abort);
+        upgrade.socket.once('close', exchange.close);
         response.detachSocket(upgrade.socket);
         const binary = String(answer.headers['content-type']).includes('protobuf');
         await this.#options.sendMessages(upgrade, answer.body, { binary });
-      } else await this.#write(answer, request, response, controller.signal);
-      // After a timeout, the handler may still be waiting.
-      if (answer.status === 504) abort();
+      } else await exchange.write(answer, this.#isStopping);
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
       logger.error('failed to write a response', { path: request.url, cause });
       response.destroy();
     } finally {
-      response.off('close', abort);
-      this.#busy.delete(controller);
+      this.#busy.delete(exchange);
       this.#tokenRequests.delete(disconnect);
       if (this.#isStopping) this.#closeIdle();
     }
   }
-
-  async #write(
-    answer: ApiResponse,
-    request: IncomingMessage,
-    response: ServerResponse,
-    signal: AbortSignal,
-  ): Promise<void> {
-    if (isAborted(signal)) return endBody(answer);
-    // The connection cannot be reused while part of the request body is still unread.
-    writeHead(response, answer, this.#isStopping || !request.complete);
-    if (answer.body instanceof Uint8Array) {
-      if (request.method === 'HEAD') response.end();
-      else response.end(answer.body);
-      await this.#settled(response, 'finish', signal);
-      return;
-    }
-    if (request.method === 'HEAD') {
-      await endBody(answer);
-      response.end();
-      return;
-    }
-    // Sends the headers before the first event (K33). `flushHeaders` would encode them as UTF-8 a
-    // second time.
-    response.write(Buffer.alloc(0));
-    for await (const chunk of answer.body) {
-      // The client has disconnected. Leaving the loop closes the body stream.
-      if (isAborted(signal)) return;
-      if (!response.write(chunk)) await this.#settled(response, 'drain', signal);
-    }
-    response.end();
-    await this.#settled(response, 'finish', signal);
-  }
-
-  /**
-   * Resolves when the socket drains, when it has flushed everything to the OS so that shutdown
-   * cannot truncate it, or when the client disconnects. Destroys the response if that takes longer
-   * than the request timeout, so that unread data does not stay in memory (K20).
-   */
-  async #settled(
-    response: ServerResponse,
-    event: 'drain' | 'finish',
-    signal: AbortSignal,
-  ): Promise<void> {
-    if (event === 'finish' && response.writableFinished) return;
-    const expire = (): void => void response.destroy();
-    const due = this.#unread.begin(expire);
-    await settled(response, event, signal);
-    this.#unread.end(due);
-  }
-}
-
-function requestOf(
-  request: IncomingMessage,
-  { certificate, address }: Peer,
-  signal: AbortSignal,
-  resetConnection: () => void,
-): ApiRequest {
-  const [path = '/', query = ''] = splitUrl(request.url ?? '/');
-  return {
-    method: request.method ?? '',
-    path,
-    query: new URLSearchParams(query),
-    headers: plainHeaders(request),
-    certificate,
-    remoteAddress: address,
-    readBody: (bytesMax) => readBody(request, bytesMax),
-    resetConnection,
-    signal,
-  };
-}
-
-/**
- * Reads the whole body. Past the limit it stops reading and rejects with 413 (K30). It avoids `for
- * await`, because leaving that loop would destroy the socket before the response is sent.
- */
-function readBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Array> {
-  const tooLarge = (): Error => requestEntityTooLarge({ limit: bytesMax });
-  if (Number(request.headers['content-length'] ?? '0') > bytesMax) {
-    return Promise.reject(tooLarge());
-  }
-  return new Promise((resolve, reject) => {
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    const onData = (chunk: Uint8Array): void => {
-      bytes += chunk.length;
-      if (bytes <= bytesMax) {
-        chunks.push(chunk);
-        return;
-      }
-      request.off('data', onData);
-      request.pause();
-      reject(tooLarge());
-    };
-    request.on('data', onData);
-    // A client disconnect is not a server error, whichever event Node emits.
-    const onGone = (): void => reject(badRequest('the request body is incomplete'));
-    request.once('error', onGone);
-    request.once('close', onGone);
-    request.once('end', () => {
-      request.off('close', onGone);
-      resolve(chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks));
-    });
-  });
-}
-
-/** Status and headers; `isLast` if no other request may follow on the connection. */
-function writeHead(
-  response: ServerResponse,
-  { status, headers, body }: ApiResponse,
-  isLast: boolean,
-): void {
-  const all: OutgoingHttpHeaders = {};
-  for (const name in headers) all[name] = utf8HeaderValue(headers[name] ?? '');
-  if (body instanceof Uint8Array) all['content-length'] = String(body.length);
-  if (isLast) all.connection = 'close';
-  response.writeHead(status, all);
-}
-
-function settled(
-  response: ServerResponse,
-  event: 'drain' | 'finish' | 'socket',
-  signal: AbortSignal,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      response.off(event, done);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    response.once(event, done);
-    signal.addEventListener('abort', done, { once: true });
-    if (signal.aborted) done();
-  });
-}
-
-/** Closes a streamed body without reading it. */
-async function endBody({ body }: ApiResponse): Promise<void> {
-  if (!(body instanceof Uint8Array)) await body[Symbol.asyncIterator]().return?.();
 }
