@@ -4,7 +4,7 @@
  * would find, and `fork` a copy in O(1).
  */
 import { assert } from '../../base/assert';
-import { copyBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
+import { compareBytes, copyBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
 import { OrderedMap, type ReadonlyOrderedMap } from '../../base/collections/ordered-map';
 import type {
   EngineBatch,
@@ -73,7 +73,7 @@ export class MemoryEngine implements KvEngine {
     this.location = options.location ?? 'memory';
     this.#onWrite = options.onWrite;
     this.#gate = options.gate;
-    this.#pairs = pairs ?? new OrderedMap((a, b) => Buffer.compare(a, b));
+    this.#pairs = pairs ?? new OrderedMap(compareBytes);
     this.#durable = this.#pairs.fork();
   }
 

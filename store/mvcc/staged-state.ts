@@ -250,8 +250,16 @@ export class StagedState {
       changeCount: options.changeCount(),
       previousLink: this.#base.link,
     });
-    const base = { index, term, revision, compactRevision };
-    const applied = { ...base, stateHash, fold, link, configuration };
+    const applied = {
+      index,
+      term,
+      revision,
+      compactRevision,
+      stateHash,
+      fold,
+      link,
+      configuration,
+    };
     putApplied(writer, this.sink, applied);
     return applied;
   }

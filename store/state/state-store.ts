@@ -340,12 +340,16 @@ export class StateStore {
     entries: readonly StateEntry[],
     configurationAfter: (entry: StateEntry) => Configuration,
   ): Promise<BatchResult | undefined> {
-    const before = this.#position;
     const { faults, batchLimits: limits } = this.#options;
     const batch = await stageBatch(entries, configurationAfter, {
-      ...before,
-      ...{ engine: this.#engine, ranges: this.ranges, auth: this.#auth, limits },
-      ...{ source: this.#source, encoders: this.#encoders, hashes: this.hashes },
+      engine: this.#engine,
+      ranges: this.ranges,
+      auth: this.#auth,
+      limits,
+      source: this.#source,
+      encoders: this.#encoders,
+      hashes: this.hashes,
+      ...this.#position,
     });
     if (batch === undefined) return undefined;
     await faults('applyBeforeBatch');
