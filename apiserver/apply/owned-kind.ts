@@ -49,8 +49,8 @@ const unownedMetadata: ReadonlySet<string> = new Set([
 /** The part of an object that can be owned through this write. */
 export function ownedPart(object: JsonObject, kind: OwnedKind): JsonObject {
   const part: Record<string, Json | undefined> = {};
-  for (const [name, value] of Object.entries(object)) {
-    if (name !== 'kind' && name !== 'apiVersion' && kind.writes(name)) part[name] = value;
+  for (const name in object) {
+    if (name !== 'kind' && name !== 'apiVersion' && kind.writes(name)) part[name] = object[name];
   }
   for (const path of kind.unowned ?? []) {
     const [name = '', inner] = path.split('.');
@@ -61,10 +61,9 @@ export function ownedPart(object: JsonObject, kind: OwnedKind): JsonObject {
     // An object that only held the ignored field is not owned in its place.
     part[name] = Object.keys(rest).length === 0 ? undefined : rest;
   }
-  const metadata: Record<string, Json | undefined> = {};
-  for (const [name, value] of Object.entries((part['metadata'] ?? {}) as JsonObject)) {
-    if (!unownedMetadata.has(name)) metadata[name] = value;
-  }
+  const all = (part['metadata'] ?? {}) as JsonObject;
   // No manager owns the `metadata` field itself.
-  return { ...part, metadata: Object.keys(metadata).length === 0 ? undefined : metadata };
+  let metadata: Record<string, Json | undefined> | undefined;
+  for (const name in all) if (!unownedMetadata.has(name)) (metadata ??= {})[name] = all[name];
+  return { ...part, metadata };
 }

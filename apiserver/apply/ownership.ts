@@ -103,7 +103,7 @@ export async function trackUpdate(
   if (hasUnnamedItem(own.set)) return [];
   const previous = others.find((entry) => ownerId(entry) === ownerId(owner));
   const fields = previous === undefined ? own.set : union(previous.fields, own.set);
-  const entry = { ...owner, time: write.now, fields };
+  const entry = { time: write.now, fields, ...owner };
   return capUpdates([...others.filter((each) => each !== previous), entry]);
 }
 

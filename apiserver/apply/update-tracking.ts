@@ -26,7 +26,7 @@ export async function withOwners(
     return withManagedFields(object, writeManagedFields(entries));
   }
   const owners = await trackUpdate(
-    { ...write, entries },
+    { entries, ...write },
     { old: old ?? { metadata: {} }, now: object },
   );
   return withManagedFields(object, writeManagedFields(owners));

@@ -7,11 +7,17 @@ const dayMs = 86_400_000;
 /** The calendar repeats after this many days, which are 400 years. */
 const eraDays = 146_097;
 
+/** A write asks for the present time more than once, and so do the other writes of its second. */
+let lastFormatted = { second: NaN, text: '' };
+
 /** `2026-01-31T12:00:00Z` of milliseconds since 1970; fractions are cut off. */
 export function formatTime(wallMs: number): string {
+  const second = Math.floor(wallMs / 1000);
+  if (second === lastFormatted.second) return lastFormatted.text;
   const days = Math.floor(wallMs / dayMs);
   const seconds = Math.floor((wallMs - days * dayMs) / 1000);
-  return `${dateText(days)}T${timeText(seconds)}Z`;
+  lastFormatted = { second, text: `${dateText(days)}T${timeText(seconds)}Z` };
+  return lastFormatted.text;
 }
 
 /** `2026-01-31T12:00:00.000000Z`; `micros` are the millionths of the second. */

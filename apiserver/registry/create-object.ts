@@ -25,19 +25,16 @@ import {
 import { createErrors, rejectInvalid } from './validate-object';
 
 /** Creates an object. If a generated name is taken, it retries a few times with another. */
-export async function createObject(
+export function createObject(
   parts: StoreParts,
   object: KubernetesObject,
   context: WriteContext,
 ): Promise<StoredObject> {
   const claims = parts.beginClaims?.(context);
+  if (claims === undefined) return createNamed(parts, object, context);
   return claiming(claims, async () => {
-    const stored = await createNamed(
-      parts,
-      object,
-      claims === undefined ? context : { ...context, claims },
-    );
-    await claims?.settle(stored.object);
+    const stored = await createNamed(parts, object, { ...context, claims });
+    await claims.settle(stored.object);
     return stored;
   });
 }
@@ -63,10 +60,12 @@ async function createNamed(
     // In Kubernetes the check is in the storage layer, which a dry run does not reach.
     if (!context.isDryRun) checkNoResourceVersion(admitted);
     try {
-      return await storage.create(objectPath(definition, context.namespace, name), prepared, {
-        ...ttlOf(parts),
-        ...writeOptions(context),
-      });
+      const options = { ...writeOptions(context), ...ttlOf(parts) };
+      return await storage.create(
+        objectPath(definition, context.namespace, name),
+        prepared,
+        options,
+      );
     } catch (error) {
       if (!isGenerated || !isApiError(error, 'AlreadyExists')) throw error;
     }
@@ -128,7 +127,7 @@ export async function prepareNew(
     rejectInvalid(definition, name, errors);
   }
   definition.strategy.warnings(valid).forEach(context.warn);
-  return (await context.claims?.complete(valid, undefined)) ?? valid;
+  return context.claims?.complete(valid, undefined) ?? valid;
 }
 
 /** The time to live of new objects of this resource, if they have one (K80). */

@@ -31,13 +31,13 @@ export type MetaChanges = {
  * Field order does not matter, because storage writes a canonical one.
  */
 export function withMetadata(object: KubernetesObject, changes: MetaChanges): KubernetesObject {
-  const merged: Readonly<Record<string, ObjectMeta[string]>> = { ...object.metadata, ...changes };
   const metadata: Record<string, ObjectMeta[string]> = {};
-  for (const [field, value] of Object.entries(merged)) {
-    if (value !== undefined && value !== null && value !== '' && !isEmpty(value)) {
-      metadata[field] = value;
-    }
+  const changed = changes as ObjectMeta;
+  for (const field in object.metadata) {
+    const value = Object.hasOwn(changed, field) ? changed[field] : object.metadata[field];
+    if (isSet(value)) metadata[field] = value;
   }
+  for (const field in changed) if (isSet(changed[field])) metadata[field] = changed[field];
   return { ...object, metadata };
 }
 
@@ -113,6 +113,7 @@ export function isMarkedDeleted(object: KubernetesObject): boolean {
   return object.metadata.deletionTimestamp !== undefined;
 }
 
-function isEmpty(value: ObjectMeta[string]): boolean {
-  return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
+function isSet(value: ObjectMeta[string]): boolean {
+  if (typeof value !== 'object') return value !== undefined && value !== '';
+  return value !== null && Object.keys(value).length > 0;
 }

@@ -99,18 +99,17 @@ export class RegistryStore {
   }
 
   /** Storage names its own group, which is not the request's for the Events of `events.k8s.io`. */
-  async #inOwnGroup<Result>(write: Promise<Result>): Promise<Result> {
+  #inOwnGroup<Result>(write: Promise<Result>): Promise<Result> {
     const { definition } = this;
-    try {
-      return await write;
-    } catch (error) {
-      if (definition.storageGroup === undefined || !isApiError(error)) throw error;
+    if (definition.storageGroup === undefined) return write;
+    return write.catch((error: unknown) => {
+      if (!isApiError(error)) throw error;
       const { kind, name = '' } = error.status.details ?? {};
       if (kind !== definition.resource) throw error;
       if (error.reason === 'NotFound') throw notFound(definition, name);
       const isPlain = error.reason === 'AlreadyExists' && error.retryAfterSeconds === undefined;
       throw isPlain ? alreadyExists(definition, name) : error;
-    }
+    });
   }
 
   /** The result of a write, which is in the hub version, in that of the request. */

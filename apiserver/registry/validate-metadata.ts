@@ -34,9 +34,10 @@ export function validateMetadata(
   const { metadata } = object;
   const errors: FieldError[] = [];
   const rule = definition.strategy.nameRule;
-  for (const problem of nameProblems(rule, metadata.generateName ?? '', true)) {
-    if ((metadata.generateName ?? '') !== '') {
-      errors.push(invalidField('metadata.generateName', metadata.generateName, problem));
+  const { generateName } = metadata;
+  if (generateName) {
+    for (const problem of nameProblems(rule, generateName, true)) {
+      errors.push(invalidField('metadata.generateName', generateName, problem));
     }
   }
   if ((metadata.name ?? '') === '') {

@@ -148,6 +148,7 @@ function typesOf(
   let goTypes: GoTypes | undefined;
   const struct = (name: string): StructType =>
     (goTypes ??= new GoTypes(loadMessages().types)).struct(name);
+  const byDefinition = new Map<string, StructType>();
   const byKind = new Map(Object.entries(file.subresourceSchemas));
   for (const each of resources) byKind.set(kindKey(each), each.schema);
   return {
@@ -157,7 +158,11 @@ function typesOf(
     resources,
     openapi: file.openapi,
     definition: (name) => loadSchemas().definitions[name],
-    typeOfDefinition: (name) => struct(name.split('.').slice(-3).join('.')),
+    typeOfDefinition: (name) => {
+      const type = byDefinition.get(name) ?? struct(name.split('.').slice(-3).join('.'));
+      byDefinition.set(name, type);
+      return type;
+    },
     typeOfKind: (typeMeta) => {
       const name = typeNameOf(loadMessages(), typeMeta);
       return name === undefined ? undefined : struct(name);

@@ -28,7 +28,7 @@ type Draft = Record<string, Json | undefined>;
  */
 export function toForm(type: StructType, object: JsonObject, form: ObjectForm): JsonObject {
   let draft: Draft | undefined;
-  for (const name of Object.keys(object)) {
+  for (const name in object) {
     const field = type.byName.get(name);
     const value = object[name];
     if (field === undefined || value === undefined) continue;
@@ -77,8 +77,9 @@ function listInForm(type: GoType, list: readonly Json[], form: ObjectForm): Json
 
 function mapInForm(type: GoType, map: JsonObject, form: ObjectForm): Json {
   let draft: Draft | undefined;
-  for (const key of Object.keys(map)) {
+  for (const key in map) {
     const item = map[key];
+    if (type.kind === 'string' && typeof item === 'string') continue;
     const formed = item === undefined ? undefined : itemInForm(type, item, form);
     if (formed === undefined) Reflect.deleteProperty((draft ??= { ...map }), key);
     else if (formed !== item) (draft ??= { ...map })[key] = formed;

@@ -8,7 +8,7 @@
  *   served   {"kind":"Pod","apiVersion":"v1","metadata":{"resourceVersion":"7","name":"a"},…
  */
 import { assert } from '../../base/assert';
-import { equalBytes, utf8 } from '../../base/encoding/bytes';
+import { bytesId, equalBytes, utf8 } from '../../base/encoding/bytes';
 import type { Revision } from '../../store/index';
 import { canonicalJson } from '../machinery/json';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
@@ -140,9 +140,7 @@ function join(head: Uint8Array, revision: Revision, tail: Uint8Array): Splice {
 
 /** Where the members of metadata begin, or 0 if the bytes do not begin as this server writes. */
 function headLength(value: Uint8Array): number {
-  const length = Math.min(value.length, HEAD_BYTES_MAX);
-  const text = Buffer.from(value.buffer, value.byteOffset, length).toString('latin1');
-  return HEAD.exec(text)?.[0].length ?? 0;
+  return HEAD.exec(bytesId(value.subarray(0, HEAD_BYTES_MAX)))?.[0].length ?? 0;
 }
 
 /** A decoded value: the encoded object, and a parsed copy for the caller. */
@@ -173,18 +171,18 @@ export function decodeStored(
   revision: Revision,
   { isStale = false, shared, format = untypedFormat }: DecodeOptions = {},
 ): Decoded {
-  const read = (bytes: Uint8Array, isCanonical: boolean): Decoded => {
-    const head = headLength(bytes);
+  const read = (bytes: Uint8Array, isCanonical: boolean, head = headLength(bytes)): Decoded => {
     if (head === 0) throw new UndecodableValue('The stored value has no valid kind and apiVersion');
     const splice = join(bytes.subarray(0, head), revision, bytes.subarray(head));
     const encoded = new EncodedObject(path, revision, splice, { format, isCanonical });
     const parsed = parseObject(shared === undefined ? splice.json : encoded.share(shared));
     return { encoded, parsed };
   };
+  const head = headLength(value);
   // kube-apiserver ends its JSON with a newline.
-  const isOwn = headLength(value) > 0 && value.at(-1) === CLOSING_BRACE;
+  const isOwn = head > 0 && value.at(-1) === CLOSING_BRACE;
   if (isOwn && format.escape === undefined) {
-    const decoded = read(value, !isStale);
+    const decoded = read(value, !isStale, head);
     if (format.persist(decoded.parsed) === decoded.parsed) return decoded;
   }
   // Another server's value, or one from a release that kept zero values as clients sent them.

@@ -43,8 +43,8 @@ export class Findings {
     const scope = this.#scope;
     const isOwn = this.#dependencies.loopback.isOwn(context.request);
     scope.hasClients ||= !isOwn;
-    const made = { ...write, isOwn, sighting: sightingOf(context, this.#clock.wallMs(), write) };
-    const seen = { ...made, ...effectOf(made, scope.reverts) };
+    const made = { isOwn, sighting: sightingOf(context, this.#clock.wallMs(), write), ...write };
+    const seen = Object.assign(made, effectOf(made, scope.reverts));
     for (const each of scope.detectors) each.onWrite?.(seen, scope);
     // What the server does at its start explains nothing.
     if (seen.isChange && scope.hasClients) scope.changes.add(seen.sighting.timeMs);

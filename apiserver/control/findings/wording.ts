@@ -6,8 +6,10 @@ const TEXT_LENGTH_MAX = 256;
 
 /** A copy of at most `lengthMax` characters. A substring would keep the whole original alive. */
 export function clipped(text: string, lengthMax = TEXT_LENGTH_MAX): string {
-  const short = text.length > lengthMax ? `${text.slice(0, lengthMax)}...` : text;
-  return Buffer.from(short).toString();
+  // The cut may split a surrogate pair, which UTF-8 replaces.
+  if (text.length > lengthMax) return Buffer.from(`${text.slice(0, lengthMax)}...`).toString();
+  // Slicing a concatenation copies it first.
+  return ` ${text}`.slice(1);
 }
 
 /** `my-operator (user alice)`. */
