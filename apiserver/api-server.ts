@@ -130,8 +130,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
     run: () => background.run(),
     start: async (address) => {
       background.add(storages.run(running.signal));
-      await storages.whenReady();
-      checkDecodable(storages, options);
+      await whenUsable(storages, options);
       for (const loop of loops) background.add(loop(running.signal));
       const isComplete = await bootstrap(toCreate, running.signal);
       if (!isComplete) background.add(resumeBootstrap(toCreate, running.signal));
@@ -166,6 +165,11 @@ async function followVersion(
     `the cluster has moved to Kubernetes ${version}: this server runs no controllers until it restarts with that version`,
   );
   await controllers.stop();
+}
+
+async function whenUsable(storages: Storages, options: ApiServerOptions): Promise<void> {
+  await storages.whenReady();
+  checkDecodable(storages, options);
 }
 
 function areReady(storages: Storages): boolean {

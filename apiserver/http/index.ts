@@ -1,6 +1,5 @@
 /** The API over HTTP (layer 7): pipeline, router, handlers, and the server with its sockets. */
 export type { AuditLog } from './filters/audit-stage';
-export { errorResponse } from './encoding/respond';
 export { aggregatedContentType, DiscoveryEndpoint, type Registration } from './discovery';
 export { flagzEndpoint, statuszEndpoint } from './endpoints/debug-pages';
 export { isProbe, type HealthCheck } from './endpoints/health';

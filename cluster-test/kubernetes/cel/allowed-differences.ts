@@ -29,6 +29,12 @@ const ALLOWED: readonly Allowance[] = [
     keelson: /^(value|error)/,
     reference: /^failure: 422 .*running out of cost budget/s,
   },
+  {
+    reason: 'cel-go hides the error of a failed conversion in an optional; keelson reports it',
+    expression: /optional\.of/,
+    keelson: /^error: .*unsupported conversion to ref\.Val/s,
+    reference: /^value/,
+  },
 ];
 
 /** Why a difference is allowed; undefined if it is not. */
