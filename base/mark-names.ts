@@ -43,6 +43,7 @@ export const MARK_NAMES = [
   'read acknowledgement of a number never sent',
   'read answer to another key',
   'read asked of a member that does not lead',
+  'read confirmed by its own request',
   'read dropped by a full queue',
   'read queued before first commit',
   // raft/core: configuration changes

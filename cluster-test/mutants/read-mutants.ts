@@ -32,6 +32,18 @@ export const READ_MUTANTS: readonly Mutant[] = [
     ],
     killers: [READS, SCRIPTS, sim(), cluster('wake-deposed')],
   },
+  ...(
+    [
+      ['of any term', `term !== state.term || `, ``],
+      ['before a commit in the term', ` || !hasCommittedInTerm(state)) return`, `) return`],
+      ['without a quorum', `(id) => id === from || id === state.config.id`, `() => true`],
+    ] as const
+  ).map(([when, old, changed]) => ({
+    name: `a request confirms its own read ${when}`,
+    rule: 'R87',
+    patches: [{ file: 'raft/core/read-index.ts', old, new: changed }],
+    killers: [READS],
+  })),
   {
     name: '10 any acknowledgement confirms the newest reads',
     rule: 'R81',

@@ -9,7 +9,7 @@ import type { Entry, EntryKind, Index, MemberId, SnapshotMeta, Term } from './ty
 
 /**
  * What every message carries. `term` is the sender's term, with two exceptions: a `preVote` and its
- * grant carry the term asked for (R4), and kinds that {@link carriesTerm} excludes carry 0.
+ * grant carry the term asked for (R4), and `propose` carries 0.
  */
 interface MessageHeader {
   readonly from: MemberId;
@@ -220,7 +220,7 @@ const CARRIES_TERM = {
   propose: false,
 } as const satisfies Record<MessageKind, boolean>;
 
-/** Whether messages of this kind carry a term; the others carry 0. */
+/** Whether the term of a message of this kind can depose its receiver, or make it stale. */
 export function carriesTerm(kind: MessageKind): boolean {
   return CARRIES_TERM[kind];
 }

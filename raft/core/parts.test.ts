@@ -303,7 +303,7 @@ t.test('errors take their properties from the error table', (t) => {
   t.end();
 });
 
-t.test('only requests to the leader carry no term', (t) => {
+t.test('only requests to the leader are valid in any term', (t) => {
   t.strictSame(
     MESSAGE_KINDS.filter((kind) => !carriesTerm(kind)),
     ['readIndex', 'propose'],

@@ -1,4 +1,4 @@
-/** Linearizable reads: one test per rule R80 to R83 and R86, on clusters in memory. */
+/** Linearizable reads: one test per rule R80 to R83, R86 and R87, on clusters in memory. */
 import t from 'tap';
 import { CoreNetwork, memberIds, ofKind } from '../test-support';
 import type { HeartbeatResponse, Message, ReadIndexResponse } from './message';
@@ -21,6 +21,13 @@ function roundsOf(network: CoreNetwork): readonly number[] {
   return [...new Set(batches)].filter((batch) => batch > 0);
 }
 
+/** The request that a read of this member sends. It is not delivered, nor are later ones. */
+function heldRequest(network: CoreNetwork, id: MemberId): Message {
+  const requests = network.hold(ofKind('readIndex'));
+  network.read(id);
+  return requests[0]!;
+}
+
 t.test('a leader and its followers read at the commitIndex, once a quorum agrees', (t) => {
   const network = elected(3);
   network.read(ONE);
@@ -34,7 +41,7 @@ t.test('a leader and its followers read at the commitIndex, once a quorum agrees
 });
 
 t.test('one round serves all reads of a turn', (t) => {
-  const network = elected(3);
+  const network = elected(5);
   for (let i = 0; i < 50; i++) network.read(ONE, { run: false });
   for (let i = 0; i < 50; i++) network.read(TWO, { run: false });
   network.run();
@@ -67,9 +74,7 @@ t.test('R81 a duplicated read is not confirmed by old acknowledgements', (t) => 
   const acknowledgements = network.hold(
     ofKind('heartbeatResponse', { to: ONE }),
   ) as HeartbeatResponse[];
-  const questions = network.hold(ofKind('readIndex'));
-  network.read(TWO);
-  const [question] = questions as [Message];
+  const question = { ...heldRequest(network, TWO), term: 0 as Term };
   network.stepInto(question);
   network.run();
   const ofFirst = acknowledgements.filter(({ readBatch }) => readBatch === 1);
@@ -234,5 +239,53 @@ t.test('reads need a quorum of voters; a learner asks but does not confirm', (t)
   network.isolate(THREE);
   network.read(learner);
   t.equal(network.reads.get(learner)?.length, 1);
+  t.end();
+});
+
+t.test('R87 a request needs no round if its sender and the leader are a quorum', (t) => {
+  for (const [voters, rounds] of [
+    [2, []],
+    [3, []],
+    [4, [1]],
+    [5, [1]],
+  ] as const) {
+    const network = elected(voters);
+    network.read(TWO);
+    t.match(network.reads.get(TWO), [{ kind: 'confirmed', index: 2 }], `${voters} voters`);
+    t.strictSame(roundsOf(network), rounds, `${voters} voters`);
+  }
+  t.end();
+});
+
+t.test('R87 a request of another term, or of an older release, needs a round', (t) => {
+  for (const term of [0, 2]) {
+    const network = elected(3);
+    const request = heldRequest(network, TWO);
+    t.equal(request.term, 1);
+    network.drop(ofKind('heartbeatResponse'));
+    network.stepInto({ ...request, term: term as Term });
+    network.run();
+    t.strictSame(network.reads.get(TWO), [], `term ${term}`);
+    t.strictSame(roundsOf(network), [1], `term ${term}`);
+  }
+  t.end();
+});
+
+t.test('R87 R53 in a joint configuration the two must be a quorum of both halves', (t) => {
+  const ids = memberIds(4);
+  const confState = {
+    voters: [ONE, TWO, THREE],
+    votersOutgoing: [ONE, THREE, ids[3]!],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+  };
+  const network = new CoreNetwork({ ids, confState });
+  network.campaign(ONE);
+  network.drop(ofKind('heartbeatResponse'));
+  network.read(TWO);
+  network.read(THREE);
+  t.strictSame(network.reads.get(TWO), []);
+  t.match(network.reads.get(THREE), [{ kind: 'confirmed', index: 1 }]);
   t.end();
 });

@@ -6,12 +6,15 @@
  * Batch n is confirmed when a quorum acknowledges n or higher. Numbers increase within a term, so
  * an acknowledgement sent before a read arrived cannot confirm it. A read's key only routes the
  * response (R82).
+ *
+ * A follower's request needs no round if it and the leader are a quorum, as among three voters
+ * (R87). Both were in the leader's term after the read began, which is all that a round proves.
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import { RAFT_LIMITS } from '../limits';
 import type { HeartbeatResponse, ReadIndex, ReadIndexResponse, ReadKey } from './message';
-import { quorumReached } from './quorum';
+import { isQuorum, quorumReached } from './quorum';
 import { send, type RaftState } from './state';
 import type { Index, MemberId } from './types';
 
@@ -32,19 +35,32 @@ export function ask(state: RaftState): ReadIndexResult {
   const key: ReadKey = { memberId: id, incarnation, counter: askedReads.lastCounter };
   askedReads.open.push(key.counter);
   if (leaderId === id) take(state, key);
-  // Addressed to the leader of any term, so it carries term 0 (message.ts).
-  else
-    send(state, { kind: 'readIndex', from: id, to: leaderId, term: 0 as typeof state.term, key });
+  else send(state, { kind: 'readIndex', from: id, to: leaderId, term: state.term, key });
   return { kind: 'asked', key };
 }
 
-/** Queues another member's read. A non-leader drops it, and the sender retries. */
+/** Confirms or queues another member's read. A non-leader drops it, and the sender retries. */
 export function handleReadIndex(state: RaftState, message: ReadIndex): void {
   if (state.role !== 'leader') {
     mark('read asked of a member that does not lead');
     return;
   }
-  take(state, message.key);
+  if (!confirmsItself(state, message)) {
+    take(state, message.key);
+    return;
+  }
+  mark('read confirmed by its own request');
+  answer(state, message.key, state.log.commitIndex);
+  // No round will carry the commit index, which the member needs now (R16).
+  const progress = state.tracker.progressOf(message.from);
+  if (progress !== undefined) progress.isPassive = false;
+  state.isAppendDue = true;
+}
+
+/** Releases up to 0.3.0 send term 0, and so get a round. */
+function confirmsItself(state: RaftState, { from, term }: ReadIndex): boolean {
+  if (term !== state.term || !hasCommittedInTerm(state)) return false;
+  return isQuorum(state.tracker.voters, (id) => id === from || id === state.config.id);
 }
 
 /** Completes a local read with the leader's response. */
