@@ -10,12 +10,13 @@
 import {
   constants,
   performServerHandshake,
+  type IncomingHttpHeaders,
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import type { Cancel, Clock } from '../ports/clock';
-import { HEADER_BYTES_MAX, headerListBytes, joinHeaders, type Http2Headers } from './headers';
+import { HEADER_BYTES_MAX, headerListBytes, requestHeaders, type Http2Headers } from './headers';
 import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from './session-limits';
 import { Http2Stream, type StreamOptions, type StreamReader } from './stream';
 import { TokenBucket } from './token-bucket';
@@ -77,8 +78,8 @@ export class Http2Connection {
     session.setLocalWindowSize(WINDOW_BYTES);
     // Protocol and network errors concern the client only; 'close' follows.
     session.on('error', ignore);
-    session.on('stream', (stream: ServerHttp2Stream, _headers, _flags, raw: string[] = []) => {
-      this.#accept(stream, raw);
+    session.on('stream', (stream: ServerHttp2Stream, parsed, _flags, raw: string[] = []) => {
+      this.#accept(stream, parsed, raw);
     });
     const settings = new TokenBucket(options.clock, SETTINGS_RATE);
     session.on('remoteSettings', () => {
@@ -106,7 +107,7 @@ export class Http2Connection {
     this.#socket.destroy();
   }
 
-  #accept(native: ServerHttp2Stream, raw: readonly string[]): void {
+  #accept(native: ServerHttp2Stream, parsed: IncomingHttpHeaders, raw: readonly string[]): void {
     native.on('error', ignore);
     if (native.closed) {
       native.destroy();
@@ -134,7 +135,7 @@ export class Http2Connection {
       this.#endIfDrained();
     });
     const stream = new Http2Stream(native, this.#streamOptions);
-    stream.attach(onStream(stream, joinHeaders(raw, separator)));
+    stream.attach(onStream(stream, requestHeaders(parsed, raw, separator)));
   }
 
   #endIfDrained(): void {

@@ -13,17 +13,31 @@ export const HEADER_BYTES_MAX = 80 * 1024;
 
 /** Half of the 32 bytes that each field counts besides its name and value (RFC 9113 6.5.2). */
 const OVERHEAD_BYTES = 16;
+const NOT_ASCII = /[\u0080-\u00ff]/;
 
 /** Returns the size of a list of alternating names and values. */
 export function headerListBytes(raw: readonly string[]): number {
   return raw.reduce((bytes, text) => bytes + text.length + OVERHEAD_BYTES, 0);
 }
 
-/** Builds headers from alternating names and values, joining repeated fields. */
-export function joinHeaders(
+/**
+ * Builds headers from alternating names and values, joining repeated fields. Node's `parsed` ones
+ * serve as they are unless it has joined, dropped or misread a field.
+ */
+export function requestHeaders(
+  parsed: Readonly<Record<string, unknown>>,
   raw: readonly string[],
   separator: (name: string) => string = () => ', ',
 ): Http2Headers {
+  for (let at = 0; at < raw.length; at += 2) {
+    const value = raw[at + 1] ?? '';
+    const isVerbatim = parsed[raw[at] ?? ''] === value && !NOT_ASCII.test(value);
+    if (!isVerbatim) return joinHeaders(raw, separator);
+  }
+  return parsed as Http2Headers;
+}
+
+function joinHeaders(raw: readonly string[], separator: (name: string) => string): Http2Headers {
   const headers = Object.create(null) as Record<string, string | undefined>;
   for (let at = 0; at < raw.length; at += 2) {
     const name = raw[at] ?? '';
@@ -36,7 +50,7 @@ export function joinHeaders(
 
 /** Decodes a request header that Node read as Latin-1. Go clients send UTF-8, Node's Latin-1. */
 export function decodeHeaderValue(value: string): string {
-  if (!/[\u0080-\u00ff]/.test(value)) return value;
+  if (!NOT_ASCII.test(value)) return value;
   const bytes = Buffer.from(value, 'latin1');
   return isUtf8(bytes) ? bytes.toString('utf8') : value;
 }

@@ -14,6 +14,7 @@ import {
   PREFACE,
   requestFields,
 } from '../test-support/http2-frames';
+import { requestHeaders } from './headers';
 import { SendQueue } from './send-queue';
 import { Http2Connection, StreamDuplex, withMaskedAuthority, type Http2Headers } from '.';
 
@@ -85,6 +86,15 @@ t.test('every header byte survives Huffman coding', async (t) => {
   }
   const stream = session.request(sent);
   t.match(JSON.parse(Buffer.concat(await stream.toArray()).toString()), sent);
+});
+
+t.test('a field that Node.js joins, drops or misreads is taken from the raw headers', (t) => {
+  const parsed = { a: '1', b: '2' };
+  t.equal(requestHeaders(parsed, ['a', '1', 'b', '2']), parsed);
+  t.same({ ...requestHeaders(parsed, ['a', '1', 'b', '2', 'a', '3']) }, { a: '1, 3', b: '2' });
+  t.same({ ...requestHeaders({ a: '1, 1' }, ['a', '1', 'a', '1'], () => '\n') }, { a: '1\n1' });
+  t.same({ ...requestHeaders({ a: '\xc3\xa9' }, ['a', '\xc3\xa9']) }, { a: 'é' });
+  t.end();
 });
 
 t.test('concurrent bodies larger than every window are echoed intact', async (t) => {

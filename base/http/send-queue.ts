@@ -11,8 +11,8 @@ const LEFT_MAX = 1_024;
 /** A FIFO queue of chunks that tracks the memory they hold. */
 export class SendQueue {
   readonly #pieces: Uint8Array[] = [];
-  /** How often each piece is queued. */
-  readonly #counts = new Map<Uint8Array, number>();
+  /** How often each piece is queued. Most responses are one piece, and never need it. */
+  #counts: Map<Uint8Array, number> | undefined;
   #first = 0;
   #heldBytes = 0;
 
@@ -35,8 +35,10 @@ export class SendQueue {
   }
 
   push(piece: Uint8Array): void {
-    const count = this.#counts.get(piece) ?? 0;
-    this.#counts.set(piece, count + 1);
+    const waiting = this.#pieces[this.#first];
+    if (waiting !== undefined) this.#counts ??= new Map([[waiting, 1]]);
+    const count = this.#counts?.get(piece) ?? 0;
+    this.#counts?.set(piece, count + 1);
     this.#heldBytes += PLACE_BYTES + (count === 0 ? piece.length : 0);
     this.#pieces.push(piece);
   }
@@ -45,9 +47,9 @@ export class SendQueue {
   shift(): void {
     const piece = this.#pieces[this.#first];
     if (piece === undefined) return;
-    const count = this.#counts.get(piece) ?? 0;
-    if (count > 1) this.#counts.set(piece, count - 1);
-    else this.#counts.delete(piece);
+    const count = this.#counts?.get(piece) ?? 0;
+    if (count > 1) this.#counts?.set(piece, count - 1);
+    else this.#counts?.delete(piece);
     this.#heldBytes -= PLACE_BYTES + (count > 1 ? 0 : piece.length);
     this.#first += 1;
     if (this.#first === this.#pieces.length || this.#first === LEFT_MAX) {
@@ -58,7 +60,7 @@ export class SendQueue {
 
   clear(): void {
     this.#pieces.length = 0;
-    this.#counts.clear();
+    this.#counts = undefined;
     this.#first = this.#heldBytes = 0;
   }
 }

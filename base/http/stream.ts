@@ -112,7 +112,8 @@ export class Http2Stream {
   respond(headers: OutgoingHttpHeaders, { hasTrailers = false } = {}): void {
     const native = this.#native;
     if (!this.#canSend) return;
-    const options = { waitForTrailers: hasTrailers, sendDate: !hasTrailers };
+    // Node.js would add a missing `endStream` to its copy, which is slow before version 22.
+    const options = { waitForTrailers: hasTrailers, sendDate: !hasTrailers, endStream: false };
     native.respond(headers, options);
     if (hasTrailers) native.on('wantTrailers', () => native.sendTrailers(this.#trailers ?? {}));
   }

@@ -22,10 +22,10 @@ export function framePieces<T extends object>(
   message: Given<T>,
 ): readonly Uint8Array[] {
   const pieces = encodePieces(type, message, PREFIX_BYTES);
-  const [first = EMPTY_BYTES] = pieces;
+  const first = pieces[0] ?? EMPTY_BYTES;
   const length = pieces.reduce((sum, piece) => sum + piece.length, -PREFIX_BYTES);
   first[0] = 0; // Not compressed.
-  new DataView(first.buffer, first.byteOffset).setUint32(1, length);
+  for (let at = 1; at < PREFIX_BYTES; at++) first[at] = length >>> (8 * (4 - at));
   return pieces;
 }
 
@@ -56,7 +56,7 @@ export class MessageReader {
     const messages: Uint8Array[] = [];
     while (this.#bytes >= (this.#wanted ?? PREFIX_BYTES)) {
       if (this.#wanted === undefined) this.#wanted = this.#readPrefix();
-      else messages.push(this.#take(this.#wanted).subarray(PREFIX_BYTES));
+      else messages.push(this.#take(this.#wanted));
     }
     // Copy the remainder, so that it does not retain the whole buffer it arrived in (R94).
     if (this.#bytes > 0) this.#pieces.push(copyBytes(this.#pieces.pop() ?? EMPTY_BYTES));
@@ -64,11 +64,12 @@ export class MessageReader {
   }
 
   #readPrefix(): number {
-    const [flags = 0, a = 0, b = 0, c = 0, d = 0] = this.#joined();
-    if (flags !== 0) {
+    const prefix = this.#joined();
+    if (prefix[0] !== 0) {
       throw new GrpcError('unimplemented', 'grpc: compressed messages are not supported');
     }
-    const length = ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
+    let length = 0;
+    for (let at = 1; at < PREFIX_BYTES; at++) length = length * 256 + (prefix[at] as number);
     if (length > this.#messageBytesMax) {
       throw new GrpcError(
         'resourceExhausted',
@@ -78,18 +79,18 @@ export class MessageReader {
     return PREFIX_BYTES + length;
   }
 
+  /** Removes a message of `length` bytes, and returns it without its prefix. */
   #take(length: number): Uint8Array {
     const all = this.#joined();
     this.#wanted = undefined;
     this.#bytes -= length;
     this.#pieces[0] = this.#bytes === 0 ? EMPTY_BYTES : all.subarray(length);
-    return all.subarray(0, length);
+    return all.subarray(PREFIX_BYTES, length);
   }
 
   /** Everything that is held, as one piece. */
   #joined(): Uint8Array {
-    const [first = EMPTY_BYTES] = this.#pieces;
-    if (this.#pieces.length === 1) return first;
+    if (this.#pieces.length === 1) return this.#pieces[0] as Uint8Array;
     const joined = concatBytes(...this.#pieces);
     this.#pieces.splice(0, this.#pieces.length, joined);
     return joined;
