@@ -244,10 +244,10 @@ export class RaftNode {
 
   status(): RaftNodeStatus {
     return {
-      ...this.#core.status(),
       firstIndex: this.#options.wal.log.firstIndex(),
       disk: this.#disk.state,
       sendingSnapshotTo: this.#snapshots.sending,
+      ...this.#core.status(),
     };
   }
 

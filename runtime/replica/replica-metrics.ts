@@ -4,7 +4,7 @@
  * observed as they happen, once for each batch; all else is read at each scrape.
  */
 import type { Clock } from '../../base/ports/clock';
-import { MetricsRegistry, type Histogram } from '../../base/metrics';
+import { MetricsRegistry, type HistogramSeries } from '../../base/metrics';
 import type { Traffic } from '../../base/node';
 import type { AlarmKind } from '../../store';
 import type { Replica, ReplicaFigures } from '../../store/replica';
@@ -91,31 +91,31 @@ export class ReplicaMetrics {
   readonly etcdCalls: EtcdCallMetrics;
   readonly #clock: Clock;
   readonly #registry = new MetricsRegistry();
-  readonly #syncs: Histogram;
-  readonly #commits: Histogram;
+  readonly #syncs: HistogramSeries;
+  readonly #commits: HistogramSeries;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.etcdCalls = new EtcdCallMetrics(this.#registry, clock);
-    this.#syncs = this.#registry.histogram({
-      name: 'etcd_disk_wal_fsync_duration_seconds',
-      help: 'Time to write and sync a batch of the log.',
-      buckets: SYNC_BUCKETS,
-    });
-    this.#commits = this.#registry.histogram({
-      name: 'etcd_disk_backend_commit_duration_seconds',
-      help: 'Time to write a batch of applied entries to LevelDB.',
-      buckets: SYNC_BUCKETS,
-    });
+    const durations = (name: string, help: string): HistogramSeries =>
+      this.#registry.histogram({ name, help, buckets: SYNC_BUCKETS }).series();
+    this.#syncs = durations(
+      'etcd_disk_wal_fsync_duration_seconds',
+      'Time to write and sync a batch of the log.',
+    );
+    this.#commits = durations(
+      'etcd_disk_backend_commit_duration_seconds',
+      'Time to write a batch of applied entries to LevelDB.',
+    );
   }
 
   /** For `RealDisk`. */
-  readonly onLogSync = (seconds: number): void => this.#syncs.observe([], seconds);
+  readonly onLogSync = (seconds: number): void => this.#syncs.observe(seconds);
 
   /** For `LevelHome`. */
   readonly onWrite = (): (() => void) => {
     const startMs = this.#clock.monotonicMs();
-    return () => this.#commits.observe([], (this.#clock.monotonicMs() - startMs) / 1_000);
+    return () => this.#commits.observe((this.#clock.monotonicMs() - startMs) / 1_000);
   };
 
   /** Declares all that is read of a replica; the function it returns answers a scrape. */

@@ -129,6 +129,6 @@ export function decodeRevisionLog(
     const folded = body.bytes.subarray(0, body.offset);
     const head = sub === 0 ? { changeCount, fold: body.u32() } : undefined;
     const change = { type, main, sub, key, createRevision, version, leaseId };
-    return { ...change, previousMain, previousSub, valueCrc, head, folded };
+    return { previousMain, previousSub, valueCrc, head, folded, ...change };
   });
 }

@@ -105,7 +105,7 @@ export class StagedState {
     this.readSet = options.readSet;
     this.sink = options.sink;
     this.encoders = options.encoders;
-    this.#stateHash = Int32Array.from(options.base.stateHash);
+    this.#stateHash = options.base.stateHash.slice();
     this.revision = options.base.revision;
     this.compactRevision = options.base.compactRevision;
     this.fold = options.base.fold;

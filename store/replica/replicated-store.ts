@@ -66,7 +66,7 @@ import type { RestartCatchUp } from './recovery/restart-catch-up';
 import type { ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
 import { originalResult } from './proposals/original-result';
-import { requireBoundedTxn } from './proposals/txn-size';
+import { isAlwaysBounded, requireBoundedTxn } from './proposals/txn-size';
 
 /** Runs a lease call on the leader. */
 export type AskLeader = <T>(ask: (clocks: LeaseClocks) => Promise<T>) => Promise<T>;
@@ -175,7 +175,7 @@ export class ReplicatedStore implements ServedStore {
     refuse(checkTxnLimits(txn, limits, formatGate));
     const { serializable = false } = attempt;
     if (isReadOnly(txn)) return this.#read({ serializable }, (served) => served.read(txn));
-    await requireBoundedTxn(txn, state, formatGate, attempt);
+    if (!isAlwaysBounded(txn)) await requireBoundedTxn(txn, state, formatGate, attempt);
     const body = { kind: 'txn', txn } as const;
     const result = await this.#writes.submit(body, attempt);
     if (result.kind !== 'repeat') return pick(result, 'txn').result;

@@ -28,6 +28,13 @@ const MEASURED_PAIRS_MIN = Math.floor(
 const ADVICE =
   'Split it into smaller ones, or read the keys first. A delete without previous values has no limit';
 
+/** Whether a transaction is within the limits in any state, as it names only a few single keys. */
+export function isAlwaysBounded(txn: Txn): boolean {
+  let ranges = 0;
+  needsOfTxn(txn, () => (ranges += 1));
+  return ranges === 0 && operationCount(txn) < MEASURED_PAIRS_MIN;
+}
+
 /** Deleted keys count too while a member may run a release up to 0.3.0, which loads them all. */
 export async function requireBoundedTxn(
   txn: Txn,
