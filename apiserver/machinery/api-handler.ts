@@ -25,7 +25,7 @@ export interface ApiRequest {
   readonly resetConnection?: () => void;
   /** Aborted when the client goes away or the server shuts down. */
   readonly signal: AbortSignal;
-  /** Whether the sender also aborts `signal` on a 504, so that a deadline needs no signal of its own. */
+  /** Whether the sender also aborts `signal` on a 504, so that a deadline needs no other signal. */
   readonly abortsOnTimeout?: true;
 }
 

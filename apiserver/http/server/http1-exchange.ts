@@ -42,7 +42,7 @@ export class Http1Exchange {
     this.#wake?.();
   };
 
-  /** Waits for the response before this one, of a pipelined request. False if it is closed first. */
+  /** Waits for the previous response to a pipelined request. False if it is closed first. */
   async awaitTurn(): Promise<boolean> {
     await this.#event('socket');
     return !this.#isClosed;
