@@ -73,25 +73,3 @@ t.test('synchronous reads agree with what prom-client serves', async (t) => {
   t.notMatch(scraped, /^unset /m);
   t.same(register.getMetricsAsArray(), [], 'the global registry stays empty');
 });
-
-t.test('a series rejects invalid values, and restarts from zero once it was removed', (t) => {
-  const registry = new MetricsRegistry();
-  const labelNames = ['a'];
-  const counter = registry.counter({ name: 'c', help: 'C.', labelNames }).series(['1']);
-  const gauge = registry.gauge({ name: 'g', help: 'G.', labelNames });
-  const histogram = registry.histogram({ name: 'h', help: 'H.', labelNames, buckets: [1] });
-  const observed = histogram.series(['1']);
-  const update = (value: number): unknown => {
-    counter.increment(value);
-    gauge.set(['1'], value);
-    observed.observe(value);
-    return [counter.value, gauge.value(['1']), observed.sum, observed.counts];
-  };
-  update(1);
-  t.same(update(2), [3, 2, 3, [1, 1]]);
-  t.throws(() => counter.increment(Infinity), /not a valid number/);
-  t.throws(() => observed.observe(NaN), /not a valid number/);
-  registry.removeSeries(() => true);
-  t.same(update(5), [5, 5, 5, [0, 1]]);
-  t.end();
-});

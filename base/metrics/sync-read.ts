@@ -1,18 +1,17 @@
 /**
- * Direct access to the series that prom-client stores. Its own reads all return promises, while
- * `ApiServer.metrics` offers synchronous ones, and its updates validate and hash the labels each
- * time. Only this file relies on its internals; a test compares the two.
+ * Synchronous reads of prom-client metrics. `ApiServer.metrics` offers them, but prom-client's own
+ * reads all return promises. Only this file relies on its internals; a test compares the two.
  */
 import type { Metric } from 'prom-client';
 
 /** One series as prom-client stores it: a value, or the three fields of a histogram. */
 export interface StoredSeries {
   readonly labels: Readonly<Record<string, string>>;
-  value?: number;
-  sum?: number;
-  count?: number;
+  readonly value?: number;
+  readonly sum?: number;
+  readonly count?: number;
   /** By upper bound; not cumulative. */
-  readonly bucketValues?: Record<string, number>;
+  readonly bucketValues?: Readonly<Record<number, number>>;
 }
 
 interface Internals {
@@ -25,39 +24,11 @@ interface Internals {
   readonly hashMap: Readonly<Record<string, StoredSeries>>;
 }
 
-/** The key under which prom-client stores the series with these label values. */
-export function seriesKey(metric: Metric, values: readonly string[]): string {
-  const { labelNames, sortedLabelNames } = metric as unknown as Internals;
-  const pairs = sortedLabelNames.map(
-    (name) => `${name}:${values[labelNames.indexOf(name)] ?? ''},`,
-  );
-  return pairs.join('');
-}
-
-/** Returns the series with this key, if it exists. */
-export function seriesAt(metric: Metric, key: string): StoredSeries | undefined {
-  return (metric as unknown as Internals).hashMap[key];
-}
-
 /** Returns the series with these label values, if it exists. */
 export function readSeries(metric: Metric, values: readonly string[]): StoredSeries | undefined {
-  return seriesAt(metric, seriesKey(metric, values));
-}
-
-/** Adds a finite value to a series of a histogram. `bounds` are its buckets, each with its text. */
-export function addObservation(
-  series: StoredSeries,
-  bounds: readonly { readonly bound: number; readonly text: string }[],
-  value: number,
-): void {
-  const stored = series as Required<StoredSeries>;
-  stored.sum += value;
-  stored.count += 1;
-  for (const { bound, text } of bounds) {
-    if (value > bound) continue;
-    stored.bucketValues[text] = (stored.bucketValues[text] ?? 0) + 1;
-    return;
-  }
+  const { hashMap, labelNames, sortedLabelNames } = metric as unknown as Internals;
+  const key = sortedLabelNames.map((name) => `${name}:${values[labelNames.indexOf(name)] ?? ''},`);
+  return hashMap[key.join('')];
 }
 
 /** Returns every series of a metric. */
