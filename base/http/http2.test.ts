@@ -97,6 +97,19 @@ t.test('a field that Node.js joins, drops or misreads is taken from the raw head
   t.end();
 });
 
+t.test('a chunk that is queued twice is counted once, also as the first of its queue', (t) => {
+  const queue = new SendQueue();
+  const chunk = new Uint8Array(10_000);
+  queue.push(chunk);
+  queue.push(chunk);
+  t.equal(Math.round(queue.heldBytes / chunk.length), 1);
+  queue.shift();
+  t.equal(Math.round(queue.heldBytes / chunk.length), 1);
+  queue.shift();
+  t.equal(queue.heldBytes, 0);
+  t.end();
+});
+
 t.test('concurrent bodies larger than every window are echoed intact', async (t) => {
   const session = openSession(t, await startEcho(t));
   await once(session, 'connect');
