@@ -9,6 +9,9 @@ import { buildProgram } from './program';
 import { CommandError, describeFailure } from '../base/failure';
 import { renderTable } from '../base/table';
 
+// Commands look for a cluster in the working directory, where `npm start` may have left one.
+t.chdir(t.testdir());
+
 t.test('an API server is named to the cluster by an address that others reach', (t) => {
   const address = { netmask: '', mac: '', cidr: null, address: '10.0.0.7' };
   const inside = { ...address, address: '127.0.0.1', family: 'IPv4' as const, internal: true };

@@ -317,7 +317,7 @@ t.test('bad input gets a one-sentence error that names it', async (t) => {
     [['up', '--port', '70000'], /--port.*70000/],
     [['up', '--bogus'], /--bogus/],
     [['bogus'], /bogus/],
-    [['kv', 'get'], /key/],
+    [['kv', 'get', '--data-dir', directory], /key/],
     [['kv', 'list', '--limit', '-1', '--data-dir', directory], /--limit.*-1/],
     [['status', '--data-dir', directory], new RegExp(directory)],
     [
