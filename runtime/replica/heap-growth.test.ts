@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { REPLICA_THREAD_LIMITS } from './heap-growth';
 
 const MIB = 1024 * 1024;
 const MODULE = `require(${JSON.stringify(join(__dirname, 'heap-growth.js'))})`;
@@ -36,10 +35,18 @@ t.test('the young generation of a process stops growing, unless a flag sizes it'
 });
 
 t.test('the young generation of a thread stops at the same size', async (t) => {
-  const options = JSON.stringify({ eval: true, resourceLimits: REPLICA_THREAD_LIMITS });
+  const options = `{ eval: true, resourceLimits: ${MODULE}.replicaThreadLimits() }`;
   const size = await largestSemiSpace([
+    '--max-old-space-size=4096',
     '-e',
     `new worker_threads.Worker(${JSON.stringify(LOAD)}, ${options})`,
   ]);
   t.ok(size >= 12 && size < 24, `${size} MiB`);
+});
+
+t.test('a thread gets no limits above those of its program', async (t) => {
+  const print = `JSON.stringify(${MODULE}.replicaThreadLimits())`;
+  const args = ['--max-old-space-size=256', '-p', print];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: {} });
+  t.strictSame(JSON.parse(stdout), {});
 });

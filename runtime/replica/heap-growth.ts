@@ -7,11 +7,12 @@
  * They change only under load, because any V8 flag invalidates the code caches that a start uses.
  */
 import { PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
 
+const MIB = 1024 * 1024;
 /** A semi-space doubles until it has this size, so it usually ends at 16 MiB. */
-const SEMI_SPACE_BYTES = 12 * 1024 * 1024;
+const SEMI_SPACE_BYTES = 12 * MIB;
 /** Half of this would save another 10 MiB, for 4 % more CPU under puts. */
 const OLD_GROWTH_PERCENT = 100;
 
@@ -19,10 +20,16 @@ const OLD_GROWTH_PERCENT = 100;
  * The same for a replica in a worker thread. The young generation counts as three semi-spaces, and
  * V8 at most doubles an old generation whose limit is below 2 GiB. The program's V8 flags win.
  */
-export const REPLICA_THREAD_LIMITS: ResourceLimits = {
-  maxYoungGenerationSizeMb: 48,
-  maxOldGenerationSizeMb: 2_000,
-};
+const THREAD_LIMITS = { maxYoungGenerationSizeMb: 48, maxOldGenerationSizeMb: 2_000 };
+
+/**
+ * The limits of a replica's thread. They replace those of Node.js, so there are none if the program
+ * has a smaller heap, as on a small machine or in a container.
+ */
+export function replicaThreadLimits(): ResourceLimits {
+  const limitMb = THREAD_LIMITS.maxYoungGenerationSizeMb + THREAD_LIMITS.maxOldGenerationSizeMb;
+  return getHeapStatistics().heap_size_limit < limitMb * MIB ? {} : THREAD_LIMITS;
+}
 
 /**
  * Applies the limits to this process, which must not be a user's program. A generation that the

@@ -11,7 +11,7 @@ import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields } from '../../../../base/ports/logger';
 import type { Network } from '../../../../base/ports/network';
 import { createKvClient, withLogin } from '../../../../store/wire';
-import { REPLICA_THREAD_LIMITS } from '../../../replica/heap-growth';
+import { replicaThreadLimits } from '../../../replica/heap-growth';
 import { adaptLogger } from '../../raft/adapt-logger';
 import type { RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
@@ -41,7 +41,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
       const [level, message, fields] = JSON.parse(line) as [keyof RaftLogger, string, LogFields?];
       logger[level](message, fields ?? {});
     },
-    REPLICA_THREAD_LIMITS,
+    replicaThreadLimits(),
   );
   const exit = (): Promise<void> => thread.exit();
   const refusal = await errorOf(thread.call('open', plan));
