@@ -6,7 +6,7 @@ import type { ApiServerOptions, ApiServerParts } from './api-server-options';
 import { ComponentStatuses } from './component-statuses';
 import type { Control } from './control';
 import type { ResourceTable } from './controllers';
-import type { FeatureGate } from './features';
+import { supersededWarning, type FeatureGate } from './features';
 import { healthChecks, storeProblem } from './health-checks';
 import {
   DiscoveryEndpoint,
@@ -184,12 +184,13 @@ function nonResourceEndpoints(
   assembly: Assembly,
   { discovery, openapi }: { discovery: DiscoveryEndpoint; openapi: OpenapiEndpoint },
 ): readonly NonResourceEndpoint[] {
-  const { kv, clock, serviceAccountTokens: tokens } = options;
+  const { kv, clock, undecodable, serviceAccountTokens: tokens } = options;
   const { types, requestMetrics } = assembly;
   const { gates, kubernetesVersion } = types;
   const paths = ROOT_PATHS.filter((path) => !PAGE_GATES[path] || gates.isEnabled(PAGE_GATES[path]));
+  const versionWarning = (): string | undefined => supersededWarning(gates);
   return [
-    healthEndpoint(healthChecks({ ...assembly, kv, clock, undecodable: options.undecodable })),
+    healthEndpoint(healthChecks({ ...assembly, kv, clock, undecodable, versionWarning })),
     metricsEndpoint(requestMetrics.registry),
     versionEndpoint(gates),
     ...(paths.includes('/statusz') ? [statuszEndpoint({ clock, kubernetesVersion, paths })] : []),

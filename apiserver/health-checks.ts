@@ -15,6 +15,7 @@ export interface HealthParts extends Pick<ApiServerOptions, 'undecodable'> {
   readonly storages: Storages;
   readonly shutdown: Shutdown;
   readonly isStarted: () => boolean;
+  readonly versionWarning: () => string | undefined;
 }
 
 /** k8s: the key of the store's health probe, which is never written (K77). */
@@ -41,6 +42,13 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
       paths: ['healthz', 'readyz'],
       isWarning: true,
       check: () => Promise.resolve(undecodableWarning(parts.storages)),
+    },
+    // Failing would take every older server out of service when a move begins.
+    {
+      name: 'kubernetes-version',
+      paths: ['healthz', 'readyz'],
+      isWarning: true,
+      check: () => Promise.resolve(parts.versionWarning()),
     },
     {
       name: 'poststarthook/bootstrap',

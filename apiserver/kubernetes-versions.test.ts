@@ -261,13 +261,24 @@ t.test(
     };
     await leads('older');
     t.same(await userAfterUpdate(older, 'alone'), [true, false], 'as kube-apiserver 1.32 does');
+    t.equal((await older.get('/readyz/kubernetes-version')).status, 200);
 
     await older.kv.optimisticPut(versionKey(), utf8('1.36'), 0 as Revision);
+    await older.until(async () => (await older.get('/readyz/kubernetes-version')).status === 500);
+    t.match(await older.get('/readyz?verbose'), { status: 200, text: '[!]kubernetes-version' });
+    const warned = [
+      await older.post('/api/v1/namespaces', { metadata: { name: 'stuck' } }),
+      await older.delete('/api/v1/namespaces/stuck'),
+      await older.get('/api/v1/namespaces/stuck'),
+    ].map(({ headers }) => /moved past .* 1\.32.*: restart/.test(String(headers['warning'])));
+    t.same(warned, [true, true, false], 'a request that may wait for a controller says so');
+
     const newer = new TestApi({ name: 'newer', controllers }, older.clock, older.kv);
     await newer.server.start();
     t.teardown(() => newer.close());
     t.same(await userAfterUpdate(newer, 'beside'), [true, true]);
     await leads('newer');
+    await older.untilGone('/api/v1/namespaces/stuck');
 
     const claims = '/apis/resource.k8s.io/v1/namespaces/gone/resourceclaims';
     await newer.post('/api/v1/namespaces', { metadata: { name: 'gone' } });

@@ -70,6 +70,15 @@ export function featureGatesOf(settings: FeatureSettings = {}): FeatureGates {
   return { kubernetesVersion: version, isEnabled, isSuperseded: () => false };
 }
 
+/** What a server that the cluster has moved past tells its clients; undefined for any other. */
+export function supersededWarning(gates: FeatureGates): string | undefined {
+  if (!gates.isSuperseded()) return undefined;
+  return (
+    `the cluster has moved past this API server's Kubernetes ${gates.kubernetesVersion}, and only ` +
+    'servers of the later version run controllers: restart this one with that version'
+  );
+}
+
 /** The gates that can have either value in a version, with their defaults, in order of name. */
 export function settableGates(version: KubernetesVersion): Readonly<Record<string, boolean>> {
   const states = [...HISTORIES].map(

@@ -3,6 +3,7 @@ export {
   featureGatesOf,
   gateProblem,
   settableGates,
+  supersededWarning,
   type FeatureGate,
   type FeatureGates,
   type FeatureSettings,

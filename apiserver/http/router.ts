@@ -2,6 +2,7 @@
  * Routes a request to its handler by resource path and verb (K26 to K28). Unserved paths get the
  * errors that clients expect, and unimplemented ones get an explicit error (K46, K91).
  */
+import { supersededWarning } from '../features';
 import type { ApiResponse } from '../machinery/api-handler';
 import {
   badRequest,
@@ -73,6 +74,9 @@ const OBJECT_VIEWS: ReadonlySet<string> = new Set(['finalize', 'scale', 'status'
 
 /** Subresources that need a node behind the API. */
 const NODE_VIEWS: ReadonlySet<string> = new Set(['exec', 'attach', 'portforward', 'proxy']);
+
+/** Verbs whose clients often go on to wait for a controller. */
+const AWAITING_CONTROLLERS: ReadonlySet<string> = new Set(['create', 'delete', 'deletecollection']);
 
 /** Dispatches requests to resource handlers and non-resource endpoints. */
 export class Router {
@@ -168,6 +172,8 @@ export class Router {
     const { info, request } = context;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (info.verb === 'watch' && !isRead) throw methodNotAllowed();
+    const warning = supersededWarning(this.#parts.types.gates);
+    if (warning !== undefined && AWAITING_CONTROLLERS.has(info.verb)) context.warnings.add(warning);
     return handlerOf(resource.definition, info, this.#parts)(context, resource, this.#parts);
   }
 }
