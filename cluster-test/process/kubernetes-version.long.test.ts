@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { dataPaths, requireClusterFile } from '../../runtime/data-dir/data-directory';
 import { connectStore } from '../../runtime/store-entry';
 import { startCluster, startKeelson, type Cluster, type ClusterOptions } from '../../testing';
 import { findHelm, newestKubectl, run } from './kubectl';
@@ -57,6 +58,7 @@ t.test('a restarted API server follows a cluster that another one has moved up',
   await cluster.kill('apiserver-1');
   await cluster.restart('apiserver-1');
   t.equal(await minorOf(cluster), '34');
+  t.equal(requireClusterFile(dataPaths(cluster.dataDir)).kubernetesVersion, '1.34');
 });
 
 t.test('an unknown version is an error before anything is written', async (t) => {

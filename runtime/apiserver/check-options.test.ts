@@ -9,7 +9,9 @@ import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import type { ClusterOptions } from '../cluster/options';
 import { prepareCluster } from '../cluster/start-cluster';
+import { dataPaths, writeClusterFile } from '../data-dir/data-directory';
 import { checkApiFiles, loadTokens } from './check-options';
+import { lastVersionOf } from './last-version';
 import { VersionedApi } from './versioned-api';
 
 const directory = t.testdir();
@@ -153,6 +155,36 @@ t.test('/version waits for the stored version, but responds while the store is d
     if (!isDown) await api.settle();
     t.equal(await response, expected);
   }
+});
+
+t.test('while the store is down, /version is what the data directory last saw', async (t) => {
+  const dataDir = t.testdir();
+  writeClusterFile(dataPaths(dataDir), { clusterId: 'a'.repeat(16), members: [], storage: 'etcd' });
+  const { signal } = new AbortController();
+  const create = ({ kubernetesVersion = '1.36' }: FeatureSettings) =>
+    ({ handle: () => Promise.resolve(kubernetesVersion), close: () => Promise.resolve() }) as never;
+  /** The answers before and after the store responds. */
+  const start = async (stored: string, options: object = {}) => {
+    const clock = new ManualClock();
+    const last = lastVersionOf({ dataDir, storage: 'etcd', ...options }, nullLogger);
+    const store = { kv: storeAt(stored), signal, clock, logger: nullLogger };
+    const api = new VersionedApi(create, {}, store, last);
+    const ask = () => api.handle({ path: '/version', signal } as never);
+    const early = ask();
+    clock.advance(3_000);
+    const whileDown = await early;
+    await api.settle();
+    return [whileDown, await ask()];
+  };
+  t.same(await start('1.32'), ['1.36', '1.32'], 'nothing is known at first');
+  t.same(await start('1.32'), ['1.32', '1.32']);
+  for (const other of [{ storage: undefined }, { endpoints: ['a:1'] }, { dataDir: directory }]) {
+    t.same(await start('1.33', other), ['1.36', '1.33'], 'the directory is of another store');
+  }
+  t.same(await start('1.36'), ['1.32', '1.36'], 'the store decides');
+  t.same(await start('1.36'), ['1.36', '1.36']);
+  writeFileSync(dataPaths(dataDir).cluster, '{');
+  t.same(await start('1.34'), ['1.36', '1.34'], 'an unusable file does not stop the server');
 });
 
 t.test('a server is built again only for gates or a stored version', async (t) => {

@@ -51,7 +51,7 @@ import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
 import { controllersOf, workloadsOf } from './selected-controllers';
 import { shownFlags } from './shown-flags';
-import { VersionedApi } from './versioned-api';
+import { VersionedApi, type LastVersion } from './versioned-api';
 import { certManagerHint, workloadsHint } from './workloads-hint';
 
 /** The options of an API server that do not depend on its store. */
@@ -82,6 +82,7 @@ export interface ApiBackend {
   readonly kv: Kv;
   /** The data ends with the server, so its Kubernetes version is not recorded. */
   readonly isInMemory?: boolean;
+  readonly lastVersion?: LastVersion | undefined;
   readonly serving: ServingCertificates;
   readonly tokens: ServiceAccountTokens;
   /** Used unless the options name front-proxy files. */
@@ -135,7 +136,8 @@ export async function serveApi(
   const closed = new AbortController();
   const { kv, overrides: { keyPrefix } = {} } = backend;
   const store = { ...context, kv, keyPrefix, signal: closed.signal };
-  const versioned = new VersionedApi(create, options, backend.isInMemory ? undefined : store);
+  const durable = backend.isInMemory ? undefined : store;
+  const versioned = new VersionedApi(create, options, durable, backend.lastVersion);
   const http = new ApiHttpServer({
     handle: versioned.handle,
     limits: versioned.server.limits,

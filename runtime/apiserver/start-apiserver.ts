@@ -9,6 +9,7 @@ import { startService, type Defer, type RunningService, type ServiceContext } fr
 import { openApiStorage } from './api-storage';
 import { checkApiFeatures, checkApiFiles } from './check-options';
 import { frontProxyDefaults } from './front-proxy';
+import { lastVersionOf } from './last-version';
 import { serveApi, type ServeApiOptions } from './serve-api';
 import { loadServiceAccountKeys, type ServiceAccountOptions } from './service-account-keys';
 import { loadServing, type ServingOptions } from './serving-certificates';
@@ -48,6 +49,7 @@ async function assemble(
   };
   const backend = {
     kv: storage.kv,
+    lastVersion: lastVersionOf(options, context.logger),
     overrides: { control: { members: storage.members, routes: () => [loadedFiles] } },
     serving: serving.initial,
     tokens: keys.tokens,

@@ -1,10 +1,15 @@
 /**
  * An API server over a durable store, whose version may have to be read from that store. Probes
- * need an answer while the store is down, so a server of the default version stands in until then.
- * Requests whose answer depends on the version first wait for the store, as long as a start takes.
+ * need an answer while the store is down, so a server of the last known version, or else of the
+ * default one, stands in until then. Requests whose answer depends on the version first wait for
+ * the store, as long as a start takes.
  */
 import type { ApiServer } from '../../apiserver/api-server';
-import { DEFAULT_KUBERNETES_VERSION, type FeatureSettings } from '../../apiserver/features';
+import {
+  DEFAULT_KUBERNETES_VERSION,
+  type FeatureSettings,
+  type KubernetesVersion,
+} from '../../apiserver/features';
 import type { ApiHandler } from '../../apiserver/machinery/api-handler';
 import { Condition } from '../../base/async/condition';
 import { checkVersion } from './check-options';
@@ -15,11 +20,18 @@ const VERSIONED_PATH = /^\/(version|apis?|openapi)(\/|$)/;
 /** From the server's start. After that the store counts as down, and the stand-in responds. */
 const STORE_WAIT_MS = 3_000;
 
+/** A local copy of the store's version. The store decides as soon as it responds. */
+export interface LastVersion {
+  readonly version: KubernetesVersion | undefined;
+  save(version: KubernetesVersion): void;
+}
+
 /** The server, which `settle` may replace. */
 export class VersionedApi {
   readonly #create: (features: FeatureSettings) => ApiServer;
   readonly #wanted: FeatureSettings;
   readonly #store: VersionedStore | undefined;
+  readonly #last: LastVersion | undefined;
   readonly #settled = new Condition();
   readonly #waitEndsMs: number;
   #server: ApiServer;
@@ -30,12 +42,15 @@ export class VersionedApi {
     create: (features: FeatureSettings) => ApiServer,
     { kubernetesVersion, featureGates }: FeatureSettings,
     store: VersionedStore | undefined,
+    last?: LastVersion,
   ) {
     this.#create = create;
     this.#wanted = { kubernetesVersion, featureGates };
     this.#store = store;
+    this.#last = last;
     this.#isProvisional = store !== undefined && kubernetesVersion === undefined;
-    this.#server = create(this.#isProvisional ? { featureGates: {} } : this.#wanted);
+    const standIn = { kubernetesVersion: last?.version, featureGates: {} };
+    this.#server = create(this.#isProvisional ? standIn : this.#wanted);
     this.#waitEndsMs = (store?.clock.monotonicMs() ?? 0) + STORE_WAIT_MS;
   }
 
@@ -61,8 +76,9 @@ export class VersionedApi {
     const { kubernetesVersion = stored.version } = this.#wanted;
     const version = checkVersion({ kubernetesVersion, featureGates });
     await recordVersion(this.#store, version, stored);
+    this.#last?.save(version);
     const hasGates = Object.keys(featureGates ?? {}).length > 0;
-    const isAsBuilt = !hasGates && version === DEFAULT_KUBERNETES_VERSION;
+    const isAsBuilt = !hasGates && version === (this.#last?.version ?? DEFAULT_KUBERNETES_VERSION);
     if (this.#isProvisional && !isAsBuilt) {
       const provisional = this.#server;
       this.#server = this.#create({ kubernetesVersion, featureGates });

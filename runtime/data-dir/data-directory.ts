@@ -63,6 +63,8 @@ export interface ClusterFile {
   readonly copyId?: string;
   /** Its objects are in an etcd now: what its replicas have, if it has any, is old. */
   readonly storage?: 'etcd' | undefined;
+  /** A copy of the store's record, as an API server last read it; absent for the default. */
+  readonly kubernetesVersion?: string;
   /** Set for a cluster on several machines, in its admin directory and its bundles. */
   readonly machines?: MachineSettings;
   /** In a bundle: the name of the member that it runs. */
