@@ -31,8 +31,9 @@ const ALLOWED: readonly Allowance[] = [
   },
   {
     reason: 'cel-go hides the error of a failed conversion in an optional; keelson reports it',
-    expression: /optional\.of/,
-    keelson: /^error: .*unsupported conversion to ref\.Val/s,
+    // Only a branch or a macro's variable converts an optional without using its value.
+    expression: / \? .*optional\.|optional\..* \? |\.opt(Flat)?Map\(|optional\..*\.\w+\(\w+, /s,
+    keelson: /^error: .*unsupported conversion to ref\.Val: (ip|cidr|url|quantity|semver)\b/s,
     reference: /^value/,
   },
 ];

@@ -50,6 +50,24 @@ t.test('outcomes differ by kind and value, and not by the text of an error', (t)
   t.end();
 });
 
+t.test('a conversion error is allowed only where cel-go can hide it', (t) => {
+  const ours = {
+    CREATE: { kind: 'error', text: 'unsupported conversion to ref.Val: ip' },
+  } as const;
+  const theirs = { CREATE: { kind: 'value', text: 'true' } } as const;
+  for (const [expression, fails] of [
+    ["(true ? optional.of(ip('::1')) : optional.none()).hasValue()", false],
+    ["[optional.of(ip('::1'))].all(x, x.hasValue())", false],
+    ['self.?address.optMap(x, ip(x)).hasValue()', false],
+    ["optional.of(ip('::1')).hasValue()", true],
+    ["(true ? ip('::1') : ip('::2')).isLoopback()", true],
+  ] as const) {
+    const difference = differenceOf({ site: 'rule', expression }, ours, theirs);
+    t.equal(isUnexplained(difference), fails, expression);
+  }
+  t.end();
+});
+
 /** keelson serves mutating policies only as 1.36, where they are the beta ones of 1.34. */
 const PAIRS = [
   ...REFERENCE_VERSIONS.map((each) => [each, each] as const),
