@@ -6,6 +6,7 @@
 /* eslint-disable no-restricted-globals -- orders work against Node's own stream callbacks */
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { Readable } from 'node:stream';
+import { reuseChunk } from '../encoding/chunk-pool';
 import type { Clock } from '../ports/clock';
 import { SendQueue } from './send-queue';
 
@@ -118,7 +119,7 @@ export class Http2Stream {
     if (hasTrailers) native.on('wantTrailers', () => native.sendTrailers(this.#trailers ?? {}));
   }
 
-  /** Queues a chunk of the response. The caller must not change it afterwards. */
+  /** Queues a chunk of the response. The caller must not change it, and gives up a pooled one. */
   write(chunk: Uint8Array): void {
     if (this.#isEnding || !this.#canSend || this.#native.writableEnded) return;
     if (chunk.length === 0) return;
@@ -175,7 +176,7 @@ export class Http2Stream {
     if (!this.#canSend) return;
     const chunks = this.#queue.peek(BATCH_BYTES);
     const count = chunks.length;
-    const batch = count > SEPARATE_CHUNKS_MAX ? this.#join(chunks) : chunks;
+    const batch = count > SEPARATE_CHUNKS_MAX ? this.#join(chunks) : [...chunks];
     const last = batch.pop();
     if (last === undefined) {
       this.#isWriting = false;
@@ -185,7 +186,9 @@ export class Http2Stream {
     }
     native.cork();
     for (const chunk of batch) native.write(chunk);
-    native.write(last, () => {
+    native.write(last, (error) => {
+      // After a failure or a reset, the socket may still be reading the chunks.
+      if (!error && !native.destroyed) chunks.forEach(reuseChunk);
       this.#joinedBytes = 0;
       for (let i = 0; i < count; i++) this.#queue.shift();
       this.#report();

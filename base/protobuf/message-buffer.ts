@@ -56,6 +56,15 @@ export class MessageBuffer {
     return bytes;
   }
 
+  /** Empties the buffer, after showing its content to `use`, which must copy what it keeps. */
+  drain(use: (bytes: Uint8Array) => void): void {
+    try {
+      use(this.#writer.buf.subarray(0, this.length));
+    } finally {
+      this.#empty();
+    }
+  }
+
   #empty(): void {
     if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new Writer();
     else this.#writer.reset();

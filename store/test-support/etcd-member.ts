@@ -112,7 +112,7 @@ export class EtcdCaller {
   readonly #client: Client;
 
   constructor(address: string, identity: ChannelCredentials = credentials.createInsecure()) {
-    this.#client = new Client(address, identity);
+    this.#client = new Client(address, identity, { 'grpc.max_receive_message_length': -1 });
   }
 
   /** Makes a unary call. */

@@ -36,5 +36,6 @@ export {
   Watch,
   WatchCreateRequest,
 } from './generated/etcd';
+export { EncodedPairs } from './encoded-pairs';
 export { fromJson, toJson, type Json } from './json';
-export { encodePieces, withSharedEncoding } from './pieces';
+export { encodePieces, withEncodedPairs } from './pieces';

@@ -2,8 +2,8 @@
  * Encodes large responses in pieces, to bound the memory that they take. Protobuf decodes
  * concatenated messages as one, so each piece is a message with some of the fields.
  */
-import { copyBytes } from '../../../base/encoding/bytes';
-import type { Given, MessageType, Of } from '../../../base/protobuf';
+import type { Given, MessageType } from '../../../base/protobuf';
+import type { EncodedPairs } from './encoded-pairs';
 import { RangeResponse, WatchResponse, type KeyValue } from './generated/etcd';
 
 const PIECE_BYTES = 64 * 1024;
@@ -11,17 +11,22 @@ const PIECE_BYTES = 64 * 1024;
 /** All watches of a range get the same list of events, and share one copy of its bytes. */
 const encodedEvents = new WeakMap<object, Uint8Array>();
 
-/** The pieces of lists from {@link withSharedEncoding}. */
-const encodedPairs = new WeakMap<object, readonly Uint8Array[]>();
+type PairsResponse = Given<RangeResponse> & { readonly encoded?: EncodedPairs };
 
-/** Encodes pairs once for all responses that get the result. Its bytes are views on that. */
-export function withSharedEncoding(
-  kvs: readonly Of<typeof KeyValue>[],
-): readonly Of<typeof KeyValue>[] {
-  const pieces = inPieces(kvs).map((part) => copyBytes(RangeResponse.encodePooled({ kvs: part })));
-  const shared = pieces.flatMap((piece) => RangeResponse.decode(piece).kvs);
-  encodedPairs.set(shared, pieces);
-  return shared;
+/** A response with these pairs. Only the JSON gateway reads `kvs`, which decodes them again. */
+export function withEncodedPairs(
+  { header, more, count }: Given<RangeResponse>,
+  encoded: EncodedPairs,
+): PairsResponse {
+  return {
+    header,
+    more,
+    count,
+    encoded,
+    get kvs() {
+      return encoded.decode();
+    },
+  };
 }
 
 /**
@@ -51,12 +56,20 @@ function watchPieces(response: Given<WatchResponse>, headroom: number): readonly
 }
 
 /** In one buffer, a list of many megabytes would be copied each time the buffer grows. */
-function rangePieces(response: Given<RangeResponse>, headroom: number): readonly Uint8Array[] {
+function rangePieces(response: PairsResponse, headroom: number): readonly Uint8Array[] {
+  if (response.encoded !== undefined) return around(response.encoded.pieces(), response, headroom);
   const { kvs = [] } = response;
   if (kvs.length <= 1) return [RangeResponse.encodePooled(response, headroom)];
-  const { header, more, count } = response;
-  const pairs =
-    encodedPairs.get(kvs) ?? inPieces(kvs).map((part) => RangeResponse.encodePooled({ kvs: part }));
+  const pairs = inPieces(kvs).map((part) => RangeResponse.encodePooled({ kvs: part }));
+  return around(pairs, response, headroom);
+}
+
+/** Adds the other fields of a response to its encoded pairs. */
+function around(
+  pairs: readonly Uint8Array[],
+  { header, more, count }: Given<RangeResponse>,
+  headroom: number,
+): readonly Uint8Array[] {
   const first = RangeResponse.encodePooled({ header }, headroom);
   return [first, ...pairs, RangeResponse.encodePooled({ more, count })];
 }

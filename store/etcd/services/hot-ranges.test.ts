@@ -169,7 +169,9 @@ async function readUnderFaults(seed: string) {
       const [atLeast, before] = [serializable ? 0 : writes.at(-1)!.revision, lists()];
       const found = await read(0, serializable).catch(() => undefined);
       if (found !== undefined) {
-        const versions = found.keyValues.map(({ modRevision }) => modRevision);
+        const versions = (found.encoded?.pairs.decode() ?? found.keyValues).map(
+          ({ modRevision }) => modRevision,
+        );
         reads.push({ atLeast, revision: found.revision, versions });
         if (lists() === before) counts.hits += 1;
       }

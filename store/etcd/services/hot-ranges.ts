@@ -8,16 +8,14 @@
  */
 import { bytesId } from '../../../base/encoding/bytes';
 import type { Cancel, Clock } from '../../../base/ports/clock';
-import { pairBytes } from '../../answer-size';
 import type { KeyRange, Revision, WatchBatch } from '../../kv';
 import type { WatchHandle, WatchSource } from '../../wire';
-import { withSharedEncoding } from '../proto';
 import type { RangeOperation } from './kv-requests';
 import { readRange, type RangeAnswer, type RangeSource } from './range-reading';
 
 /** The bounds of the cache. */
 export const HOT_RANGE_LIMITS = {
-  /** Smaller ranges are cheap to read. */
+  /** Smaller ranges are cheap to read. One of this size has been encoded while it was read. */
   bytesMin: 256 * 1024,
   /** Of all ranges together. */
   bytesMax: 12 * 1024 * 1024,
@@ -91,10 +89,12 @@ export class HotRanges {
   /** Caches the result if it qualifies, and returns the one to send. */
   #offer(id: string, range: KeyRange, found: RangeAnswer): RangeAnswer {
     const { bytesMin, bytesMax } = HOT_RANGE_LIMITS;
-    const bytes = found.keyValues.reduce((sum, pair) => sum + pairBytes(pair), 0);
+    const { encoded, count } = found;
+    if (encoded === undefined) return found;
+    const { bytes, newestRevision } = encoded;
     if (bytes < bytesMin || this.#bytes + bytes > bytesMax) return found;
-    if (this.#entries.has(id) || !this.#isRepeated(id, found)) return found;
-    const answer = { ...found, keyValues: withSharedEncoding(found.keyValues) };
+    if (this.#entries.has(id) || !this.#isRepeated(id, `${count} ${newestRevision}`)) return found;
+    const answer = { ...found, encoded: { ...encoded, pairs: encoded.pairs.shared() } };
     const validAt = found.revision;
     const entry: Entry = { answer, bytes, validAt, watch: undefined, cancelExpiry: undefined };
     this.#entries.set(id, entry);
@@ -113,9 +113,7 @@ export class HotRanges {
   }
 
   /** Only a heuristic, which keeps ranges that change all the time from being admitted. */
-  #isRepeated(id: string, { keyValues, count }: RangeAnswer): boolean {
-    const newest = keyValues.reduce((max, { modRevision }) => Math.max(max, modRevision), 0);
-    const fingerprint = `${count} ${newest}`;
+  #isRepeated(id: string, fingerprint: string): boolean {
     const isRepeated = this.#candidates.get(id) === fingerprint;
     this.#candidates.delete(id);
     this.#candidates.set(id, fingerprint);

@@ -9,7 +9,14 @@ import type { HeldMemory } from '../held-memory';
 import { HotRanges } from './hot-ranges';
 import { isSerializable, toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
 import { inParts } from './parts';
-import { KV, type Given, type Of, type RangeRequest, type ResponseOp } from '../proto';
+import {
+  KV,
+  withEncodedPairs,
+  type Given,
+  type Of,
+  type RangeRequest,
+  type ResponseOp,
+} from '../proto';
 import {
   checkTxnAnswer,
   readPages,
@@ -52,8 +59,9 @@ export function kvCalls(
     onUnary(KV.range, async (request, call) => {
       const operation = toRangeOperation(request);
       const found = await hotRanges.read(sourceOf(call), operation, request.serializable);
-      const { revision, keyValues: kvs, more, count } = found;
-      return { header: headerOf(member, revision), kvs, more, count };
+      const { revision, keyValues: kvs, more, count, encoded } = found;
+      const response = { header: headerOf(member, revision), kvs, more, count };
+      return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
     }),
     onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call), request)),
     onUnary(KV.put, async (request, call) => {
@@ -98,10 +106,10 @@ async function* streamRange(
   }
   let first: { readonly revision: Revision; readonly count: number } | undefined;
   let more = false;
-  for await (const page of readPages(source, operation, request.serializable)) {
+  for await (const page of readPages(source, operation, { serializable: request.serializable })) {
     first ??= { revision: page.revision, count: page.count ?? 0 };
     more = page.more;
-    for (const kvs of inParts(page.keyValues, pairBytes, PART_BYTES)) {
+    for (const kvs of inParts(page.pairs.keyValues, pairBytes, PART_BYTES)) {
       yield { rangeResponse: { kvs } };
     }
   }

@@ -1,13 +1,71 @@
 /** Ranges that span several store pages, under concurrent writes, compactions and reads. */
-import t from 'tap';
-import { utf8 } from '../../../base/encoding/bytes';
+import t, { type Test } from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { FREE_CHUNKS_MAX, takeChunk } from '../../../base/encoding/chunk-pool';
+import { crc32 } from '../../../base/encoding/crc32';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { RealClock } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngine } from '../../engine';
+import type { KeyValue } from '../../kv';
 import { openLocalStore } from '../../replica';
 import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
 import { HeldMemory } from '../held-memory';
 import { KV } from '../proto';
+
+function summaryOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): string {
+  return `${fromUtf8(key)} ${value.length} ${crc32(value)}`;
+}
+
+/** A member with one key for each size, whose values all differ. */
+async function withPairs(t: Test, sizes: readonly number[]) {
+  const [clock, random] = [new RealClock(), new SeededRandom('pairs')];
+  const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
+  t.teardown(() => local.close());
+  const store = local.kv;
+  const pairs = sizes.map((size, i) => ({
+    key: utf8(`k${100 + i}`),
+    value: Buffer.alloc(size, `${i},`),
+  }));
+  for (const pair of pairs) {
+    const put = { kind: 'put', ...pair, leaseId: NO_ID, withPrevious: false } as const;
+    await store.txn({ compare: [], success: [put], failure: [] });
+  }
+  const { caller } = await withEtcd(t, { store });
+  const read = async (request = {}) => {
+    const { kvs, more, count } = await caller.ask(KV.range, { ...ALL_KEYS, ...request });
+    return { pairs: kvs.map(summaryOf), more, count };
+  };
+  return { store, read, all: pairs.map(summaryOf) };
+}
+
+t.test('long ranges arrive intact while their memory is reused', async (t) => {
+  // The first page ends with a part, and the last has pairs after its parts.
+  const sizes = [...Array<number>(21).fill(200_000), 0, 70_000, 65_536, 90_000, 1, 30_000];
+  const { read, all } = await withPairs(t, sizes);
+  const count = all.length;
+  // The third round is served from the cache.
+  for (let round = 0; round < 3; round++) {
+    const limits = [count, 21, 2, 1];
+    const found = await Promise.all(limits.map((limit) => read({ limit })));
+    const expected = limits.map((n) => ({ pairs: all.slice(0, n), more: n < count, count }));
+    t.same(found, expected, `round ${round}`);
+    for (let i = 0; i < FREE_CHUNKS_MAX; i++) takeChunk().fill(0);
+  }
+  t.same((await read({ minModRevision: 20 })).pairs, all.slice(18));
+});
+
+t.test('the parts of a list that the store starts again are dropped', async (t) => {
+  const { store, read, all } = await withPairs(t, [200_000, 200_000, 10]);
+  const list = store.list.bind(store);
+  for (const inParts of [true, false]) {
+    store.list = async (range, options) => {
+      await list(range, options);
+      return list(range, inParts ? options : {});
+    };
+    t.same((await read()).pairs, all);
+  }
+});
 
 t.test('a read at the latest revision completes despite concurrent compactions', async (t) => {
   const [clock, random] = [new RealClock(), new SeededRandom('compacted')];

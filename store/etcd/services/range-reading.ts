@@ -1,16 +1,19 @@
 /**
  * Reads a whole range, as etcd does. The store truncates a list at a few megabytes, so further
- * pages are read at the same revision. A sorted result that spans pages is sorted here.
+ * pages are read at the same revision. A sorted result that spans pages is sorted here. A long
+ * one in key order is encoded while it is read.
  */
 import { keyAfter } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
-import { pairBytes, txnAnswerBytes } from '../../answer-size';
+import { txnAnswerBytes } from '../../answer-size';
 import type { KeyRange, KeyValue, ListOptions, ListResult, Revision, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
-import { pairPicker } from '../../mvcc';
+import { pairPicker, type OnPart } from '../../mvcc';
 import { GrpcError, type Call } from '../grpc';
 import type { HeldMemory } from '../held-memory';
+import { FoundPairs } from './found-pairs';
 import type { RangeOperation } from './kv-requests';
+import type { EncodedPairs } from '../proto';
 import { refusal } from '../refusals';
 import type { UserStore } from '../../wire';
 
@@ -23,10 +26,29 @@ const ATTEMPTS_MAX = 5;
 export interface RangeAnswer {
   /** The store's current revision. */
   readonly revision: Revision;
+  /** Empty if they are `encoded`. */
   readonly keyValues: readonly KeyValue[];
+  readonly encoded?: EncodedRange;
   readonly more: boolean;
   /** All keys of the range, whatever the limit. */
   readonly count: number;
+}
+
+/** The pairs of a long result. */
+export interface EncodedRange extends Pick<FoundPairs, 'bytes' | 'newestRevision'> {
+  readonly pairs: EncodedPairs;
+}
+
+/** What one list of the store returned. */
+export interface Page extends Pick<ListResult, 'revision' | 'more' | 'count'> {
+  readonly pairs: FoundPairs;
+}
+
+/** How the pages of a range are read. */
+export interface PageOptions {
+  readonly serializable: boolean;
+  /** Encodes the parts of a long page as they arrive. */
+  readonly encodes?: boolean;
 }
 
 /** The store to read from, and the memory budget to charge. */
@@ -75,12 +97,19 @@ async function readOnce(
     return { revision: found.revision, keyValues, more: false, count: keyValues.length };
   }
   const { sortBy = 'key', order } = selection ?? {};
-  if (sortBy === 'key' && order !== 'descending') return collect(source, operation, serializable);
+  if (sortBy === 'key' && order !== 'descending') {
+    const { pairs, ...found } = await collect(source, operation, { serializable, encodes: true });
+    if (pairs.encoded === undefined) return { ...found, keyValues: pairs.keyValues };
+    const { bytes, newestRevision } = pairs;
+    return { ...found, keyValues: [], encoded: { pairs: pairs.encode(), bytes, newestRevision } };
+  }
   const sorted = await readPage(source, operation, { revision, serializable, withCount: true });
-  const { count = 0 } = sorted;
-  if (!isCut(sorted, operation.limit)) return { ...sorted, count };
+  const { count = 0, more } = sorted;
+  if (!isCut(sorted, operation.limit)) {
+    return { revision: sorted.revision, keyValues: sorted.pairs.keyValues, more, count };
+  }
   const whole = { ...inKeyOrder(operation), revision: revision || sorted.revision };
-  const { keyValues } = await collect(source, whole, true);
+  const { keyValues } = (await collect(source, whole, { serializable: true })).pairs;
   const picker = pairPicker(operation);
   for (const keyValue of keyValues) if (!picker.take(keyValue)) break;
   return { revision: sorted.revision, ...picker.finish(), count };
@@ -108,63 +137,77 @@ export function rejectLargeAnswer(error: unknown): never {
 export async function* readPages(
   source: RangeSource,
   operation: RangeOperation,
-  serializable: boolean,
-): AsyncGenerator<ListResult> {
+  options: PageOptions,
+): AsyncGenerator<Page> {
   let range = asRange(operation.range);
   let left = operation.limit;
-  let read = { revision: operation.revision, serializable, withCount: true };
+  let read = { ...options, revision: operation.revision, withCount: true };
   for (;;) {
     const page = await readPage(source, { ...operation, range, limit: left }, read);
     yield page;
-    const last = page.keyValues.at(-1);
-    if (last === undefined || !isCut(page, left)) return;
-    if (left > 0) left -= page.keyValues.length;
-    range = { ...range, start: keyAfter(last.key) };
+    const { lastKey, length } = page.pairs;
+    if (lastKey === undefined || !isCut(page, left)) return;
+    if (left > 0) left -= length;
+    range = { ...range, start: keyAfter(lastKey) };
     // This member has reached the revision, so later pages need not contact the leader.
-    read = { revision: read.revision || page.revision, serializable: true, withCount: false };
+    const revision = read.revision || page.revision;
+    read = { ...options, revision, serializable: true, withCount: false };
   }
 }
 
+/** All pages as one. */
 async function collect(
   source: RangeSource,
   operation: RangeOperation,
-  serializable: boolean,
-): Promise<RangeAnswer> {
+  options: PageOptions,
+): Promise<Page & { readonly count: number }> {
   const { memory } = source;
-  const pages: ListResult[] = [];
-  let bytes = 0;
+  const pairs = new FoundPairs();
+  let first: Page | undefined;
+  let more = false;
   try {
-    for await (const page of readPages(source, operation, serializable)) {
-      const pageBytes = page.keyValues.reduce((sum, pair) => sum + pairBytes(pair), 0);
-      if (bytes + pageBytes > ANSWER_BYTES_MAX) throw tooLarge(bytes + pageBytes);
-      memory.take(pageBytes);
-      bytes += pageBytes;
-      pages.push(page);
+    for await (const page of readPages(source, operation, options)) {
+      const bytes = pairs.bytes + page.pairs.bytes;
+      if (bytes > ANSWER_BYTES_MAX) throw tooLarge(bytes);
+      memory.take(page.pairs.bytes);
+      pairs.addAll(page.pairs);
+      first ??= page;
+      more = page.more;
     }
   } finally {
     // From here on, the bytes count as part of the response being sent.
-    memory.hold(-bytes);
+    memory.hold(-pairs.bytes);
   }
-  const { revision, count = 0 } = pages[0] as ListResult;
-  const { more } = pages.at(-1) as ListResult;
-  return { revision, keyValues: pages.flatMap(({ keyValues }) => keyValues), more, count };
+  const { revision, count = 0 } = first as Page;
+  return { revision, pairs, more, count };
 }
 
 async function readPage(
   { store, catchUp, memory, call }: RangeSource,
   { range, limit, keysOnly, selection }: RangeOperation,
-  { serializable, ...read }: Pick<ListOptions, 'revision' | 'serializable' | 'withCount'>,
-): Promise<ListResult> {
-  const wanted = { limit, keysOnly, ...(selection && { selection }), serializable: true };
+  { serializable, encodes, ...read }: PageOptions & Pick<ListOptions, 'revision' | 'withCount'>,
+): Promise<Page> {
+  let parts = new FoundPairs();
+  const onPart: OnPart = ({ offset, keyValues }) => {
+    // A read that is retried starts again.
+    if (offset === 0) parts = new FoundPairs();
+    parts.add(keyValues).encode();
+  };
+  const wanted = { limit, keysOnly, ...(selection && { selection }), ...(encodes && { onPart }) };
   // Both can take long without a leader, so they run before a read slot is taken.
   await store.requireReading(asRange(range));
-  if (serializable !== true) await catchUp();
-  return memory.inTurn(call, () => store.list(asRange(range), { ...read, ...wanted }));
+  if (!serializable) await catchUp();
+  const { revision, more, count, keyValues, offset } = await memory.inTurn(call, () =>
+    store.list(asRange(range), { ...read, ...wanted, serializable: true }),
+  );
+  // Without an offset, the result is whole, and any parts are those of a failed attempt.
+  const pairs = offset === undefined ? new FoundPairs() : parts;
+  return { revision, more, count, pairs: pairs.add(keyValues) };
 }
 
 /** Whether the store truncated a page before the requested limit. */
-function isCut({ more, keyValues }: ListResult, limit: number): boolean {
-  return more && (limit === 0 || keyValues.length < limit);
+function isCut({ more, pairs }: Page, limit: number): boolean {
+  return more && (limit === 0 || pairs.length < limit);
 }
 
 /** All pairs that the selection admits, to be sorted later. */
