@@ -1,5 +1,5 @@
 /** Token files, audit policies, encryption configurations and flags, as users write them. */
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import type { FeatureSettings } from '../../apiserver/features';
@@ -185,6 +185,20 @@ t.test('while the store is down, /version is what the data directory last saw', 
   t.same(await start('1.36'), ['1.36', '1.36']);
   writeFileSync(dataPaths(dataDir).cluster, '{');
   t.same(await start('1.34'), ['1.36', '1.34'], 'an unusable file does not stop the server');
+});
+
+t.test('the last version follows other writers, and is saved only by the owner', (t) => {
+  const paths = dataPaths(t.testdir());
+  writeClusterFile(paths, { clusterId: 'a'.repeat(16), members: [], storage: 'etcd' });
+  const open = () => lastVersionOf({ dataDir: paths.root, storage: 'etcd' }, nullLogger);
+  const [older, later] = [open(), open()];
+  older?.save('1.32');
+  later?.save('1.36');
+  t.equal(open()?.version, '1.36');
+  t.intercept(process, 'geteuid', { value: () => statSync(paths.cluster).uid + 1 });
+  open()?.save('1.33');
+  t.equal(open()?.version, '1.36');
+  t.end();
 });
 
 t.test('a server is built again only for gates or a stored version', async (t) => {

@@ -1,7 +1,14 @@
 /** Keeps the store's Kubernetes version in `cluster.json`, for a start while the store is down. */
+import { statSync } from 'node:fs';
 import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS } from '../../apiserver/features';
 import type { Logger } from '../../base/ports/logger';
-import { dataPaths, readClusterFile, updateClusterFile } from '../data-dir/data-directory';
+import {
+  dataPaths,
+  readClusterFile,
+  requireClusterFile,
+  updateClusterFile,
+  type DataPaths,
+} from '../data-dir/data-directory';
 import type { StorageOptions } from '../etcd/servers';
 import type { StoreOptions } from '../options';
 import type { LastVersion } from './versioned-api';
@@ -25,14 +32,18 @@ export function lastVersionOf(
   if (cluster === undefined || (cluster.storage === 'etcd') !== (storage === 'etcd')) {
     return undefined;
   }
-  const version = KUBERNETES_VERSIONS.find((each) => each === cluster.kubernetesVersion);
   return {
-    version,
-    save: (kubernetesVersion) => {
-      if (kubernetesVersion === (version ?? DEFAULT_KUBERNETES_VERSION)) return;
-      tolerantly(() =>
-        updateClusterFile(dataPaths(dataDir), (current) => ({ ...current, kubernetesVersion })),
-      );
-    },
+    version: KUBERNETES_VERSIONS.find((each) => each === cluster.kubernetesVersion),
+    save: (version) => tolerantly(() => saveVersion(dataPaths(dataDir), version)),
   };
+}
+
+function saveVersion(paths: DataPaths, kubernetesVersion: string): void {
+  // Read again, since another API server may have written it while this one waited for the store.
+  const { kubernetesVersion: saved = DEFAULT_KUBERNETES_VERSION } = requireClusterFile(paths);
+  if (saved === kubernetesVersion) return;
+  // A file that root has replaced would be unreadable for the user who runs the cluster.
+  const user = process.geteuid?.();
+  if (user !== undefined && user !== statSync(paths.cluster).uid) return;
+  updateClusterFile(paths, (current) => ({ ...current, kubernetesVersion }));
 }
