@@ -31,12 +31,12 @@ async function withPairs(t: Test, sizes: readonly number[]) {
     const put = { kind: 'put', ...pair, leaseId: NO_ID, withPrevious: false } as const;
     await store.txn({ compare: [], success: [put], failure: [] });
   }
-  const { caller } = await withEtcd(t, { store });
+  const { caller, address } = await withEtcd(t, { store });
   const read = async (request = {}) => {
     const { kvs, more, count } = await caller.ask(KV.range, { ...ALL_KEYS, ...request });
     return { pairs: kvs.map(summaryOf), more, count };
   };
-  return { store, read, all: pairs.map(summaryOf) };
+  return { store, caller, address, read, all: pairs.map(summaryOf) };
 }
 
 t.test('long ranges arrive intact while their memory is reused', async (t) => {
@@ -53,6 +53,39 @@ t.test('long ranges arrive intact while their memory is reused', async (t) => {
     for (let i = 0; i < FREE_CHUNKS_MAX; i++) takeChunk().fill(0);
   }
   t.same((await read({ minModRevision: 20 })).pairs, all.slice(18));
+});
+
+t.test('a long range equals that of a transaction, which is not encoded early', async (t) => {
+  const { caller, address, all } = await withPairs(t, [250_000, 0, 70_000, 150_000, 65_536, 9]);
+  const requests: readonly object[] = [
+    { keysOnly: true },
+    { countOnly: true },
+    { revision: 5, limit: 3 },
+    { maxModRevision: 5, limit: 3 },
+    { minCreateRevision: 4 },
+    { sortOrder: 1, limit: 4 },
+    { sortOrder: 2 },
+    { key: utf8('k100'), rangeEnd: utf8(''), minModRevision: 1 },
+  ];
+  for (const options of requests) {
+    const requestRange = { ...ALL_KEYS, ...options };
+    const { responses } = await caller.ask(KV.txn, { success: [{ requestRange }] });
+    const [found, expected] = [
+      await caller.ask(KV.range, requestRange),
+      responses[0]?.responseRange,
+    ].map((each) => [each?.kvs.map(summaryOf), each?.more, each?.count]);
+    t.same(found, expected, Object.keys(options).join());
+  }
+  // The third is served from the cache.
+  for (let round = 0; round < 3; round++) {
+    const body = '{"key":"AA==","range_end":"AA=="}';
+    const response = await fetch(`http://${address}/v3/kv/range`, { method: 'POST', body });
+    const { kvs } = (await response.json()) as { kvs: { key: string; value?: string }[] };
+    const pairs = kvs.map(({ key, value = '' }) =>
+      summaryOf({ key: Buffer.from(key, 'base64'), value: Buffer.from(value, 'base64') }),
+    );
+    t.same(pairs, all, `through the gateway, round ${round}`);
+  }
 });
 
 t.test('the parts of a list that the store starts again are dropped', async (t) => {
