@@ -7,7 +7,7 @@ import { wholeNumber } from '../../cli/flags/parsers';
 import { listSources } from '../build/sources';
 import { formatFile, formatSummary } from './report';
 import { runFile, type FileResult } from './run-file';
-import { NoTestsError, selectTests } from './select';
+import { needsWholeMachine, NoTestsError, selectTests } from './select';
 
 interface Flags {
   readonly long?: true;
@@ -30,13 +30,16 @@ async function runTests(given: readonly string[], flags: Flags): Promise<void> {
   if (flags.grep !== undefined) env['TAP_GREP'] = `/${flags.grep}/`;
 
   const results: FileResult[] = [];
-  await inParallel(files, flags.jobs, async (file) => {
+  const run = async (file: string): Promise<void> => {
     const isSlow = isLong || file.endsWith('.long.test.ts');
     const timeoutSeconds = isSlow ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS;
     const result = await runFile(file, { env, timeoutSeconds });
     results.push(result);
     console.log(formatFile(result));
-  });
+  };
+  const sharing = files.filter((file) => !needsWholeMachine(file));
+  await inParallel(sharing, flags.jobs, run);
+  await inParallel(files.filter(needsWholeMachine), 1, run);
   console.log(formatSummary(results));
   process.exitCode = results.some(({ failed }) => failed > 0) ? 1 : 0;
 }

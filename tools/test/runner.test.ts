@@ -64,6 +64,25 @@ t.test('each way of failing fails its file and the run', (t) => {
   t.end();
 });
 
+t.test('the files of the full store run last, and one at a time', (t) => {
+  const script = `const t = require('tap'), { appendFileSync } = require('node:fs');
+    appendFileSync('order', 'start ' + __filename.at(-9) + ', ');
+    process.on('exit', () => appendFileSync('order', 'end, '));
+    ${test('t.pass()')}`;
+  const tree = (extension: string, content: string) => ({
+    process: { 'full-store': { [`a${extension}`]: content, [`b${extension}`]: content } },
+    sim: { [`c${extension}`]: content },
+  });
+  const cwd = t.testdir({
+    'tsconfig.json': '{ "include": ["cluster-test"] }',
+    'cluster-test': tree('.test.ts', ''),
+    dist: { 'cluster-test': tree('.test.js', script) },
+  });
+  t.equal(runCommand(cwd, '--jobs', '3').status, 0);
+  t.equal(readFileSync(join(cwd, 'order'), 'utf8'), 'start c, end, start a, end, start b, end, ');
+  t.end();
+});
+
 t.test('a file that never exits fails', async (t) => {
   const bodies = {
     leaks: test('t.pass(); setInterval(() => {}, 1000)'),

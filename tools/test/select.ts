@@ -4,6 +4,11 @@ import { relative } from 'node:path';
 /** The slowest files are here. They start first, so that none is left running alone at the end. */
 const SLOW_FOLDERS = /^(cluster-test|testing)\//;
 
+/** Whether a file fills gigabytes and checks that no election occurs, so that it must run alone. */
+export function needsWholeMachine(file: string): boolean {
+  return file.startsWith('cluster-test/process/full-store/');
+}
+
 /** A path on the command line that selects nothing. */
 export class NoTestsError extends Error {
   override readonly name = 'NoTestsError';
