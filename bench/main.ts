@@ -11,7 +11,7 @@ import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
-const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--seconds N] [--versions N]
+const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
        npm run bench -- etcd [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
@@ -20,10 +20,10 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--secon
        npm run bench -- workloads [--only PART,...]
        npm run bench -- inspection [--seconds N]
 
-  store   the store on three replicas, next to three etcd members where etcd is installed
-          (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
+  store   puts on three replicas during a compaction, next to three etcd members where etcd
+          is installed (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
-          parts: ${Object.keys(ETCD_PARTS).join(', ')}
+          in the part native, keelson over its own protocol; parts: ${Object.keys(ETCD_PARTS).join(', ')}
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   failover  what API clients of the same two see when the store's leader fails;
@@ -84,7 +84,7 @@ async function main(): Promise<number> {
   if (name === 'store') {
     const parts = partsOf(STORE_PARTS, only);
     if (parts === undefined) return 2;
-    await benchStore(parts, { seconds, versions: number('versions') }, { json });
+    await benchStore(parts, { versions: number('versions') }, { json });
   } else if (name === 'etcd') {
     const parts = partsOf(ETCD_PARTS, only);
     return parts === undefined ? 2 : benchEtcd(parts, seconds, runtimes);

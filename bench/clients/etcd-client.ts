@@ -10,7 +10,7 @@ import {
 } from 'node:http2';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { KV, Watch, type Given, type Method } from '../../store/etcd/proto';
-import { RangeCounts, WatchCounts } from './generated/etcd-counts';
+import { WatchCounts } from './generated/etcd-counts';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
 import type { Pair } from '../harness/peer';
 
@@ -36,12 +36,6 @@ export class EtcdClient {
   async putAll(pairs: readonly Pair[]): Promise<void> {
     const success = pairs.map(([key, value]) => ({ requestPut: { key, value } }));
     await this.#call(KV.txn, { success });
-  }
-
-  /** A linearizable point read; fails if the key is missing, so that no one measures misses. */
-  async get(key: Uint8Array): Promise<void> {
-    const { kvs } = RangeCounts.decode(await this.#call(KV.range, { key }));
-    if (kvs.length === 0) throw new Error('Cannot read a benchmark key: not found');
   }
 
   /** Compacts at the present revision. */

@@ -1,4 +1,4 @@
-/** `npm run bench -- etcd`: three replicas beside three etcd members, over etcd's gRPC API. */
+/** `npm run bench -- etcd`: three replicas beside three etcd members. */
 import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { KV } from '../../store/etcd/proto';
@@ -12,7 +12,8 @@ import {
 import { startEtcd } from '../harness/etcd-cluster';
 import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
 import type { EtcdPeer } from '../harness/etcd-peer';
-import { fillGroup, groupKey, groupPrefix, VALUE } from '../harness/keys';
+import { fillGroup, groupPrefix, VALUE } from '../harness/keys';
+import { grpcDriver, nativeDriver, READ_KEY, type Driver } from './drivers';
 import { measureFanOut } from './fan-out';
 import { runGrpcLoad, type Workload } from './load';
 
@@ -23,8 +24,20 @@ interface Context {
 }
 
 /** The parts, in the order in which they run by default. Later ones find the earlier ones' keys. */
-export const ETCD_PARTS = { list: benchList, requests: benchRequests, watch: benchWatch } as const;
+export const ETCD_PARTS = {
+  list: benchList,
+  requests: benchGrpc,
+  native: benchNative,
+  watch: benchWatch,
+} as const;
 
+const REQUEST_ROWS = [
+  ['put', 1],
+  ['get', 1],
+  ['put', 100],
+  ['put', 1_000],
+  ['get', 1_000],
+] as const;
 const RANGE = { keys: 10_000, value: new Uint8Array(1024).fill(0x61) };
 /** V8 needs tens of thousands of requests to optimize the code. */
 const WARM_UP = { inFlight: 100, requests: 40_000 };
@@ -57,27 +70,39 @@ export async function benchEtcd(
   return 0;
 }
 
-async function benchRequests(context: Context): Promise<void> {
-  let sequence = 0;
-  const put: Workload = {
-    path: KV.put.path,
-    request: () => KV.put.request.encodePooled({ key: groupKey('put', sequence++), value: VALUE }),
-    responseBytesMin: 1,
-  };
-  const key = groupKey('get', 0);
-  const request = KV.range.request.encode({ key });
-  const get = { path: KV.range.path, request: () => request, responseBytesMin: VALUE.length };
-  for (const peer of context.peers) {
-    await peer.put(key, VALUE);
-    for (const load of [WARM_UP, WARM_UP_SINGLES]) {
-      for (const workload of [put, get]) await runGrpcLoad(peer, workload, load);
+function benchGrpc(context: Context): Promise<void> {
+  return benchRequests(context, '', grpcDriver);
+}
+
+/** etcd keeps the client that does not limit it. */
+function benchNative(context: Context): Promise<void> {
+  const driverOf = (peer: EtcdPeer): Driver =>
+    peer.name === 'keelson' ? nativeDriver(peer) : grpcDriver(peer);
+  return benchRequests(context, 'native ', driverOf);
+}
+
+async function benchRequests(
+  { peers, seconds }: Context,
+  label: string,
+  driverOf: (peer: EtcdPeer) => Driver,
+): Promise<void> {
+  for (const peer of peers) await peer.put(READ_KEY, VALUE);
+  const drivers = peers.map(driverOf);
+  try {
+    for (const driver of drivers) {
+      for (const load of [WARM_UP, WARM_UP_SINGLES]) {
+        await driver.put(load);
+        await driver.get(load);
+      }
     }
+    for (const [verb, inFlight] of REQUEST_ROWS) {
+      const samples = await alternate(drivers, (driver) => driver[verb]({ inFlight, seconds }));
+      const title = `${label}${verb}, ${inFlight.toLocaleString('en-US')} in flight`;
+      printComparison(compareRates(title, samples));
+    }
+  } finally {
+    for (const driver of drivers) driver.close();
   }
-  await printRow(context, 'put, 1 in flight', put, 1);
-  await printRow(context, 'linearizable get, 1 in flight', get, 1);
-  await printRow(context, 'put, 100 in flight', put, 100);
-  await printRow(context, 'put, 1,000 in flight', put, 1_000);
-  await printRow(context, 'linearizable get, 1,000 in flight', get, 1_000);
 }
 
 async function benchList(context: Context): Promise<void> {
@@ -95,11 +120,13 @@ async function benchList(context: Context): Promise<void> {
     await runGrpcLoad(peer, uncached, WARM_UP_RANGES);
   }
   const title = 'range of 10,000 keys of 1 KB';
-  await printRow(context, `${title}, uncached`, uncached, 1);
+  const load = { inFlight: 1, seconds: context.seconds };
+  const read = await alternate(context.peers, (peer) => runGrpcLoad(peer, uncached, load));
+  printComparison(compareRates(`${title}, uncached`, read));
   const repeated = rangeOf(() => 0);
   const samples = await alternate(context.peers, async (peer) => {
     await runGrpcLoad(peer, repeated, FILL_CACHES);
-    return runGrpcLoad(peer, repeated, { inFlight: 1, seconds: context.seconds });
+    return runGrpcLoad(peer, repeated, load);
   });
   printComparison(compareRates(`${title}, repeated`, samples));
 }
@@ -112,16 +139,4 @@ async function benchWatch({ peers }: Context): Promise<void> {
   }
   const title = 'events to 1,000 watches of one prefix';
   printComparison({ title, unit: '/s', better: 'higher', results });
-}
-
-async function printRow(
-  { peers, seconds }: Context,
-  title: string,
-  workload: Workload,
-  inFlight: number,
-): Promise<void> {
-  const samples = await alternate(peers, (peer) =>
-    runGrpcLoad(peer, workload, { inFlight, seconds }),
-  );
-  printComparison(compareRates(title, samples));
 }

@@ -32,7 +32,6 @@ export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
     pids: () => pidsOf(members),
     put: (key, value) => client.put(key, value),
     putAll: (pairs) => client.putAll(pairs),
-    get: (key) => client.get(key),
     watch: (prefix, count, onEvents) => client.watch(prefix, count, onEvents),
     compact: () => client.compact(),
     close: async () => {

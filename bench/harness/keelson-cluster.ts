@@ -103,10 +103,6 @@ export async function startKeelson(): Promise<StorePeer> {
     pids: () => pidsOf(replicas),
     put: (key, value) => putAll(client, [[key, value]]),
     putAll: (pairs) => putAll(client, pairs),
-    get: async (key) => {
-      const { keyValue } = await client.get(key);
-      if (keyValue === undefined) throw new Error('Cannot read a benchmark key: not found');
-    },
     compact: async () => {
       await client.compact(await client.currentRevision());
     },

@@ -13,8 +13,6 @@ export interface StorePeer {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
   /** Writes all in one transaction. */
   putAll(pairs: readonly Pair[]): Promise<void>;
-  /** A linearizable read of one key; fails if it is missing, so that no one measures misses. */
-  get(key: Uint8Array): Promise<void>;
   /** Forgets all history before the present; the work itself may follow. */
   compact(): Promise<void>;
   close(): Promise<void>;

@@ -11,14 +11,12 @@ import { startKeelson } from '../harness/keelson-cluster';
 import { measureCompaction } from './compaction';
 import type { StoreBenchOptions } from './options';
 import type { StorePeer } from '../harness/peer';
-import { measureRequests } from './requests';
 import { printRow, type Row } from './row';
 
 type Part = (peers: readonly StorePeer[], options: StoreBenchOptions) => AsyncIterable<Row>;
 
 /** The parts by name, in the order in which they run. */
 export const STORE_PARTS = {
-  requests: measureRequests,
   compaction: measureCompaction,
 } as const satisfies Record<string, Part>;
 

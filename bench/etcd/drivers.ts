@@ -1,0 +1,67 @@
+/** Puts of new keys and linearizable gets of one key, through etcd's API or keelson's client. */
+import { connectStore } from '../../runtime/store-entry';
+import { KV } from '../../store/etcd/proto';
+import type { Sample } from '../harness/comparison';
+import type { EtcdPeer } from '../harness/etcd-peer';
+import { groupKey, VALUE } from '../harness/keys';
+import { sumUsage } from '../harness/process-usage';
+import { runLoad, type Extent, type Request } from '../harness/workload';
+import { runGrpcLoad, type Workload } from './load';
+
+/** How many requests are in flight, and for how long. */
+export type Load = Extent & { readonly inFlight: number };
+
+/** A client of one cluster. */
+export interface Driver {
+  put(load: Load): Promise<Sample>;
+  get(load: Load): Promise<Sample>;
+  close(): void;
+}
+
+/** The key that a driver reads. It must exist. */
+export const READ_KEY: Uint8Array = groupKey('get', 0);
+
+let written = 0;
+const newKey = (): Uint8Array => groupKey('put', written++);
+
+/** Calls the members in turn, with raw HTTP/2 frames. */
+export function grpcDriver(peer: EtcdPeer): Driver {
+  const put: Workload = {
+    path: KV.put.path,
+    request: () => KV.put.request.encodePooled({ key: newKey(), value: VALUE }),
+    responseBytesMin: 1,
+  };
+  const range = KV.range.request.encode({ key: READ_KEY });
+  const get = { path: KV.range.path, request: () => range, responseBytesMin: VALUE.length };
+  return {
+    put: (load) => runGrpcLoad(peer, put, load),
+    get: (load) => runGrpcLoad(peer, get, load),
+    close: () => undefined,
+  };
+}
+
+/** Uses `connectStore`, as a program would. keelson serves both protocols on one port. */
+export function nativeDriver(peer: EtcdPeer): Driver {
+  const endpoints = peer.urls.map((url) => new URL(url).host);
+  const store = connectStore({ endpoints, insecurePlaintext: true });
+  const put: Request = async () => {
+    await store.put(newKey(), VALUE);
+  };
+  const get: Request = async () => {
+    const { keyValue } = await store.get(READ_KEY);
+    if (keyValue === undefined) throw new Error('Cannot read a benchmark key: not found');
+  };
+  const sample = async (request: Request, load: Load): Promise<Sample> => {
+    const cpuBefore = sumUsage(peer.pids()).cpuSeconds;
+    const startMs = performance.now();
+    const { operations = 0 } = await runLoad(request, load);
+    const seconds = (performance.now() - startMs) / 1_000;
+    const cpuSeconds = sumUsage(peer.pids()).cpuSeconds - cpuBefore;
+    return { requests: operations, seconds, cpuSeconds };
+  };
+  return {
+    put: (load) => sample(put, load),
+    get: (load) => sample(get, load),
+    close: () => store.close(),
+  };
+}
