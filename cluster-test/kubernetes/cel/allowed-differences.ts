@@ -36,6 +36,12 @@ const ALLOWED: readonly Allowance[] = [
     keelson: /^error: .*unsupported conversion to ref\.Val: (ip|cidr|url|quantity|semver)\b/s,
     reference: /^value/,
   },
+  {
+    reason: "kube-apiserver cannot read a time or bytes that + has appended to an object's list",
+    expression: /self\.\w+ \+ /i,
+    keelson: /^value/,
+    reference: /^error: .*invalid data, expected string, got (time\.|\[\]uint8)/s,
+  },
 ];
 
 /** Why a difference is allowed; undefined if it is not. */

@@ -68,6 +68,20 @@ t.test('a conversion error is allowed only where cel-go can hide it', (t) => {
   t.end();
 });
 
+t.test('an unreadable item is allowed only after + has appended to a field', (t) => {
+  const ours = { CREATE: { kind: 'value', text: '1s' } } as const;
+  const text = 'invalid data, expected string, got time.Duration';
+  for (const [expression, fails] of [
+    ["(self.waits + [duration('1s')])[2]", false],
+    ['self.waits[0]', true],
+  ] as const) {
+    const theirs = { CREATE: { kind: 'error', text } } as const;
+    const difference = differenceOf({ site: 'rule', expression }, ours, theirs);
+    t.equal(isUnexplained(difference), fails, expression);
+  }
+  t.end();
+});
+
 /** keelson serves mutating policies only as 1.36, where they are the beta ones of 1.34. */
 const PAIRS = [
   ...REFERENCE_VERSIONS.map((each) => [each, each] as const),

@@ -13,7 +13,7 @@ import {
 } from '../../../apiserver/test-support/converted-widgets';
 import type { WebhookHandler } from '../../../apiserver/test-support/webhook-server';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
-import { casesOf, patch, post } from './steps';
+import { casesOf, distinct, patch, post } from './steps';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const GROUP = '$NS.example.com';
@@ -50,10 +50,6 @@ const converter: WebhookHandler = (request, response) => {
   const broken = BROKEN_CONVERTERS[textAt(object, 'metadata', 'labels', 'fault')];
   return broken === undefined ? convertWidgets(request.json) : broken[0](request, response);
 };
-
-function distinct(calls: Json): Json {
-  return [...new Map(objectsAt(calls).map((call) => [canonicalJson(call), call])).values()];
-}
 
 /** The review whose result is stored. Before it, kube-apiserver converts the old object back. */
 function lastToStorage(calls: Json): Json {

@@ -1,4 +1,6 @@
 /** Steps and objects that scenarios share. */
+import { objectsAt } from '../../../apiserver/machinery/fields';
+import { canonicalJson } from '../../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
 import {
   ADMISSION_API,
@@ -111,3 +113,8 @@ export const THING_CRD: readonly Step[] = [
   }),
   { method: 'GET', path: things('v2'), until: '^200' },
 ];
+
+/** A webhook's calls without their repetitions. */
+export function distinct(calls: Json): Json {
+  return [...new Map(objectsAt(calls).map((call) => [canonicalJson(call), call])).values()];
+}

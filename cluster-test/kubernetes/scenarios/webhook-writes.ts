@@ -1,5 +1,6 @@
 /** What admission webhooks receive for each kind of write, and what their mutations lead to. */
-import { textAt } from '../../../apiserver/machinery/fields';
+import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
+import type { Json } from '../../../apiserver/machinery/object';
 import {
   adding,
   patchFields,
@@ -11,6 +12,7 @@ import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
 import {
   casesOf,
   CONFIG_MAPS,
+  distinct,
   install,
   labelled,
   NAMESPACE,
@@ -47,8 +49,23 @@ function apply(name: string, value: string, ...expect: RegExp[]): Step {
   return { ...patch(path, body, ...expect), headers: PATCH_HEADERS.apply };
 }
 
+/**
+ * A Pod is updated and then deleted, with two reviews each. While kube-apiserver's cache lags, it
+ * first sends reviews of older states.
+ */
+function withoutStaleReviews(calls: Json): Json {
+  const request = ['body', 'request'];
+  const deletesPod = objectsAt(calls).some(
+    (call) =>
+      textAt(call, ...request, 'operation') === 'DELETE' &&
+      textAt(call, ...request, 'kind', 'kind') === 'Pod',
+  );
+  return deletesPod ? objectsAt(distinct(calls)).slice(-4) : calls;
+}
+
 const reviews: Suite = {
   name: 'admission reviews',
+  normaliseCalls: withoutStaleReviews,
   webhooks: { '*': responding() },
   setup: [
     ...install('mutating', [webhook('mutate', EVERYTHING)]),
