@@ -108,6 +108,11 @@ export class Agreement {
     }
   }
 
+  /** Asks a peer for its report. */
+  ask(id: MemberId): void {
+    this.#send(id, true);
+  }
+
   /** Takes a peer's report, and replies if the peer needs it. */
   receive(from: MemberId, report: OutcomeReport): void {
     const known = this.#peers.get(from);

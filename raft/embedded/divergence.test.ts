@@ -108,6 +108,19 @@ t.test('learners do not outvote a voter, and one that disagrees is not promoted'
   t.strictSame(await cluster.items('a'), ['first', 'new']);
 });
 
+t.test('a learner whose last report was lost is promoted in an idle cluster', async (t) => {
+  const cluster = await Cluster.start('lost report', { a: {} });
+  await cluster.start('x');
+  await cluster.run(cluster.at('a').addMember('x', 'x:1', { learner: true }));
+  await cluster.items('x');
+  cluster.network.cut('x', 'a');
+  await cluster.run(cluster.at('a').propose('second'));
+  await cluster.simulator.runFor(100);
+  cluster.network.heal();
+  await cluster.run(cluster.at('a').addMember('x', 'x:1'));
+  t.match(cluster.at('a').status().members, [{ role: 'voter' }, { role: 'voter' }]);
+});
+
 t.test('a replay with another outcome stops, though the others have only snapshots', async (t) => {
   const rarely = { ...OLD, snapshotEveryEntries: 10_000 };
   const cluster = await Cluster.start('replay', { a: rarely, b: rarely, c: rarely });

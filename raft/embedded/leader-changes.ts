@@ -105,6 +105,8 @@ async function reachesOwnState(parts: LeaderParts, id: MemberId): Promise<boolea
   const index = agreement.appliedIndex;
   const giveUpMs = clock.monotonicMs() + attemptMs / 2;
   while (!agreement.hasMatched(id, index) && clock.monotonicMs() < giveUpMs) {
+    // A learner that already knows that a majority agrees with it reports nothing by itself.
+    agreement.ask(id);
     await delay(clock, POLL_MS);
   }
   return agreement.hasMatched(id, index);

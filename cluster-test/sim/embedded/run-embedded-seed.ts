@@ -11,6 +11,7 @@ import { EmbeddedCluster } from './embedded-cluster';
 import { EmbeddedHistory, throwsFor, type ListState, type Version } from './embedded-history';
 
 const STEPS = 200;
+const HANDSHAKE_MS_MAX = 15_000;
 const VERSIONS: readonly Version[] = ['old', 'new'];
 
 /** What a run found, and how far it got. */
@@ -129,6 +130,7 @@ class EmbeddedRun {
       this.#versions.set(name, version);
       await this.#start(name);
     }
+    await this.#untilConnected();
     // A member whose transfer is outdated by the time it ends gets the next one after 5 s (R45).
     await cluster.simulator.runFor(6_000);
     try {
@@ -143,6 +145,17 @@ class EmbeddedRun {
       this.#history.require(false, `the healed cluster does not serve: ${String(error)}`);
     }
     for (const name of names) this.#powerCut(name);
+  }
+
+  /** A handshake that a cut has swallowed ends only at its timeout. */
+  async #untilConnected(): Promise<void> {
+    const { lives, simulator } = this.#cluster;
+    const isCut = (): boolean =>
+      [...lives.values()].some(({ member }) =>
+        member.status().members.some(({ connectionError }) => connectionError !== undefined),
+      );
+    const endMs = simulator.nowMs + HANDSHAKE_MS_MAX;
+    while (isCut() && simulator.nowMs < endMs) await simulator.runFor(100);
   }
 
   async #start(name: string): Promise<void> {
