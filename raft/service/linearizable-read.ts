@@ -57,6 +57,7 @@ export class LinearizableRead {
   #isRoundRunning = false;
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;
+  /** Of the readers that wait now. An older one would name a cause that has long passed. */
   #lastError: KeelsonError | undefined;
   #isStopped = false;
   /** Serves round after round until one is aborted: a new one for each is costly. */
@@ -132,8 +133,10 @@ export class LinearizableRead {
       this.#readers = readers.concat(this.#readers);
       this.#expire();
       if (this.#readers.length > 0) this.#retryLater();
+      else this.#lastError = undefined;
       return;
     }
+    this.#lastError = undefined;
     const confirmation = this.#confirmation(answersBefore);
     if (index > this.#options.appliedIndex()) this.#waitApplied(index, readers, confirmation);
     else for (const reader of readers) reader.resolve(confirmation);

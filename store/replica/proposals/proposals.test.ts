@@ -199,7 +199,15 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
   t.same(done, ['a', 'b', 'c']);
   const failed = codeOf(reads.confirm());
   await simulator.runFor(4_000);
-  t.equal(await failed, 'RAFT_LEADER_CHANGED unknown', 'until the deadline');
+  t.equal(await failed, 'STORE_TIMEOUT unknown', 'not the error that an earlier read met');
+  const rejected = codeOf(reads.confirm());
+  await simulator.runFor(1);
+  proposer.asked.at(-1)?.reject(storeError('RAFT_LEADER_CHANGED', 'the leader changed'));
+  await simulator.runFor(4_000);
+  t.equal(await rejected, 'RAFT_LEADER_CHANGED unknown', 'but one that it met itself');
+  const next = codeOf(reads.confirm());
+  await simulator.runFor(4_000);
+  t.equal(await next, 'STORE_TIMEOUT unknown', 'which ends with it');
   const behind: Promise<string>[] = [];
   for (let i = 0; i < 2; i++) {
     behind.push(codeOf(reads.confirm()));
