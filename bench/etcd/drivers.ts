@@ -1,5 +1,5 @@
 /** Puts of new keys and linearizable gets of one key, through etcd's API or keelson's client. */
-import { connectStore } from '../../runtime/store-entry';
+import { connectStore, type StoreClient } from '../../runtime/store-entry';
 import { KV } from '../../store/etcd/proto';
 import type { Sample } from '../harness/comparison';
 import type { EtcdPeer } from '../harness/etcd-peer';
@@ -40,15 +40,21 @@ export function grpcDriver(peer: EtcdPeer): Driver {
   };
 }
 
-/** Uses `connectStore`, as a program would. keelson serves both protocols on one port. */
+/**
+ * Calls the members in turn too, with a `connectStore` client for each: a single one would stay with
+ * one member, which may or may not lead. keelson serves both protocols on one port.
+ */
 export function nativeDriver(peer: EtcdPeer): Driver {
-  const endpoints = peer.urls.map((url) => new URL(url).host);
-  const store = connectStore({ endpoints, insecurePlaintext: true });
-  const put: Request = async () => {
-    await store.put(newKey(), VALUE);
+  const clients = peer.urls.map((url) =>
+    connectStore({ endpoints: [new URL(url).host], insecurePlaintext: true }),
+  );
+  const clientOf = (sequence: number): StoreClient =>
+    clients[sequence % clients.length] as StoreClient;
+  const put: Request = async (sequence) => {
+    await clientOf(sequence).put(newKey(), VALUE);
   };
-  const get: Request = async () => {
-    const { keyValue } = await store.get(READ_KEY);
+  const get: Request = async (sequence) => {
+    const { keyValue } = await clientOf(sequence).get(READ_KEY);
     if (keyValue === undefined) throw new Error('Cannot read a benchmark key: not found');
   };
   const sample = async (request: Request, load: Load): Promise<Sample> => {
@@ -62,6 +68,6 @@ export function nativeDriver(peer: EtcdPeer): Driver {
   return {
     put: (load) => sample(put, load),
     get: (load) => sample(get, load),
-    close: () => store.close(),
+    close: () => clients.forEach((client) => client.close()),
   };
 }

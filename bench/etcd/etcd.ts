@@ -97,7 +97,8 @@ async function benchRequests(
     }
     for (const [verb, inFlight] of REQUEST_ROWS) {
       const samples = await alternate(drivers, (driver) => driver[verb]({ inFlight, seconds }));
-      const title = `${label}${verb}, ${inFlight.toLocaleString('en-US')} in flight`;
+      const name = verb === 'get' ? 'linearizable get' : verb;
+      const title = `${label}${name}, ${inFlight.toLocaleString('en-US')} in flight`;
       printComparison(compareRates(title, samples));
     }
   } finally {

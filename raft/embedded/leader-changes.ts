@@ -11,6 +11,7 @@ import type { Agreement } from './agreement';
 import { encodeValue } from './value-codec';
 
 const POLL_MS = 10;
+const POLLS_PER_QUESTION = 10;
 
 /** One step of a change. It travels between members as JSON. */
 export type MemberRequest =
@@ -104,9 +105,9 @@ async function reachesOwnState(parts: LeaderParts, id: MemberId): Promise<boolea
   const { agreement, clock, attemptMs } = parts;
   const index = agreement.appliedIndex;
   const giveUpMs = clock.monotonicMs() + attemptMs / 2;
-  while (!agreement.hasMatched(id, index) && clock.monotonicMs() < giveUpMs) {
+  for (let poll = 0; !agreement.hasMatched(id, index) && clock.monotonicMs() < giveUpMs; poll++) {
     // A learner that already knows that a majority agrees with it reports nothing by itself.
-    agreement.ask(id);
+    if (poll % POLLS_PER_QUESTION === 0) agreement.ask(id);
     await delay(clock, POLL_MS);
   }
   return agreement.hasMatched(id, index);

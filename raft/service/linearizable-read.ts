@@ -57,8 +57,7 @@ export class LinearizableRead {
   #isRoundRunning = false;
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;
-  /** Of the readers that wait now. An older one would name a cause that has long passed. */
-  #lastError: KeelsonError | undefined;
+  #lastFailure: { readonly error: KeelsonError; readonly atMs: number } | undefined;
   #isStopped = false;
   /** Serves round after round until one is aborted: a new one for each is costly. */
   #abort = new AbortController();
@@ -133,10 +132,8 @@ export class LinearizableRead {
       this.#readers = readers.concat(this.#readers);
       this.#expire();
       if (this.#readers.length > 0) this.#retryLater();
-      else this.#lastError = undefined;
       return;
     }
-    this.#lastError = undefined;
     const confirmation = this.#confirmation(answersBefore);
     if (index > this.#options.appliedIndex()) this.#waitApplied(index, readers, confirmation);
     else for (const reader of readers) reader.resolve(confirmation);
@@ -152,8 +149,9 @@ export class LinearizableRead {
     try {
       return await proposer.readIndex(round.signal);
     } catch (error) {
-      if (error instanceof KeelsonError) this.#lastError = error as KeelsonError;
-      else if (!round.signal.aborted) throw error;
+      if (error instanceof KeelsonError) {
+        this.#lastFailure = { error: error as KeelsonError, atMs: clock.monotonicMs() };
+      } else if (!round.signal.aborted) throw error;
       return undefined;
     } finally {
       cancel();
@@ -214,12 +212,13 @@ export class LinearizableRead {
     const late = this.#readers.filter((reader) => reader.deadlineMs <= nowMs);
     if (late.length === 0) return;
     this.#readers = this.#readers.filter((reader) => reader.deadlineMs > nowMs);
-    const error =
-      this.#lastError ??
-      this.#options.createError(
-        'readTimeout',
-        'Linearizable read timed out: the cluster may have lost quorum',
-      );
-    for (const reader of late) reader.reject(error);
+    const { createError, deadlineMs } = this.#options;
+    const message = 'Linearizable read timed out: the cluster may have lost quorum';
+    const timeout = createError('readTimeout', message);
+    const { error = timeout, atMs = -Infinity } = this.#lastFailure ?? {};
+    // An error from before a read began would name a cause that may have long passed.
+    for (const reader of late) {
+      reader.reject(atMs + deadlineMs >= reader.deadlineMs ? error : timeout);
+    }
   }
 }

@@ -63,6 +63,9 @@ function withoutStaleReviews(calls: Json): Json {
   return deletesPod ? objectsAt(distinct(calls)).slice(-4) : calls;
 }
 
+/** keelson has no stale reviews to drop. */
+const FOUR_CALLS = /^(?=(.*?"POST"){4})(?!(.*?"POST"){5})/;
+
 const reviews: Suite = {
   name: 'admission reviews',
   normaliseCalls: withoutStaleReviews,
@@ -116,7 +119,7 @@ const reviews: Suite = {
         kind: 'Eviction',
         metadata: { name: 'a' },
       }),
-      { method: 'DELETE', path: `${PODS}/a?gracePeriodSeconds=0` },
+      { method: 'DELETE', path: `${PODS}/a?gracePeriodSeconds=0`, expect: [FOUR_CALLS] },
     ],
     token: [post(`${NAMESPACE}/serviceaccounts/default/token`, { spec: {} })],
     review: [post('/apis/authentication.k8s.io/v1/selfsubjectreviews', {})],

@@ -203,11 +203,11 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
   const rejected = codeOf(reads.confirm());
   await simulator.runFor(1);
   proposer.asked.at(-1)?.reject(storeError('RAFT_LEADER_CHANGED', 'the leader changed'));
+  await simulator.runFor(1_000);
+  const overlapping = codeOf(reads.confirm());
   await simulator.runFor(4_000);
   t.equal(await rejected, 'RAFT_LEADER_CHANGED unknown', 'but one that it met itself');
-  const next = codeOf(reads.confirm());
-  await simulator.runFor(4_000);
-  t.equal(await next, 'STORE_TIMEOUT unknown', 'which ends with it');
+  t.equal(await overlapping, 'STORE_TIMEOUT unknown', 'and not a read that began later');
   const behind: Promise<string>[] = [];
   for (let i = 0; i < 2; i++) {
     behind.push(codeOf(reads.confirm()));
