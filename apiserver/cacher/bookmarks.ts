@@ -13,18 +13,20 @@ export function startBookmarks(options: {
   readonly watcher: CacheWatcher;
   readonly clock: Clock;
   readonly periodMs: number;
-  /** Resolves with the cache's revision after trying to bring it up to the store's. */
-  readonly refresh: () => Promise<Revision>;
+  /** Tries to bring the cache up to the store's revision. */
+  readonly refresh: () => Promise<unknown>;
+  /** The cache's. It is read as the bookmark is queued, or later events could get ahead of it. */
+  readonly revision: () => Revision;
 }): Cancel {
-  const { watcher, clock, periodMs, refresh } = options;
+  const { watcher, clock, periodMs, refresh, revision } = options;
   const { bookmarks, timeoutMs } = watcher.request;
   if (!bookmarks) return () => undefined;
   let isOver = false;
   let cancelNext: Cancel = () => undefined;
   const send = (): void => {
     // `refresh` never fails: if the store is unreachable, the revision stays unchanged.
-    void refresh().then((revision) => {
-      if (!isOver) watcher.bookmark(revision);
+    void refresh().then(() => {
+      if (!isOver) watcher.bookmark(revision());
     });
   };
   const arm = (): void => {

@@ -344,3 +344,26 @@ t.test('K21: the store serves bounded reads while the cache is not ready', async
   t.same(pathsOf(await storage.list(listing())), ['ns/a', 'ns/b']);
   await subject.close();
 });
+
+t.test('K15: a bookmark never follows a later event, whenever that arrives', async (t) => {
+  const subject = await makeCached();
+  const { storage, clock } = subject;
+  const watch = await WatchReader.from(storage, '1', { bookmarks: true });
+  const seen = await watch.arrived();
+  for (let turns = 0; turns < 40; turns++) {
+    clock.advance(60_000);
+    for (let turn = 0; turn < turns; turn++) await Promise.resolve();
+    const metadata = { namespace: 'ns', name: `p${turns}` };
+    const value = utf8(JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata }));
+    subject.kv.commit([{ key: utf8(`/registry/pods/ns/p${turns}`), value }]);
+    seen.push(...(await watch.arrived()));
+  }
+  t.equal(seen.length, 80, 'an event and a bookmark each time');
+  const revisions = seen.map((text) => Number(text.split(' ').at(-1)));
+  t.strictSame(
+    revisions,
+    revisions.toSorted((a, b) => a - b),
+  );
+  await watch.close();
+  await subject.close();
+});

@@ -72,12 +72,6 @@ export class FreshnessGate {
     }
   }
 
-  /** Tries to catch up with the store, and returns the cache's revision. */
-  async refresh(): Promise<Revision> {
-    await this.consistent();
-    return this.#cache.revision;
-  }
-
   /** Requests progress while any read is waiting. Never rejects. */
   async #poll(): Promise<void> {
     this.#isPolling = true;

@@ -119,7 +119,7 @@ export class WatchStreams {
   /** Registers a watcher for dispatch, until its consumer stops reading. */
   #join(request: WatchRequest, after: Revision): CacheWatcher {
     const { signal } = request;
-    const { clock, limits, freshness } = this.#parts;
+    const { cache, clock, limits, freshness } = this.#parts;
     const leave = (): void => {
       stopBookmarks();
       signal.removeEventListener('abort', end);
@@ -134,7 +134,8 @@ export class WatchStreams {
       watcher,
       clock,
       periodMs: limits.bookmarkPeriodMs,
-      refresh: () => freshness.refresh(),
+      refresh: () => freshness.consistent(),
+      revision: () => cache.revision,
     });
     return watcher;
   }
