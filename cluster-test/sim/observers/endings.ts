@@ -1,6 +1,6 @@
 /**
- * Classifies member exits. A member may exit only because of an injected disk fault or its removal,
- * and only with the matching error. Any other exit is a bug.
+ * Classifies member exits. A member may exit only because of injected disk faults or crashes, or
+ * its removal, and only with the matching error. Any other exit is a bug.
  */
 
 /** What has been done to a member so far. */
@@ -22,6 +22,8 @@ export type Ending = 'refused' | 'left' | 'restart' | 'bug';
 export function judgeEnding(error: unknown, injuries: Injuries, isOpening: boolean): Ending {
   const codes = codesOf(error);
   if (codes.includes('RAFT_LOG_DAMAGED')) return injuries.isDamaged ? 'refused' : 'bug';
+  // After five crashed starts it suspects its state, and exits if no peer offers another (S7).
+  if (isOpening && String(error).includes('the process crashed while reading it')) return 'restart';
   // On restart it rebuilds its state from its peers.
   if (codes.includes('STORE_CORRUPT')) return injuries.isDamaged ? 'restart' : 'bug';
   if (codes.includes('STORE_MEMBER_REMOVED')) return injuries.isToLeave ? 'left' : 'bug';
