@@ -190,7 +190,7 @@ export class ObservedCluster implements TapSink {
   }
 
   #failed(member: ObservedMember, error: unknown): void {
-    const ending = judgeEnding(error, member.injuries, member.replica === undefined);
+    const ending = judgeEnding(error, member, member.replica === undefined);
     this.note(`${member.name} exited unexpectedly: ${ending}, ${String(error)}`);
     if (ending === 'bug') {
       this.complaints.add('no member exits unexpectedly', {
