@@ -94,7 +94,7 @@ export class Cacher implements Storage {
     const progress = new ProgressRequester(() => this.#reflector.requestProgress());
     this.#freshness = new FreshnessGate({ cache: this.#cache, progress, clock, limits });
     const parts = { resource, cache: this.#cache, freshness: this.#freshness, clock, limits };
-    this.#streams = new WatchStreams(parts);
+    this.#streams = new WatchStreams({ ...parts, readiness: this.#readiness });
   }
 
   /** Fills the cache and keeps it current until the signal aborts; watches then end cleanly. */

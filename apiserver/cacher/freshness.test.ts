@@ -367,3 +367,10 @@ t.test('K15: a bookmark never follows a later event, whenever that arrives', asy
   await watch.close();
   await subject.close();
 });
+
+t.test('K21: a watch that is first read when the cache is no longer ready ends', async (t) => {
+  const subject = await makeCached();
+  const watch = await WatchReader.from(subject.storage, '1');
+  await subject.close();
+  t.strictSame(await watch.arrived(), ['end']);
+});

@@ -23,6 +23,7 @@ import type { ChangeEvent } from './change-event';
 import { Dispatcher } from './dispatch';
 import type { FreshnessGate } from './freshness';
 import type { CacherLimits } from './limits';
+import type { Readiness } from './readiness';
 import type { Processed, WatchCache } from './watch-cache';
 
 /** What a stream begins with. */
@@ -41,6 +42,7 @@ export class WatchStreams {
     readonly resource: KvResource;
     readonly cache: WatchCache;
     readonly freshness: FreshnessGate;
+    readonly readiness: Readiness;
     readonly clock: Clock;
     readonly limits: CacherLimits;
   };
@@ -50,6 +52,7 @@ export class WatchStreams {
     readonly resource: KvResource;
     readonly cache: WatchCache;
     readonly freshness: FreshnessGate;
+    readonly readiness: Readiness;
     readonly clock: Clock;
     readonly limits: CacherLimits;
   }) {
@@ -83,10 +86,11 @@ export class WatchStreams {
     openedAt: Revision,
   ): AsyncGenerator<StorageWatchEvent, Events | undefined, undefined> {
     const { signal } = request;
-    const { cache, clock } = this.#parts;
+    const { cache, clock, readiness } = this.#parts;
     const openedMs = clock.monotonicMs();
     await this.#waitFor(request);
-    if (signal.aborted) return undefined;
+    // A watcher that joined after `endAll` would live through a relist, and miss its changes.
+    if (signal.aborted || !readiness.isReady) return undefined;
     const beginning = this.#begin(request, openedAt);
     const snapshotAt = cache.revision;
     const watcher = this.#join(request, beginning.after);
