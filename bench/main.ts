@@ -23,7 +23,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   store   puts on three replicas during a compaction, next to three etcd members where etcd
           is installed (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
-          in the part native, keelson over its own protocol; parts: ${Object.keys(ETCD_PARTS).join(', ')}
+          in the part native, keelson over its own protocol;
+          parts: ${Object.keys(ETCD_PARTS).join(', ')}
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   failover  what API clients of the same two see when the store's leader fails;

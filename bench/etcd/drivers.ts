@@ -41,8 +41,8 @@ export function grpcDriver(peer: EtcdPeer): Driver {
 }
 
 /**
- * Calls the members in turn too, with a `connectStore` client for each: a single one would stay with
- * one member, which may or may not lead. keelson serves both protocols on one port.
+ * Calls the members in turn too, with a `connectStore` client for each: a single one would stay
+ * with one member, which may or may not lead. keelson serves both protocols on one port.
  */
 export function nativeDriver(peer: EtcdPeer): Driver {
   const clients = peer.urls.map((url) =>
