@@ -13,6 +13,7 @@ import { startEtcd } from '../harness/etcd-cluster';
 import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
 import type { EtcdPeer } from '../harness/etcd-peer';
 import { fillGroup, groupPrefix, VALUE } from '../harness/keys';
+import { sumUsage } from '../harness/process-usage';
 import { grpcDriver, nativeDriver, READ_KEY, type Driver } from './drivers';
 import { measureFanOut } from './fan-out';
 import { runGrpcLoad, type Workload } from './load';
@@ -70,8 +71,13 @@ export async function benchEtcd(
   return 0;
 }
 
-function benchGrpc(context: Context): Promise<void> {
-  return benchRequests(context, '', grpcDriver);
+async function benchGrpc(context: Context): Promise<void> {
+  await benchRequests(context, '', grpcDriver);
+  const results = context.peers.map((peer) => ({
+    value: sumUsage(peer.pids()).residentPeakBytes / 1e6,
+  }));
+  const title = 'peak resident memory of the three members so far';
+  printComparison({ title, unit: ' MB', better: 'lower', results });
 }
 
 /** etcd keeps the client that does not limit it. */

@@ -29,7 +29,7 @@ const FIFTY_IN_FLIGHT = { connections: 5, streams: 10 };
 const WARM_UP = { seconds: 5 };
 /** For the garbage collection and the integrity check that follow a start. */
 const SETTLE_MS = 15_000;
-/** The load before the second idle measurement. */
+/** The load before the last idle measurement. */
 const LAST_LOAD = { seconds: 1 };
 const IDLE_SECONDS = 15;
 
@@ -38,6 +38,8 @@ interface Context {
   readonly clusters: readonly ApiCluster[];
   /** The creates that filled `SMALL`, right after each cluster's start. */
   readonly cold: readonly Sample[];
+  /** The share of a CPU that each cluster took after those, if the part `cold` runs. */
+  readonly idleAfterCold: readonly number[];
   readonly bodyFile: string;
   readonly seconds: number;
   /** Whether an earlier part has warmed up the code that creates objects. */
@@ -77,15 +79,24 @@ export async function benchKubernetes(
     writeFileSync(bodyFile, JSON.stringify(body));
     const first: Load = { path: SMALL.path, bodyFile, ...ONE_IN_FLIGHT };
     const cold: Sample[] = [];
+    const idleAfterCold: number[] = [];
     for (const runtime of [undefined, ...runtimes]) {
       const cluster = await (runtime === undefined
         ? startKubeApiserver([USER])
         : startApiCluster([USER], runtime.execPath));
       clusters.push(cluster);
       cold.push(await sample(cluster, first, { requests: SMALL.objects }));
+      if (parts.includes('cold')) idleAfterCold.push(await cpuPercent(cluster, IDLE_SECONDS));
     }
     printHead('kube-apiserver', runtimes);
-    const context: Context = { clusters, cold, bodyFile, seconds, isCreateWarm: false };
+    const context: Context = {
+      clusters,
+      cold,
+      idleAfterCold,
+      bodyFile,
+      seconds,
+      isCreateWarm: false,
+    };
     for (const name of new Set(parts)) await KUBERNETES_PARTS[name](context);
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.close()));
@@ -106,8 +117,9 @@ function printVersions(): boolean {
   return isComplete;
 }
 
-function printCold({ cold }: Context): void {
+function printCold({ cold, idleAfterCold }: Context): void {
   printComparison(compareRates(`first ${SMALL.objects} creates, one at a time`, cold));
+  printShares('idle CPU, just after them', idleAfterCold);
 }
 
 async function benchIdle({ clusters }: Context): Promise<void> {
