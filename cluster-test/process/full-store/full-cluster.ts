@@ -3,6 +3,8 @@
  * incompressible values. It checks their memory, and prints the time and the peak of each step.
  */
 import { randomBytes, randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Test } from 'tap';
 import { hasCode } from '../../../base/error';
@@ -22,6 +24,8 @@ export const skip: string | false = process.platform !== 'linux' && 'needs /proc
 const NOISE = randomBytes(2 * 1024 * 1024);
 /** Nearly all of the quota has been reclaimed below this size. */
 const EMPTY_BYTES_MAX = 400 * 1024 * 1024;
+/** How much of each replica's log a failure shows. */
+const LOG_LINES = 20;
 
 /** Bytes that LevelDB cannot compress. */
 export function noise(bytes: number): Buffer {
@@ -93,7 +97,7 @@ export class FullCluster {
     reader.close();
     const figures = `${reads.count} reads, the slowest ${reads.slowestMs} ms`;
     this.#t.strictSame(reads.failures, [], figures);
-    this.#t.strictSame(await this.#terms(), before, 'no election');
+    this.#t.strictSame(await this.#terms(), before, 'no election', { logs: this.#logTails() });
   }
 
   /** Writes ascending keys under `/big/`, until there are `keysMax` or the store is full. */
@@ -123,6 +127,14 @@ export class FullCluster {
       return statuses.every(
         (each) => each.reachable && each.status.databaseBytes < EMPTY_BYTES_MAX,
       );
+    });
+  }
+
+  /** A replica logs a stalled event loop, a slow disk and each change of the leader. */
+  #logTails(): string[] {
+    return this.processes.replicas().flatMap(({ name }) => {
+      const log = readFileSync(join(this.processes.dataDir, 'logs', `${name}.log`), 'utf8');
+      return log.trimEnd().split('\n').slice(-LOG_LINES);
     });
   }
 
