@@ -374,3 +374,20 @@ t.test('K21: a watch that is first read when the cache is no longer ready ends',
   await subject.close();
   t.strictSame(await watch.arrived(), ['end']);
 });
+
+t.test('K21: a watch that is first read during a relist ends', async (t) => {
+  const subject = await makeCached();
+  const { storage, kv, clock } = subject;
+  const watch = await WatchReader.from(storage, '1');
+  kv.breakWatches(storeError('STORE_COMPACTED', 'Cannot watch: the revision is compacted'));
+  await settled();
+  t.notOk(storage.isReady());
+  watch.start();
+  await createPods(storage, 'ns/a');
+  await settled();
+  clock.advance(50);
+  await storage.whenReady();
+  await createPods(storage, 'ns/b');
+  t.strictSame(await watch.arrived(), ['end'], 'not ns/b without ns/a');
+  await subject.close();
+});
