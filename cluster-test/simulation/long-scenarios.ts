@@ -97,7 +97,9 @@ function* retriedJob(): Iterable<Step> {
     failing({ backoffLimit: 1, ...policy('FailJob', [4]) }),
     failing({ completionMode: 'Indexed', completions: 2, parallelism: 2, backoffLimitPerIndex: 1 }),
     { ...failing({ backoffLimit: 0, ...policy('Ignore', [3]) }), until: hasTwoFailures },
-    create(JOBS, { backoffLimit: 1, template: restarting }),
+    // Kubernetes deletes the Pod before it records the failure. If that write is rejected, it has
+    // lost the count of restarts, and a higher limit would let it start another Pod.
+    create(JOBS, { backoffLimit: 0, template: restarting }),
   ]) {
     yield { until: hasEndedJob, ...step };
     yield remove(JOBS, 'Foreground');

@@ -110,6 +110,19 @@ export function* zones(random: Random, nodes: readonly string[]): Iterable<Step>
   }
 }
 
+/**
+ * Of two waiting Pods, Kubernetes gives freed room to the one whose backoff ends first. If that has
+ * the lower priority, it is then preempted.
+ */
+const keepOneWaitingPod: Step = {
+  title: 'delete the waiting Pods but one',
+  run: async (client, namespace) => {
+    const pods = await client.list(PODS, { namespace });
+    const waiting = pods.filter(({ spec }) => spec.nodeName === undefined);
+    for (const pod of waiting.slice(0, -1)) await client.delete(PODS, pod);
+  },
+};
+
 /** Pods of different priorities and sizes compete for one Node. */
 export function* preemption(random: Random, [node = '']: readonly string[]): Iterable<Step> {
   const slots = (count: number) => ({ 'example.com/slot': String(count) });
@@ -132,5 +145,7 @@ export function* preemption(random: Random, [node = '']: readonly string[]): Ite
   };
   yield together(addSlots, pod(100, 1), pod(200, 3), pod(300, 2));
   // No two priorities are equal, or the start times would choose the victims.
-  for (let i = 1; ; i++) yield pod(100 * random.below(6) + i, 1 + random.below(4));
+  for (let i = 1; ; i++) {
+    yield together(keepOneWaitingPod, pod(100 * random.below(6) + i, 1 + random.below(4)));
+  }
 }
