@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { packageRoot, packageVersion } from '../../base/node/package-info';
 import { npm } from '../fixtures/cache';
-import { ALL_RELEASES, releaseManual, whyUnavailable } from '../upgrade/release';
+import { ALL_RELEASES, isUnchangedSince, releaseManual, whyUnavailable } from '../upgrade/release';
 import { findHelm, findKubectl, newestKubectl, run } from './kubectl';
 
 t.test('the examples pass on the packed tarball', async (t) => {
@@ -24,7 +24,9 @@ t.test('the examples pass on the packed tarball', async (t) => {
   t.match(await runExamples(t, project), /\bpass 16\b/);
 
   for (const release of ALL_RELEASES) {
-    const skip = whyUnavailable(release);
+    const skip =
+      whyUnavailable(release) ||
+      (isUnchangedSince(release, 'examples') && 'they equal the current examples');
     if (skip === false && !existsSync(join(releaseManual(release), 'examples'))) continue;
     await t.test(`those of ${release}`, { skip }, async (t) => {
       const examples = join(releaseManual(release), 'examples');

@@ -12,6 +12,7 @@ export const RELEASES = {
   '0.1.0': '9639e47',
   '0.2.0': 'fa82535f',
   '0.3.0': 'ee17a937',
+  '0.4.0': '1d9db6d5',
 } as const;
 
 /** A released version. */
@@ -54,6 +55,11 @@ export function releaseManual(release: Release): string {
     const listed = git('ls-tree', '--name-only', commit, 'README.md', 'docs', 'examples');
     unpack(commit, folder, ...listed.trim().split('\n'));
   });
+}
+
+/** Whether the tracked files under `path` in the working tree are those of a release. */
+export function isUnchangedSince(release: Release, path: string): boolean {
+  return git('diff', '--name-only', RELEASES[release], '--', path) === '';
 }
 
 /** A release's `keelson` command. */

@@ -16,10 +16,16 @@ import { outputOf, startUpgraded } from './command';
 import { ALL_RELEASES, releasedCommand, whyUnavailable, type Release } from './release';
 
 /** The format that a cluster of each release reaches. */
-const FORMATS: Readonly<Record<string, number>> = { '0.1.0': 1, '0.2.0': 1, '0.3.0': 2 };
+const FORMATS: Readonly<Record<Release, number>> = {
+  '0.1.0': 1,
+  '0.2.0': 1,
+  '0.3.0': 2,
+  '0.4.0': 2,
+};
 
-// `.ci/run` names this file without `--long`, and so upgrades only the last release.
-for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-1)) {
+// `.ci/run` names this file without `--long`, and so upgrades only the last two releases. The last
+// alone may have the current code and formats.
+for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-2)) {
   const skip = whyUnavailable(release);
   t.test(`members of ${release} are upgraded one at a time under writes`, { skip }, (t) =>
     upgradeUnderWrites(t, release),
