@@ -8,7 +8,6 @@ import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import { isStoreError, type MemberInfo, type MemberList } from '../../store';
-import { clientAddressOf } from '../../store/membership';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { LOOPBACK } from '../cluster/options';
 import { redirectsOf } from '../data-dir/copies';
@@ -27,6 +26,7 @@ import { checkMember } from '../cluster/machines/plan';
 import type { StoreOptions } from '../options';
 import { ensureMemberCertificate } from '../pki/pki';
 import { openStoreAccess } from '../client/store-access';
+import { currentMembers } from './current-members';
 
 const BUSY_RETRY_MS = 100;
 const BUSY_TIMEOUT_MS = 10_000;
@@ -34,7 +34,7 @@ const CAUGHT_UP_POLL_MS = 200;
 
 /** Lists the members, with their replication progress if the leader responds. */
 export function listMembers(options: StoreOptions): Promise<MemberList> {
-  return withClient(options, askLeader);
+  return withClient(options, currentMembers);
 }
 
 /** What is needed to start a member that was added. */
@@ -53,9 +53,9 @@ export async function addMember(
   if (options.endpoints === undefined) checkMemberName(name);
   const layout = layoutOf(options);
   if (layout === 'machines') await checkMachine(name, options);
-  return withClient(options, async (client) => {
+  return withClient(options, async (client, endpoints) => {
     const { clusterId } = await client.status();
-    const wanted = await newMember(name, options, await client.memberList());
+    const wanted = await newMember(name, options, await currentMembers(client, endpoints));
     if (layout === 'local') await makeCertificate(options.dataDir, wanted);
     const list = await untilFree(() => client.memberAdd(wanted));
     if (layout === 'local') noteAdded(options.dataDir, wanted);
@@ -70,8 +70,8 @@ export async function promoteMember(
   options: StoreOptions & { readonly wait?: boolean },
   onWait?: (reason: string) => void,
 ): Promise<MemberList> {
-  return withClient(options, async (client) => {
-    const { memberId } = memberOf(await client.memberList(), name);
+  return withClient(options, async (client, endpoints) => {
+    const { memberId } = memberOf(await currentMembers(client, endpoints), name);
     for (;;) {
       try {
         return await untilFree(() => client.memberPromote(memberId));
@@ -87,8 +87,8 @@ export async function promoteMember(
 /** Removes a member for good: its id is never used again. */
 export async function removeMember(name: string, options: StoreOptions): Promise<MemberList> {
   const layout = layoutOf(options);
-  const list = await withClient(options, async (client) => {
-    const before = await client.memberList();
+  const list = await withClient(options, async (client, endpoints) => {
+    const before = await currentMembers(client, endpoints);
     const memberId = removedId(before, name, options);
     return untilFree(() => client.memberRemove(memberId));
   });
@@ -104,8 +104,8 @@ export async function moveMember(
 ): Promise<MemberList> {
   const layout = layoutOf(options);
   if (layout === 'machines') await checkMachine(name, options);
-  const list = await withClient(options, async (client) => {
-    const { memberId } = memberOf(await client.memberList(), name);
+  const list = await withClient(options, async (client, endpoints) => {
+    const { memberId } = memberOf(await currentMembers(client, endpoints), name);
     return untilFree(() => client.memberMove(memberId, options.address));
   });
   if (layout === 'machines') await noteMachine(options, { kind: 'move', name, list });
@@ -133,14 +133,6 @@ async function checkMachine(
 
 function noteMachine({ dataDir }: StoreOptions, change: MembershipChange): Promise<void> {
   return recordChange(dataPaths(dataDir), change, new RealClock().wallMs());
-}
-
-/** The list of the leader if it answers soon: how far each member is, it alone knows. */
-async function askLeader(client: KvClient): Promise<MemberList> {
-  const list = await client.memberList();
-  const leader = list.members.find(({ memberId }) => memberId === list.leaderId);
-  if (leader === undefined || list.memberId === list.leaderId) return list;
-  return (await client.memberListAt(clientAddressOf(leader))) ?? list;
 }
 
 async function newMember(
@@ -230,13 +222,13 @@ function isNotCaughtUp(error: unknown): error is Error {
 
 async function withClient<T>(
   options: StoreOptions,
-  run: (client: KvClient) => Promise<T>,
+  run: (client: KvClient, endpoints: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const { network, endpoints } = openStoreAccess(options);
   const { random } = systemRandom();
   const client = createKvClient({ network, clock: new RealClock(), random, endpoints });
   try {
-    return await run(client);
+    return await run(client, endpoints);
   } finally {
     client.close();
   }

@@ -1,0 +1,39 @@
+/** The member commands get the whole list, whichever replica responds first. */
+import t from 'tap';
+import { SimReplicas, type SimMember } from '../../store/test-support/sim-replicas';
+import { currentMembers } from './current-members';
+
+/** Three voters, and a fourth replica that runs without the cluster's state. */
+async function cluster() {
+  const sim = new SimReplicas('current members', 4, {}, { initial: 3 });
+  const voters = sim.members.slice(0, 3);
+  for (const member of voters) await sim.start(member);
+  const leader = await sim.leader();
+  const joiner = sim.members[3]!;
+  await sim.start(joiner);
+  const listVia = ({ address }: SimMember, endpoints = sim.endpoints) =>
+    sim.simulator.runUntilSettled(currentMembers(sim.client([address]).kv, endpoints));
+  return { sim, leader, followers: voters.filter((each) => each !== leader), joiner, listVia };
+}
+
+t.test("every replica leads to the leader's list", async (t) => {
+  const { sim, leader, followers, joiner, listVia } = await cluster();
+  const expected = { memberId: leader.memberId, members: { length: 3 } };
+  for (const member of sim.members) t.match(await listVia(member), expected, member.name);
+  t.match(await listVia(joiner, [followers[0]!.address]), expected, 'the leader is no endpoint');
+});
+
+t.test('without a quorum, the list comes from a member that has one', async (t) => {
+  const { sim, leader, followers, joiner, listVia } = await cluster();
+  sim.kill(leader);
+  sim.kill(followers[0]!);
+  const expected = { memberId: followers[1]!.memberId, members: { length: 3 } };
+  t.match(await listVia(joiner), expected);
+  await sim.simulator.runFor(10_000);
+  t.match(await listVia(joiner), expected, 'after the election timeout');
+});
+
+t.test('an empty list is an error', async (t) => {
+  const { joiner, listVia } = await cluster();
+  await t.rejects(listVia(joiner, [joiner.address]), /has not caught up/);
+});
