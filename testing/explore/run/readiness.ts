@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { whenAborted } from '../../../base/async/abortable';
+import { childSignal } from '../../../base/async/child-signal';
 import { sendRequest } from '../../../base/node/http-request';
 import type { Readiness } from '../model/scenario';
 import { describeExit } from './process';
@@ -36,7 +37,8 @@ async function whyScriptFails(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const shell = await startScript(script, 0, options);
-  await Promise.race([shell.exited, whenAborted(signal)]);
+  const child = childSignal(signal);
+  await Promise.race([shell.exited, whenAborted(child.signal)]).finally(child.end);
   await shell.kill();
   const exit = await shell.exited;
   if (exit.code === 0) return undefined;
