@@ -1,11 +1,10 @@
 import { getEventListeners } from 'node:events';
 import t from 'tap';
 import { whyNotReady } from './readiness';
-import type { Testbed } from './testbed';
 
 t.test('repeated checks of a ready command do not accumulate abort listeners', async (t) => {
   const directory = t.testdir();
-  const testbed = { directory, adminKubeconfig: '' } as Testbed;
+  const testbed = { directory, adminKubeconfig: '' };
   const options = { cwd: directory, env: process.env, testbed };
   const { signal } = new AbortController();
   const check = () => whyNotReady({ kind: 'command', script: 'false' }, options, signal);

@@ -5,7 +5,7 @@ import type { Testbed } from './testbed';
 
 /** Where a script runs. */
 export interface ScriptOptions extends Pick<ProcessOptions, 'cwd' | 'env'> {
-  readonly testbed: Testbed;
+  readonly testbed: Pick<Testbed, 'adminKubeconfig' | 'directory'>;
 }
 
 /** `kubectl` and `keelson` in the script act on the testbed's server, as the administrator. */
