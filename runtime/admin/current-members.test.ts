@@ -37,3 +37,15 @@ t.test('an empty list is an error', async (t) => {
   const { joiner, listVia } = await cluster();
   await t.rejects(listVia(joiner, [joiner.address]), /has not caught up/);
 });
+
+t.test('a leader behind a tunnel is found among the endpoints', async (t) => {
+  const { leader, followers } = await cluster();
+  const own = await leader.replica!.kv.membership.memberList();
+  for (const atItsAddress of [undefined, { ...own, memberId: 'other', leaderId: 'other' }]) {
+    const client = {
+      memberList: () => Promise.resolve({ ...own, memberId: followers[0]!.memberId }),
+      memberListAt: (address: string) => Promise.resolve(address === 'tunnel' ? own : atItsAddress),
+    };
+    t.equal(await currentMembers(client, ['tunnel']), own);
+  }
+});
