@@ -12,7 +12,7 @@ export const RELEASES = {
   '0.1.0': '9639e47',
   '0.2.0': 'fa82535f',
   '0.3.0': 'ee17a937',
-  '0.4.0': '5097eea7',
+  '0.4.0': '64d42fb9',
 } as const;
 
 /** A released version. */
