@@ -1,5 +1,6 @@
 /** A union of key ranges, for checking that permissions cover a requested range. */
 import { compareBytes } from '../../base/encoding/bytes';
+import { isInRange } from '../key-range';
 import type { KeyRange } from '../kv';
 
 /** A set of keys. Overlapping and adjacent ranges are merged. */
@@ -15,6 +16,11 @@ export class KeySet {
       else joined.splice(-1, 1, { start: last.start, end: laterEnd(last.end, range.end) });
     }
     this.#ranges = joined;
+  }
+
+  /** The widest range of the set that contains `key`, if there is one. */
+  rangeOf(key: Uint8Array): KeyRange | undefined {
+    return this.#ranges.find((range) => isInRange(key, range));
   }
 
   /** Whether every key of `range` is in the set. An empty range has to lie within it too. */

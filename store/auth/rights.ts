@@ -9,6 +9,9 @@ export interface Rights {
   readonly user: User;
   /** The user has the root role, which permits everything. */
   readonly isRoot: boolean;
+  /** What its roles grant, leaving the root role aside. */
+  readonly readable: KeySet;
+  readonly writable: KeySet;
   mayRead(range: RangeOrKey): boolean;
   mayWrite(range: RangeOrKey): boolean;
 }
@@ -65,6 +68,8 @@ function makeRights(auth: AuthTable, user: User): Rights {
   return {
     user,
     isRoot,
+    readable,
+    writable,
     mayRead: (range) => isRoot || readable.covers(asRange(range)),
     mayWrite: (range) => isRoot || writable.covers(asRange(range)),
   };

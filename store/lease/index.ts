@@ -2,3 +2,4 @@
 export type { Lease } from './lease';
 export { checkLeaseId, checkLeaseTtl } from './lease-check';
 export { Lessor, type TimeLeft } from './lessor';
+export { listedBytes, type KeySelection } from './key-selection';

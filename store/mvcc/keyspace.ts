@@ -191,9 +191,9 @@ export function leaseAttachmentKey(leaseId: string, key: Uint8Array): Uint8Array
 }
 
 /** The engine range that lists the keys attached to a lease. */
-export function leaseAttachmentBounds(leaseId: string): Bounds {
-  const start = leaseAttachmentKey(leaseId, new Uint8Array(0));
-  return { start, end: prefixRangeEnd(start) };
+export function leaseAttachmentBounds(leaseId: string, from?: Uint8Array): Bounds {
+  const prefix = leaseAttachmentKey(leaseId, new Uint8Array(0));
+  return { start: from ? leaseAttachmentKey(leaseId, from) : prefix, end: prefixRangeEnd(prefix) };
 }
 
 /** The key in an attachment's key. */

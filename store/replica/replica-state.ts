@@ -137,8 +137,8 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.leases();
   }
 
-  attachedKeys(leaseId: string): Promise<readonly Uint8Array[]> {
-    return this.#current.attachedKeys(leaseId);
+  attachedKeys(...asked: Parameters<StateStore['attachedKeys']>): Promise<readonly Uint8Array[]> {
+    return this.#current.attachedKeys(...asked);
   }
 
   members(): MemberTable {

@@ -13,7 +13,7 @@ import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
 import { storeError } from '../errors';
 import type { Revision, Txn, TxnResult } from '../kv';
-import type { Lease } from '../lease';
+import type { KeySelection, Lease } from '../lease';
 import {
   makeEncoders,
   META_KEYS,
@@ -25,7 +25,7 @@ import {
   type SweepQueue,
 } from '../mvcc';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
-import { attachedKeyChunks } from './apply/attached-keys';
+import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
 import { Compactor } from './compactor';
 import { CurrentSource } from './apply/current-source';
 import { stageBatch } from './apply/stage-batch';
@@ -177,14 +177,13 @@ export class StateStore {
   }
 
   /** Keys attached to a lease, in their order. */
-  attachedKeys(leaseId: string): Promise<readonly Uint8Array[]> {
-    return this.#views.use(async ({ sweeps, snapshot }) => {
-      const keys: Uint8Array[] = [];
-      for await (const chunk of attachedKeyChunks(this.#engine, sweeps, leaseId, snapshot)) {
-        keys.push(...chunk);
-      }
-      return keys;
-    });
+  attachedKeys(leaseId: string, wanted: KeySelection = {}): Promise<readonly Uint8Array[]> {
+    return this.#views.use(({ sweeps, snapshot }) =>
+      selectKeys(
+        (from) => attachedKeyChunks(this.#engine, sweeps, leaseId, snapshot, from),
+        wanted,
+      ),
+    );
   }
 
   /** The current and removed members (R59). */

@@ -1,5 +1,6 @@
 /** Reads a lease's attachment records from the engine. */
 import { chunksOf, type EngineSnapshot, type KvEngine } from '../../engine';
+import { listedBytes, type KeySelection } from '../../lease';
 import { decodeAttachment, leaseAttachmentBounds, type SweepQueue } from '../../mvcc';
 import { readCurrent } from '../read/current-column';
 
@@ -9,15 +10,47 @@ export async function* attachedKeyChunks(
   sweeps: SweepQueue,
   leaseId: string,
   snapshot?: EngineSnapshot,
+  from?: Uint8Array,
 ): AsyncGenerator<readonly Uint8Array[]> {
   // A deleted key keeps its attachment until its sweep reaches it.
   const isAttached = (key: Uint8Array): boolean =>
     sweeps.shadowKeyOf(key) === undefined ||
     readCurrent(engine, sweeps, key, snapshot)?.keyValue.leaseId === leaseId;
-  const iterator = engine.iterate(leaseAttachmentBounds(leaseId), { snapshot });
+  const iterator = engine.iterate(leaseAttachmentBounds(leaseId, from), { snapshot });
   for await (const chunk of chunksOf(iterator)) {
     yield chunk
       .map(({ key, value }) => decodeAttachment(engine.location, key, value))
       .filter(isAttached);
   }
+}
+
+/** Reads a lease's keys in order, from a position, in chunks. */
+type ChunksFrom = (from: Uint8Array) => AsyncIterable<readonly Uint8Array[]>;
+
+/** Seeks past each range of `except`, so that the keys within it cost at most one chunk. */
+export async function selectKeys(
+  chunksFrom: ChunksFrom,
+  { from = new Uint8Array(), except, bytesMax = Infinity }: KeySelection,
+): Promise<readonly Uint8Array[]> {
+  const keys: Uint8Array[] = [];
+  let bytes = 0;
+  let position: Uint8Array | undefined = from;
+  while (position !== undefined) {
+    const chunks = chunksFrom(position);
+    position = undefined;
+    for await (const chunk of chunks) {
+      for (const key of chunk) {
+        if (except?.rangeOf(key) !== undefined) continue;
+        keys.push(key);
+        bytes += listedBytes(key);
+        if (bytes > bytesMax) return keys;
+      }
+      const last = chunk.at(-1);
+      const skipped = last && except?.rangeOf(last);
+      if (skipped === undefined) continue;
+      position = skipped.end;
+      break;
+    }
+  }
+  return keys;
 }

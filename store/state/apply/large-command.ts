@@ -12,7 +12,7 @@ import { STORE_LIMITS } from '../../limits';
 import { runPut, WriteTxn, type StagedState } from '../../mvcc';
 import { fetchCurrent } from '../read/current-column';
 import { streamTxn, type StreamedTxn, type TxnChange } from '../read/stream-txn';
-import { attachedKeyChunks } from './attached-keys';
+import { attachedKeyChunks, selectKeys } from './attached-keys';
 import { evaluateLeaseEnd, failed, refusalOf, type Evaluate } from './evaluate';
 import type { FetchSource } from './fetch-read-set';
 import { leasedKeys, type LeasedKeys } from './leased-keys';
@@ -137,12 +137,11 @@ async function forbiddenKeys(
   const leaseIds = new Set(command.kind === 'leaseRevoke' ? [command.leaseId] : []);
   leasesOfRights(auth, command, (leaseId) => leaseIds.add(leaseId));
   for (const leaseId of leaseIds) {
-    for await (const keys of attachedKeyChunks(engine, sweeps, leaseId)) {
-      const key = keys.find((each) => !rights.mayWrite({ key: each }));
-      if (key === undefined) continue;
-      forbidden.set(leaseId, [key]);
-      break;
-    }
+    const keys = await selectKeys(
+      (from) => attachedKeyChunks(engine, sweeps, leaseId, undefined, from),
+      { except: rights.writable, bytesMax: 0 },
+    );
+    forbidden.set(leaseId, keys);
   }
   return forbidden;
 }
