@@ -89,6 +89,42 @@ module.exports = tseslint.config(
     rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
   {
+    // Rule S6: a file or directory that was not synced may be gone after a power cut.
+    files: ['{apiserver,base,cli,raft,runtime,store,workloads}/**'],
+    ignores: [
+      '**/*.test.ts',
+      '**/test-support{.ts,/**}',
+      'base/files/durable.ts',
+      'base/node/real-disk.ts',
+      // Locks, caches, logs, reports and the list of running processes need not survive.
+      'base/node/{compiled-code,directory-lock,file-lock}.ts',
+      'cli/commands/{explore/explore,up/detach}.ts',
+      'runtime/{apiserver/audit-log,cluster/up-file,cluster/supervisor/child-process}.ts',
+    ],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: '^(node:)?fs(/promises)?$',
+              importNamePattern:
+                '^(default|promises|createWriteStream|(appendFile|copyFile|cp|link|mkdir|rename|symlink|writeFile)(Sync)?)$',
+              message: 'Use base/files/durable.ts or a Disk.',
+            },
+          ],
+        },
+      ],
+      'no-restricted-syntax': [
+        'error',
+        {
+          selector: 'CallExpression[callee.name=/^open(Sync)?$/][arguments.1.value=/^[wa]/]',
+          message: 'Use base/files/durable.ts or a Disk.',
+        },
+      ],
+    },
+  },
+  {
     files: ['ui/**'],
     rules: {
       'no-restricted-syntax': [

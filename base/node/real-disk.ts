@@ -5,12 +5,12 @@
  * caller ends the process and never syncs again (R61).
  */
 import * as fs from 'node:fs';
-import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../assert';
 import { compareBytes, utf8 } from '../encoding/bytes';
-import { syncDirectory, syncFile } from '../files/sync';
+import { makeDirectory, replaceFile, syncDirectory } from '../files/durable';
 import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
 import { lockDirectory } from './directory-lock';
 import { DiskWorker } from './disk-worker';
@@ -25,7 +25,6 @@ const ftruncateAsync = promisify(fs.ftruncate);
 const fstatAsync = promisify(fs.fstat);
 
 const FILE_MODE = 0o600;
-const DIRECTORY_MODE = 0o700;
 /** One read of {@link RealDisk.readFile}. */
 const READ_BYTES = 256 * 1024;
 /** The suffix of the temporary file that {@link RealDisk.replaceFile} writes first. */
@@ -73,18 +72,7 @@ export class RealDisk implements Disk {
 
   async replaceFile(path: string, bytes: Uint8Array): Promise<void> {
     const target = this.#resolve(path);
-    const handle = await open(target + ASIDE, 'w', FILE_MODE);
-    try {
-      await handle.writeFile(bytes);
-      await syncFile(handle);
-    } catch (error) {
-      await rm(target + ASIDE, { force: true });
-      throw error;
-    } finally {
-      await handle.close();
-    }
-    await rename(target + ASIDE, target);
-    await syncDirectory(dirname(target));
+    await replaceFile(target, target + ASIDE, (file) => file.writeFile(bytes));
   }
 
   async list(path: string): Promise<readonly string[]> {
@@ -98,14 +86,7 @@ export class RealDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    const target = this.#resolve(path);
-    const first = await mkdir(target, { recursive: true, mode: DIRECTORY_MODE });
-    if (first === undefined) return;
-    // Each new name is an entry of its parent, from the target up to the first that was missing.
-    for (let at = target; ; at = dirname(at)) {
-      await syncDirectory(dirname(at));
-      if (at === first || at === dirname(at)) return;
-    }
+    await makeDirectory(this.#resolve(path));
   }
 
   async rename(from: string, to: string): Promise<void> {

@@ -6,13 +6,7 @@ import { existsSync, readdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import {
-  installNativeCrc32,
-  RealClock,
-  realCredentials,
-  RealDisk,
-  systemRandom,
-} from '../../base/node';
+import { installNativeCrc32, RealClock, realCredentials, systemRandom } from '../../base/node';
 import { createLog } from '../../raft';
 import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
@@ -90,7 +84,6 @@ export async function restoreCluster(
       const parent = isLocal ? building : dataPaths(bundleDirectory(building.root, name));
       const member = { ...cluster, memberId, name, directory: parent.member(name) };
       state = await writeMember(member, plan, isLocal ? 'now' : 'deferred', onProgress);
-      await new RealDisk(parent.root).syncDirectory('');
     }
     return { ...(state as RestoredState), cluster };
   });

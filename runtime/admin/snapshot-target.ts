@@ -1,8 +1,9 @@
 /** Decides whether `snapshot save` may replace a file. */
-import { constants, existsSync, statSync } from 'node:fs';
-import { copyFile, link, open, rm } from 'node:fs/promises';
+import { existsSync, statSync } from 'node:fs';
+import { open, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
+import { linkOrCopy } from '../../base/files/durable';
 import { backupKindOf, HEAD_BYTES } from './backup-kind';
 
 /**
@@ -50,7 +51,6 @@ async function keep(path: string): Promise<string> {
   const first = `${path}.replaced`;
   const kept = existsSync(first) ? `${first}.last` : first;
   await rm(kept, { force: true });
-  // Not every file system has hard links.
-  await link(path, kept).catch(() => copyFile(path, kept, constants.COPYFILE_EXCL));
+  await linkOrCopy(path, kept);
   return kept;
 }

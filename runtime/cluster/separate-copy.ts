@@ -6,7 +6,8 @@
 import { existsSync, lstatSync, realpathSync, rmSync } from 'node:fs';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import { lockDirectory, lockName, parseAddress, RealDisk, systemRandom } from '../../base/node';
+import { syncDirectory } from '../../base/files/durable';
+import { lockDirectory, lockName, parseAddress, systemRandom } from '../../base/node';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { findOriginal, instanceId, redirectsOf } from '../data-dir/copies';
 import {
@@ -109,7 +110,7 @@ async function separate(paths: DataPaths, cluster: ClusterFile): Promise<Cluster
   }
   const { certificate, key } = pkiPaths(paths.pki).storeAuthority;
   for (const file of [certificate, key, paths.up]) rmSync(file, { force: true });
-  if (existsSync(paths.pki)) await new RealDisk(paths.pki).syncDirectory('');
+  if (existsSync(paths.pki)) await syncDirectory(paths.pki);
   const directory = realpathSync(paths.root);
   const copyId = randomHexId(random);
   return updateClusterFile(paths, (current) => ({ ...current, members, directory, copyId }));

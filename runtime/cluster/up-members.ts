@@ -3,7 +3,8 @@
  * cluster. A member that is new gets a process, one that is gone loses it, and what it has left is
  * kept aside under another name.
  */
-import { existsSync, renameSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
+import { moveSync } from '../../base/files/durable';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import {
   readClusterFile,
@@ -115,7 +116,7 @@ export class UpMembers {
     this.#inTurn(member, async () => {
       await stop(member);
       const from = paths.member(member.name);
-      if (existsSync(from)) renameSync(from, kept);
+      if (existsSync(from)) moveSync(from, kept);
       say(`${member.name} was removed from the cluster; its data is kept in ${kept}`);
     });
   }

@@ -1,11 +1,16 @@
 /** Creates a data directory under a temporary name, so that it appears complete or not at all. */
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
-import { RealDisk } from '../../base/node';
+import { move, syncDirectory } from '../../base/files/durable';
+import { lockDirectory } from '../../base/node';
+import type { DirectoryLock } from '../../base/ports/disk';
 import { dataPaths, makePrivateDirectory, type DataPaths } from './data-directory';
 
 const SUFFIXES = { init: 'initializing', restore: 'restoring' } as const;
+/** Shows that a directory holds only an unfinished build, which the next one may delete. */
+const MARKER = '.keelson-unfinished';
+const LOCK = 'lock';
 
 /** Where `operation` builds `root`. It remains if the process is killed. */
 export function buildingPath(root: string, operation: keyof typeof SUFFIXES): string {
@@ -19,28 +24,48 @@ export async function buildDirectory<T>(
   fill: (paths: DataPaths) => Promise<T>,
 ): Promise<T> {
   const building = dataPaths(buildingPath(root, operation));
-  if (existsSync(building.root)) {
-    throw new CommandError(
-      `Cannot create ${root}: ${building.root} exists, so another ${operation} is running or was ` +
-        'interrupted. If none is running, delete that directory.',
-    );
-  }
   if (existsSync(root) && readdirSync(root).length > 0) {
     throw new CommandError(
       `Data directory ${root} is not empty; nothing was changed. Choose a new --data-dir.`,
     );
   }
-  makePrivateDirectory(dirname(root));
-  // Not recursive, so that only one of two concurrent commands succeeds.
-  mkdirSync(building.root, { mode: 0o700 });
+  const lock = await takeOver(building.root);
+  if (lock === undefined) {
+    throw new CommandError(
+      `Cannot create ${root}: ${building.root} is in use by another ${operation}, or holds other ` +
+        'files. If none is running, move or delete that directory.',
+    );
+  }
   try {
+    makePrivateDirectory(join(building.root, MARKER));
+    await clear(building.root);
     const result = await fill(building);
-    await new RealDisk(building.root).syncDirectory('');
-    renameSync(building.root, root);
-    await new RealDisk(dirname(root)).syncDirectory('');
+    await syncDirectory(building.root);
+    await move(building.root, root);
+    for (const name of [MARKER, LOCK]) rmSync(join(root, name), { recursive: true, force: true });
     return result;
   } catch (error) {
+    // The marker goes last, in case this is interrupted too.
+    if (existsSync(building.root)) await clear(building.root);
     rmSync(building.root, { recursive: true, force: true });
     throw error;
+  } finally {
+    await lock.release();
   }
+}
+
+/** Locks a directory that is new or was left by an interrupted build; undefined for any other. */
+async function takeOver(directory: string): Promise<DirectoryLock | undefined> {
+  makePrivateDirectory(directory);
+  const names = readdirSync(directory);
+  if (!names.includes(MARKER) && names.some((name) => name !== LOCK)) return undefined;
+  const lock = await lockDirectory(directory);
+  return 'release' in lock ? lock : undefined;
+}
+
+async function clear(directory: string): Promise<void> {
+  for (const name of readdirSync(directory)) {
+    if (name !== MARKER && name !== LOCK) rmSync(join(directory, name), { recursive: true });
+  }
+  await syncDirectory(directory);
 }

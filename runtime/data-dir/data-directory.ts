@@ -11,19 +11,11 @@
  *   lock               who holds the directory
  */
 import { createHash } from 'node:crypto';
-import {
-  closeSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isHexId, randomHexId } from '../../base/encoding/hex-id';
+import { makeDirectorySync, replaceFileSync } from '../../base/files/durable';
 import { formatAddress, systemCode, withFileLock } from '../../base/node';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
@@ -105,10 +97,10 @@ export function checkMemberName(name: string): void {
   throw new CommandError(`Member name ${name} is reserved: choose another.`);
 }
 
-/** Makes a directory that only its owner can enter. */
+/** Makes a durable directory that only its owner can enter. */
 export function makePrivateDirectory(path: string): void {
   try {
-    mkdirSync(path, { recursive: true, mode: 0o700 });
+    makeDirectorySync(path);
   } catch (error) {
     throw new CommandError(
       `Cannot create directory ${path}: ${(error as Error).message}. Use a different --data-dir.`,
@@ -121,18 +113,8 @@ export function makePrivateDirectory(path: string): void {
  * name: else a power cut could leave the name with nothing behind it.
  */
 export function writePrivateFile(path: string, text: string): void {
-  const aside = temporaryOf(path);
   removeAbandonedFiles(dirname(path), basename(path));
-  try {
-    writeFileSync(aside, text, { mode: 0o600, flush: true });
-    renameSync(aside, path);
-  } catch (error) {
-    rmSync(aside, { force: true });
-    throw error;
-  }
-  const directory = openSync(dirname(path), 'r');
-  fsyncSync(directory);
-  closeSync(directory);
+  replaceFileSync(path, temporaryOf(path), text);
 }
 
 /** Reads a file; undefined if it does not exist. An unreadable file is an error. */

@@ -1,9 +1,9 @@
 /** Keeps a data directory, with its private keys, out of version control. */
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterFile, DataPaths } from './data-directory';
+import { writePrivateFile, type ClusterFile, type DataPaths } from './data-directory';
 
-const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up)\.json.*)$/;
+const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up)\.json.*|.*\.keelson-.+)$/;
 
 /** Writes `.gitignore`, unless there is one or it would hide a user's files (`--data-dir .`). */
 export function ensureGitIgnore(
@@ -12,5 +12,5 @@ export function ensureGitIgnore(
 ): void {
   const isOwn = (entry: string): boolean =>
     OWN_ENTRY.test(entry) || members.some(({ name }) => name === entry);
-  if (readdirSync(root).every(isOwn)) writeFileSync(join(root, '.gitignore'), '*\n');
+  if (readdirSync(root).every(isOwn)) writePrivateFile(join(root, '.gitignore'), '*\n');
 }

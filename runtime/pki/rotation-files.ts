@@ -10,8 +10,9 @@
  * Each step is idempotent, so an interrupted one is completed by running it again.
  */
 import { createHash, createPublicKey } from 'node:crypto';
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { CommandError } from '../../base/failure';
+import { moveSync } from '../../base/files/durable';
 import { createSigningKey, publicKeyOf, renewAuthority } from '../../base/node';
 import { readOptionalFile, writePrivateFile } from '../data-dir/data-directory';
 import { AUTHORITY_DAYS } from './authority';
@@ -78,7 +79,7 @@ const STEPS: Readonly<Record<RotationStep, (signer: Signer) => Promise<void> | v
   },
 
   reissue({ keyFile, listFile }) {
-    if (existsSync(nextOf(keyFile))) renameSync(nextOf(keyFile), keyFile);
+    if (existsSync(nextOf(keyFile))) moveSync(nextOf(keyFile), keyFile);
     const { own, others } = splitList(listFile, readPem(keyFile));
     // Tools that sign with a CA file, such as openssl, take its first certificate.
     writePrivateFile(listFile, own + others);

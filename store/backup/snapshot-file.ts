@@ -15,12 +15,12 @@
  * leaves a file under the final name.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { open, readdir, rename, rm, stat, type FileHandle } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { CommandError } from '../../base/failure';
-import { syncDirectory, syncFile } from '../../base/files/sync';
+import { replaceFile } from '../../base/files/durable';
 import { isStoreError } from '../errors';
 import { SnapshotCheck } from '../state';
 import type { OnProgress } from './progress';
@@ -64,24 +64,15 @@ export async function writeSnapshotFile(
 ): Promise<number> {
   // Another backup to the same path may be running.
   const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;
-  const file = await open(partial, 'w', 0o600);
-  try {
+  return replaceFile(path, partial, async (file) => {
     await removeAbandonedPartials(path, (await stat(partial)).mtimeMs);
     let bytes = 0;
     for await (const piece of snapshotBytes(head, pieces)) {
       await file.writeFile(piece);
       bytes += piece.length;
     }
-    await syncFile(file);
-    await file.close();
-    await rename(partial, path);
-    await syncDirectory(dirname(resolve(path)));
     return bytes;
-  } catch (error) {
-    await file.close();
-    await rm(partial, { force: true });
-    throw error;
-  }
+  });
 }
 
 /** Deletes what killed writers of `path` left, since it holds the store's secrets. */

@@ -7,10 +7,10 @@
  * A file counts as a backup only if it is a regular file with such a name, and its header is that
  * of a snapshot of this cluster.
  */
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
-import { syncDirectory } from '../../../base/files/sync';
+import { makeDirectory, move } from '../../../base/files/durable';
 import { systemCode } from '../../../base/node';
 import type { OnProgress } from '../../../store/backup/progress';
 import { checkSnapshotFile, openSnapshotFile } from '../../../store/backup/snapshot-file';
@@ -63,7 +63,7 @@ export class BackupDirectory {
   /** Takes a backup. It gets its name only after it was read back and verified. */
   async save(nowMs: number, signal: AbortSignal): Promise<SavedBackup> {
     const { directory, download } = this.#options;
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDirectory(directory);
     // Left by a supervisor that was killed.
     for (const { path, isPartial } of await this.#ownFiles()) {
       if (isPartial) await rm(path, { force: true });
@@ -76,8 +76,7 @@ export class BackupDirectory {
       await download(partial, stopIfAborted);
       const written = await openSnapshotFile(partial);
       await checkSnapshotFile(written, stopIfAborted);
-      await rename(partial, file);
-      await syncDirectory(directory);
+      await move(partial, file);
       return { file, time, bytes: written.bytes };
     } finally {
       await rm(partial, { force: true });

@@ -8,10 +8,10 @@
  * A bundle has only the private keys that its two processes use. Without a CA key, a machine can
  * neither issue certificates nor extend its own.
  */
-import { existsSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
-import { RealDisk } from '../../../base/node';
+import { move } from '../../../base/files/durable';
 import { builtPath } from '../../../base/node/package-info';
 import {
   dataPaths,
@@ -62,13 +62,12 @@ export async function createBundle(
   const bundle = dataPaths(bundleDirectory(paths.root, name));
   const former = readClusterFile(bundle)?.members.find((each) => each.name === name);
   if (former?.memberId === memberId) return;
-  if (former !== undefined) renameSync(bundle.root, paths.removed(former));
+  if (former !== undefined) await move(bundle.root, paths.removed(former));
   makePrivateDirectory(bundle.root);
   const unit = readFileSync(builtPath('runtime/cluster/machines/keelson.service'), 'utf8');
   writePrivateFile(join(bundle.root, 'keelson.service'), unit);
   const members = cluster.members.map((each) => (each.name === name ? member : each));
   writeClusterFile(bundle, { ...cluster, members, bundleOf: name });
-  await new RealDisk(paths.root).syncDirectory('bundles');
 }
 
 /** Gives a member's bundle its new address, since the bundle may not have been copied yet. */

@@ -48,8 +48,8 @@ export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefine
   const restoring = buildingPath(directory, 'restore');
   if (existsSync(restoring)) {
     throw new CommandError(
-      `${restoring} exists, so a restore is running or was interrupted. Wait for it, or delete ` +
-        'that directory and restore again.',
+      `${restoring} exists, so a restore is running or was interrupted. Wait for it, or run the ` +
+        'restore again.',
     );
   }
   if (existsSync(join(dataDir, 'member'))) {

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import t from 'tap';
-import { syncDirectory } from './sync';
+import { syncDirectory } from './durable';
 
 t.test('syncDirectory syncs the directory itself, and passes a failure on', async (t) => {
   const directory = t.testdir();

@@ -1,0 +1,136 @@
+/**
+ * Creates, replaces and moves files and directories so that they survive a power cut (S6).
+ * `RealDisk` and all code outside a `Disk` use it, and lint rejects the plain calls elsewhere. What
+ * it creates is accessible only to its owner. As in `node:fs`, a function whose name ends in `Sync`
+ * blocks.
+ */
+import fs from 'node:fs';
+import { copyFile, link, mkdir, open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { promisify } from 'node:util';
+
+const FILE_MODE = 0o600;
+const DIRECTORY_OPTIONS = { recursive: true, mode: 0o700 } as const;
+/** The process may not read the directory, or its file system has no sync for directories. */
+const UNSYNCABLE = /^(EACCES|EPERM|ERR_ACCESS_DENIED|EINVAL|ENOTSUP|ENOSYS|EBADF|EISDIR)$/;
+
+/** Makes the creation, removal and renaming of a directory's entries durable, where possible. */
+export function syncDirectory(path: string): Promise<void> {
+  return syncPath(path).catch(ignoreUnsyncable);
+}
+
+/** See {@link syncDirectory}. */
+export function syncDirectorySync(path: string): void {
+  let fd: number | undefined;
+  try {
+    fd = fs.openSync(path, 'r');
+    fs.fsyncSync(fd);
+  } catch (error) {
+    ignoreUnsyncable(error);
+  } finally {
+    if (fd !== undefined) fs.closeSync(fd);
+  }
+}
+
+/**
+ * Creates a directory and its parents. An existing one is synced too, with its entries and parents:
+ * a script or a killed process may have left them only in the page cache.
+ */
+export async function makeDirectory(path: string): Promise<void> {
+  await mkdir(path, DIRECTORY_OPTIONS);
+  for (const each of withParents(path)) await syncDirectory(each);
+}
+
+/** See {@link makeDirectory}. */
+export function makeDirectorySync(path: string): void {
+  fs.mkdirSync(path, DIRECTORY_OPTIONS);
+  for (const each of withParents(path)) syncDirectorySync(each);
+}
+
+/** Replaces `path` atomically with what `write` puts into the file `temporary` beside it. */
+export async function replaceFile<T>(
+  path: string,
+  temporary: string,
+  write: (file: FileHandle) => Promise<T>,
+): Promise<T> {
+  const file = await open(temporary, 'w', FILE_MODE);
+  try {
+    const result = await write(file)
+      .then((written) => syncFile(file).then(() => written))
+      .finally(() => file.close());
+    await move(temporary, path);
+    return result;
+  } catch (error) {
+    await rm(temporary, { force: true });
+    throw error;
+  }
+}
+
+/** See {@link replaceFile}. */
+export function replaceFileSync(path: string, temporary: string, text: string): void {
+  try {
+    const fd = fs.openSync(temporary, 'w', FILE_MODE);
+    try {
+      fs.writeFileSync(fd, text);
+      fs.fsyncSync(fd);
+    } finally {
+      fs.closeSync(fd);
+    }
+    moveSync(temporary, path);
+  } catch (error) {
+    fs.rmSync(temporary, { force: true });
+    throw error;
+  }
+}
+
+/** Renames a file or directory whose content is durable already. */
+export async function move(from: string, to: string): Promise<void> {
+  await rename(from, to);
+  for (const parent of parentsOf(to, from)) await syncDirectory(parent);
+}
+
+/** See {@link move}. */
+export function moveSync(from: string, to: string): void {
+  fs.renameSync(from, to);
+  for (const parent of parentsOf(to, from)) syncDirectorySync(parent);
+}
+
+/** Gives a file a second name, or copies it where there are no hard links. */
+export async function linkOrCopy(from: string, to: string): Promise<void> {
+  await link(from, to).catch(() => copyFile(from, to, fs.constants.COPYFILE_EXCL));
+  await syncPath(to);
+  await syncDirectory(dirname(to));
+}
+
+/** `file.sync()`, which throws under Yarn Plug'n'Play because that replaces `FileHandle`. */
+function syncFile(file: FileHandle): Promise<void> {
+  return promisify(fs.fsync)(file.fd);
+}
+
+async function syncPath(path: string): Promise<void> {
+  const file = await open(path, 'r');
+  await syncFile(file).finally(() => file.close());
+}
+
+function parentsOf(...paths: readonly string[]): ReadonlySet<string> {
+  return new Set(paths.map((path) => dirname(resolve(path))));
+}
+
+/** A directory and those above it, up to the root of its file system. */
+function withParents(path: string): readonly string[] {
+  const found = [path];
+  try {
+    const { dev } = fs.statSync(path);
+    for (let at = fs.realpathSync.native(path); at !== dirname(at); at = dirname(at)) {
+      if (fs.statSync(dirname(at)).dev !== dev) break;
+      found.push(dirname(at));
+    }
+  } catch (error) {
+    ignoreUnsyncable(error);
+  }
+  return found;
+}
+
+function ignoreUnsyncable(error: unknown): void {
+  if (!UNSYNCABLE.test(String((error as NodeJS.ErrnoException).code))) throw error;
+}
