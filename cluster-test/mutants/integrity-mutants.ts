@@ -44,8 +44,8 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     rule: 'S7',
     patches: [
       {
-        file: 'store/engine/level-engine.ts',
-        old: `  await options.files?.check(() => Promise.resolve());\n`,
+        file: 'store/engine/level-recovery.ts',
+        old: `    await files.checkTable(table, () => Promise.resolve());\n`,
         new: '',
       },
     ],

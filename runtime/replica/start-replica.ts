@@ -1,5 +1,4 @@
 /** Wires up one member of the store, Raft and all, on its own data directory. */
-import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
@@ -38,6 +37,7 @@ import { historyOf } from './history';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { observeCluster } from './observe-cluster';
 import type { ReplicaPorts } from './ports';
+import { probeLevel } from './probe-level';
 import { replicaPages, startReplicaListener, type ShownReplica } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 import { SeparatePorts } from './separate-ports';
@@ -96,9 +96,9 @@ async function assemble(
   const { clock, random, logger } = context;
   const membership = membershipOf(options);
   const { config, directory, tls } = membership;
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
   const metrics = new ReplicaMetrics(clock);
   const disk = new RealDisk(directory, { onLogSync: metrics.onLogSync });
+  await disk.makeDirectory('');
   const lock = await takeMemberDirectory(disk, directory, clock);
   defer(() => lock.release());
   defer(() => disk.close());
@@ -113,6 +113,7 @@ async function assemble(
   const ports = openPorts(options, membership, { ...context, certificates, web, clusterId });
   const { network, originOf, clientUrls, scheme, holderOf, traffic } = ports;
   const { tokenTtlMs, ...tuning } = options.tuning ?? {};
+  const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
   const replica = await openReplica({
     config: {
       ...config,
@@ -128,12 +129,7 @@ async function assemble(
     ...{ network, originOf, clientUrls },
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
-    engines: new LevelHome({
-      disk,
-      root: directory,
-      onWrite: metrics.onWrite,
-      openFilesLimit: openFilesLimit(),
-    }),
+    engines: new LevelHome({ disk, root: directory, logger, ...level }),
     logger,
   });
   defer(() => replica.close());

@@ -7,6 +7,12 @@
  */
 import type { KvEngine } from './engine';
 
+/** How far the active engine is trusted. */
+export interface OpenOptions {
+  /** First find out whether reading it crashes a process. If so, fail with `STORE_CORRUPT`. */
+  readonly isSuspect?: boolean;
+}
+
 /** The storage of a replica's state. It closes every engine that it has opened. */
 export interface EngineHome {
   /** For messages: the directory, or a name. */
@@ -15,7 +21,7 @@ export interface EngineHome {
    * Opens the engine that the pointer names, or an empty one at the first start. Removes partly
    * received snapshots (R46). Call it once per process.
    */
-  open(): Promise<KvEngine>;
+  open(options?: OpenOptions): Promise<KvEngine>;
   /**
    * Closes the corrupt active engine and returns an empty one beside it (S7). Call it instead of or
    * after {@link open}. Until {@link switchTo}, a restart still finds the corrupt engine.

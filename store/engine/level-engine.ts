@@ -1,17 +1,17 @@
 /**
  * LevelDB as an engine, and the only importer of `level`.
  *
- * keelson controls when LevelDB switches logs (S3, S4). LevelDB closes a full log file without
- * syncing it, so a later synced write would prove nothing about it, and a power cut could leave a
- * hole. The owner therefore flushes while `unflushedBytes` is at most half of `writeBufferBytes`,
- * so that LevelDB never switches by itself; a flush is one synced write and then a compaction of an
- * empty range, which moves the memory table into a synced table file before a new log begins.
+ * A flush is one synced write and then a compaction of an empty range, which moves the memory table
+ * into a synced table file (S4). The owner flushes while `unflushedBytes` is at most half of
+ * `writeBufferBytes`, so that LevelDB rarely switches logs by itself. After a power cut,
+ * `level-recovery.ts` leaves a prefix of the batches that were not flushed (S3).
  *
  * Neither of LevelDB's checksum options can be reached from here: each record carries its own
  * (`mvcc/checked-record.ts`), and `level-files.ts` verifies LevelDB's.
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
+import { nullLogger, type Logger } from '../../base/ports/logger';
 import { damagedState, storeError, type StoreError } from '../errors';
 import type {
   EngineBatch,
@@ -27,6 +27,7 @@ import type { LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
 import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
 import { splitAtTables } from './level-manifest';
+import { recoverLevelFiles } from './level-recovery';
 import { NativeGarbage } from './native-garbage';
 
 /** `level` also runs in browsers and so does not declare what only LevelDB has. */
@@ -71,21 +72,26 @@ export interface LevelEngineOptions {
   /** Memory for blocks that were read. */
   readonly cacheBytes?: number;
   /**
-   * Direct access to the same directory, which enables table checks. With it, a flush lets writes
-   * resume once LevelDB has started a new log, and finishes when the old log is deleted. Without
-   * it, a flush waits for LevelDB's callback, which comes only after any running merge.
+   * Direct access to the same directory, for recovery and table checks. With it, a flush lets
+   * writes resume once LevelDB has started a new log, and finishes when the old log is deleted.
+   * Without it, a flush waits for LevelDB's callback, which comes only after any running merge.
    */
   readonly files?: LevelFiles;
   /** The process's limit on file descriptors, of which `checkUsedFiles` holds a share. */
   readonly openFilesLimit?: number;
   /** Called when a batch write starts. The returned function is called when it ends. */
   readonly onWrite?: () => () => void;
+  readonly logger?: Logger;
+  /** Reads the recovered directory in another process, and returns the signal of its crash. */
+  readonly probe?: ((directory: string) => Promise<string | undefined>) | undefined;
 }
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
 export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEngine> {
   const { directory, writeBufferBytes = 32 * 1024 * 1024, cacheBytes = 8 * 1024 * 1024 } = options;
-  await options.files?.check(() => Promise.resolve());
+  if (options.files) await recoverLevelFiles(options.files, options.logger ?? nullLogger);
+  const signal = await options.probe?.(directory);
+  if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -250,6 +256,7 @@ class LevelEngine implements KvEngine {
         const done = this.#options.onWrite?.();
         try {
           await batch.write({ sync: isSynced } as object);
+          if (sync) await this.#options.files?.syncLogs();
         } finally {
           done?.();
           this.#garbage.add(bytes);
@@ -285,7 +292,7 @@ class LevelEngine implements KvEngine {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(this.#lookForEnd === undefined, 'one flush at a time');
     const before = await this.#logs();
-    // Sync the log before it is closed, or a power cut could leave a gap in the history (S3).
+    // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(FLUSH_KEY, { sync: true } as object);
     const compacted = this.#database.compactRange(start, end);
     await Promise.race([compacted, this.#newLog(before)]);

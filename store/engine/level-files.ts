@@ -4,12 +4,13 @@
  * since a merge would give corrupt data new checksums, and again by the scrubber. `level-guard.ts`
  * verifies those in use far more often.
  *
- * The journal detects batches missing from LevelDB's logs (S3).
+ * It also syncs what LevelDB does not, and changes files for `level-recovery.ts` (S3).
  */
-import { bytesId } from '../../base/encoding/bytes';
+import { bytesId, utf8 } from '../../base/encoding/bytes';
 import type { Disk, DiskFile } from '../../base/ports/disk';
-import { damagedState } from '../errors';
-import { LevelManifest, MANIFEST_BLOCK_BYTES, type LevelTable } from './level-manifest';
+import { damagedState, type StoreError } from '../errors';
+import { LevelManifest, type LevelTable } from './level-manifest';
+import { LevelRecordReader, RECORDS_READ_BYTES, type LevelRecord } from './level-records';
 import { checksumOfFile, checkTable, PIECE_BYTES, type ReadAt } from './level-table';
 
 /** The location of a LevelDB directory. */
@@ -41,7 +42,7 @@ export class LevelFiles {
 
   /** The names of LevelDB's logs. */
   async logs(): Promise<readonly string[]> {
-    return (await this.#names()).filter((name) => name.endsWith('.log'));
+    return (await this.names()).filter((name) => name.endsWith('.log'));
   }
 
   /**
@@ -84,24 +85,96 @@ export class LevelFiles {
 
   /** The live tables. While LevelDB stays open, reuse `manifest` to read only what is new. */
   async tables(manifest = new LevelManifest()): Promise<ReadonlyMap<number, LevelTable>> {
-    const { disk, directory, location } = this.#options;
-    const current = await disk.readFile(`${directory}/CURRENT`);
+    const name = await this.current();
+    if (name === undefined) return manifest.tables;
+    const { reader } = manifest;
+    await this.readRecords(name, ({ bytes }) => manifest.apply(bytes), reader);
+    if (reader.isInvalid)
+      throw this.damaged(`file ${name}: invalid record at byte ${reader.offset}`);
+    return manifest.tables;
+  }
+
+  /** The name of the manifest in use; undefined before the database is created. */
+  async current(): Promise<string | undefined> {
+    const current = await this.#options.disk.readFile(this.#path('CURRENT'));
     if (current === undefined) {
       // LevelDB would create a new database and delete the existing tables.
-      const isLost = (await this.#names()).some((name) => name.endsWith('.ldb'));
-      if (isLost) throw damagedState(location, 'file CURRENT is missing');
-      return manifest.tables;
+      if (await this.hasTables()) throw this.damaged('file CURRENT is missing');
+      return undefined;
     }
     const name = /^(MANIFEST-\d+)\n$/.exec(bytesId(current))?.[1];
-    if (name === undefined) throw damagedState(location, 'file CURRENT is invalid');
-    await this.#read(name, async (file) => {
+    if (name === undefined) throw this.damaged('file CURRENT is invalid');
+    return name;
+  }
+
+  setCurrent(manifest: string): Promise<void> {
+    return this.#options.disk.replaceFile(this.#path('CURRENT'), utf8(`${manifest}\n`));
+  }
+
+  /** Reads a log or manifest as far as it is valid. Resolves with its size, if it exists. */
+  readRecords(
+    name: string,
+    onRecord: (record: LevelRecord) => void,
+    reader = new LevelRecordReader(),
+  ): Promise<number | undefined> {
+    return this.#read(name, async (file) => {
       for (;;) {
-        const block = await file.readAt(manifest.offset, MANIFEST_BLOCK_BYTES);
-        manifest.add(block);
-        if (block.length < MANIFEST_BLOCK_BYTES) return;
+        const bytes = await file.readAt(reader.offset, RECORDS_READ_BYTES);
+        for (const record of reader.read(bytes)) onRecord(record);
+        if (reader.isInvalid || bytes.length < RECORDS_READ_BYTES) return file.size();
       }
     });
-    return manifest.tables;
+  }
+
+  /** Makes a file durable, with at most `length` bytes. Resolves with the bytes removed. */
+  async cut(name: string, length: number): Promise<number> {
+    const file = await this.#open(name);
+    try {
+      const excess = Math.max(0, (await file.size()) - length);
+      if (excess > 0) await file.truncate(length);
+      await file.sync();
+      return excess;
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Removes files durably. */
+  async remove(names: readonly string[]): Promise<void> {
+    for (const name of names) await this.#options.disk.remove(this.#path(name));
+    if (names.length > 0) await this.syncDirectory();
+  }
+
+  /** Syncs all logs and their names. LevelDB syncs only the newest log, and not its name. */
+  async syncLogs(): Promise<void> {
+    for (const name of await this.logs()) {
+      await this.cut(name, Infinity).catch((error: unknown) => {
+        // Its batches have reached a table meanwhile.
+        if (codeOf(error) !== 'ENOENT') throw error;
+      });
+    }
+    await this.syncDirectory();
+  }
+
+  syncDirectory(): Promise<void> {
+    return this.#options.disk.syncDirectory(this.#options.directory);
+  }
+
+  makeDirectory(): Promise<void> {
+    return this.#options.disk.makeDirectory(this.#options.directory);
+  }
+
+  names(): Promise<readonly string[]> {
+    return this.#options.disk.list(this.#options.directory);
+  }
+
+  async hasTables(): Promise<boolean> {
+    return (await this.names()).some((name) => name.endsWith('.ldb'));
+  }
+
+  /** The error that reports this directory as corrupt. */
+  damaged(reason: string): StoreError {
+    return damagedState(this.#options.location, reason);
   }
 
   /** Ignores a missing file: it was merged away, or LevelDB will report it when it opens. */
@@ -116,7 +189,7 @@ export class LevelFiles {
       file ??= await this.#open(name);
       return await read(file);
     } catch (error) {
-      const code = error instanceof Error && 'code' in error ? error.code : undefined;
+      const code = codeOf(error);
       if (code === 'ENOENT') return undefined;
       if (!(error instanceof RangeError) && code !== 'EIO') throw error;
       const reason = error instanceof RangeError ? error.message : 'disk read error';
@@ -127,14 +200,24 @@ export class LevelFiles {
   }
 
   #open(name: string): Promise<DiskFile> {
-    return this.#options.disk.open(`${this.#options.directory}/${name}`, { create: false });
+    return this.#options.disk.open(this.#path(name), { create: false });
   }
 
-  #names(): Promise<readonly string[]> {
-    return this.#options.disk.list(this.#options.directory);
+  #path(name: string): string {
+    return `${this.#options.directory}/${name}`;
   }
 }
 
+/** The name of a table or a log. */
+export function fileName(number: number, extension: 'ldb' | 'log'): string {
+  return `${String(number).padStart(6, '0')}.${extension}`;
+}
+
 function nameOf({ number }: LevelTable): string {
-  return `${String(number).padStart(6, '0')}.ldb`;
+  return fileName(number, 'ldb');
+}
+
+/** The system's code of a failed file operation. */
+export function codeOf(error: unknown): unknown {
+  return error instanceof Error && 'code' in error ? error.code : undefined;
 }

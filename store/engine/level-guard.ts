@@ -7,7 +7,7 @@
  *   original. Tables are kept open, so that the original can still be verified afterwards.
  */
 import type { DiskFile } from '../../base/ports/disk';
-import type { LevelFiles } from './level-files';
+import { codeOf, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { ReadKeys } from './read-keys';
 
@@ -100,10 +100,6 @@ export class LevelGuard {
       await file.close();
     }
   }
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }
 
 function isOutOfDescriptors(error: unknown): boolean {

@@ -16,7 +16,7 @@ import { crc32 } from '../../base/encoding/crc32';
 import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import type { KvEngine } from './engine';
-import type { EngineHome } from './engine-home';
+import type { EngineHome, OpenOptions } from './engine-home';
 import { openLevelEngine, type LevelEngineOptions } from './level-engine';
 import { LevelFiles } from './level-files';
 
@@ -55,7 +55,7 @@ export class LevelHome implements EngineHome {
     this.location = join(root, directory);
   }
 
-  async open(): Promise<KvEngine> {
+  async open({ isSuspect = false }: OpenOptions = {}): Promise<KvEngine> {
     assert(this.#pointer === 0, 'a home is opened once');
     await this.#disk.makeDirectory(this.#directory);
     this.#pointer = (await this.#readPointer()) ?? (await this.#begin());
@@ -67,7 +67,7 @@ export class LevelHome implements EngineHome {
     if (this.#pointer !== FIRST_GENERATION && !generations.includes(this.#pointer)) {
       throw damagedState(this.location, `active directory ${this.#pointer} is missing`);
     }
-    return this.#open(this.#pointer);
+    return this.#open(this.#pointer, isSuspect ? this.#options.probe : undefined);
   }
 
   async replaceDamaged(): Promise<KvEngine> {
@@ -123,11 +123,11 @@ export class LevelHome implements EngineHome {
     for (const engine of this.#engines.values()) await engine.close();
   }
 
-  async #open(generation: number): Promise<KvEngine> {
+  async #open(generation: number, probe?: LevelEngineOptions['probe']): Promise<KvEngine> {
     const location = join(this.location, String(generation));
     const directory = this.#path(generation);
     const files = new LevelFiles({ disk: this.#disk, directory, location });
-    const engine = await openLevelEngine({ ...this.#options, directory: location, files });
+    const engine = await openLevelEngine({ ...this.#options, directory: location, files, probe });
     this.#engines.set(generation, engine);
     return engine;
   }

@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert';
 import type { Random } from '../../base/ports/random';
 import type { KvEngine } from './engine';
-import type { EngineHome } from './engine-home';
+import type { EngineHome, OpenOptions } from './engine-home';
 import { MemoryEngine, type MemoryEngineOptions } from './memory-engine';
 
 /** What outlives a process. */
@@ -65,7 +65,8 @@ export class MemoryHome implements EngineHome {
     return this.#remains(pointer, (engine) => random.below(engine.unsyncedBatches + 1));
   }
 
-  async open(): Promise<KvEngine> {
+  async open({ isSuspect = false }: OpenOptions = {}): Promise<KvEngine> {
+    if (isSuspect) await this.#step('probe');
     await this.#step('open');
     for (const [generation, engine] of [...this.#engines]) {
       if (generation === this.#pointer) continue;

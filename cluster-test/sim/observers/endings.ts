@@ -21,14 +21,11 @@ export type Ending = 'refused' | 'left' | 'restart' | 'bug';
 /** Classifies the error that ended a member. `isOpening` means it was not serving yet. */
 export function judgeEnding(
   error: unknown,
-  { injuries, lives }: { readonly injuries: Injuries; readonly lives: number },
+  { injuries }: { readonly injuries: Injuries },
   isOpening: boolean,
 ): Ending {
   const codes = codesOf(error);
   if (codes.includes('RAFT_LOG_DAMAGED')) return injuries.isDamaged ? 'refused' : 'bug';
-  // After five crashed starts it suspects its state, and exits if no peer offers another (S7).
-  const isSuspicion = String(error).includes('the process crashed while reading it');
-  if (isSuspicion && isOpening && lives > 5) return 'restart';
   // On restart it rebuilds its state from its peers.
   if (codes.includes('STORE_CORRUPT')) return injuries.isDamaged ? 'restart' : 'bug';
   if (codes.includes('STORE_MEMBER_REMOVED')) return injuries.isToLeave ? 'left' : 'bug';

@@ -1,7 +1,7 @@
 /** Gives each engine of a home an overlay, and drains it before the home closes the engine. */
 import { assert } from '../../../base/assert';
 import type { KvEngine } from '../engine';
-import type { EngineHome } from '../engine-home';
+import type { EngineHome, OpenOptions } from '../engine-home';
 import { OverlayEngine, type OverlayOptions } from './overlay-engine';
 
 /** A home whose engines are {@link OverlayEngine}s. */
@@ -21,8 +21,8 @@ export class OverlayHome implements EngineHome {
     return this.#home.location;
   }
 
-  async open(): Promise<KvEngine> {
-    this.#inUse = this.#add(await this.#home.open());
+  async open(options?: OpenOptions): Promise<KvEngine> {
+    this.#inUse = this.#add(await this.#home.open(options));
     return this.#inUse;
   }
 

@@ -8,9 +8,6 @@ import { ReplicaState } from '../replica-state';
 import { isRebuildable, logOf, rebuildState } from './state-rebuild';
 import { countStart, forgetStarts } from './unproven-starts';
 
-/** How long to wait for a peer's state when the local one is only suspected of corruption. */
-const DOUBT_TIMEOUT_MS = 30_000;
-
 /** A state that may be used. */
 export interface OpenedReplicaState {
   readonly state: ReplicaState;
@@ -44,18 +41,16 @@ export async function openReplicaState(
       onDamage: (error) => opened.parts?.upkeep.damaged(error),
     });
   // A single member has no peer to rebuild from, so crashes are not counted.
-  const trust = config.peers.length > 1 ? await countStart(disk) : 'open';
+  const isSuspect = config.peers.length > 1 && (await countStart(disk));
   try {
-    if (trust === 'replace')
-      throw corrupt(engines.location, 'the process crashed while reading it');
-    const engine = await engines.open();
+    if (isSuspect) logger.warn('checking the whole state after repeated crashes at startup');
+    const engine = await engines.open({ isSuspect });
     // Checked first, because opening records `config.peers` as the founding members.
     const hasFounders = engine.getSync(META_KEYS.schema) !== undefined;
     if (!hasFounders) await checkReplay(options, engine, hasFounders);
     const state = await open(engine);
     if (hasFounders && state.applied().index === 0) await checkReplay(options, engine, hasFounders);
-    if (trust === 'checkFirst') {
-      logger.warn('checking the whole state after repeated crashes at startup');
+    if (isSuspect) {
       await state.upkeep.scrub(() => Promise.resolve());
       await forgetStarts(disk);
     }
@@ -63,8 +58,7 @@ export async function openReplicaState(
   } catch (error) {
     try {
       if (!isRebuildable(error, config)) throw error;
-      const timeoutMs = trust === 'replace' ? DOUBT_TIMEOUT_MS : Infinity;
-      const { engine, log } = await rebuildState(options, error, timeoutMs);
+      const { engine, log } = await rebuildState(options, error);
       await forgetStarts(disk);
       const state = await open(engine);
       const mayServe = (): boolean => {

@@ -160,33 +160,30 @@ t.test('a state whose reading ends the process is replaced after some starts (S7
   // LevelDB aborts the process on some corruption, with no error to catch.
   member.engines.beforeChange = (operation) => {
     if (operation === 'open') cluster.kill(member);
+    if (operation === 'probe') throw corrupt('memory', 'reading it ends LevelDB with SIGABRT');
   };
   let starts = 0;
   for (; member.replica === undefined && starts < 20; starts++) {
     // The start of a killed process never settles, and the simulator gives up on it.
     await Promise.allSettled([cluster.start(member)]);
   }
-  t.equal(starts, 5, 'the sixth start in all');
+  t.equal(starts, 4, 'the fifth start in all');
   t.ok((await statusOf(cluster, member)).rebuiltMs > 0);
   t.ok(await areEqual(cluster));
   t.same(cluster.failures, []);
 });
 
-t.test('a suspect state is still used if no peer offers another', async (t) => {
+t.test('power cuts during any number of starts leave a state trusted (S7)', async (t) => {
   const cluster = await withKeys('doubt');
   const { simulator } = cluster;
-  const operator = simulator.process('operator');
+  cluster.powerCut(cluster.members);
   for (const member of cluster.members) {
-    cluster.kill(member);
-    const note = member.disk.of(operator).replaceFile('unproven.json', utf8('{"starts":5}\n'));
-    await simulator.runUntilSettled(note);
-  }
-  const refused = cluster.members.map((member) =>
-    cluster.start(member).catch((error: unknown) => error),
-  );
-  await simulator.runFor(45_000);
-  for (const error of await Promise.all(refused)) {
-    t.match(error, { code: 'STORE_CORRUPT', message: /the process crashed while reading it/ });
+    let cuts = 0;
+    member.engines.beforeChange = (operation) => {
+      if (operation === 'open' && cuts++ < 8) cluster.powerCut([member]);
+    };
+    for (let start = 0; start < 8; start++) await Promise.allSettled([cluster.start(member)]);
+    t.equal(cuts, 8, 'each start tried its own state');
   }
   await cluster.startAll();
   const { kv } = cluster.client();

@@ -49,12 +49,11 @@ export interface RebuiltState {
 
 /**
  * Fetches a state from another member. Fails with `damage` if the log is missing too, in which case
- * the member must be replaced, or if no peer provides a state within `timeoutMs`.
+ * the member must be replaced.
  */
 export async function rebuildState(
   options: ReplicaOptions,
   damage: StoreError,
-  timeoutMs: number,
 ): Promise<RebuiltState> {
   const { config, clock, network, disk, engines, logger = nullLogger } = options;
   const log = await logOf(options);
@@ -69,8 +68,7 @@ export async function rebuildState(
     protocol === 'kv' ? serveStatusOnly(link, clock, status) : undefined,
   );
   try {
-    const engine = await receiveFromAny(options, log, logger, timeoutMs);
-    if (engine === undefined) throw damage;
+    const engine = await receiveFromAny(options, log, logger);
     await engines.switchTo(engine);
     await options.faults?.('rebuildAfterSwitch');
     await engines.putAside();
@@ -82,18 +80,16 @@ export async function rebuildState(
   }
 }
 
-/** Tries the peers in turn, repeatedly. Returns undefined after `timeoutMs`. */
+/** Tries the peers in turn, until one provides its state. */
 async function receiveFromAny(
   options: ReplicaOptions,
   log: LogExtent,
   logger: Logger,
-  timeoutMs: number,
-): Promise<KvEngine | undefined> {
+): Promise<KvEngine> {
   const { config, clock } = options;
   const peers = config.peers.filter(({ memberId }) => memberId !== config.memberId);
-  const endMs = clock.monotonicMs() + timeoutMs;
   let said = '';
-  while (clock.monotonicMs() < endMs) {
+  for (;;) {
     const reasons: string[] = [];
     for (const peer of peers) {
       try {
@@ -110,7 +106,6 @@ async function receiveFromAny(
     said = reason;
     await delay(clock, RETRY_MS);
   }
-  return undefined;
 }
 
 async function receiveFrom(

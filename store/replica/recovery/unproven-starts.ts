@@ -3,12 +3,9 @@
  * read of the state. On some corruption LevelDB aborts the process, so nothing can record it, and
  * without this count the member would crash-loop forever (S7).
  *
- *   starts 1 to 4   normal; a full scrub or a clean shutdown resets the count
- *   start 5         the whole state is read before it is used
- *   the next one    start 5 crashed too, so the state is rebuilt from a peer
- *
- * The process may simply have been killed, so a suspect state is never abandoned for good. If no
- * peer provides another one soon, the next start reads it again.
+ * Kills and power cuts raise the count too, so it proves nothing. From the fifth start on, another
+ * process reads the state first, and only a crash of that process makes it corrupt. The state is
+ * then scrubbed before it is used. A full scrub or a clean shutdown resets the count.
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Disk } from '../../../base/ports/disk';
@@ -16,26 +13,23 @@ import type { Disk } from '../../../base/ports/disk';
 const FILE = 'unproven.json';
 const CHECKED_START = 5;
 
-/** What a start does with the state it finds. */
-export type Trust = 'open' | 'checkFirst' | 'replace';
-
-/** Counts this start, and returns how far the state can be trusted. */
-export async function countStart(disk: Disk): Promise<Trust> {
+/** Counts this start, and returns whether the state must be checked before it is used. */
+export async function countStart(disk: Disk): Promise<boolean> {
   const start = (await startsBefore(disk)) + 1;
-  const isTooMany = start > CHECKED_START;
+  if (start >= CHECKED_START) return true;
   try {
-    await disk.replaceFile(FILE, utf8(`{"starts":${isTooMany ? CHECKED_START - 1 : start}}\n`));
+    await disk.replaceFile(FILE, utf8(`{"starts":${start}}\n`));
   } catch (error) {
     // A full disk keeps no member from starting (R67).
     if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error;
   }
-  if (isTooMany) return 'replace';
-  return start === CHECKED_START ? 'checkFirst' : 'open';
+  return false;
 }
 
 /** Resets the count, after a full read of the state or a clean shutdown. */
-export function forgetStarts(disk: Disk): Promise<void> {
-  return disk.remove(FILE);
+export async function forgetStarts(disk: Disk): Promise<void> {
+  await disk.remove(FILE);
+  await disk.syncDirectory('');
 }
 
 async function startsBefore(disk: Disk): Promise<number> {

@@ -20,6 +20,7 @@ import {
   lockMemberDirectory,
   checkMemberDirectory,
 } from '../../../data-dir/member-file';
+import { probeLevel } from '../../../replica/probe-level';
 import { ClusterLog } from '../../../replica/cluster-log';
 import { observeCluster } from '../../../replica/observe-cluster';
 import { startService, type Defer, type RunningService } from '../../../service';
@@ -73,7 +74,13 @@ export class MemberHost {
     const [clock, logger] = [this.#clock, this.#logger];
     const disk = await takeDirectory(plan, defer);
     const network = (this.#network = new MemberNetwork(plan));
-    const engines = new LevelHome({ disk, root, openFilesLimit: openFilesLimit() });
+    const engines = new LevelHome({
+      disk,
+      root,
+      openFilesLimit: openFilesLimit(),
+      probe: probeLevel,
+      logger,
+    });
     const { random } = systemRandom();
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
     const replica = await Replica.open({ config, clock, random, disk, engines, logger, ...access });
