@@ -78,4 +78,30 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     ],
     killers: [test('runtime/replica/permissions')],
   },
+  {
+    name: 'a follower authorizes a lease call before it has caught up',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/access/user-leases.ts',
+        old: `await this.#store.currentRevision();`,
+        new: ``,
+      },
+    ],
+    killers: [test('store/wire/access/user-leases')],
+  },
+  {
+    name: 'the leader renews for a follower that takes authentication for disabled',
+    rule: 'S51',
+    patches: [{ file: 'store/replica/leases/lease-keeper.ts', old: `authorize?.();`, new: `` }],
+    killers: [test('store/wire/access/user-leases')],
+  },
+  {
+    name: 'the keys of a lease after a permitted range are not checked',
+    rule: 'S51',
+    patches: [
+      { file: 'store/state/apply/attached-keys.ts', old: `position = skipped.end;`, new: `` },
+    ],
+    killers: [test('store/wire/access/user-leases')],
+  },
 ];

@@ -26,7 +26,6 @@ import type {
   HistoryHash,
   KeyRange,
   KvWatch,
-  LeaseClocks,
   LeaseGrant,
   LeaseList,
   LeaseRenewal,
@@ -43,12 +42,14 @@ import type {
   TxnResult,
   WatchOptions,
 } from '../kv';
-import { checkLeaseId, checkLeaseTtl } from '../lease';
+import { checkLeaseId, checkLeaseTtl, type KeySelection } from '../lease';
 import { STORE_LIMITS, type RequestLimits } from '../limits';
 import type { Membership } from '../membership';
 import { checkKey, checkRequestBytes, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
 import type {
   LeasedAttempt,
+  LeaseKeysOptions,
+  ServedLeases,
   ServedStore,
   SnapshotReading,
   SnapshotRequest,
@@ -57,7 +58,7 @@ import type {
 } from '../wire';
 import type { Session, WriteAttempt } from '../write-id';
 import type { FormatGate } from './format-gate';
-import { LeaderLeases } from './leases/leader-leases';
+import { LeaderLeases, withLocalKeys } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
@@ -69,7 +70,7 @@ import { originalResult } from './proposals/original-result';
 import { isAlwaysBounded, requireBoundedTxn } from './proposals/txn-size';
 
 /** Runs a lease call on the leader. */
-export type AskLeader = <T>(ask: (clocks: LeaseClocks) => Promise<T>) => Promise<T>;
+export type AskLeader = <T>(ask: (clocks: ServedLeases) => Promise<T>) => Promise<T>;
 
 export interface ReplicatedStoreOptions {
   readonly state: ServedState;
@@ -103,7 +104,7 @@ const LEASE_ID_ATTEMPTS = 8;
 /** The store of one replica. */
 export class ReplicatedStore implements ServedStore {
   readonly membership: Membership;
-  readonly atLeader: LeaseClocks;
+  readonly atLeader: ServedLeases;
   readonly #options: ReplicatedStoreOptions;
   readonly #writes: ClientWrites;
 
@@ -123,7 +124,7 @@ export class ReplicatedStore implements ServedStore {
     this.atLeader = new LeaderLeases({
       keeper: leases,
       revision: () => state.revision(),
-      attachedKeys: (leaseId) => this.#checked(state.attachedKeys(leaseId)),
+      store: this,
     });
   }
 
@@ -231,12 +232,19 @@ export class ReplicatedStore implements ServedStore {
     }
   }
 
-  keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
-    return this.#askLeader((clocks) => clocks.keepAliveLease(leaseId));
+  keepAliveLease(...asked: Parameters<ServedLeases['keepAliveLease']>): Promise<LeaseRenewal> {
+    return this.#askLeader((clocks) => clocks.keepAliveLease(...asked));
   }
 
-  leaseTimeToLive(...asked: Parameters<LeaseClocks['leaseTimeToLive']>): Promise<LeaseTimeToLive> {
-    return this.#askLeader((clocks) => clocks.leaseTimeToLive(...asked));
+  leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
+    return withLocalKeys(this, { ...options, leaseId }, () =>
+      this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId)),
+    );
+  }
+
+  async attachedKeys(leaseId: string, wanted?: KeySelection): Promise<readonly Uint8Array[]> {
+    if (checkLeaseId(leaseId) !== undefined) return [];
+    return this.#checked(this.#options.state.attachedKeys(leaseId, wanted));
   }
 
   leaseList(): Promise<LeaseList> {
@@ -316,7 +324,7 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.feed.openWatch(...watch);
   }
 
-  #askLeader<T>(ask: (clocks: LeaseClocks) => Promise<T>): Promise<T> {
+  #askLeader<T>(ask: (clocks: ServedLeases) => Promise<T>): Promise<T> {
     const { leases, askLeader } = this.#options;
     return leases.isRunning ? ask(this.atLeader) : askLeader(ask);
   }

@@ -24,6 +24,9 @@ export { serveStatusOnly } from './server/status-only';
 export type {
   LeasedAttempt,
   TxnAttempt,
+  LeaseKeysOptions,
+  RenewalOptions,
+  ServedLeases,
   ServedStore,
   WatchHandle,
   WatchSink,

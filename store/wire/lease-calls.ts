@@ -1,7 +1,15 @@
 /** Requests about leases, on both ends of the wire. */
 import { assertNever } from '../../base/assert';
+import { compareBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive } from '../kv';
+import { listedBytes } from '../lease';
+import { STORE_LIMITS } from '../limits';
+import { WIRE_LIMITS } from './flow-control';
 import type { ClientBody, ServerBody } from './messages';
+import type { RenewalOptions, ServedLeases } from './server/watch-source';
+
+/** Leaves room in a response for the next key and the other fields. */
+const PAGE_BYTES_MAX = WIRE_LIMITS.answerBytesMax - 2 * STORE_LIMITS.keyBytesMax;
 
 /** A request about the time that leases have left. */
 export type LeaseBody = Extract<
@@ -13,26 +21,36 @@ export type LeaseBody = Extract<
 
 /** Serves a lease request on the replica. */
 export function callLease(
-  store: LeaseClocks & { readonly atLeader: LeaseClocks },
+  store: ServedLeases & { readonly atLeader: ServedLeases },
   body: LeaseBody,
 ): Promise<ServerBody> {
   const clocks = body.atLeader ? store.atLeader : store;
   switch (body.kind) {
     case 'keepAliveLease': {
-      const { leaseId } = body;
-      return clocks.keepAliveLease(leaseId).then((kept) => ({ kind: 'lease', leaseId, ...kept }));
-    }
-    case 'leaseTimeToLive': {
-      const { leaseId, withKeys } = body;
+      const { leaseId, isUnchecked = false } = body;
       return clocks
-        .leaseTimeToLive(leaseId, { withKeys })
-        .then((lease) => ({ kind: 'leaseTimeToLive', lease }));
+        .keepAliveLease(leaseId, { isUnchecked })
+        .then((kept) => ({ kind: 'lease', leaseId, ...kept }));
     }
+    case 'leaseTimeToLive':
+      return timeToLive(clocks, body);
     case 'leaseList':
       return clocks.leaseList().then((list) => ({ kind: 'leaseList', list }));
     default:
       return assertNever(body);
   }
+}
+
+async function timeToLive(
+  clocks: ServedLeases,
+  { leaseId, withKeys, keysFrom, kind }: Extract<LeaseBody, { readonly kind: 'leaseTimeToLive' }>,
+): Promise<ServerBody> {
+  const page = keysFrom && { from: keysFrom, bytesMax: PAGE_BYTES_MAX };
+  const lease = await clocks.leaseTimeToLive(leaseId, { withKeys, page });
+  const bytes = lease.keys.reduce((sum, key) => sum + listedBytes(key), 0);
+  const nextKey = page !== undefined && bytes > page.bytesMax ? lease.keys.at(-1) : undefined;
+  if (nextKey === undefined) return { kind, lease };
+  return { kind, lease: { ...lease, keys: lease.keys.slice(0, -1) }, nextKey };
 }
 
 /** Sends a request, and resolves with a response of the expected kind. */
@@ -52,9 +70,10 @@ export class WireLeases implements LeaseClocks {
     this.#atLeader = atLeader;
   }
 
-  async keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
+  async keepAliveLease(leaseId: string, options?: RenewalOptions): Promise<LeaseRenewal> {
     const body = { kind: 'keepAliveLease', leaseId, atLeader: this.#atLeader } as const;
-    const { revision, ttlSeconds } = await this.#ask(body, 'lease');
+    const unchecked = options?.isUnchecked === true && { isUnchecked: true };
+    const { revision, ttlSeconds } = await this.#ask({ ...body, ...unchecked }, 'lease');
     return { revision, ttlSeconds };
   }
 
@@ -63,7 +82,16 @@ export class WireLeases implements LeaseClocks {
     { withKeys = false }: { readonly withKeys?: boolean } = {},
   ): Promise<LeaseTimeToLive> {
     const body = { kind: 'leaseTimeToLive', leaseId, withKeys, atLeader: this.#atLeader } as const;
-    return (await this.#ask(body, 'leaseTimeToLive')).lease;
+    const first = await this.#ask({ ...body, keysFrom: EMPTY_BYTES }, body.kind);
+    let { keys } = first.lease;
+    for (let page = first; page.nextKey !== undefined;) {
+      const keysFrom = page.nextKey;
+      page = await this.#ask({ ...body, keysFrom }, body.kind);
+      if (page.lease.remainingSeconds < 0) return page.lease;
+      // After a failover, a member of 0.4.0 sends all keys.
+      keys = keys.concat(page.lease.keys.filter((key) => compareBytes(key, keysFrom) >= 0));
+    }
+    return { ...first.lease, keys };
   }
 
   async leaseList(): Promise<LeaseList> {

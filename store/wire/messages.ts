@@ -76,11 +76,13 @@ export type ClientBody =
       readonly leaseId: string;
       /** Forwarded by a member to the presumed leader, which must not forward it again. */
       readonly atLeader: boolean;
+      readonly isUnchecked?: boolean;
     }
   | {
       readonly kind: 'leaseTimeToLive';
       readonly leaseId: string;
       readonly withKeys: boolean;
+      readonly keysFrom?: Uint8Array;
       /** As for `keepAliveLease`. */
       readonly atLeader: boolean;
     }
@@ -181,7 +183,11 @@ export type ServerBody =
       readonly leaseId: string;
       readonly ttlSeconds: number;
     }
-  | { readonly kind: 'leaseTimeToLive'; readonly lease: LeaseTimeToLive }
+  | {
+      readonly kind: 'leaseTimeToLive';
+      readonly lease: LeaseTimeToLive;
+      readonly nextKey?: Uint8Array;
+    }
   | { readonly kind: 'leaseList'; readonly list: LeaseList }
   | { readonly kind: 'status'; readonly status: MemberStatus }
   | { readonly kind: 'pong' }

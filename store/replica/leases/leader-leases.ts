@@ -1,40 +1,60 @@
-/** The lease calls as the leader serves them. Other members fail with `RAFT_NOT_LEADER`. */
-import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive, Revision } from '../../kv';
+/**
+ * The lease calls. Times come from the leader, which alone measures them (S46). Keys come from this
+ * member's own state, because they may be too many for a message between members.
+ */
+import { authRefused } from '../../auth';
+import type { LeaseList, LeaseRenewal, LeaseTimeToLive, Revision } from '../../kv';
+import type { LeaseKeysOptions, RenewalOptions, ServedLeases, ServedStore } from '../../wire';
 import type { LeaseKeeper } from './lease-keeper';
+
+type LocalState = Pick<ServedStore, 'attachedKeys' | 'auth' | 'currentRevision'>;
 
 /** The sources of lease responses. */
 export interface LeaderLeasesOptions {
   readonly keeper: LeaseKeeper;
   readonly revision: () => Revision;
-  readonly attachedKeys: (leaseId: string) => Promise<readonly Uint8Array[]>;
+  readonly store: LocalState;
 }
 
-/** Serves lease calls from this member's own timers, without forwarding. */
-export class LeaderLeases implements LeaseClocks {
+/** Serves lease calls from this member's own timers, or fails with `RAFT_NOT_LEADER`. */
+export class LeaderLeases implements ServedLeases {
   readonly #options: LeaderLeasesOptions;
 
   constructor(options: LeaderLeasesOptions) {
     this.#options = options;
   }
 
-  keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
-    return this.#options.keeper.renew(leaseId);
+  keepAliveLease(leaseId: string, options?: RenewalOptions): Promise<LeaseRenewal> {
+    const { keeper, store } = this.#options;
+    return keeper.renew(leaseId, () => {
+      if (options?.isUnchecked !== true || !store.auth().isEnabled) return;
+      throw authRefused('userNameEmpty', 'authentication was enabled');
+    });
   }
 
-  async leaseTimeToLive(
-    leaseId: string,
-    { withKeys = false }: { readonly withKeys?: boolean } = {},
-  ): Promise<LeaseTimeToLive> {
-    const { keeper, revision, attachedKeys } = this.#options;
-    const left = await keeper.timeLeft(leaseId);
-    const none = { ttlSeconds: 0, remainingSeconds: -1 };
-    const header = { revision: revision(), leaseId };
-    const keys = withKeys && left !== undefined ? await attachedKeys(leaseId) : [];
-    return { ...header, ...(left ?? none), keys };
+  leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
+    const { keeper, revision, store } = this.#options;
+    return withLocalKeys(store, { ...options, leaseId }, async () => {
+      const left = (await keeper.timeLeft(leaseId)) ?? { ttlSeconds: 0, remainingSeconds: -1 };
+      return { revision: revision(), leaseId, ...left, keys: [] };
+    });
   }
 
   async leaseList(): Promise<LeaseList> {
     const leaseIds = await this.#options.keeper.list();
     return { revision: this.#options.revision(), leaseIds };
   }
+}
+
+/** Reads the keys before the time, or a lease that ends between would seem alive and empty. */
+export async function withLocalKeys(
+  store: LocalState,
+  { leaseId, withKeys = false, page }: LeaseKeysOptions & { readonly leaseId: string },
+  timeToLive: () => Promise<LeaseTimeToLive>,
+): Promise<LeaseTimeToLive> {
+  if (!withKeys) return timeToLive();
+  const revision = await store.currentRevision();
+  const keys = await store.attachedKeys(leaseId, page);
+  const lease = await timeToLive();
+  return lease.remainingSeconds < 0 ? lease : { ...lease, revision, keys };
 }

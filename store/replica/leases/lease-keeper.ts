@@ -102,14 +102,15 @@ export class LeaseKeeper {
     return this.#lessor.revoking(leaseId);
   }
 
-  /** Renews a lease, on the leader alone. */
-  async renew(leaseId: string): Promise<LeaseRenewal> {
+  /** Renews a lease, on the leader alone. `authorize` sees the confirmed state, and may throw. */
+  async renew(leaseId: string, authorize?: () => void): Promise<LeaseRenewal> {
     const { clock, deadlineMs, confirm, revision } = this.#options;
     const giveUpMs = clock.monotonicMs() + deadlineMs;
     const term = this.#term;
     await confirm();
     for (;;) {
       this.#checkLeading(term, `renew lease ${leaseId}`);
+      authorize?.();
       // Read before the renewal, so that the revision is not newer than the state checked (S43).
       const header = revision();
       const renewal = this.#lessor.renew(clock.monotonicMs(), leaseId);

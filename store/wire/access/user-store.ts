@@ -23,7 +23,6 @@ import type {
   CountResult,
   GetResult,
   KeyRange,
-  LeaseClocks,
   LeaseGrant,
   LeaseList,
   LeaseRenewal,
@@ -42,8 +41,15 @@ import type { Membership } from '../../membership';
 import { isReadOnly, type OnPart } from '../../mvcc';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { SnapshotReading, SnapshotRequest } from '../server/served-snapshot';
-import type { LeasedAttempt, ServedStore, TxnAttempt } from '../server/watch-source';
+import type {
+  LeasedAttempt,
+  LeaseKeysOptions,
+  ServedLeases,
+  ServedStore,
+  TxnAttempt,
+} from '../server/watch-source';
 import type { Identity } from './identity';
+import { UserLeases } from './user-leases';
 
 /** Whether a user's permissions suffice for an operation. */
 type Need = (rights: Rights) => boolean;
@@ -153,44 +159,25 @@ export class UserStore {
     leaseId: string,
     attempt?: WriteAttempt,
   ): Promise<{ readonly revision: Revision }> {
-    await this.#requireLease(leaseId);
+    if (this.#store.auth().isEnabled) await this.#leases().require('writable', [leaseId]);
     return this.#command(anyUser, (store) => store.revokeLease(leaseId, attempt), attempt);
   }
 
   /** The lease calls that fail on a follower, instead of being forwarded. */
-  get atLeader(): LeaseClocks {
-    const { atLeader } = this.#store;
-    return {
-      keepAliveLease: (leaseId) => this.keepAliveLease(leaseId, atLeader),
-      leaseTimeToLive: (leaseId, options) => this.leaseTimeToLive(leaseId, options, atLeader),
-      leaseList: () => this.leaseList(atLeader),
-    };
+  get atLeader(): ServedLeases {
+    return this.#leases(this.#store.atLeader);
   }
 
-  async keepAliveLease(leaseId: string, clocks: LeaseClocks = this.#store): Promise<LeaseRenewal> {
-    await this.#requireLease(leaseId);
-    return clocks.keepAliveLease(leaseId);
+  keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
+    return this.#leases().keepAliveLease(leaseId);
   }
 
-  async leaseTimeToLive(
-    leaseId: string,
-    options?: { readonly withKeys?: boolean },
-    clocks: LeaseClocks = this.#store,
-  ): Promise<LeaseTimeToLive> {
-    const lease = await this.#read(anyUser, () => clocks.leaseTimeToLive(leaseId, options));
-    // The keys come from the leader, and may be newer than this member's users and roles.
-    const isAhead = lease.keys.length > 0 && lease.revision > this.#store.localRevision();
-    if (isAhead) await this.#store.currentRevision();
-    await this.#admit(readingAll(lease.keys));
-    return lease;
+  leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
+    return this.#leases().leaseTimeToLive(leaseId, options);
   }
 
-  /** Requires read access to all keys attached to any lease. */
-  async leaseList(clocks: LeaseClocks = this.#store): Promise<LeaseList> {
-    const list = await this.#read(anyUser, () => clocks.leaseList());
-    if (this.#refusedTo(rootAlone) === undefined) return list;
-    for (const leaseId of list.leaseIds) await this.leaseTimeToLive(leaseId, { withKeys: true });
-    return list;
+  leaseList(): Promise<LeaseList> {
+    return this.#leases().leaseList();
   }
 
   status(): Promise<MemberStatus> {
@@ -296,11 +283,8 @@ export class UserStore {
     }
   }
 
-  /** Renewing or revoking a lease requires write access to all its keys. */
-  async #requireLease(leaseId: string): Promise<void> {
-    if (this.#refusedTo(rootAlone) === undefined) return;
-    const { keys } = await this.#store.leaseTimeToLive(leaseId, { withKeys: true });
-    await this.#admit((rights) => keys.every((key) => rights.mayWrite({ key })));
+  #leases(clocks: ServedLeases = this.#store): UserLeases {
+    return new UserLeases(this.#store, clocks, (need) => this.#admit(need));
   }
 
   async #read<T>(need: Need, read: () => Promise<T>): Promise<T> {
@@ -381,8 +365,4 @@ export class UserStore {
 
 function reading(range: RangeOrKey): Need {
   return (rights) => rights.mayRead(range);
-}
-
-function readingAll(keys: readonly Uint8Array[]): Need {
-  return (rights) => keys.every((key) => rights.mayRead({ key }));
 }

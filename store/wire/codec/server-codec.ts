@@ -49,7 +49,7 @@ function bodyToProto(body: ServerBody): Given<ProtoBody> {
     case 'txn':
       return txnResultToProto(body.result);
     case 'leaseTimeToLive': {
-      const { remainingSeconds, ...lease } = body.lease;
+      const { remainingSeconds, ...lease } = { ...body.lease, nextKey: body.nextKey };
       return remainingSeconds < 0 ? { kind, ...lease } : { kind, remainingSeconds, ...lease };
     }
     case 'leaseList':
@@ -74,8 +74,8 @@ function bodyFromProto(body: ProtoBody): ServerBody {
     case 'txn':
       return { kind: body.kind, result: txnResultFromProto(body) };
     case 'leaseTimeToLive': {
-      const { kind, remainingSeconds = -1, ...lease } = body;
-      return { kind, lease: { ...lease, remainingSeconds } };
+      const { kind, remainingSeconds = -1, nextKey, ...lease } = body;
+      return { kind, lease: { ...lease, remainingSeconds }, ...(nextKey && { nextKey }) };
     }
     case 'leaseList': {
       const leaseIds = body.leaseIds.map((bytes) => hexIdFromBytes(bytes));

@@ -12,6 +12,8 @@ import type {
   KeyRange,
   LeaseClocks,
   LeaseGrant,
+  LeaseRenewal,
+  LeaseTimeToLive,
   ListOptions,
   ListResult,
   OptimisticPutOptions,
@@ -24,6 +26,7 @@ import type {
   WatchBatch,
   WatchFilter,
 } from '../../kv';
+import type { KeySelection } from '../../lease';
 import type { Membership } from '../../membership';
 import type { PickedPairs, WantedPairs } from '../../mvcc';
 import type { Session, WriteAttempt } from '../../write-id';
@@ -73,8 +76,27 @@ export type TxnAttempt = WriteAttempt & { readonly serializable?: boolean };
 /** The options of a write that names a lease. */
 export type LeasedAttempt = WriteAttempt & { readonly leaseId?: string };
 
+/** What a member adds to a renewal. */
+export interface RenewalOptions {
+  /** It took authentication for disabled, and may lag. The leader rejects that if it is wrong. */
+  readonly isUnchecked?: boolean;
+}
+
+/** Whether a lease's keys are wanted, and which. */
+export interface LeaseKeysOptions {
+  readonly withKeys?: boolean;
+  readonly page?: KeySelection | undefined;
+}
+
+/** The lease calls with the options that only members use. */
+export interface ServedLeases extends LeaseClocks {
+  keepAliveLease(leaseId: string, options?: RenewalOptions): Promise<LeaseRenewal>;
+  leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive>;
+}
+
 /** What a replica offers to its server. A write with an id is applied at most once (S54). */
-export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
+export interface ServedStore
+  extends Omit<TxnKv, keyof LeaseClocks>, ServedLeases, WatchSource, SnapshotSource {
   /** Resolves with undefined while some member is not known to support sessions (S57). */
   openSession(): Promise<Session | undefined>;
   optimisticPut(
@@ -98,7 +120,9 @@ export interface ServedStore extends TxnKv, WatchSource, SnapshotSource {
     options?: ListOptions & Pick<WantedPairs, 'onPart'>,
   ): Promise<ListResult & PickedPairs>;
   /** This member's own lease calls. They fail with `RAFT_NOT_LEADER` unless it leads. */
-  readonly atLeader: LeaseClocks;
+  readonly atLeader: ServedLeases;
+  /** Keys of a lease, in order, as this member knows them. */
+  attachedKeys(leaseId: string, wanted?: KeySelection): Promise<readonly Uint8Array[]>;
   /** If this member leads, transfers leadership to the target, or to a member that it chooses. */
   transferLeadership(targetId: string | undefined): Promise<TransferResult>;
   /** The lowest revision from which this replica can start a watch. */
