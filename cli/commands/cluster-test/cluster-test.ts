@@ -1,10 +1,16 @@
 /** `keelson cluster-test`: its flags, its seed, its signals, and the exit code. */
 import { randomInt } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
+import { packageRoot } from '../../../base/node/package-info';
 import { renderTable } from '../../../base/table';
 import { CATALOGUE, faultsOf } from '../../../cluster-test/faults/catalogue';
 import type { TestClusterOptions } from '../../../cluster-test/harness/test-cluster';
+import { runCampaign } from '../../../cluster-test/power/campaign';
+import { selectTrials } from '../../../cluster-test/power/plan';
+import { SCENES } from '../../../cluster-test/power/scenes';
+import { SUBJECTS } from '../../../cluster-test/power/subjects';
 import { runClusterTest } from '../../../cluster-test/run/cluster-test';
 import { reportFailure } from '../../output/failure';
 
@@ -16,15 +22,15 @@ export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 
   readonly apiservers: number;
   readonly load: number;
   readonly directory: string;
+  readonly powerCuts?: number;
+  readonly build?: string;
 }
 
 /** Runs the test. The exit code is 1 if a promise was broken, or if there was no test. */
 export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<void> {
   const { replicas, profile, minutes, load, apiservers, scenario, directory } = flags;
-  const seed = flags.seed ?? randomInt(2 ** 40).toString(36);
-  if (!/^[\w.-]+$/.test(seed)) {
-    throw new CommandError(`Invalid --seed "${seed}": use only letters, digits, dots and dashes.`);
-  }
+  const seed = seedOf(flags);
+  if (flags.build !== undefined) throw new CommandError('--build requires --power-cuts.');
   if (replicas < 3) {
     throw new CommandError(
       `--replicas must be 3, 5 or 7, got ${replicas}: a single replica loses quorum on any fault.`,
@@ -54,12 +60,51 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
   process.exit(isKept === true ? 0 : 1);
 }
 
+/** Runs a campaign of power cuts on clusters of these sizes. The exit code is 1 if one failed. */
+export async function runPowerCutsCommand(
+  flags: ClusterTestFlags,
+  cuts: number,
+  sizes: readonly number[],
+): Promise<void> {
+  const seed = seedOf(flags);
+  const trials = selectTrials(flags.scenario?.split(',') ?? [], sizes);
+  if (trials.length === 0) {
+    throw new CommandError(
+      `No subject and phase match --scenario "${flags.scenario ?? ''}". See \`keelson ` +
+        'cluster-test --help`.',
+    );
+  }
+  const build = resolve(flags.build ?? packageRoot());
+  if (!existsSync(resolve(build, 'dist/bin/keelson.js'))) {
+    throw new CommandError(`Invalid --build: ${build} is not a built keelson package.`);
+  }
+  const directory = resolve(flags.directory);
+  const run = runCampaign({
+    seed,
+    cuts,
+    trials,
+    build,
+    directory,
+    out: process.stdout,
+    signal: interruption(),
+  });
+  process.exit((await run.catch(reportFailure)) === true ? 0 : 1);
+}
+
+function seedOf({ seed = randomInt(2 ** 40).toString(36) }: ClusterTestFlags): string {
+  if (/^[\w.-]+$/.test(seed)) return seed;
+  throw new CommandError(`Invalid --seed "${seed}": use only letters, digits, dots and dashes.`);
+}
+
 /** All faults with a line each, for `--help`. */
 export function describeCatalogue(): string {
   const rows = CATALOGUE.map(({ group, name, summary }) => [`  ${group}`, name, summary]);
   return (
     'Faults by group:\n' +
     `${renderTable(rows)}\n` +
+    'With --power-cuts, clusters have 3 and 1 members unless --replicas is set, and --scenario takes:\n' +
+    `  subjects  ${SUBJECTS.map(({ name }) => name).join(', ')}\n` +
+    `  phases    ${SCENES.map(({ name }) => name).join(', ')}\n\n` +
     'Exits with 1 if a guarantee was violated. Ctrl-C stops early and checks the history so ' +
     'far.'
   );

@@ -27,6 +27,20 @@ export function registerClusterTest(program: Command): void {
         .default('up'),
     )
     .option('--directory <dir>', 'directory for data and the report', 'keelson-cluster-test')
+    .addOption(
+      new Option('--power-cuts <n>', 'instead, cut the power of small clusters this many times')
+        .argParser(wholeNumber(1, 100_000))
+        .conflicts(['minutes', 'apiservers', 'load', 'profile']),
+    )
+    .option('--build <dir>', 'with --power-cuts: folder of another keelson package to test')
     .addHelpText('after', () => `\n${test().describeCatalogue()}`)
-    .action(async (flags: ClusterTestFlags) => test().runClusterTestCommand(flags));
+    .action(async (flags: ClusterTestFlags, command: Command) => {
+      if (flags.powerCuts === undefined) return test().runClusterTestCommand(flags);
+      const isSized = command.getOptionValueSource('replicas') !== 'default';
+      return test().runPowerCutsCommand(
+        flags,
+        flags.powerCuts,
+        isSized ? [flags.replicas] : [3, 1],
+      );
+    });
 }

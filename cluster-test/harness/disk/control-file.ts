@@ -1,0 +1,81 @@
+/** The page that the harness shares with the preloaded library: its `struct control`. */
+import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
+
+const OFFSETS = {
+  delayMs: 0,
+  isFailing: 4,
+  lock: 8,
+  segment: 12,
+  trap: 24,
+  trapAfter: 28,
+  trapFrom: 32,
+  current: 256,
+} as const;
+const FILE_BYTES = 4096;
+const TRAP_WAITING = 1;
+const TRAP_SPRUNG = 3;
+
+/** The faults to inject into syncs below `state/`. */
+export interface SyncTrouble {
+  /** Extra latency per sync. */
+  readonly delayMs: number;
+  readonly isFailing: boolean;
+}
+
+/** Kills the process at a chosen operation, which then has no effect. */
+export interface Trap {
+  /** A shell pattern for an operation's kind and paths, such as `sync*.log*`. */
+  readonly from: string;
+  /** How many operations succeed, counted from the first match. */
+  readonly after: number;
+}
+
+/** Gives orders to the processes on one disk, and reads their progress. */
+export class ControlFile {
+  readonly #path: string;
+
+  constructor(path: string) {
+    this.#path = path;
+    writeFileSync(path, Buffer.alloc(FILE_BYTES));
+  }
+
+  /** The journal segment that is being written. Earlier ones are complete. */
+  get segment(): number {
+    return readFileSync(this.#path).readUInt32LE(OFFSETS.segment);
+  }
+
+  get isSprung(): boolean {
+    return readFileSync(this.#path).readUInt32LE(OFFSETS.trap) === TRAP_SPRUNG;
+  }
+
+  /** The kind and paths of the operation in progress; empty if there is none. */
+  get current(): readonly string[] {
+    const page = readFileSync(this.#path);
+    const text = page.toString('utf8', OFFSETS.current, page.indexOf(0, OFFSETS.current));
+    return text.split('\t').filter((part) => part !== '');
+  }
+
+  /** Also affects syncs that are in progress. */
+  trouble({ delayMs, isFailing }: SyncTrouble): void {
+    this.#write(OFFSETS.delayMs, Uint32Array.of(delayMs));
+    this.#write(OFFSETS.isFailing, Uint32Array.of(Number(isFailing)));
+  }
+
+  arm({ from, after }: Trap): void {
+    this.#write(OFFSETS.trapFrom, Buffer.from(`${from}\0`));
+    this.#write(OFFSETS.trapAfter, Uint32Array.of(after));
+    this.#write(OFFSETS.trap, Uint32Array.of(TRAP_WAITING));
+  }
+
+  /** Clears all but the sync faults. No process may be running. */
+  reset(): void {
+    this.#write(OFFSETS.lock, Buffer.alloc(FILE_BYTES - OFFSETS.lock));
+  }
+
+  /** Writes in place, because the processes have this file memory-mapped. */
+  #write(offset: number, bytes: NodeJS.ArrayBufferView): void {
+    const file = openSync(this.#path, 'r+');
+    writeSync(file, bytes, 0, bytes.byteLength, offset);
+    closeSync(file);
+  }
+}

@@ -1,0 +1,222 @@
+/**
+ * Steers a trial into each phase, and cuts the power there. A trap in the disk ends the process at
+ * a random file operation of the phase. A cut counts for its phase only if the trap has sprung, so
+ * the counts rest on what the process did to its files, and not on timing or its own reports.
+ *
+ * Each scene but the first begins with a serving cluster. The caller recovers it afterwards.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Trap } from '../harness/disk/control-file';
+import type { Load } from './load';
+import type { Machine } from './machine';
+import { keelson, type Subject } from './subjects';
+import { CHECKED, type Phase, type Trial } from './trial';
+
+/** A way to reach a phase. */
+export interface Scene {
+  readonly name: Phase;
+  readonly suits?: (subject: Subject, members: number) => boolean;
+  readonly play: (trial: Trial, load: Load) => Promise<void>;
+}
+
+/** How long a trap may take to spring. It exceeds the time after which an idle member flushes. */
+const TRAP_MS = 4_000;
+/** The same for a start, from the moment at which the member is ready. */
+const START_TRAP_MS = 200;
+/** A member that has crashed in five starts suspects its state (S7). */
+const REPEATED_STARTS = 6;
+/** 64 × 125 keys are four times what the store deletes in one batch. */
+const LARGE = { batches: 64, count: 125, value: 'v'.repeat(100) };
+/** A store has released its log after 36 MiB, and the Raft library after 50 entries. */
+const OUTRUN_STEPS = 72;
+
+/** One machine or all. */
+function drawVictims({ machines, random }: Trial): readonly Machine[] {
+  return random.below(3) === 0 ? [random.pick(machines)] : machines;
+}
+
+function isSprung({ disk }: Machine): boolean {
+  return disk.control.isSprung;
+}
+
+/** Sets traps within `span` operations from the first that matches `from`. */
+function arm(trial: Trial, victims: readonly Machine[], from: Trap['from'], span: number): void {
+  for (const { disk } of victims) disk.control.arm({ from, after: trial.random.below(span) });
+}
+
+/** Cuts all victims as soon as one trap springs. */
+async function cutAtTrap(
+  trial: Trial,
+  victims: readonly Machine[],
+  phase: Phase,
+  timeoutMs = TRAP_MS,
+): Promise<void> {
+  const isHit = await trial.within(timeoutMs, () => victims.some(isSprung));
+  await trial.cut(victims, isHit ? phase : 'other');
+}
+
+/** Starts the victims, each up to its own trap. `span` is for one member. */
+async function startIntoTrap(
+  trial: Trial,
+  victims: readonly Machine[],
+  from: string,
+  span: number,
+): Promise<void> {
+  arm(trial, victims, from, span * trial.membersPerMachine);
+  trial.start();
+  await trial.until('a start', () =>
+    victims.every((each) => isSprung(each) || trial.isReady(each)),
+  );
+}
+
+function cutUnderLoad(
+  trial: Trial,
+  load: Load,
+  victims: readonly Machine[],
+  phase: Phase,
+): Promise<void> {
+  return load.during(load.mixed, async () => {
+    await load.reach(trial.random.pick([1, 20, 100, 200]));
+    arm(trial, victims, '*', 20);
+    await cutAtTrap(trial, victims, phase);
+  });
+}
+
+/** Interrupts the first start. After a mere SIGKILL, the next one finds unsynced names. */
+async function firstStart(trial: Trial): Promise<void> {
+  const { machines, random, subject } = trial;
+  const span = subject.isStore ? 60 : 30;
+  if (random.below(3) === 0) {
+    await startIntoTrap(trial, machines, '*', span);
+    await trial.kill(machines);
+  }
+  await startIntoTrap(trial, machines, random.pick(['*', 'mkdir*/wal*']), span);
+  await cutAtTrap(trial, machines, 'first-start', START_TRAP_MS);
+}
+
+/** A restarted process reads what its predecessor never synced, and must not rely on it. */
+async function restart(trial: Trial, load: Load): Promise<void> {
+  const victims = drawVictims(trial);
+  await load.during(load.mixed, async () => {
+    await load.reach(50);
+    arm(trial, victims, 'sync*', 1);
+    await trial.within(TRAP_MS, () => victims.some(isSprung));
+    await trial.kill(victims);
+  });
+  await trial.recover();
+  if (trial.random.below(2) === 0) await trial.cut(victims, 'restart');
+  else await cutUnderLoad(trial, load, victims, 'restart');
+}
+
+async function recovery(trial: Trial, load: Load): Promise<void> {
+  const { random, subject } = trial;
+  const victims = drawVictims(trial);
+  await cutUnderLoad(trial, load, victims, 'load');
+  for (let left = random.pick([1, 2, REPEATED_STARTS]); left > 0; left--) {
+    const from = subject.isStore && random.below(4) > 0 ? '*/state/*' : '*';
+    await startIntoTrap(trial, victims, from, subject.isStore ? 30 : 8);
+    await cutAtTrap(trial, victims, 'recovery', START_TRAP_MS);
+  }
+}
+
+/** The state becomes durable: by a sync of LevelDB's log, a new table, or a snapshot file. */
+async function flush(trial: Trial, load: Load): Promise<void> {
+  const victims = drawVictims(trial);
+  const cut = (): Promise<void> => cutAtTrap(trial, victims, 'flush');
+  if (!trial.subject.isStore) {
+    arm(trial, victims, 'create*snapshot*', 8);
+    await load.during(load.mixed, cut);
+  } else if (trial.random.below(2) === 0) {
+    await load.run(load.mixed, 100);
+    arm(trial, victims, 'sync*/state/*', 1);
+    await cut();
+  } else {
+    arm(trial, victims, trial.random.pick(['create*/state/*.log*', 'sync*/state/*.ldb*']), 12);
+    await load.during(load.heavy, cut);
+  }
+}
+
+/** A member that keeps writing its state after the last request, a large delete, is sweeping. */
+async function sweep(trial: Trial, load: Load): Promise<void> {
+  const victims = drawVictims(trial);
+  const { batches, count, value } = LARGE;
+  const prefix = `${CHECKED}large/`;
+  await load.run(
+    (requests, id) => load.put(requests, { prefix: `${prefix}${id}/`, count, value }),
+    batches,
+  );
+  await trial.recover();
+  const requests = trial.connectionTo(trial.random.pick(victims));
+  // An election may leave its outcome unknown, which the ledger allows for.
+  const phase = await load.delete(requests, prefix).then(
+    (): Phase => 'sweep',
+    (): Phase => 'other',
+  );
+  arm(trial, victims, 'write*/state/*', 80);
+  await cutAtTrap(trial, victims, phase);
+}
+
+/** Cuts a lagging member while it receives a snapshot, and again while it switches to it. */
+async function install(trial: Trial, load: Load): Promise<void> {
+  const { machines, random, subject } = trial;
+  const lagging = random.pick(machines);
+  await cutUnderLoad(trial, load, [lagging], 'load');
+  await load.run(
+    subject.isStore ? load.heavy : load.mixed,
+    subject.isStore ? OUTRUN_STEPS : 2 * OUTRUN_STEPS,
+  );
+  const traps = subject.isStore
+    ? { 'mkdir*/state/*': 100, 'create*/CURRENT-STATE*': 20 }
+    : { 'create*snapshot*': 3, 'rename*snapshot*': 8 };
+  for (const [from, span] of Object.entries(traps)) {
+    await startIntoTrap(trial, [lagging], from, span);
+    await cutAtTrap(trial, random.pick([[lagging], machines]), 'install', 3 * TRAP_MS);
+  }
+}
+
+/** Cuts after a backup, during its restore and after that. The cluster then runs on the result. */
+async function restore(trial: Trial, load: Load): Promise<void> {
+  const { machines, random, subject } = trial;
+  const archive = trial.spareMachine('archive');
+  const file = join(archive.root, 'backup');
+  const command = (action: 'save' | 'restore', machine: Machine): readonly string[] => {
+    const place = trial.placeOf(machine);
+    return keelson(
+      place,
+      'snapshot',
+      action,
+      file,
+      ...(subject.backupFlags?.(place)[action] ?? []),
+    );
+  };
+  const restoreMissing = (): Promise<unknown> => {
+    const missing = machines.filter((each) => !existsSync(trial.placeOf(each).directory));
+    return Promise.all(missing.map((each) => trial.run(each, command('restore', each))));
+  };
+  await load.run(load.mixed, 20);
+  await trial.run(archive, command('save', random.pick(machines)));
+  await trial.cut([archive, ...machines], 'backup');
+  trial.dataPath = 'restored/data';
+  arm(trial, machines, '*', 80 * trial.membersPerMachine);
+  await restoreMissing();
+  await cutAtTrap(trial, machines, 'restore', 0);
+  await restoreMissing();
+  await trial.cut(machines, 'restored');
+}
+
+/** In the order in which a trial plays them: those that enlarge the state come last. */
+export const SCENES: readonly Scene[] = [
+  { name: 'first-start', play: firstStart },
+  { name: 'load', play: (trial, load) => cutUnderLoad(trial, load, trial.machines, 'load') },
+  { name: 'restore', suits: ({ backupFlags }) => backupFlags !== undefined, play: restore },
+  { name: 'restart', play: restart },
+  { name: 'sweep', suits: ({ isStore }) => isStore, play: sweep },
+  { name: 'recovery', play: recovery },
+  { name: 'flush', play: flush },
+  {
+    name: 'install',
+    suits: ({ isSupervisor }, members) => members > 1 && isSupervisor !== true,
+    play: install,
+  },
+];
