@@ -9,7 +9,7 @@ import {
   moveToSmallDisk,
   smallDiskObstacle,
 } from '../harness/small-disk';
-import type { SyncTrouble } from '../harness/state-syncs';
+import type { SyncTrouble } from '../harness/disk/control-file';
 import type { TestCluster } from '../harness/test-cluster';
 import type { Fault, Ongoing, Scene } from './fault';
 import { replace } from './member-faults';
@@ -43,7 +43,9 @@ async function damage(
   const { cluster, random } = scene;
   const [name = ''] = someOf(scene, 1);
   await cluster.process(name).kill();
+  cluster.disks?.detach(name);
   const what = `${name}: ${hurt(cluster.directoryOf(name), random)}`;
+  cluster.disks?.attach(name);
   return { what, targets: [name], heal: () => startOrReplace(cluster, name) };
 }
 
@@ -76,10 +78,11 @@ function truncateLog(directory: string, random: Random): string {
   return `WAL truncated to ${kept} bytes`;
 }
 
-/** Why LevelDB's syncs cannot be intercepted on this machine; undefined if they can. */
-export function stateSyncsObstacle({ stateSyncs }: TestCluster): string | undefined {
-  return stateSyncs?.obstacle;
-}
+/** For a fault that is skipped where file operations cannot be intercepted. */
+export const NEEDS_DISKS: Pick<Fault, 'usesDisks' | 'obstacle'> = {
+  usesDisks: true,
+  obstacle: ({ disks }) => disks?.obstacle,
+};
 
 function troubleState(
   { cluster }: Scene,
@@ -88,7 +91,7 @@ function troubleState(
   what: string,
 ): Ongoing {
   const impose = (each: SyncTrouble): void => {
-    for (const name of targets) cluster.stateSyncs?.trouble(name, each);
+    for (const name of targets) cluster.disks?.trouble(name, each);
   };
   impose(trouble);
   return { what, targets, heal: () => impose({ delayMs: 0, isFailing: false }) };
@@ -100,6 +103,7 @@ async function fillDisk(scene: Scene): Promise<Ongoing> {
   const victim = cluster.process(name);
   const directory = cluster.directoryOf(name);
   await victim.stop();
+  cluster.disks?.detach(name);
   cluster.noteMount(directory);
   moveToSmallDisk(directory);
   victim.start();
@@ -110,7 +114,7 @@ async function fillDisk(scene: Scene): Promise<Ongoing> {
     await victim.ready();
     await victim.stop();
     moveFromSmallDisk(directory);
-    cluster.stateSyncs?.trust(name, cluster.stateDirectoryOf(name));
+    cluster.disks?.attach(name);
     victim.start();
   };
   return { what: `disk of ${name} full`, targets: [name], heal };
@@ -146,7 +150,7 @@ const LOG_FAULTS: readonly Fault[] = [
 /** Faults in LevelDB's syncs of its files. */
 const STATE_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'slow-state', group, lastsMs: [2_000, 20_000], obstacle: stateSyncsObstacle },
+    ...{ name: 'slow-state', group, lastsMs: [2_000, 20_000], ...NEEDS_DISKS },
     summary: 'LevelDB syncs of some replicas take 10 to 1,000 ms longer',
     begin: (scene) => {
       const names = someOf(scene, 1 + scene.random.below(scene.cluster.replicas.length));
@@ -156,7 +160,7 @@ const STATE_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'broken-state', group, lastsMs: [2_000, 15_000], obstacle: stateSyncsObstacle },
+    ...{ name: 'broken-state', group, lastsMs: [2_000, 15_000], ...NEEDS_DISKS },
     summary: "a replica's LevelDB syncs fail: it must exit and not rely on unsynced data",
     begin: (scene) => {
       const [name = ''] = someOf(scene, 1);

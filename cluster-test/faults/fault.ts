@@ -35,6 +35,8 @@ export interface Fault {
    * several steps. It then starts only when all members are healthy, and overlaps no other fault.
    */
   readonly isAlone?: boolean;
+  /** Set if it uses `cluster.disks`, which slow the replicas down a little. */
+  readonly usesDisks?: boolean;
   /** Why this machine or this cluster does not allow it; undefined if it does. */
   readonly obstacle?: (cluster: TestCluster) => string | undefined;
   readonly begin: (scene: Scene) => Ongoing | Promise<Ongoing>;

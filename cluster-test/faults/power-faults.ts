@@ -1,9 +1,9 @@
-/** Power cuts of all replicas at once, which lose all unsynced data. */
-import type { TestCluster } from '../harness/test-cluster';
-import { stateSyncsObstacle } from './disk-faults';
+/** Power cuts, which lose any part of what is not synced. `../power` aims them at rare phases. */
+import { TOTAL_LOSS, type Severity } from '../harness/disk/file-model';
+import { NEEDS_DISKS } from './disk-faults';
 import type { Fault, Ongoing, Scene } from './fault';
 import { kill } from './process-faults';
-import { leaderOf, majorityOf, shuffled } from './victims';
+import { leaderOf, majorityOf, shuffled, someOf } from './victims';
 
 const group = 'processes';
 /** Time for an election, during which the voters' disks hang. */
@@ -18,14 +18,23 @@ function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Discards the unsynced data of dead replicas; returns its size in bytes. */
-function forgetUnsynced(cluster: TestCluster, names: readonly string[]): number {
-  const { stateSyncs } = cluster;
-  // Without the record of syncs, all data would count as unsynced.
-  if (stateSyncs === undefined || stateSyncs.obstacle !== undefined) return 0;
-  return names.reduce((sum, name) => {
-    return sum + stateSyncs.forgetUnsynced(name, cluster.stateDirectoryOf(name));
-  }, 0);
+/** Kills the replicas, and discards unsynced data. */
+async function cutPower(
+  scene: Scene,
+  names: readonly string[],
+  severity?: Severity,
+): Promise<Ongoing> {
+  const { cluster, random } = scene;
+  const killed = await kill(scene, names);
+  // An overlapping fault may have removed or restarted a replica meanwhile.
+  const dead = cluster.replicas.filter(
+    (name) => names.includes(name) && cluster.process(name).pid === undefined,
+  );
+  const losses = dead.flatMap((name) => cluster.disks?.cut(name, random, severity) ?? []);
+  return {
+    ...killed,
+    what: `power of ${names.join(', ')} cut, ${losses.length} files or names affected`,
+  };
 }
 
 /**
@@ -47,9 +56,8 @@ async function cutAtElection(scene: Scene): Promise<Ongoing> {
   await pause(NOTICE_MS);
   await cluster.process(leader).kill();
   await pause(ELECTION_MS);
-  await Promise.all([...first, ...last].map((victim) => victim.kill()));
+  await cutPower(scene, cluster.replicas, TOTAL_LOSS);
   for (const name of hanging) cluster.afflict(name, { syncDelayMs: 0 });
-  forgetUnsynced(cluster, cluster.replicas);
   const heal = async (): Promise<void> => {
     for (const victim of first) victim.start();
     await Promise.all(first.map((victim) => victim.ready()));
@@ -63,18 +71,17 @@ async function cutAtElection(scene: Scene): Promise<Ongoing> {
 /** The power faults, which belong to the `processes` group. */
 export const POWER_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'power-cut', group, lastsMs: [1, 1_000] },
-    summary: 'SIGKILL of all replicas at once, with loss of unsynced writes',
-    obstacle: stateSyncsObstacle,
-    begin: async (scene) => {
-      const { cluster } = scene;
-      const killed = await kill(scene, cluster.replicas);
-      const lost = forgetUnsynced(cluster, killed.targets);
-      return { ...killed, what: `power of all replicas cut, ${lost} bytes lost` };
-    },
+    ...{ name: 'power-cut', group, lastsMs: [1, 1_000], ...NEEDS_DISKS },
+    summary: 'all replicas lose power, and any of their unsynced pages and names',
+    begin: (scene) => cutPower(scene, scene.cluster.replicas),
   },
   {
-    ...{ name: 'cut-at-election', group, lastsMs: [1, 1_000], isAlone: true },
+    ...{ name: 'power-cut-one', group, lastsMs: [1, 3_000], ...NEEDS_DISKS },
+    summary: 'the same for one replica',
+    begin: (scene) => cutPower(scene, someOf(scene, 1)),
+  },
+  {
+    ...{ name: 'cut-at-election', group, lastsMs: [1, 1_000], isAlone: true, usesDisks: true },
     summary: 'the leader dies, disks hang while others vote, then all lose power',
     begin: cutAtElection,
   },

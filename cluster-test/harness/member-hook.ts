@@ -32,20 +32,11 @@ function hookClock(): void {
   Date.now = () => now() + conditions().clockOffsetMs;
 }
 
-/** A log write that has not reached the file yet. */
-interface HeldWrite {
-  readonly bytes: Uint8Array;
-  readonly position: number;
-}
-
-/**
- * Holds back writes to a slow or broken disk until their sync, as a page cache may. If the process
- * is killed before the sync, they are lost.
- */
+/** A broken disk drops writes, and reports that at the next sync, as Linux does. */
 function hookLog(): void {
   const { fdatasyncSync, writeSync } = fs;
   const neverNotified = new Int32Array(new SharedArrayBuffer(4));
-  let held: HeldWrite[] = [];
+  let hasDropped = false;
   const write = (
     fd: number,
     data: Uint8Array,
@@ -53,25 +44,15 @@ function hookLog(): void {
     length: number,
     position: number,
   ): number => {
-    const { syncDelayMs, isSyncFailing } = conditions();
-    if (held.length === 0 && syncDelayMs === 0 && !isSyncFailing) {
-      return writeSync(fd, data, offset, length, position);
-    }
-    held.push({ bytes: data.slice(offset, offset + length), position });
-    return length;
+    hasDropped ||= conditions().isSyncFailing;
+    return hasDropped ? length : writeSync(fd, data, offset, length, position);
   };
   const sync = (fd: number): void => {
     const { syncDelayMs, isSyncFailing } = conditions();
     if (syncDelayMs > 0) Atomics.wait(neverNotified, 0, 0, syncDelayMs);
-    const writes = held;
-    held = [];
-    if (isSyncFailing) {
+    if (isSyncFailing || hasDropped) {
+      hasDropped = false;
       throw Object.assign(new Error('EIO: i/o error, fdatasync'), { code: 'EIO' });
-    }
-    for (const { bytes, position } of writes) {
-      for (let done = 0; done < bytes.length;) {
-        done += writeSync(fd, bytes, done, bytes.length - done, position + done);
-      }
     }
     fdatasyncSync(fd);
   };

@@ -30,8 +30,8 @@ import type {
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
+import { ReplicaDisks } from './disk/replica-disks';
 import type { AdminIdentity, ApiServerPlace, RunningCluster } from './running-cluster';
-import { StateSyncs } from './state-syncs';
 import { ThreadedLinks } from './threaded-links';
 
 /** The size, location and settings of a test cluster. */
@@ -42,8 +42,8 @@ export interface TestClusterOptions {
   readonly apiServers: number;
   /** Raft's timing profile. */
   readonly profile: keyof typeof PROFILES;
-  /** Intercepts LevelDB's syncs, which needs a C compiler. */
-  readonly hasStateSyncs?: boolean;
+  /** Intercepts the replicas' file operations, which needs a C compiler. */
+  readonly hasDisks?: boolean;
   /** Removes the directory when the cluster ends, even after a crash. */
   readonly isTemporary?: boolean;
 }
@@ -73,8 +73,8 @@ export class TestCluster implements RunningCluster {
   readonly links = new ThreadedLinks();
   readonly ownEnds: OwnEnd[] = [];
   readonly admin: AdminIdentity;
-  /** Set if `hasStateSyncs` was given. */
-  readonly stateSyncs: StateSyncs | undefined;
+  /** Set if `hasDisks` was given. */
+  readonly disks: ReplicaDisks | undefined;
   readonly #cluster: Cluster;
   readonly #access: StoreAccess;
   readonly #routes: Routes;
@@ -101,7 +101,7 @@ export class TestCluster implements RunningCluster {
     this.#lastReplica = options.replicas;
     if (options.isTemporary === true) this.#guard.temporary(root);
     makePrivateDirectory(join(root, 'conditions'));
-    if (options.hasStateSyncs === true) this.stateSyncs = new StateSyncs(join(root, 'conditions'));
+    if (options.hasDisks === true) this.disks = new ReplicaDisks(join(root, 'conditions'));
   }
 
   /** Resolves when it is ready. On failure, nothing is left running. */
@@ -170,11 +170,6 @@ export class TestCluster implements RunningCluster {
     return dataPaths(this.dataDir).member(replica);
   }
 
-  /** Where LevelDB keeps its files. */
-  stateDirectoryOf(replica: string): string {
-    return join(this.directoryOf(replica), 'state');
-  }
-
   /** Updates the faults that the hook injects inside a process. */
   afflict(name: string, change: Partial<Conditions>): void {
     const conditions = { ...SOUND, ...this.#conditions.get(name), ...change };
@@ -195,6 +190,7 @@ export class TestCluster implements RunningCluster {
   async left(replica: string): Promise<void> {
     while (this.#cluster.child(replica) !== undefined) await delay(this.#clock, LOOK_MS);
     this.links.closeTo(replica);
+    this.disks?.detach(replica);
   }
 
   /** Registers a mount, to be unmounted when the cluster ends. */
@@ -207,6 +203,7 @@ export class TestCluster implements RunningCluster {
     this.#cluster.kill();
     await this.#cluster.close();
     this.links.close();
+    this.disks?.close();
     await this.#guard.release();
   }
 
@@ -228,7 +225,7 @@ export class TestCluster implements RunningCluster {
     const env = {
       ...spec.env,
       [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
-      ...(role === 'replica' && this.stateSyncs?.environment(name, this.stateDirectoryOf(name))),
+      ...(role === 'replica' && this.disks?.prepare(name, this.directoryOf(name))),
     };
     return this.#guard.startChild({ ...spec, env, args: () => [...spec.args(), ...flags] }, events);
   }

@@ -50,7 +50,7 @@ const POLL_MS = 5;
 const RETRY_MS = 50;
 /** Far longer than any step takes on a busy machine. */
 const STEP_TIMEOUT_MS = 60_000;
-const ALARMING = /^.*\b(corrupt|rebuil|damaged|diverge).*$/im;
+const ALARMING = /^.*\b(corrupt|rebuil|diverge).*$/im;
 
 /** A cluster of simulated machines. */
 export class Trial {

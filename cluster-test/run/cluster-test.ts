@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { SeededRandom } from '../../base/ports/random';
 import { judge } from '../check/judge';
 import type { Breach, Verdict } from '../check/verdict';
-import { stateSyncsObstacle } from '../faults/disk-faults';
 import type { Fault } from '../faults/fault';
 import { Player } from '../faults/player';
 import { describePlanned, drawSchedule, type PlannedFault } from '../faults/schedule';
@@ -43,8 +42,8 @@ export async function runClusterTest(options: ClusterTestOptions): Promise<boole
   const [dataDir, historyPath] = [join(place, 'cluster'), join(place, 'history')];
   const schedule = drawSchedule({ seed, totalMs: minutes * 60_000, faults });
   out.write(`${heading(options)}\n${schedule.map(describePlanned).join('\n')}\n\n`);
-  const hasStateSyncs = faults.some(({ obstacle }) => obstacle === stateSyncsObstacle);
-  const cluster = await TestCluster.start({ ...options, dataDir, hasStateSyncs });
+  const hasDisks = faults.some(({ usesDisks }) => usesDisks === true);
+  const cluster = await TestCluster.start({ ...options, dataDir, hasDisks });
   let seen: Seen;
   try {
     seen = await hurt(cluster, schedule, { ...options, historyPath });
@@ -100,7 +99,7 @@ async function hurt(
     await workloads.finish();
     const damage = await checkDisks(cluster, player.spans);
     const { spans: faults, skipped, problems } = player;
-    const unhealed = problems.map((what) => ({
+    const unhealed = [...problems, ...(cluster.disks?.problems ?? [])].map((what) => ({
       rule: 'the cluster recovers from tolerated faults',
       what,
       records: [],

@@ -22,6 +22,9 @@ export interface Severity {
   readonly names: number;
 }
 
+/** Loses all that is not synced. */
+export const TOTAL_LOSS: Severity = { pageBytes: 4096, pages: 1, sizes: 1, names: 1 };
+
 /** Bytes that grow as a file does. All beyond `size` are zero. */
 class Content {
   size: number;
