@@ -119,7 +119,7 @@ export const MARK_NAMES = [
   'silent member left',
   'state hash differs',
   'state rebuilt from a peer',
-  'large command streamed',
+  'sweep queued',
   'sweep finished',
   'watch at compactRevision with tombstone',
   'watcher unsynced and synced again',

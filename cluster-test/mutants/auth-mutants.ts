@@ -35,9 +35,9 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     rule: 'S51',
     patches: [
       {
-        file: 'store/state/apply/fetch-read-set.ts',
-        old: `leasesOfRights(auth, command, collect.attached);`,
-        new: `leasesOfRights(auth, command, () => undefined);`,
+        file: 'store/state/apply/evaluate.ts',
+        old: `leaseIds.add(leaseId);`,
+        new: `void leaseId;`,
       },
     ],
     killers: [USERS],

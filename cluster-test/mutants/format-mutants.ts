@@ -39,7 +39,7 @@ export const FORMAT_MUTANTS: readonly Mutant[] = [
     'return',
   ]),
   mutant('an exempt entry leaves the state as it is', 'S59', [
-    'store/state/apply/evaluate-batch.ts',
+    'store/state/apply/stage-batch.ts',
     'staged.schema = LATEST_SCHEMA_VERSION',
     'void LATEST_SCHEMA_VERSION',
   ]),

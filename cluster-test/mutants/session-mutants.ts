@@ -29,9 +29,9 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     name: 'session: a write of an expired session is applied',
     rule: 'S55',
     patches: patch(
-      'store/state/apply/evaluate-batch.ts',
+      'store/state/apply/stage-batch.ts',
       `    mark('write of an expired session rejected');`,
-      `    if (revision > 0) return evaluateCommand(staged, command, entry, changes);`,
+      `    if (revision > 0) return yield* evaluateCommand(staged, command, entry, base);`,
     ),
     killers: [SESSIONS, sim()],
   },
@@ -72,11 +72,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
   {
     name: 'session: a repeat is evaluated on the present state',
     rule: 'S54',
-    patches: patch(
-      'store/state/read/stream-txn.ts',
-      `this.#pacedGet(key, revision)`,
-      `this.#pacedGet(key)`,
-    ),
+    patches: patch('store/state/read/read-txn.ts', `pacer.get(key, at)`, `pacer.get(key)`),
     killers: [RESULTS, sim()],
   },
   {

@@ -15,7 +15,7 @@ const LESSOR = test('store/lease/lessor');
 
 /** Source of a value that differs between members, as a local clock or cache would. */
 const LOCAL = `let calls = 0;\nfunction isOdd(): boolean {\n  calls += 1;\n  return calls % 7 === 0;\n}\n`;
-const EVALUATE_DOC = `/** What a command reads beyond single keys. */`;
+const EVALUATE_DOC = `/** Evaluates the command of an entry.`;
 
 /** Mutants of apply, watches and leases. */
 export const STORE_MUTANTS: readonly Mutant[] = [
@@ -183,10 +183,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
       { file: 'store/state/apply/evaluate.ts', old: EVALUATE_DOC, new: `${LOCAL}${EVALUATE_DOC}` },
       {
         file: 'store/state/apply/evaluate.ts',
-        old: `const evaluated = collect(evaluateTxn(state, command.txn), changes);`,
-        new:
-          `const txn = isOdd() ? { ...command.txn, success: [] } : command.txn;\n` +
-          `      const evaluated = collect(evaluateTxn(state, txn), changes);`,
+        old: `const txn = isTxn ? command.txn :`,
+        new: `const txn = isTxn ? { ...command.txn, ...(isOdd() && { success: [] }) } :`,
       },
     ],
     killers: [sim()],

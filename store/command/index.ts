@@ -11,5 +11,5 @@ export type {
 export { disagreement, quotaExceeded, refusedByAlarms } from './alarm-refusal';
 export { decodeCommand, encodeCommand, encodeCommandPooled } from './codec';
 export { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from './optimistic';
-export { leasesOfRights, mayTxn, refusedByRights } from './rights-refusal';
+export { mayTxn, refusedByRights } from './rights-refusal';
 export { outcomeOf, sessionExpired } from './write-outcome';

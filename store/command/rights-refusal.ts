@@ -34,31 +34,6 @@ export function refusedByRights(
   return reason && authRefused(reason, `user "${caller.user}"`);
 }
 
-/**
- * Reports the leases whose keys {@link refusedByRights} will need, given the table before the
- * batch. Root needs none, but the caller is certainly root only if the table has not changed since
- * it was authenticated.
- */
-export function leasesOfRights(
-  auth: AuthTable,
-  command: AskedCommand,
-  add: (leaseId: string) => void,
-): void {
-  const { caller } = command;
-  if (caller === undefined || caller.user === '') return;
-  const isRoot = refusedAsAdmin(auth, caller) === undefined;
-  if (isRoot && caller.authRevision === auth.revision) return;
-  if (command.kind === 'txn') leasesOfTxn(command.txn, add);
-  else if (command.kind === 'put') add(command.leaseId);
-}
-
-function leasesOfTxn({ success, failure }: Txn, add: (leaseId: string) => void): void {
-  for (const operation of [...success, ...failure]) {
-    if (operation.kind === 'txn') leasesOfTxn(operation.txn, add);
-    else if (operation.kind === 'put' && operation.leaseId !== NO_ID) add(operation.leaseId);
-  }
-}
-
 function refusalOf(
   auth: AuthTable,
   caller: Caller,

@@ -23,9 +23,6 @@ export interface CurrentRecord {
   readonly engineValue: Uint8Array;
 }
 
-/** The fields of a record before it is encoded. */
-export type CurrentFields = KeyValue & { readonly modSub: number };
-
 /** Four varints of at most 8 bytes, a lease, a checksum. */
 const OVERHEAD_BYTES_MAX = 4 * 8 + 9 + 4;
 const SLAB_BYTES = 32 * 1024;
@@ -38,7 +35,7 @@ export class CurrentRecordMaker {
   #slab = new Uint8Array(0);
   #used = 0;
 
-  make(fields: CurrentFields): CurrentRecord {
+  make(fields: KeyValue, modSub: number): CurrentRecord {
     const { key, value } = fields;
     const most = 1 + key.length + OVERHEAD_BYTES_MAX + value.length;
     const isLarge = most > SLAB_BYTES / 4;
@@ -51,7 +48,7 @@ export class CurrentRecordMaker {
     const bodyStart = keyStart + key.length;
     let at = writeVarint(bytes, bodyStart, fields.createRevision);
     at = writeVarint(bytes, at, fields.modRevision);
-    at = writeVarint(bytes, at, fields.modSub);
+    at = writeVarint(bytes, at, modSub);
     at = writeVarint(bytes, at, fields.version);
     if (fields.leaseId === NO_ID) bytes[at++] = 0;
     else {
@@ -75,7 +72,7 @@ export class CurrentRecordMaker {
         version: fields.version,
         leaseId: fields.leaseId,
       },
-      modSub: fields.modSub,
+      modSub,
       engineKey: bytes.subarray(start, bodyStart),
       engineValue: bytes.subarray(bodyStart, at),
     };

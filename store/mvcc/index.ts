@@ -74,7 +74,7 @@ export {
   type Configuration,
   type FlushedRecord,
 } from './meta';
-export { isReadOnly, joinRanges, needsOfTxn, ReadSet, type RangeNeed } from './read-set';
+export { checkReadRevision, compactedError } from './read-revision';
 export {
   continueFold,
   decodeRevisionLog,
@@ -96,17 +96,8 @@ export {
   type RefoldPosition,
   type SweepCursor,
 } from './sweep-queue';
-export {
-  checkReadRevision,
-  checkSteps,
-  compactedError,
-  evaluateTxn,
-  holdsFor,
-  keepsSomething,
-  leaseNotFound,
-  runPut,
-  type Decided,
-  type Evaluated,
-} from './txn';
+export { evaluateTxn, leaseNotFound, type TxnSource, type Verdict } from './txn';
+export type { TxnChange } from './txn-changes';
 export { checkKey, checkRequestBytes, checkTxn, txnBytes } from './txn-check';
+export { isReadOnly, joinRanges, needsOfTxn } from './txn-needs';
 export { loggedChange, tombstone, WriteTxn } from './write-txn';

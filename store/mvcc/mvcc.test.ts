@@ -1,4 +1,4 @@
-/** How a batch reads its ranges, and selects their pairs. */
+/** How ranges are joined, and their pairs selected. */
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import t from 'tap';
@@ -6,10 +6,8 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { SeededRandom, type Random } from '../../base/ports/random';
 import { isInRange } from '../key-range';
 import type { KeyRange, KeyValue, Revision, Selection } from '../kv';
-import { joinRanges, ReadSet } from './read-set';
 import { pairPicker, type WantedPairs } from './selection';
-
-// A batch fetches each key of its ranges once, however many operations address it.
+import { joinRanges } from './txn-needs';
 
 const REVISION = 5 as Revision;
 /** Short keys over a small alphabet, so that ranges often touch, nest and repeat. */
@@ -31,46 +29,13 @@ const ALL: readonly KeyValue[] = [0, 1, 2, 3]
 const within = (range: KeyRange): readonly KeyValue[] =>
   ALL.filter(({ key }) => isInRange(key, range));
 
-t.test('every range returns its keys, and no key is fetched twice', (t) => {
+t.test('joined ranges have every wanted key once, in order', (t) => {
   fc.assert(
     fc.property(fc.array(RANGE, { minLength: 1, maxLength: 8 }), (wanted) => {
-      const readSet = new ReadSet();
-      const fetched: KeyValue[] = [];
-      for (const range of joinRanges(wanted)) {
-        const found = within(range);
-        fetched.push(...found);
-        readSet.addPast(range, REVISION, found);
-        const records = found.map((keyValue) => {
-          return { keyValue, modSub: 0, engineKey: keyValue.key, engineValue: keyValue.value };
-        });
-        readSet.addCurrent(range, records);
-      }
       const expected = ALL.filter(({ key }) => wanted.some((range) => isInRange(key, range)));
-      t.same(fetched, expected);
-      for (const range of wanted) {
-        t.same(readSet.past(range, REVISION), within(range));
-        t.same(
-          readSet.current(range)?.map(({ keyValue }) => keyValue),
-          within(range),
-        );
-      }
+      t.same(joinRanges(wanted).flatMap(within), expected);
     }),
   );
-  t.end();
-});
-
-t.test('a range that was not fetched is not mistaken for an empty one', (t) => {
-  const readSet = new ReadSet();
-  const [a, b, c] = [1, 2, 3].map((byte) => Uint8Array.of(byte)) as [
-    Uint8Array,
-    Uint8Array,
-    Uint8Array,
-  ];
-  readSet.addCurrent({ start: a, end: b }, []);
-  t.same(readSet.current({ start: a, end: b }), []);
-  for (const end of [c, undefined]) t.equal(readSet.current({ start: a, end }), undefined);
-  t.equal(readSet.current({ start: b, end: c }), undefined);
-  t.equal(readSet.past({ start: a, end: b }, REVISION), undefined);
   t.end();
 });
 

@@ -5,13 +5,11 @@
  * Pure and synchronous: the engine comes in as a look-up, changes go out through a sink.
  */
 import { assert } from '../../base/assert';
-import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import { addHash128, subtractHash128, type Hash128 } from '../../base/encoding/hash128';
 import type { MemberTable } from '../../raft/service/member-table';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
-import { countBelow, isInRange } from '../key-range';
-import type { KeyRange, KeyValue, Revision } from '../kv';
+import type { Revision, WatchEvent } from '../kv';
 import { putAlarms } from './alarm-record';
 import { authDifferences } from './auth-record';
 import { RecordWriter, type RecordSink } from './checked-record';
@@ -26,7 +24,6 @@ import { leaseKey, memberKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
 import { putApplied, SESSION_SCHEMA_VERSION, type AppliedRecord, type Configuration } from './meta';
-import type { ReadSet } from './read-set';
 import type { SessionTable } from './session-table';
 import type { SweepQueue } from './sweep-queue';
 
@@ -49,8 +46,8 @@ interface StagedKey {
   readonly base: CurrentRecord | undefined;
   /** The version that the state hash currently covers. */
   hashed: CurrentRecord | undefined;
-  /** Oldest first, so the last is current. An undefined record is a deletion. */
-  readonly versions: { readonly main: Revision; readonly record: CurrentRecord | undefined }[];
+  /** Undefined after a deletion. */
+  record: CurrentRecord | undefined;
 }
 
 /** Encoders that live as long as the store, so that their buffers are reused. */
@@ -64,12 +61,22 @@ export function makeEncoders(): Encoders {
   return { writer: new RecordWriter(), records: new CurrentRecordMaker() };
 }
 
+/** What a batch starts from. */
+interface StateBefore {
+  readonly applied: AppliedRecord;
+  readonly schema: number;
+  readonly sweeps: SweepQueue;
+  readonly source: StateSource;
+  readonly encoders: Encoders;
+}
+
 /** The engine's state and the batch's changes to it. */
 export class StagedState {
   readonly encoders: Encoders;
   readonly sink: RecordSink;
-  readonly readSet: ReadSet;
   readonly sessions: SessionTable;
+  /** The events of the batch's revisions, except those that a sweep has yet to write. */
+  readonly changes: { readonly revision: Revision; readonly events: readonly WatchEvent[] }[] = [];
   readonly #source: StateSource;
   readonly #base: AppliedRecord;
   readonly #keys = new Map<string, StagedKey>();
@@ -91,90 +98,36 @@ export class StagedState {
   /** The auth table that the state hash currently covers. */
   #hashedAuth: AuthTable;
 
-  constructor(options: {
-    readonly base: AppliedRecord;
-    readonly schema: number;
-    readonly sweeps: SweepQueue;
-    readonly source: StateSource;
-    readonly readSet: ReadSet;
-    readonly sink: RecordSink;
-    readonly encoders: Encoders;
-  }) {
-    this.#base = options.base;
-    this.#source = options.source;
-    this.readSet = options.readSet;
-    this.sink = options.sink;
-    this.encoders = options.encoders;
-    this.#stateHash = options.base.stateHash.slice();
-    this.revision = options.base.revision;
-    this.compactRevision = options.base.compactRevision;
-    this.fold = options.base.fold;
-    this.members = options.source.members();
-    this.alarms = options.source.alarms();
-    this.auth = options.source.auth();
+  constructor(before: StateBefore, sink: RecordSink) {
+    this.#base = before.applied;
+    this.#source = before.source;
+    this.sink = sink;
+    this.encoders = before.encoders;
+    this.#stateHash = before.applied.stateHash.slice();
+    this.revision = before.applied.revision;
+    this.compactRevision = before.applied.compactRevision;
+    this.fold = before.applied.fold;
+    this.members = before.source.members();
+    this.alarms = before.source.alarms();
+    this.auth = before.source.auth();
     this.#hashedAuth = this.auth;
-    this.sessions = options.source.sessions();
-    this.schema = options.schema;
-    this.sweeps = options.sweeps;
+    this.sessions = before.source.sessions();
+    this.schema = before.schema;
+    this.sweeps = before.sweeps;
   }
 
-  /** The key as it is now. */
-  current(key: Uint8Array, id = bytesId(key)): CurrentRecord | undefined {
+  /** Whether the engine lacks a change to a key, so that its ranges are outdated. */
+  get hasChangedKeys(): boolean {
+    return this.revision > this.#base.revision;
+  }
+
+  /** The key as it is now; `id` is its `bytesId`. */
+  current(key: Uint8Array, id: string): CurrentRecord | undefined {
     const staged = this.#keys.get(id);
-    if (staged !== undefined) return staged.versions.at(-1)?.record;
-    const { keys } = this.readSet;
-    const record = keys.has(id) ? keys.get(id) : this.#source.current(key, id);
+    if (staged !== undefined) return staged.record;
+    const record = this.#source.current(key, id);
     this.readBytes += record?.engineValue.length ?? 0;
     return record;
-  }
-
-  /** All live keys of a range as they are now, in key order. The range must have been fetched. */
-  currentRange(range: KeyRange): CurrentRecord[] {
-    const base = this.readSet.current(range);
-    assert(base !== undefined, 'a range is fetched before it is read');
-    return this.#overlay(
-      base,
-      (record) => record.keyValue,
-      range,
-      (staged) => {
-        return staged.versions.at(-1)?.record;
-      },
-    );
-  }
-
-  /** A range as it was at `revision`, which must be readable, and fetched. */
-  rangeAt(range: KeyRange, revision: Revision): KeyValue[] {
-    assert(revision <= this.revision, 'a revision is there before it is read', { revision });
-    if (revision <= this.#base.revision) {
-      const past = this.readSet.past(range, revision);
-      assert(past !== undefined, 'a past range is fetched before it is read', { revision });
-      return [...past];
-    }
-    const base = this.readSet.current(range);
-    assert(base !== undefined, 'a range is fetched before it is read');
-    const records = this.#overlay(
-      base,
-      (record) => record.keyValue,
-      range,
-      (staged) => {
-        const version = staged.versions.findLast(({ main }) => main <= revision);
-        return version === undefined ? staged.base : version.record;
-      },
-    );
-    return records.map(({ keyValue }) => keyValue);
-  }
-
-  /** Keys attached to a lease now, in key order. */
-  attachedKeys(leaseId: string): CurrentRecord[] {
-    // This batch may have attached or detached keys since the fetch.
-    const records = this.readSet
-      .attached(leaseId)
-      .filter(({ keyValue }) => !this.#keys.has(bytesId(keyValue.key)));
-    for (const { versions } of this.#keys.values()) {
-      const record = versions.at(-1)?.record;
-      if (record?.keyValue.leaseId === leaseId) records.push(record);
-    }
-    return records.sort(byKey);
   }
 
   lease(leaseId: string): LeaseRecord | undefined {
@@ -186,23 +139,11 @@ export class StagedState {
     if (lease !== undefined) this.grownBytes += LEASE_BYTES;
   }
 
-  /** Called by a write transaction: the key is now `record`, since revision `main`. */
-  stage(options: {
-    /** The key's `bytesId`. */
-    readonly id: string;
-    readonly main: Revision;
-    readonly previous: CurrentRecord | undefined;
-    readonly record: CurrentRecord | undefined;
-  }): void {
-    const { id, main, previous, record } = options;
-    assert(main === this.revision + 1, 'changes belong to the next revision', { main });
+  /** Called by a write transaction: the key with this `bytesId` is now `record`. */
+  stage(id: string, previous: CurrentRecord | undefined, record: CurrentRecord | undefined): void {
     const staged = this.#keys.get(id);
-    if (staged !== undefined) {
-      staged.versions.push({ main, record });
-      return;
-    }
-    const versions = [{ main, record }];
-    this.#keys.set(id, { base: previous, hashed: previous, versions });
+    if (staged === undefined) this.#keys.set(id, { base: previous, hashed: previous, record });
+    else staged.record = record;
   }
 
   /** The current state hash, valid in the middle of a batch too. */
@@ -272,7 +213,7 @@ export class StagedState {
       previous: CurrentRecord | undefined,
     ) => void,
   ): void {
-    this.#keys.forEach(({ base, versions }, id) => tell(id, versions.at(-1)?.record, base));
+    this.#keys.forEach(({ base, record }, id) => tell(id, record, base));
   }
 
   /** Every lease the batch changed, as it is now. */
@@ -282,7 +223,7 @@ export class StagedState {
 
   #finishKey(staged: StagedKey): void {
     this.#hash(staged);
-    const { base, hashed: record } = staged;
+    const { base, record } = staged;
     const any = record ?? base;
     if (any === undefined) return;
     const engineKey = this.sweeps.shadowKeyOf(any.keyValue.key) ?? any.engineKey;
@@ -292,7 +233,7 @@ export class StagedState {
 
   /** Updates the state hash to the key's current version. */
   #hash(staged: StagedKey): void {
-    const record = staged.versions.at(-1)?.record;
+    const { record } = staged;
     if (record === staged.hashed) return;
     if (staged.hashed !== undefined) removeFromStateHash(this.#stateHash, staged.hashed);
     if (record !== undefined) addToStateHash(this.#stateHash, record);
@@ -341,34 +282,4 @@ export class StagedState {
       putRemovedMember(writer, this.sink, member);
     }
   }
-
-  #overlay<T>(
-    base: readonly T[],
-    keyValueOf: (item: T) => KeyValue,
-    range: KeyRange,
-    pick: (staged: StagedKey) => T | undefined,
-  ): T[] {
-    const changed: { readonly key: Uint8Array; readonly item: T | undefined }[] = [];
-    for (const [id, staged] of this.#keys) {
-      const key = Buffer.from(id, 'latin1');
-      if (isInRange(key, range)) changed.push({ key, item: pick(staged) });
-    }
-    changed.sort((a, b) => Buffer.compare(a.key, b.key));
-    // Copy slices between the changed keys: one command may read all keys a hundred times.
-    const pieces: (readonly T[])[] = [];
-    let from = 0;
-    for (const { key, item } of changed) {
-      const at = countBelow(base, key, (each) => keyValueOf(each).key);
-      pieces.push(base.slice(from, at));
-      if (item !== undefined) pieces.push([item]);
-      const next = base[at];
-      from = next !== undefined && equalBytes(keyValueOf(next).key, key) ? at + 1 : at;
-    }
-    pieces.push(base.slice(from));
-    return pieces.flat();
-  }
-}
-
-function byKey(a: CurrentRecord, b: CurrentRecord): number {
-  return Buffer.compare(a.keyValue.key, b.keyValue.key);
 }

@@ -17,17 +17,12 @@ import { putAttachment } from './lease-record';
 import { putChange, putRevision, type LoggedChange } from './revision-log';
 import type { StagedState } from './staged-state';
 import { putSweep, type SweptRange } from './sweep';
+import { writtenPair, type Put } from './txn-changes';
 
 const NO_REVISION = 0 as Revision;
 /** The most that a put and its later delete store beside the value, in all namespaces. */
 const PUT_KEY_COPIES = 4;
 const PUT_OVERHEAD_BYTES = 256;
-
-/** The revision and events of a committed transaction. */
-export interface Committed {
-  readonly revision: Revision;
-  readonly events: readonly WatchEvent[];
-}
 
 /** One command's changes. */
 export class WriteTxn {
@@ -46,34 +41,17 @@ export class WriteTxn {
     this.main = (state.revision + 1) as Revision;
   }
 
-  /** The revision that a result reports now: the new one if anything has changed. */
-  get revision(): Revision {
-    return this.#count > 0 ? this.main : this.#state.revision;
-  }
-
-  /** Writes a value; returns what was there before. */
-  put(key: Uint8Array, value: Uint8Array, leaseId: string): CurrentRecord | undefined {
+  /** Stages a put that has passed its checks, over the key's current record. */
+  put(put: Put, previous: CurrentRecord | undefined): void {
     const state = this.#state;
-    const id = bytesId(key);
-    const previous = state.current(key, id);
-    const record = state.encoders.records.make({
-      key,
-      value,
-      createRevision: previous?.keyValue.createRevision ?? this.main,
-      modRevision: this.main,
-      modSub: this.#count,
-      version: (previous?.keyValue.version ?? 0) + 1,
-      leaseId,
-    });
-    state.grownBytes += value.length + PUT_KEY_COPIES * key.length + PUT_OVERHEAD_BYTES;
-    this.#change({ type: 'put', key, id, previous, record });
-    return previous;
+    const pair = writtenPair(put, previous?.keyValue, this.main);
+    state.grownBytes += pair.value.length + PUT_KEY_COPIES * put.key.length + PUT_OVERHEAD_BYTES;
+    this.#change(put.key, previous, state.encoders.records.make(pair, this.#count));
   }
 
   /** Deletes a key that exists. */
   delete(previous: CurrentRecord): void {
-    const { key } = previous.keyValue;
-    this.#change({ type: 'delete', key, id: bytesId(key), previous, record: undefined });
+    this.#change(previous.keyValue.key, previous, undefined);
   }
 
   /** Deletes all `count` keys of a range by a sweep. Ranges must not overlap. */
@@ -89,21 +67,18 @@ export class WriteTxn {
     this.#count = count;
   }
 
-  /**
-   * Writes the revision's log and moves the state to it. Undefined if nothing changed, or if a
-   * sweep has yet to write the events.
-   */
-  commit(): Committed | undefined {
-    if (this.#count === 0) return undefined;
+  /** Writes the revision's log or queues its sweep, and moves the state to it. */
+  commit(): void {
+    if (this.#count === 0) return;
     const state = this.#state;
     assert(state.revision + 1 === this.main, 'one transaction commits at a time');
     state.revision = this.main;
     if (this.#count > this.#changes.length) {
       this.#queueSweep();
-      return undefined;
+      return;
     }
     state.fold = putRevision(state.encoders.writer, state.sink, this.#changes, state.fold);
-    return { revision: this.main, events: this.#events };
+    state.changes.push({ revision: this.main, events: this.#events });
   }
 
   #queueSweep(): void {
@@ -121,14 +96,7 @@ export class WriteTxn {
     state.sweeps = state.sweeps.with(sweep, state.fold);
   }
 
-  #change(change: {
-    readonly type: 'put' | 'delete';
-    readonly key: Uint8Array;
-    readonly id: string;
-    readonly previous: CurrentRecord | undefined;
-    readonly record: CurrentRecord | undefined;
-  }): void {
-    const { type, key, id, previous, record } = change;
+  #change(key: Uint8Array, previous?: CurrentRecord, record?: CurrentRecord): void {
     const { main } = this;
     const sub = this.#count++;
     const state = this.#state;
@@ -140,11 +108,11 @@ export class WriteTxn {
     this.#moveLease(key, previous?.keyValue.leaseId ?? NO_ID, leaseId);
     this.#changes.push(loggedChange({ main, sub, key, previous, record }));
     this.#events.push({
-      kind: type,
+      kind: record === undefined ? 'delete' : 'put',
       keyValue: record?.keyValue ?? tombstone(previous?.keyValue.key ?? key, main),
       previous: previous?.keyValue,
     });
-    state.stage({ id, main, previous, record });
+    state.stage(bytesId(key), previous, record);
   }
 
   /** A put without a lease detaches the key, and a put with another lease moves it (S45). */

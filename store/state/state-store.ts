@@ -1,8 +1,7 @@
 /**
- * The replicated state on an engine. `apply` is its only write path: it fetches what the commands
- * read, evaluates them synchronously, writes one engine batch that also advances the applied index
- * (S1, R60), and then publishes it to reads and watches. Flushes and physical compaction are
- * serialized with it, and so are the sweeps that finish large deletes (S9).
+ * The replicated state on an engine. `apply` is its only write path: it evaluates commands, writes
+ * one engine batch that also advances the applied index (S1, R60), and then publishes it to reads
+ * and watches. Flushes, physical compaction and sweeps (S9) are serialized with it.
  */
 import { assert } from '../../base/assert';
 import { emptyHash128, hash128ToHex } from '../../base/encoding/hash128';
@@ -223,22 +222,16 @@ export class StateStore {
 
   /**
    * Applies whole entries; `confState` is the membership after the last of them. They share one
-   * engine batch if they fit its limits. Resolves with the outcome of the last batch. Concurrent
+   * engine batch as far as possible. Resolves with the outcome of the last batch. Concurrent
    * calls run in order. A rejection is fatal (R95).
    */
   apply(entries: readonly StateEntry[], confState: Configuration): Promise<BatchResult> {
-    // Only the last entry can change the membership (R52).
-    const configurationAfter = (entry: StateEntry): Configuration =>
-      entry === entries.at(-1) ? confState : this.#applied.configuration;
     return this.#serial.run(async () => {
       assert(entries.length > 0, 'a batch has an entry');
-      for (let [from, count] = [0, entries.length]; ;) {
-        const outcome = await this.#applyBatch(
-          entries.slice(from, from + count),
-          configurationAfter,
-        );
-        if (outcome === undefined) count = 1;
-        else if ((from += outcome.results.length) === entries.length) return outcome;
+      for (let rest = entries; ;) {
+        const outcome = await this.#applyBatch(rest, confState);
+        rest = rest.slice(outcome.results.length);
+        if (rest.length === 0) return outcome;
       }
     });
   }
@@ -334,23 +327,18 @@ export class StateStore {
     this.#views.close();
   }
 
-  /** Applies leading entries in one batch; undefined if several of them exceed the limits. */
-  async #applyBatch(
-    entries: readonly StateEntry[],
-    configurationAfter: (entry: StateEntry) => Configuration,
-  ): Promise<BatchResult | undefined> {
+  /** Applies leading entries in one batch. */
+  async #applyBatch(entries: readonly StateEntry[], conf: Configuration): Promise<BatchResult> {
     const { faults, batchLimits: limits } = this.#options;
-    const batch = await stageBatch(entries, configurationAfter, {
+    const batch = await stageBatch(entries, conf, {
       engine: this.#engine,
       ranges: this.ranges,
-      auth: this.#auth,
       limits,
       source: this.#source,
       encoders: this.#encoders,
       hashes: this.hashes,
       ...this.#position,
     });
-    if (batch === undefined) return undefined;
     await faults('applyBeforeBatch');
     this.#views.beginWrite();
     await batch.records.write({ sync: this.#syncEveryBatch });
@@ -371,6 +359,7 @@ export class StateStore {
       else if (previous !== undefined && record === undefined) this.counter.change(id, -1);
     });
     for (const sweep of outcome.sweeps) {
+      mark('sweep queued');
       this.#source.forget();
       this.counter.forget(sweep);
     }

@@ -29,9 +29,11 @@ export const at = (revision: number): Revision => revision as Revision;
 export class Bench<Engine extends KvEngine = MemoryEngine> {
   readonly engine: Engine;
   readonly store: StateStore;
+  readonly #batches: BatchResult[];
   term = 1;
 
-  constructor(engine: Engine, store: StateStore) {
+  constructor(engine: Engine, store: StateStore, batches: BatchResult[] = []) {
+    this.#batches = batches;
     this.engine = engine;
     this.store = store;
   }
@@ -40,7 +42,13 @@ export class Bench<Engine extends KvEngine = MemoryEngine> {
     engine = new MemoryEngine(),
     options: Partial<StateStoreOptions> = {},
   ): Promise<Bench> {
-    return new Bench(engine, await StateStore.open({ engine, clusterId: CLUSTER, ...options }));
+    const batches: BatchResult[] = [];
+    const onApplied = (batch: BatchResult): void => {
+      batches.push(batch);
+      options.onApplied?.(batch);
+    };
+    const store = await StateStore.open({ engine, clusterId: CLUSTER, ...options, onApplied });
+    return new Bench(engine, store, batches);
   }
 
   entries(bodies: readonly CommandBody[]): StateEntry[] {
@@ -51,8 +59,14 @@ export class Bench<Engine extends KvEngine = MemoryEngine> {
     });
   }
 
-  apply(...bodies: readonly CommandBody[]): Promise<BatchResult> {
-    return this.store.apply(this.entries(bodies), CONF);
+  /** With the results and events of all batches, if {@link open} has made the store. */
+  async apply(...bodies: readonly CommandBody[]): Promise<BatchResult> {
+    const entries = this.entries(bodies);
+    this.#batches.length = 0;
+    const last = await this.store.apply(entries, CONF);
+    const all = [...this.#batches.slice(0, -1), last];
+    const results = all.flatMap((batch) => batch.results);
+    return { ...last, results, changes: all.flatMap((batch) => batch.changes) };
   }
 
   async one(body: CommandBody): Promise<CommandResult> {

@@ -21,7 +21,7 @@ async function changeBehindItsBack(member: SimMember, value: string): Promise<vo
   const engine = member.engines.current;
   const engineKey = currentKey(key);
   const { keyValue, modSub } = decodeCurrent('here', engineKey, engine.getSync(engineKey)!);
-  const changed = new CurrentRecordMaker().make({ ...keyValue, value: utf8(value), modSub });
+  const changed = new CurrentRecordMaker().make({ ...keyValue, value: utf8(value) }, modSub);
   const batch = engine.batch();
   batch.put(changed.engineKey, changed.engineValue);
   await batch.write();

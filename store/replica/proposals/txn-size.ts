@@ -9,16 +9,14 @@ import { sessionExpired } from '../../command';
 import { storeError } from '../../errors';
 import type { KeyRange, Operation, Revision, Txn } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
-import { joinRanges, LATEST_SCHEMA_VERSION, needsOfTxn } from '../../mvcc';
-import { pacedGet, streamTxn, type RangeReader, type TxnSource } from '../../state';
+import { joinRanges, LATEST_SCHEMA_VERSION, needsOfTxn, type TxnSource } from '../../mvcc';
+import { Pacer, verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
 
 /** The local state, which need not be current. */
-export interface MeasuredState {
-  readonly ranges: Pick<RangeReader, 'count' | 'get' | 'walk'>;
+export interface MeasuredState extends HistoricalState {
   revision(): Revision;
-  compactRevision(): Revision;
 }
 
 /** Fewer pairs cannot exceed the limits in bytes, whatever their values. */
@@ -114,27 +112,20 @@ async function excessOf(txn: Txn, state: MeasuredState): Promise<string | undefi
   let readBytes = 0;
   const metered: TxnSource['ranges'] = {
     count: (range, revision) => ranges.count(range, revision),
-    get: (...read) => ranges.get(...read),
     walk: (range, revision, take) =>
       ranges.walk(range, revision, (keyValue) => {
         readBytes += pairBytes(keyValue);
         return readBytes <= readBytesPerTxnMax && take(keyValue);
       }),
   };
-  const streamed = await streamTxn(txn, {
-    ranges: metered,
-    revision: state.revision(),
-    compactRevision: state.compactRevision(),
-    lease: () => true,
-    answerBytesMax: heldBytesPerTxnMax,
-  });
+  const verdict = await verdictAt(txn, state.revision(), state, heldBytesPerTxnMax, metered);
   if (readBytes > readBytesPerTxnMax) return `it reads more than ${readBytesPerTxnMax} bytes`;
-  if ('failure' in streamed) return undefined;
-  if (streamed.result === undefined) return `it returns more than ${heldBytesPerTxnMax} bytes`;
-  const get = pacedGet(ranges);
+  if ('failure' in verdict) return undefined;
+  if (verdict.result === undefined) return `it returns more than ${heldBytesPerTxnMax} bytes`;
+  const pacer = new Pacer(ranges);
   let replacedBytes = 0;
-  for (const change of streamed.changes) {
-    if (change.kind === 'put') replacedBytes += pairBytes(await get(change.key));
+  for (const change of verdict.changes) {
+    if (change.kind === 'put') replacedBytes += pairBytes(await pacer.get(change.key));
     if (replacedBytes > heldBytesPerTxnMax)
       return `it overwrites more than ${heldBytesPerTxnMax} bytes`;
   }

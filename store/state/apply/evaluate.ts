@@ -2,17 +2,14 @@
  * Applies one command to the staged state: the exhaustive switch over the union of commands. A
  * rejected command changes nothing (S20); nothing here depends on the member (S2).
  */
+import { waitFor, type Steps } from '../../../base/async/steps';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { hasAlarm, withAlarm } from '../../alarm';
-import { authRefused, changeAuth, type AuthChange, type Caller } from '../../auth';
-import {
-  refusedByAlarms,
-  refusedByRights,
-  type CommandBody,
-  type CommandResult,
-} from '../../command';
+import { authRefused, changeAuth, rightsOf, type AuthChange } from '../../auth';
+import { refusedByAlarms, refusedByRights } from '../../command';
+import type { Command, CommandBody, CommandResult } from '../../command';
 import { storeError, type StoreError } from '../../errors';
-import type { OperationResult, Revision, Txn } from '../../kv';
+import type { OperationResult, Revision } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import {
   afterConfiguration,
@@ -22,80 +19,36 @@ import {
   compactedError,
   evaluateTxn,
   leaseNotFound,
-  WriteTxn,
   type Configuration,
-  type Evaluated,
-  type RangeNeed,
   type StagedState,
 } from '../../mvcc';
-import { needsOfTxn } from '../../mvcc';
-import type { RevisionEvents } from '../../watch';
+import { attachedKeyChunks, selectKeys } from './attached-keys';
+import { CommandSource, type StoredState } from './command-source';
+import { stageChanges, stageLeaseEnds } from './stage-changes';
 
-/** What a command reads beyond single keys. */
-export interface CommandNeeds {
-  readonly range: (need: RangeNeed) => void;
-  readonly attached: (leaseId: string) => void;
-}
-
-/** Names what must be fetched before {@link evaluateCommand}. */
-export function needsOfCommand(command: CommandBody, needs: CommandNeeds): void {
-  switch (command.kind) {
-    case 'txn':
-      needsOfTxn(command.txn, needs.range);
-      return;
-    case 'deleteRange':
-      needs.range({ range: command.range, revision: 0 as Revision });
-      return;
-    case 'leaseRevoke':
-      needs.attached(command.leaseId);
-      return;
-    case 'leaseExpire':
-      command.leaseIds.forEach(needs.attached);
-      return;
-    case 'put':
-    case 'compact':
-    case 'leaseGrant':
-    case 'leaseCheckpoint':
-    case 'memberChange':
-    case 'memberMove':
-    case 'logId':
-    case 'alarm':
-    case 'auth':
-    case 'openSession':
-      return;
-  }
-}
-
-/** A way to evaluate a command. */
-export type Evaluate = typeof evaluateCommand;
-
-/** Evaluates the command of an entry; events of committed changes go to `changes`. */
-export function evaluateCommand(
+/** Evaluates the command of an entry. It stages nothing before it waits for the first time. */
+export function* evaluateCommand(
   state: StagedState,
-  command: CommandBody & { readonly caller?: Caller },
+  command: Command,
   { index, term }: { readonly index: number; readonly term: number },
-  changes: RevisionEvents[],
-): CommandResult {
-  const refusal = refusalOf(state, command, (leaseId) =>
-    state.attachedKeys(leaseId).map(({ keyValue }) => keyValue.key),
-  );
+  stored: StoredState,
+): Steps<CommandResult> {
+  const { alarms, auth } = state;
+  let refusal = refusedByAlarms(alarms, command);
+  if (auth.isEnabled) refusal ??= yield* authorize(state, command, stored);
   if (refusal !== undefined) return failed(state, refusal);
   switch (command.kind) {
     case 'put':
     case 'deleteRange':
-      return evaluateSingle(state, command, changes);
-    case 'txn': {
-      const evaluated = collect(evaluateTxn(state, command.txn), changes);
-      if ('failure' in evaluated) return failed(state, evaluated.failure);
-      return { kind: 'txn', result: evaluated.result };
-    }
+    case 'txn':
+      return yield* applyTxn(state, command, stored);
     case 'compact':
       return compact(state, command.revision);
     case 'leaseGrant':
       return grantLease(state, command);
     case 'leaseRevoke':
     case 'leaseExpire':
-      return evaluateLeaseEnd(state, command, term, (id) => deleteAttached(state, id, changes));
+      return yield* waitFor(() => endLeases(state, command, term, stored));
     case 'leaseCheckpoint': {
       for (const { leaseId, remainingSeconds } of command.checkpoints) {
         const lease = command.term === term ? state.lease(leaseId) : undefined;
@@ -124,37 +77,70 @@ export function evaluateCommand(
   }
 }
 
-/** The error for a command that alarms or permissions reject. */
-export function refusalOf(
-  { alarms, auth }: StagedState,
-  command: CommandBody & { readonly caller?: Caller },
-  keysOfLease: (leaseId: string) => readonly Uint8Array[],
-): StoreError | undefined {
-  return refusedByAlarms(alarms, command) ?? refusedByRights(auth, command, keysOfLease);
+/** Checks the command itself, and then the keys of each lease that this check asked for (S51). */
+function* authorize(
+  { auth }: StagedState,
+  command: Command,
+  { engine, sweeps }: StoredState,
+): Steps<StoreError | undefined> {
+  const leaseIds = new Set<string>();
+  const refusal = refusedByRights(auth, command, (leaseId) => {
+    leaseIds.add(leaseId);
+    return [];
+  });
+  const rights = command.caller && rightsOf(auth, command.caller);
+  if (refusal !== undefined || typeof rights !== 'object') return refusal;
+  for (const leaseId of leaseIds) {
+    const forbidden = yield* waitFor(() =>
+      selectKeys((from) => attachedKeyChunks(engine, sweeps, leaseId, undefined, from), {
+        except: rights.writable,
+        bytesMax: 0,
+      }),
+    );
+    if (forbidden.length > 0) return refusedByRights(auth, command, () => forbidden);
+  }
+  return undefined;
 }
 
-/** Removes leases. `deleteKeys` deletes a lease's keys in one revision, and counts them (S45). */
-export function evaluateLeaseEnd(
+function* applyTxn(
+  state: StagedState,
+  command: Extract<CommandBody, { kind: 'put' | 'deleteRange' | 'txn' }>,
+  stored: StoredState,
+): Steps<CommandResult> {
+  const isTxn = command.kind === 'txn';
+  const txn = isTxn ? command.txn : { compare: [], success: [command], failure: [] };
+  const source = new CommandSource(state, stored.ranges);
+  const verdict = yield* evaluateTxn(txn, source, STORE_LIMITS.heldBytesPerTxnMax);
+  if ('failure' in verdict) return failed(state, verdict.failure);
+  const { changes, result } = verdict;
+  yield* stageChanges(changes, source, state, stored);
+  const { revision } = state;
+  if (result === undefined) {
+    // The proposer alone then builds the result, from history.
+    const again = { kind: 'reevaluate', revision: source.revision } as const;
+    return { kind: 'repeat', outcome: isTxn ? again : { kind: 'done', revision } };
+  }
+  if (isTxn) return { kind: 'txn', result };
+  const only = result.results[0] as Extract<OperationResult, { kind: 'put' | 'deleteRange' }>;
+  return { ...only, revision };
+}
+
+async function endLeases(
   state: StagedState,
   command: Extract<CommandBody, { kind: 'leaseRevoke' | 'leaseExpire' }>,
   term: number,
-  deleteKeys: (leaseId: string) => number,
-): CommandResult {
-  const end = (leaseId: string): number => {
-    const deleted = deleteKeys(leaseId);
-    state.setLease(leaseId, undefined);
-    return deleted;
-  };
+  stored: StoredState,
+): Promise<CommandResult> {
   if (command.kind === 'leaseRevoke') {
     const { leaseId } = command;
     if (state.lease(leaseId) === undefined) return failed(state, leaseNotFound(leaseId));
-    const deleted = end(leaseId);
+    const deleted = await stageLeaseEnds(new Set([leaseId]), state, stored);
     return { kind: 'leaseRevoke', revision: state.revision, deleted };
   }
   // Only an expiry proposed in the entry's own term may end leases (S40).
   const leaseIds = command.term === term ? command.leaseIds : [];
   const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);
-  expired.forEach(end);
+  await stageLeaseEnds(new Set(expired), state, stored);
   return { kind: 'leaseExpire', revision: state.revision, expired };
 }
 
@@ -191,22 +177,6 @@ function changeUsers(state: StagedState, change: AuthChange): CommandResult {
   }
   state.auth = changed;
   return { kind: 'auth', revision: state.revision };
-}
-
-function evaluateSingle(
-  state: StagedState,
-  command: Extract<CommandBody, { kind: 'put' | 'deleteRange' }>,
-  changes: RevisionEvents[],
-): CommandResult {
-  const txn: Txn = { compare: [], success: [command], failure: [] };
-  const evaluated = collect(evaluateTxn(state, txn), changes);
-  if ('failure' in evaluated) return failed(state, evaluated.failure);
-  const { revision } = evaluated.result;
-  const answer = evaluated.result.results[0] as Extract<
-    OperationResult,
-    { kind: 'put' | 'deleteRange' }
-  >;
-  return { ...answer, revision };
 }
 
 /**
@@ -251,24 +221,7 @@ export function checkGrant(leaseId: string, ttlSeconds: number): StoreError | un
   );
 }
 
-/** Deletes the keys of a lease in key order. */
-function deleteAttached(state: StagedState, leaseId: string, changes: RevisionEvents[]): number {
-  const write = new WriteTxn(state);
-  const records = state.attachedKeys(leaseId);
-  for (const record of records) write.delete(record);
-  const committed = write.commit();
-  if (committed !== undefined) changes.push(committed);
-  return records.length;
-}
-
-function collect<T>(evaluated: Evaluated<T>, changes: RevisionEvents[]): Evaluated<T> {
-  if ('committed' in evaluated && evaluated.committed !== undefined) {
-    changes.push(evaluated.committed);
-  }
-  return evaluated;
-}
-
 /** The result of a rejected command. */
-export function failed(state: StagedState, error: StoreError): CommandResult {
+function failed(state: StagedState, error: StoreError): CommandResult {
   return { kind: 'failed', revision: state.revision, error };
 }

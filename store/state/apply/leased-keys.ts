@@ -4,7 +4,7 @@ import type { EngineIterator } from '../../engine';
 import { currentKey } from '../../mvcc';
 import { iterateCurrent } from '../read/current-column';
 import { attachedKeyChunks } from './attached-keys';
-import type { FetchSource } from './fetch-read-set';
+import type { StoredState } from './command-source';
 
 /** The keys of a lease: as runs of neighbours in the keyspace, unless those are too many. */
 export interface LeasedKeys {
@@ -22,7 +22,7 @@ interface Run {
 /** Finds the runs of a lease, unless there are more than `runsMax`. */
 export async function leasedKeys(
   leaseId: string,
-  source: FetchSource,
+  source: StoredState,
   runsMax: number,
 ): Promise<LeasedKeys> {
   let all: Run | undefined;
@@ -43,7 +43,7 @@ export async function leasedKeys(
 /** Walks the attachments beside the keyspace. A key between two attached ones ends a run. */
 async function runsOf(
   leaseId: string,
-  { engine, sweeps, limits }: FetchSource,
+  { engine, sweeps, limits }: StoredState,
   runsMax: number,
 ): Promise<readonly Run[] | undefined> {
   const neighbours = new KeyFollower((start) =>

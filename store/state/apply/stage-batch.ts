@@ -1,17 +1,24 @@
-/** Turns leading entries into the records of one engine batch, without writing it. */
+/**
+ * Turns leading entries into the records of one engine batch, without writing it. Commands on
+ * single keys are evaluated synchronously, and share a batch. One that waits for the engine would
+ * miss the batch's changes there, so after a change it is abandoned, and begins the next batch.
+ */
+import { assert } from '../../../base/assert';
+import { runSteps, type Steps } from '../../../base/async/steps';
 import { mark } from '../../../base/mark';
+import { outcomeOf, sessionExpired, type CommandResult } from '../../command';
 import type { EngineBatch } from '../../engine';
-import { ReadSet, StagedState, type Configuration, type Encoders } from '../../mvcc';
-import type { StateHashes } from '../integrity/state-hashes';
+import { LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
+import type { Configuration, Encoders, StateSource } from '../../mvcc';
+import { isHashKept, type StateHashes } from '../integrity/state-hashes';
 import { putPosition, type StoredPosition } from '../sweep/sweeper';
 import type { BatchResult, StateEntry } from './batch-result';
-import { evaluateCommand } from './evaluate';
-import { evaluateBatch } from './evaluate-batch';
-import { fetchReadSet, type FetchSource } from './fetch-read-set';
-import { prepareLargeCommand } from './large-command';
+import type { StoredState } from './command-source';
+import { evaluateCommand, evaluateConfChange } from './evaluate';
 
 /** The state before a batch, and the tools to evaluate it. */
-export interface BatchBase extends FetchSource, StoredPosition {
+export interface BatchBase extends StoredState, StoredPosition {
+  readonly source: StateSource;
   readonly encoders: Encoders;
   readonly hashes: StateHashes;
 }
@@ -25,45 +32,78 @@ export interface StagedBatch {
   readonly outcome: BatchResult;
 }
 
-/** Stages at least one entry. Undefined if the ranges of several exceed the limits. */
+/** Stages at least one entry. `configuration` is the membership after the last of `entries`. */
 export async function stageBatch(
   entries: readonly StateEntry[],
-  configurationAfter: (entry: StateEntry) => Configuration,
+  configuration: Configuration,
   base: BatchBase,
-): Promise<StagedBatch | undefined> {
-  const { source, encoders, hashes, limits } = base;
-  const commands = entries.map(({ command }) => command);
-  const fetched = await fetchReadSet(commands, base);
-  const large = fetched === undefined && commands.length === 1 ? commands[0] : undefined;
-  if (fetched === undefined && large === undefined) return undefined;
+): Promise<StagedBatch> {
+  const { encoders, hashes, limits } = base;
   const records = base.engine.batch();
-  const staged = new StagedState({
-    base: base.applied,
-    schema: base.schema,
-    sweeps: base.sweeps,
-    source,
-    readSet: fetched ?? new ReadSet(),
-    sink: records,
-    encoders,
-  });
-  if (large !== undefined) mark('large command streamed');
-  const evaluate = large ? await prepareLargeCommand(large, base, staged) : evaluateCommand;
-  const configuration = configurationAfter(entries.at(-1) as StateEntry);
-  // Evaluation blocks the event loop, so lookups of large values end a batch well below the limit.
-  const evaluation = { configuration, hashes, evaluate, bytesMax: limits.bytesMax / 4 };
-  const { results, changes } = evaluateBatch(staged, entries, evaluation);
+  const staged = new StagedState(base, records);
+  const results: (CommandResult | undefined)[] = [];
+  const firstIndex = (entries[0] as StateEntry).index;
+  for (const entry of entries) {
+    const { index } = entry;
+    assert(index === firstIndex + results.length, 'entries of a batch are contiguous (R32)');
+    if (entry.isConfChange === true) {
+      assert(entry === entries.at(-1), 'a change of the membership ends its batch (R52)');
+      evaluateConfChange(staged, entry.command, configuration);
+    }
+    const { length } = records;
+    const steps = evaluateOnce(staged, entry, base);
+    const first = steps.next();
+    if (first.done !== true && staged.hasChangedKeys) {
+      assert(records.length === length, 'an abandoned command has staged nothing');
+      break;
+    }
+    results.push(first.done === true ? first.value : await runSteps(steps, first));
+    if (entry.isQuotaExempt === true) staged.schema = LATEST_SCHEMA_VERSION;
+    const hasSweep = staged.sweeps !== base.sweeps;
+    if (isHashKept(index) && staged.sweeps.sweeps.length === 0)
+      hashes.add(index, staged.stateHash());
+    // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
+    // lookups of large values end a batch well below the limit.
+    if (hasSweep || staged.readBytes > limits.bytesMax / 4) break;
+  }
   const last = entries[results.length - 1] as StateEntry;
   const applied = staged.finish({
-    firstIndex: (entries[0] as StateEntry).index,
+    firstIndex,
     index: last.index,
     term: last.term,
-    configuration: configurationAfter(last),
+    configuration: last === entries.at(-1) ? configuration : base.applied.configuration,
     changeCount: () => records.length,
   });
   const position = { applied, schema: staged.schema, sweeps: staged.sweeps };
   putPosition(encoders.writer, records, base, position);
   const sweeps = staged.sweeps.sweeps.slice(base.sweeps.sweeps.length);
   const { revision, compactRevision, index: appliedIndex } = applied;
+  const { changes } = staged;
   const outcome = { results, changes, sweeps, revision, compactRevision, appliedIndex };
   return { records, staged, position, outcome };
+}
+
+/** Evaluates an identified write at most once (S54). */
+function* evaluateOnce(
+  staged: StagedState,
+  entry: StateEntry,
+  base: StoredState,
+): Steps<CommandResult | undefined> {
+  const { command } = entry;
+  if (command === undefined) return undefined;
+  const { writeId } = command;
+  if (writeId === undefined) return yield* evaluateCommand(staged, command, entry, base);
+  const { sessions, revision } = staged;
+  const known = sessions.lookUp(writeId);
+  if (known === 'expired') {
+    mark('write of an expired session rejected');
+    return { kind: 'failed', revision, error: sessionExpired('its session has expired') };
+  }
+  if (known !== 'new') {
+    mark('repeated write not applied again');
+    return { kind: 'repeat', outcome: known };
+  }
+  const result = yield* evaluateCommand(staged, command, entry, base);
+  sessions.record(writeId, outcomeOf(result, revision), entry.index);
+  return result;
 }

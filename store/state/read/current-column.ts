@@ -22,18 +22,6 @@ export function readCurrent(
   return value && decodeCurrent(engine.location, engineKey, value);
 }
 
-/** Like {@link readCurrent}, on the engine's thread, so that the event loop takes a turn. */
-export async function fetchCurrent(
-  engine: KvEngine,
-  sweeps: SweepQueue,
-  key: Uint8Array,
-  snapshot?: EngineSnapshot,
-): Promise<CurrentRecord | undefined> {
-  const engineKey = currentKey(key);
-  const [value] = await engine.getMany([sweeps.shadowKeyOf(key) ?? engineKey], { snapshot });
-  return value && decodeCurrent(engine.location, engineKey, value);
-}
-
 /**
  * Iterates forward over the records of a range, all under their keys in the current column. Without
  * a snapshot, the state must not change meanwhile.

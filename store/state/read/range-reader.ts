@@ -11,10 +11,11 @@ import {
   decodeHistory,
   historyBounds,
   historyKey,
+  META_KEYS,
   pairPicker,
   type WantedPairs,
 } from '../../mvcc';
-import { fetchCurrent, readCurrent } from './current-column';
+import { readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
 import { walkRange } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
@@ -50,16 +51,18 @@ export class RangeReader {
     return result;
   }
 
-  /** One key. With `yields` the read is slower, but does not block the event loop. */
-  async get(key: Uint8Array, revision = LATEST, yields = false): Promise<GetResult> {
+  /** Gives the event loop a turn, by a trip to the engine's threads. */
+  async pause(): Promise<void> {
+    await this.#views.use(() => this.#engine.getMany([META_KEYS.schema]));
+  }
+
+  /** One key. */
+  async get(key: Uint8Array, revision = LATEST): Promise<GetResult> {
     const view = this.#views.acquire();
     try {
       check(revision, view);
       const sweeps = view.sweeps.asOf(revision);
-      const record = yields
-        ? await fetchCurrent(this.#engine, sweeps, key, view.snapshot)
-        : readCurrent(this.#engine, sweeps, key, view.snapshot);
-      const current = record?.keyValue;
+      const current = readCurrent(this.#engine, sweeps, key, view.snapshot)?.keyValue;
       const isLatest = revision === 0 || revision === view.revision;
       if (isLatest || (current !== undefined && current.modRevision <= revision)) {
         return { revision: view.revision, keyValue: current };

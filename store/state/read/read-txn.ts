@@ -1,10 +1,12 @@
 /** The results of transactions that are evaluated beside apply, and change nothing. */
+import { runSteps, waitFor } from '../../../base/async/steps';
 import { hasCode } from '../../../base/error';
 import { storeError } from '../../errors';
 import type { Revision, Txn, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
+import { evaluateTxn, type TxnSource, type Verdict } from '../../mvcc';
+import { Pacer } from './pacer';
 import type { RangeReader } from './range-reader';
-import { streamTxn } from './stream-txn';
 
 /** No protocol sends a larger response. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
@@ -40,17 +42,10 @@ export async function evaluateTxnAt(
   revision: Revision,
   state: HistoricalState,
 ): Promise<TxnResult> {
-  const evaluate = async (answerBytesMax: number): Promise<TxnResult | undefined> => {
-    const streamed = await streamTxn(txn, {
-      ranges: state.ranges,
-      revision,
-      compactRevision: state.compactRevision(),
-      // The transaction was not rejected, so its leases existed then.
-      lease: () => true,
-      answerBytesMax,
-    });
-    if ('failure' in streamed) throw streamed.failure;
-    return streamed.result;
+  const evaluate = async (bytesMax: number): Promise<TxnResult | undefined> => {
+    const verdict = await verdictAt(txn, revision, state, bytesMax);
+    if ('failure' in verdict) throw verdict.failure;
+    return verdict.result;
   };
   const result =
     (await evaluate(STORE_LIMITS.listBytesMax)) ??
@@ -58,4 +53,23 @@ export async function evaluateTxnAt(
   if (result !== undefined) return result;
   const message = `Response too large: it exceeds ${ANSWER_BYTES_MAX} bytes`;
   throw storeError('STORE_ANSWER_TOO_LARGE', message);
+}
+
+/** The verdict on the state at `revision`. Leases have no history, so all of them count as live. */
+export function verdictAt(
+  txn: Txn,
+  revision: Revision,
+  state: HistoricalState,
+  resultBytesMax: number,
+  ranges: TxnSource['ranges'] = state.ranges,
+): Promise<Verdict> {
+  const pacer = new Pacer(state.ranges);
+  const source: TxnSource = {
+    ranges,
+    revision,
+    compactRevision: state.compactRevision(),
+    get: (key, at) => waitFor(() => pacer.get(key, at)),
+    hasLease: () => true,
+  };
+  return runSteps(evaluateTxn(txn, source, resultBytesMax));
 }

@@ -61,7 +61,7 @@ export async function replayChanges(
       [lastRevision, count] = [main, 0];
     }
     const sub = count++;
-    const record = pair && maker.make({ ...pair, modSub: sub });
+    const record = pair && maker.make(pair, sub);
     if (main >= logFrom) {
       firstLogged ||= main;
       const previous = find(key);

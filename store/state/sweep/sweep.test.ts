@@ -108,7 +108,7 @@ async function runSeed(seed: number, isGuarded: boolean): Promise<void> {
         : Array.from({ length: 1 + random.below(3) }, next);
     const entries = whole.entries(bodies);
     const before = whole.store.revision();
-    const wanted = await whole.store.apply(entries, CONF);
+    const wanted = await whole.apply(...bodies);
     await sliced.store.apply(entries, CONF);
     log.push(...entries);
     commands.revision = wanted.revision;
@@ -151,7 +151,7 @@ t.test('sweeps change no result, read or event, and leave the same records (S9)'
     if (seed % 2 === 0) await t.resolves(runSeed(seed, true), `seed ${seed}, guarded`);
   }
   const count = (name: string): number => marks.filter((each) => each === name).length;
-  t.ok(count('large command streamed') > 10 * SEEDS, `${count('large command streamed')} streamed`);
+  t.ok(count('sweep queued') > 10 * SEEDS, `${count('sweep queued')} queued`);
   t.ok(count('sweep finished') > SEEDS, `${count('sweep finished')} finished`);
 });
 

@@ -1,0 +1,138 @@
+/**
+ * Stages the changes of a verdict. Deleted records are loaded as long as they fit the batch, and
+ * otherwise left to a sweep (S9). Both end in the same state, so each member may choose.
+ */
+import { waitFor, type Steps } from '../../../base/async/steps';
+import { keyAfter } from '../../../base/encoding/bytes';
+import { chunksOf } from '../../engine';
+import { asRange } from '../../key-range';
+import type { KeyRange } from '../../kv';
+import { corrupt, decodeCurrent, WriteTxn } from '../../mvcc';
+import type { CurrentRecord, StagedState, TxnChange } from '../../mvcc';
+import { iterateCurrent, readCurrent } from '../read/current-column';
+import { Pacer } from '../read/pacer';
+import { attachedKeyChunks } from './attached-keys';
+import type { CommandSource, StoredState } from './command-source';
+import { leasedKeys } from './leased-keys';
+
+/** Stages a transaction's changes as one revision. */
+export function* stageChanges(
+  changes: readonly TxnChange[],
+  source: CommandSource,
+  state: StagedState,
+  stored: StoredState,
+): Steps<void> {
+  const overwritten: (CurrentRecord | undefined)[] = [];
+  const deleted = new DeletedRecords(stored);
+  for (const change of changes) {
+    overwritten.push(change.kind === 'put' ? yield* source.record(change.key) : undefined);
+    if (change.kind === 'put' || !deleted.reserve(change.count)) continue;
+    const { range, count } = change;
+    if ('key' in range) deleted.add(yield* source.record(range.key));
+    else yield* waitFor(() => deleted.addRange(range, count));
+  }
+  const pause = (): Promise<void> => stored.ranges.pause();
+  // A sweep finds only keys that the engine has, so it too must follow no other change.
+  if (!deleted.fits) yield pause;
+  const write = new WriteTxn(state);
+  // This pauses only if loading the same values did, so never for the first time.
+  const pacer = new Pacer(stored.ranges);
+  for (const [at, change] of changes.entries()) {
+    if (change.kind === 'put') write.put(change, overwritten[at]);
+    else if (deleted.fits) for (const record of deleted.take(change.count)) write.delete(record);
+    else write.sweepRange(asRange(change.range), change.count);
+    if (!pacer.isDueAfter(overwritten[at]?.keyValue)) continue;
+    // Hashes what is staged so far, instead of everything in the batch's last turn.
+    state.stateHash();
+    yield pause;
+  }
+  write.commit();
+}
+
+/** Removes leases, and the keys of each in one revision and in key order (S45). Counts the keys. */
+export async function stageLeaseEnds(
+  leaseIds: ReadonlySet<string>,
+  state: StagedState,
+  stored: StoredState,
+): Promise<number> {
+  const deleted = new DeletedRecords(stored);
+  const counts = new Map<string, number>();
+  for (const leaseId of leaseIds) counts.set(leaseId, await deleted.addAttached(leaseId));
+  let runsLeft = stored.limits.keysMax;
+  let total = 0;
+  for (const [leaseId, loaded] of counts) {
+    const write = new WriteTxn(state);
+    if (deleted.fits) {
+      for (const record of deleted.take(loaded)) write.delete(record);
+      total += loaded;
+    } else {
+      const { count, runs } = await leasedKeys(leaseId, stored, runsLeft);
+      if (runs === undefined) write.sweepLease(leaseId, count);
+      for (const run of runs ?? []) {
+        write.sweepRange({ start: run.start, end: keyAfter(run.last) }, run.count);
+      }
+      runsLeft -= runs?.length ?? 0;
+      total += count;
+    }
+    write.commit();
+    state.setLease(leaseId, undefined);
+  }
+  return total;
+}
+
+/** The records that one command deletes, in order. Loading stops at the limits of a batch. */
+class DeletedRecords {
+  readonly #stored: StoredState;
+  readonly #records: CurrentRecord[] = [];
+  #keys = 0;
+  #bytes = 0;
+
+  constructor(stored: StoredState) {
+    this.#stored = stored;
+  }
+
+  get fits(): boolean {
+    const { keysMax, bytesMax } = this.#stored.limits;
+    return this.#keys <= keysMax && this.#bytes <= bytesMax;
+  }
+
+  /** Counts keys before they are loaded. */
+  reserve(count: number): boolean {
+    this.#keys += count;
+    return this.fits;
+  }
+
+  add(record: CurrentRecord | undefined): boolean {
+    if (record === undefined) throw corrupt(this.#stored.engine.location, 'a key is missing');
+    this.#records.push(record);
+    this.#bytes += record.keyValue.key.length + record.keyValue.value.length;
+    return this.fits;
+  }
+
+  async addRange(range: KeyRange, count: number): Promise<void> {
+    const { engine, sweeps } = this.#stored;
+    let found = 0;
+    for await (const chunk of chunksOf(iterateCurrent(engine, sweeps, range))) {
+      for (const { key, value } of chunk) {
+        if (!this.add(decodeCurrent(engine.location, key, value))) return;
+      }
+      found += chunk.length;
+    }
+    if (found !== count) throw corrupt(engine.location, `a range has ${found} of ${count} keys`);
+  }
+
+  /** Resolves with their number, if they fit. */
+  async addAttached(leaseId: string): Promise<number> {
+    const { engine, sweeps } = this.#stored;
+    const before = this.#keys;
+    for await (const keys of attachedKeyChunks(engine, sweeps, leaseId)) {
+      if (!this.reserve(keys.length)) break;
+      if (!keys.every((key) => this.add(readCurrent(engine, sweeps, key)))) break;
+    }
+    return this.#keys - before;
+  }
+
+  take(count: number): CurrentRecord[] {
+    return this.#records.splice(0, count);
+  }
+}

@@ -1,0 +1,31 @@
+/** Keeps a transaction on many large values from blocking the event loop, and heartbeats (S9). */
+import type { KeyValue, Revision } from '../../kv';
+import type { RangeReader } from './range-reader';
+
+/** A few milliseconds of reading and checking. */
+const BYTES_PER_TURN = 1024 * 1024;
+
+/** Counts the values that were handled since the event loop last had a turn. */
+export class Pacer {
+  readonly #ranges: Pick<RangeReader, 'get' | 'pause'>;
+  #bytes = 0;
+
+  constructor(ranges: Pick<RangeReader, 'get' | 'pause'>) {
+    this.#ranges = ranges;
+  }
+
+  /** Counts a value. True if the caller must now pause. */
+  isDueAfter(keyValue: KeyValue | undefined): boolean {
+    this.#bytes += keyValue?.value.length ?? 0;
+    if (this.#bytes < BYTES_PER_TURN) return false;
+    this.#bytes = 0;
+    return true;
+  }
+
+  /** Looks up a key, at the latest revision by default, and pauses if that is due. */
+  async get(key: Uint8Array, revision?: Revision): Promise<KeyValue | undefined> {
+    const { keyValue } = await this.#ranges.get(key, revision);
+    if (this.isDueAfter(keyValue)) await this.#ranges.pause();
+    return keyValue;
+  }
+}
