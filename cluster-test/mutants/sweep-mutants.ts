@@ -4,6 +4,8 @@ import { test, type Mutant } from './mutant';
 const SWEEP = test('store/state/sweep/sweep');
 const CLUSTER = test('store/replica/large-deletes');
 const SLICE = 'store/state/sweep/sweep-slice.ts';
+const VIEW = 'store/state/sweep/swept-view.ts';
+const HASHES = 'store/state/integrity/state-hashes.ts';
 const STORE = 'store/state/state-store.ts';
 
 type Row = readonly [name: string, file: string, old: string, changed: string];
@@ -13,9 +15,9 @@ const OF_STATE: readonly Row[] = [
   ['a key attached again is detached', SLICE, `if (!isAttachedAgain) sink`, `sink`],
   [
     'values at the compact revision are dropped',
-    SLICE,
-    `applied.compactRevision > main`,
-    `applied.compactRevision >= main`,
+    'store/mvcc/sweep.ts',
+    `compactRevision > main`,
+    `compactRevision >= main`,
   ],
   [
     'the oldest of overlapping sweeps is the live one',
@@ -35,6 +37,54 @@ const OF_STATE: readonly Row[] = [
     'the provisional fold stays in meta.flushed',
     'store/state/sweep/sweeper.ts',
     `    if (refolded !== undefined) await flush();`,
+    ``,
+  ],
+  ['an export numbers a begun range from its start', VIEW, `isBegun ? sweeps`, `!isBegun ? sweeps`],
+  [
+    'an export has provisional folds',
+    VIEW,
+    `record.head && this.#folds`,
+    `undefined && this.#folds`,
+  ],
+  ['a hash is offered before its sweep', HASHES, `next.main <= main`, `next.main < main`],
+  [
+    'folds wait for an empty queue',
+    'store/state/sweep/sweeper.ts',
+    ` && sweeps[0].main === refold?.main`,
+    ``,
+  ],
+  ['every scrub is aborted', 'store/state/reclaimer.ts', `this.scrub?.isRetry === true`, `false`],
+  [
+    'a range is read without the changes of its batch',
+    'store/state/apply/stage-batch.ts',
+    ` && staged.hasChangedKeys`,
+    ` && false`,
+  ],
+  [
+    'a sweep follows other changes in its batch',
+    'store/state/apply/stage-changes.ts',
+    `  if (!deleted.fits) yield pause;`,
+    ``,
+  ],
+];
+
+const OF_CONTINUOUS: readonly Row[] = [
+  [
+    'new hashes displace all that wait',
+    'store/replica/maintenance/state-comparison.ts',
+    `const OLDEST_KEPT = 2;`,
+    `const OLDEST_KEPT = 0;`,
+  ],
+  [
+    'space is reclaimed only without sweeps',
+    'store/replica/maintenance/space-keeper.ts',
+    `sweeper.nextRevision > this.#dueRevision`,
+    `sweeper.nextRevision === Infinity`,
+  ],
+  [
+    'the log is released while a snapshot is taken',
+    'raft/node/snapshot-sender.ts',
+    `    this.#indexes.set(id, stateMachine.applied().index);`,
     ``,
   ],
 ];
@@ -75,4 +125,5 @@ function mutantOf([name, file, old, changed]: Row, killer: Mutant['killers'][num
 export const SWEEP_MUTANTS: readonly Mutant[] = [
   ...OF_STATE.map((row) => mutantOf(row, SWEEP)),
   ...OF_CLUSTER.map((row) => mutantOf(row, CLUSTER)),
+  ...OF_CONTINUOUS.map((row) => mutantOf(row, test('store/replica/continuous-deletes'))),
 ];

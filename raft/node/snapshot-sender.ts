@@ -47,7 +47,7 @@ export class SnapshotSender {
     return [...this.#active.keys()];
   }
 
-  /** The index of the snapshot being sent to a member; Infinity until it is taken. */
+  /** The index of the snapshot being sent to a member; Infinity while it is queued. */
   indexFor(id: MemberId): number {
     return this.#indexes.get(id) ?? Infinity;
   }
@@ -104,9 +104,12 @@ export class SnapshotSender {
   async #attempt(id: MemberId, term: Term, signal: AbortSignal): Promise<SnapshotSendResult> {
     const { stateMachine, transport, logger } = this.#options;
     let snapshot: StateSnapshot;
+    // Taking it can last, and the entries after it must not be released meanwhile.
+    this.#indexes.set(id, stateMachine.applied().index);
     try {
       snapshot = await stateMachine.snapshot(id);
     } catch (error) {
+      this.#indexes.delete(id);
       return { kind: 'failed', reason: `failed to create a snapshot: ${String(error)}` };
     }
     try {

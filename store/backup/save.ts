@@ -24,9 +24,7 @@ export interface CheckedSnapshot {
   readonly check: SnapshotCheck;
 }
 
-/**
- * The idle timeout. A replica first confirms its state with the leader, maybe after an election.
- */
+/** The idle timeout. */
 const SILENCE_MS = 20_000;
 /** Ten minutes. */
 const SWEEP_ATTEMPTS_MAX = 60;
@@ -75,7 +73,7 @@ async function saveFrom(
   }
 }
 
-/** A replica that is finishing a large delete waits a while, and then rejects the request (S9). */
+/** A replica of 0.4.0 rejects the request after a while, if it is finishing a large delete. */
 async function openAfterSweeps(
   options: Parameters<typeof openRemoteSnapshot>[0],
 ): Promise<SnapshotReading> {

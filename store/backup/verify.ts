@@ -1,4 +1,4 @@
-/** Checks a stopped member's WAL and state for corruption. Repairs nothing, but finishes sweeps. */
+/** Checks a stopped member's WAL and state for corruption. Repairs nothing. */
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { inspectLog, type LogReport } from '../../raft';
@@ -59,7 +59,6 @@ async function verifyState(
     if (engine.getSync(META_KEYS.applied) === undefined)
       throw damagedState('the database is empty');
     const store = await StateStore.open({ engine, clusterId });
-    await store.sweeper.finish();
     const { keys } = await readAll(store, onProgress);
     const installedIndex = store.installedSnapshot()?.index ?? 0;
     return { index: store.applied().index, installedIndex, revision: store.revision(), keys };
@@ -73,7 +72,7 @@ async function verifyState(
 /** Runs a snapshot export through the receiver's checks, which cover every record. */
 async function readAll(store: StateStore, onProgress?: OnProgress): Promise<SnapshotCheck> {
   const source = store.export();
-  const check = new SnapshotCheck(source.header);
+  const check = new SnapshotCheck((await source.meta()).header);
   for (;;) {
     const piece = await source.next(1024 * 1024);
     if (piece === undefined) break;

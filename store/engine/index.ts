@@ -18,3 +18,4 @@ export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memor
 export { MemoryHome } from './memory-home';
 export { OverlayEngine } from './overlay/overlay-engine';
 export { OverlayHome } from './overlay/overlay-home';
+export { mergeChunks, type Chunks } from './merge-chunks';

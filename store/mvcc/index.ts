@@ -78,6 +78,7 @@ export { checkReadRevision, compactedError } from './read-revision';
 export {
   continueFold,
   decodeRevisionLog,
+  loggedChange,
   putChange,
   putFold,
   startFold,
@@ -88,7 +89,8 @@ export type { WriteOutcome } from './session-record';
 export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
 export { makeEncoders, StagedState, type Encoders, type StateSource } from './staged-state';
-export { decodeSweep, sweepTouches, type Sweep } from './sweep';
+export { decodeSweep, putSweptChange, putSweptVersion, sweepTouches } from './sweep';
+export type { Sweep, SweptKey } from './sweep';
 export {
   decodeSweeping,
   putSweeping,
@@ -100,4 +102,4 @@ export { evaluateTxn, leaseNotFound, type TxnSource, type Verdict } from './txn'
 export type { TxnChange } from './txn-changes';
 export { checkKey, checkRequestBytes, checkTxn, txnBytes } from './txn-check';
 export { isReadOnly, joinRanges, needsOfTxn } from './txn-needs';
-export { loggedChange, tombstone, WriteTxn } from './write-txn';
+export { tombstone, WriteTxn } from './write-txn';

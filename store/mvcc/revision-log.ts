@@ -14,8 +14,10 @@
  */
 import { assert } from '../../base/assert';
 import { crc32 } from '../../base/encoding/crc32';
+import { NO_ID } from '../../base/encoding/hex-id';
 import type { Revision } from '../kv';
 import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';
+import type { CurrentRecord } from './current-column';
 import { NAMESPACE, revisionOfKey } from './keyspace';
 
 /** One change as the log keeps it. */
@@ -40,9 +42,33 @@ export interface RevisionLogRecord extends LoggedChange {
   readonly folded: Uint8Array;
 }
 
+const NO_REVISION = 0 as Revision;
 const TYPES = ['put', 'delete'] as const;
 const foldSeed = new Uint8Array(4);
 const foldSeedView = new DataView(foldSeed.buffer);
+
+/** The log record of a change from `previous` to `record`. */
+export function loggedChange(change: {
+  readonly main: Revision;
+  readonly sub: number;
+  readonly key: Uint8Array;
+  readonly previous: CurrentRecord | undefined;
+  readonly record: CurrentRecord | undefined;
+}): LoggedChange {
+  const { main, sub, key, previous, record } = change;
+  return {
+    type: record === undefined ? 'delete' : 'put',
+    main,
+    sub,
+    key,
+    createRevision: record?.keyValue.createRevision ?? NO_REVISION,
+    version: record?.keyValue.version ?? 0,
+    leaseId: record?.keyValue.leaseId ?? NO_ID,
+    previousMain: previous?.keyValue.modRevision ?? NO_REVISION,
+    previousSub: previous?.modSub ?? 0,
+    valueCrc: record === undefined ? 0 : crc32(record.keyValue.value),
+  };
+}
 
 /** Starts the fold of a revision from the one before. */
 export function startFold(previousFold: number): number {

@@ -15,7 +15,7 @@ export const SNAPSHOT_CONTENT = {
   // Describes one engine's writes since its last flush. The receiver starts its own.
   journal: 'none',
   current: 'all',
-  // A state is exported only while it has no sweeps.
+  // An export has the records that the sweeps will leave.
   shadow: 'none',
   sweep: 'none',
   revisionLog: 'all',

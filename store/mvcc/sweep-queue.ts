@@ -10,7 +10,7 @@
  *
  * Sweeps run in order, and where their ranges overlap, the newest one's column is the live one.
  * The fold of a revision covers its changes, so folds from the first sweep on are provisional.
- * They are recomputed once the queue is empty.
+ * After each sweep they are recomputed, up to the next one.
  *
  *   key    00 "sweeping"
  *   body   varint schema · varint main · varint sub · u32 fold (the refold position) ·

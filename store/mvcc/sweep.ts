@@ -13,7 +13,10 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { isInRange, overlapping } from '../key-range';
 import type { KeyRange, Revision } from '../kv';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
+import type { CurrentRecord } from './current-column';
+import { putSuperseded } from './history';
 import { mainOfSweepKey, NAMESPACE } from './keyspace';
+import { loggedChange, putChange } from './revision-log';
 
 /** A range whose `count` keys were all deleted, as the changes from `firstSub` on. */
 export interface SweptRange extends KeyRange {
@@ -35,6 +38,35 @@ export interface Sweep {
   readonly leaseId: string;
   /** The keys that the revision has put. Their records are written already. */
   readonly puts: readonly Uint8Array[];
+}
+
+/** A record that change `sub` of a sweep has deleted. */
+export interface SweptKey {
+  readonly sweep: Sweep;
+  readonly sub: number;
+  readonly previous: CurrentRecord;
+}
+
+/** Writes the deletion to the revision log. */
+export function putSweptChange(writer: RecordWriter, sink: RecordSink, swept: SweptKey): void {
+  const { sweep, sub, previous } = swept;
+  const { key } = previous.keyValue;
+  const change = loggedChange({ main: sweep.main, sub, key, previous, record: undefined });
+  putChange(writer, sink, change, sweep.changeCount);
+}
+
+/** Writes the deleted version to the history. No read sees a compacted one, so it has no value. */
+export function putSweptVersion(
+  writer: RecordWriter,
+  sink: RecordSink,
+  { sweep: { main }, sub, previous }: SweptKey,
+  compactRevision: Revision,
+): void {
+  const kept =
+    compactRevision > main
+      ? { ...previous, keyValue: { ...previous.keyValue, value: EMPTY_BYTES } }
+      : previous;
+  putSuperseded(writer, sink, kept, main, sub);
 }
 
 /** Whether the revision may have changed a key of `range`. */

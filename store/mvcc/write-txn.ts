@@ -7,14 +7,13 @@
  */
 import { assert } from '../../base/assert';
 import { bytesId, EMPTY_BYTES } from '../../base/encoding/bytes';
-import { crc32 } from '../../base/encoding/crc32';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, Revision, WatchEvent } from '../kv';
 import type { CurrentRecord } from './current-column';
 import { putSuperseded } from './history';
 import { leaseAttachmentKey } from './keyspace';
 import { putAttachment } from './lease-record';
-import { putChange, putRevision, type LoggedChange } from './revision-log';
+import { loggedChange, putChange, putRevision, type LoggedChange } from './revision-log';
 import type { StagedState } from './staged-state';
 import { putSweep, type SweptRange } from './sweep';
 import { writtenPair, type Put } from './txn-changes';
@@ -122,29 +121,6 @@ export class WriteTxn {
     if (from !== NO_ID) sink.delete(leaseAttachmentKey(from, key));
     if (to !== NO_ID) putAttachment(encoders.writer, sink, to, key);
   }
-}
-
-/** The log record of a change from `previous` to `record`. */
-export function loggedChange(change: {
-  readonly main: Revision;
-  readonly sub: number;
-  readonly key: Uint8Array;
-  readonly previous: CurrentRecord | undefined;
-  readonly record: CurrentRecord | undefined;
-}): LoggedChange {
-  const { main, sub, key, previous, record } = change;
-  return {
-    type: record === undefined ? 'delete' : 'put',
-    main,
-    sub,
-    key,
-    createRevision: record?.keyValue.createRevision ?? NO_REVISION,
-    version: record?.keyValue.version ?? 0,
-    leaseId: record?.keyValue.leaseId ?? NO_ID,
-    previousMain: previous?.keyValue.modRevision ?? NO_REVISION,
-    previousSub: previous?.modSub ?? 0,
-    valueCrc: record === undefined ? 0 : crc32(record.keyValue.value),
-  };
 }
 
 /** The pair in a delete event: only the key and the revision of the deletion. */

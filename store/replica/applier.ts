@@ -68,7 +68,7 @@ export class Applier implements StateMachine {
   #isCompactionDue = false;
   #isCompacting = false;
   #changesSinceSlice = 0;
-  #isStopped = false;
+  readonly #stop = new AbortController();
 
   /**
    * `fail` receives fatal errors that occur outside `apply` (R95). A store without peers has no
@@ -133,10 +133,9 @@ export class Applier implements StateMachine {
     listener.onApplied(outcome.appliedIndex);
   }
 
-  /** Waits for sweeps. After a stop it fails instead, so that they do not delay the shutdown. */
-  async snapshot(): Promise<StateSnapshot> {
-    while (this.#state.sweeper.isDue && !this.#isStopped) await this.#state.sweeper.step();
-    return this.#source().snapshot();
+  /** Fails after a stop, so that reading a large delete does not delay the shutdown. */
+  snapshot(): Promise<StateSnapshot> {
+    return this.#source().snapshot(this.#stop.signal);
   }
 
   receive(id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
@@ -163,7 +162,7 @@ export class Applier implements StateMachine {
 
   /** Stops physical compaction. Applies still work. */
   stop(): void {
-    this.#isStopped = true;
+    this.#stop.abort();
   }
 
   #source(): StateSnapshots {
@@ -174,7 +173,7 @@ export class Applier implements StateMachine {
   /** Sweeps, and removes what compaction allows, in slices so that no apply waits for long. */
   #compactLater(): void {
     const target = this.#state.compactRevision();
-    if (this.#isCompacting || this.#isStopped) return;
+    if (this.#isCompacting || this.#stop.signal.aborted) return;
     const isDue = this.#isCompactionDue || this.#state.sweeper.isDue;
     if (!isDue && target <= this.#compacted) return;
     this.#isCompactionDue = false;
@@ -191,7 +190,7 @@ export class Applier implements StateMachine {
 
   async #compact(): Promise<void> {
     let isMore = true;
-    while (isMore && !this.#isStopped) {
+    while (isMore && !this.#stop.signal.aborted) {
       // Slices share the state's queue, so an apply that arrives meanwhile runs before the next.
       isMore = await this.#state.compactSlice(this.#nextSlice());
     }

@@ -120,7 +120,6 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const membership = options.membership((body) => proposals.submit(body));
   const readings = new SnapshotReadings({
     clock,
-    sweeper: () => state.sweeper,
     exportState: (content) => state.export(content),
     onDamage: (error) => options.onDamage?.(error),
   });

@@ -146,7 +146,7 @@ t.test('a watch that must hold too large a revision ends as compacted (S9)', asy
   t.equal((await run(watch({ noPrevious: true }).next())).events.length, count + 3);
 });
 
-t.test('reads, writes and other watches do not wait for a sweep (S9)', async (t) => {
+t.test('reads, writes, backups and other watches do not wait for a sweep (S9)', async (t) => {
   const { first, kv, run, fill } = await setUp(t, 1, { ...SMALL, flushEntries: 1e6 });
   await fill(300, new Uint8Array(100_000));
   slowDown(first);
@@ -156,10 +156,9 @@ t.test('reads, writes and other watches do not wait for a sweep (S9)', async (t)
   await run(write(kv, put('a100')));
   t.equal((await run(kv.count(prefix('a')))).count, 1);
   t.equal((await run(kv.count(prefix('a'), { revision: (revision - 1) as Revision }))).count, 300);
-  t.equal((await run(kv.status())).format?.version, 3, 'all of that during the sweep');
   const backup = await run(first.replica!.kv.openSnapshot({ serializable: false }));
-  t.equal(backup.revision, revision + 1, 'a backup waits for it');
-  t.equal((await run(kv.status())).format?.version, 2);
+  t.equal(backup.revision, revision + 1);
+  t.equal((await run(kv.status())).format?.version, 3, 'all of that during the sweep');
 });
 
 t.test('a member that holds its format finishes its sweeps before it stops (S9)', async (t) => {

@@ -64,7 +64,7 @@ export type ServedState = Pick<
 
 /** What Raft's state machine needs for snapshots. */
 export interface StateSnapshots {
-  snapshot(): Promise<StateSnapshot>;
+  snapshot(signal?: AbortSignal): Promise<StateSnapshot>;
   receive(id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink>;
   /** `onSwitched` is called in the very turn in which the new state is in use. */
   install(meta: SnapshotMeta, onSwitched: () => void): Promise<void>;
@@ -221,16 +221,23 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.installedSnapshot() as SnapshotMeta | undefined;
   }
 
-  async snapshot(): Promise<StateSnapshot> {
-    const source = this.#watched(() => this.#current.export());
-    const { index, term, configuration } = source.applied;
-    return Promise.resolve({
+  async snapshot(signal?: AbortSignal): Promise<StateSnapshot> {
+    signal?.throwIfAborted();
+    const source = this.#current.export();
+    const close = (): void => source.close();
+    signal?.addEventListener('abort', close);
+    const { applied, header } = await source
+      .meta()
+      .catch((error: unknown) => this.#rethrow(error))
+      .finally(() => signal?.removeEventListener('abort', close));
+    const { index, term, configuration } = applied;
+    return {
       id: randomHexId(this.#options.random),
       meta: { index, term, confState: configuration } as unknown as SnapshotMeta,
-      header: source.header,
+      header,
       next: (bytesMax) => source.next(bytesMax).catch((error: unknown) => this.#rethrow(error)),
-      close: () => source.close(),
-    });
+      close,
+    };
   }
 
   async receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
@@ -314,14 +321,6 @@ export class ReplicaState implements ServedState, StateSnapshots {
       revision: next.revision(),
       fromRevision: current.revision(),
     });
-  }
-
-  #watched<T>(read: () => T): T {
-    try {
-      return read();
-    } catch (error) {
-      return this.#rethrow(error);
-    }
   }
 
   #rethrow(error: unknown): never {

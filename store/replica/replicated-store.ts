@@ -332,7 +332,6 @@ export class ReplicatedStore implements ServedStore {
   async openSnapshot({ serializable, withSessions }: SnapshotRequest): Promise<SnapshotReading> {
     // The state never goes back: what is there after the confirmation includes what it covers.
     if (!serializable) await this.currentRevision();
-    await this.#options.readings.afterSweeps();
     return this.#options.readings.open(withSessions === true ? 'whole' : 'backup');
   }
 

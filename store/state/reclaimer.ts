@@ -26,8 +26,9 @@ export interface ReclaimerOptions {
 
 /** Reclaims the ranges of one state. */
 export class Reclaimer {
-  /** The export of the last scrub. It lasts for minutes, and can be done again later. */
-  scrubbed: StateExport | undefined;
+  /** The last scrub, unless it has passed. It lasts for minutes, and can be done again later. */
+  scrub:
+    { readonly source: StateExport; readonly isRetry: boolean; isHurried: boolean } | undefined;
   readonly #options: ReclaimerOptions;
 
   constructor(options: ReclaimerOptions) {
@@ -37,10 +38,16 @@ export class Reclaimer {
   /** Makes a running scrub fail with `STORE_STOPPED`, if its snapshot pins removed records. */
   unpin(): void {
     const { revision, compactRevision } = this.#options.applied();
-    const seen = this.scrubbed?.applied;
+    const seen = this.scrub?.source.view;
     if (seen?.revision !== revision || seen.compactRevision !== compactRevision) {
-      this.scrubbed?.close();
+      this.scrub?.source.close();
     }
+  }
+
+  /** Lets a retried scrub finish without pauses, since repeated deletes would abort every one. */
+  unpinOrHurry(): void {
+    if (this.scrub?.isRetry === true) this.scrub.isHurried = true;
+    else this.unpin();
   }
 
   /**

@@ -54,7 +54,7 @@ async function copy(
 ): Promise<Bench> {
   const source = from.store.export(content);
   const engine = new MemoryEngine();
-  const sink = sinkOf(engine, source.header);
+  const sink = sinkOf(engine, (await source.meta()).header);
   for (let piece = await source.next(500); piece; piece = await source.next(500)) {
     await sink.write(piece);
   }

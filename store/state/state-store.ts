@@ -10,7 +10,6 @@ import { Serial } from '../../base/async/serial';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
-import { storeError } from '../errors';
 import type { Revision, Txn, TxnResult } from '../kv';
 import type { KeySelection, Lease } from '../lease';
 import {
@@ -72,9 +71,7 @@ export class StateStore {
   /** Old events for watches. */
   readonly events: EventReader;
   /** Recent state hashes, for comparison with other members. */
-  readonly hashes = new StateHashes(() =>
-    this.#position.sweeps.sweeps.length === 0 ? this.#applied : undefined,
-  );
+  readonly hashes = new StateHashes(() => this.#position);
   /** Finishes large deletes. */
   readonly sweeper: Sweeper;
   /** Scrubbing and space reclamation. */
@@ -124,6 +121,7 @@ export class StateStore {
       reclaimer,
       faults,
       limits: batchLimits,
+      hashes: this.hashes,
       position: () => this.#position,
       publish: (position) => (this.#position = position),
       flush: () => this.upkeep.flush(),
@@ -248,8 +246,7 @@ export class StateStore {
     return this.#serial.run(async () => {
       if (this.#isClosed) return false;
       // Sweeps and refolding need the revision log from their position on.
-      const { main = Infinity } = this.#position.sweeps.refold ?? {};
-      const target = Math.min(this.compactRevision(), main) as Revision;
+      const target = Math.min(this.compactRevision(), this.sweeper.nextRevision) as Revision;
       const isMore = await this.#compactor.slice(target, recordsMax);
       await this.#flusher.beginIfDue(this.#applied);
       return isMore || this.sweeper.isDue;
@@ -285,25 +282,14 @@ export class StateStore {
     });
   }
 
-  /**
-   * Starts an export of the current state, while applies continue. The caller closes it. Fails with
-   * `STORE_OVERLOADED` until the sweeps have finished.
-   */
+  /** Starts an export of the current state, while applies continue. The caller closes it. */
   export(content: ExportContent = 'whole'): StateExport {
-    if (this.#position.sweeps.refold !== undefined) {
-      const message = 'Cannot take a snapshot while a large delete is finishing: try again later';
-      throw storeError('STORE_OVERLOADED', message, { details: { reason: 'sweep' } });
-    }
+    const omittedSessions = this.#sessionsHash.slice();
+    const layout = content === 'backup' ? { omittedSessions } : { schema: this.schema() };
     const view = this.#views.acquire();
-    try {
-      const omitted = content === 'backup' ? this.#sessionsHash : undefined;
-      const each = new StateExport(this.#engine, view, () => this.#exports.delete(each), omitted);
-      this.#exports.add(each);
-      return each;
-    } catch (error) {
-      view.release();
-      throw error;
-    }
+    const each = new StateExport(this.#engine, view, layout, () => this.#exports.delete(each));
+    this.#exports.add(each);
+    return each;
   }
 
   /**

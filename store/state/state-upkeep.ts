@@ -43,12 +43,16 @@ export class StateUpkeep {
    * mismatch. Calls `pause` after each piece, and resolves with the bytes read.
    */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<number> {
-    const { engine, sweeper, reclaimer } = this.#options;
+    const { engine, reclaimer } = this.#options;
     const fileBytes = await this.#unlessReplaced(engine.checkFiles(pause));
-    while (sweeper.isDue) await sweeper.finish();
     this.#throwIfReplaced();
-    reclaimer.scrubbed = this.#options.export();
-    return fileBytes + (await scrubState(reclaimer.scrubbed, engine.location, pause));
+    const source = this.#options.export();
+    const scrub = { source, isRetry: reclaimer.scrub !== undefined, isHurried: false };
+    reclaimer.scrub = scrub;
+    const paced = (bytes: number): Promise<void> => pause(scrub.isHurried ? 0 : bytes);
+    const stateBytes = await scrubState(source, engine.location, paced);
+    reclaimer.scrub = undefined;
+    return fileBytes + stateBytes;
   }
 
   /** See {@link Reclaimer.unpin}. */

@@ -46,7 +46,11 @@ async function snapshotFile(t: Test): Promise<{ root: string; path: string }> {
       yield piece;
     }
   }
-  await writeSnapshotFile(path, { madeMs: 1_700_000_000_000, header: source.header }, pieces());
+  await writeSnapshotFile(
+    path,
+    { madeMs: 1_700_000_000_000, header: (await source.meta()).header },
+    pieces(),
+  );
   return { root, path };
 }
 
@@ -208,7 +212,7 @@ t.test(
     const home = new LevelHome({ disk, root: directory });
     const engine = await home.open();
     const source = bench.store.export();
-    const sink = new StateImport({ engine, clusterId, header: source.header });
+    const sink = new StateImport({ engine, clusterId, header: (await source.meta()).header });
     for (let piece = await source.next(999); piece !== undefined; piece = await source.next(999)) {
       await sink.write(piece);
     }

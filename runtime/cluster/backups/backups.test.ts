@@ -26,7 +26,7 @@ async function writeSnapshot(path: string): Promise<void> {
   async function* pieces() {
     for (let piece; (piece = await source.next(999)) !== undefined;) yield piece;
   }
-  await writeSnapshotFile(path, { madeMs: NOON, header: source.header }, pieces());
+  await writeSnapshotFile(path, { madeMs: NOON, header: (await source.meta()).header }, pieces());
 }
 
 function setUp(t: Test, keep = 2) {

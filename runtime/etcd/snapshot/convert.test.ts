@@ -188,7 +188,11 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
         async function* pieces() {
           for (let piece; (piece = await source.next(65_536)) !== undefined;) yield piece;
         }
-        await writeSnapshotFile(backup, { madeMs: 1, header: source.header }, pieces());
+        await writeSnapshotFile(
+          backup,
+          { madeMs: 1, header: (await source.meta()).header },
+          pieces(),
+        );
         source.close();
         return { backup, state: [state.stateHash(), [...state.members().members.keys()]] };
       });

@@ -12,12 +12,13 @@ import { CountedSize, type SizeSample } from './counted-size';
 
 /** The part of a state that quota enforcement uses. */
 export interface SizedState {
+  revision(): number;
   sizeBytes(): Promise<number>;
   readonly upkeep: Pick<
     StateUpkeep,
     'compactDone' | 'grownBytes' | 'removedBytes' | 'reclaim' | 'rewrite' | 'unpin'
   >;
-  readonly sweeper: Pick<Sweeper, 'isDue' | 'unsweptBytes'>;
+  readonly sweeper: Pick<Sweeper, 'nextRevision' | 'unsweptBytes'>;
 }
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
@@ -57,6 +58,8 @@ export class SpaceKeeper {
   /** With the state that it counts, which a snapshot may replace. */
   #counted: { readonly size: CountedSize; readonly of: SizedState['upkeep'] } | undefined;
   #pass: 'none' | 'running' | 'ended' = 'none';
+  /** The revision since which a pass is due. */
+  #dueRevision = Infinity;
   /** The least size on disk since the last pass. */
   #bytesAfterReclaim = Infinity;
   /** As of the last pass. What an earlier run has compacted may not be reclaimed yet. */
@@ -106,10 +109,12 @@ export class SpaceKeeper {
     this.#bytesAfterReclaim = isReclaimed
       ? diskBytes
       : Math.min(this.#bytesAfterReclaim, diskBytes);
-    // A pass cannot free what a sweep has yet to remove.
-    const mayStart = this.#pass === 'none' && !sweeper.isDue;
-    const pass = mayStart ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
-    if (pass !== undefined) {
+    const pass = this.#pass === 'none' ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
+    this.#dueRevision =
+      pass === undefined ? Infinity : Math.min(this.#dueRevision, state.revision());
+    // A pass cannot free what a sweep has yet to remove. Later deletes must not put it off for ever.
+    if (pass !== undefined && sweeper.nextRevision > this.#dueRevision) {
+      this.#dueRevision = Infinity;
       if (diskBytes > limit) upkeep.unpin();
       this.#inBackground(this.#run(pass));
       // A short pass can make the alarm unnecessary. During a long one the state must not grow.

@@ -22,7 +22,7 @@ import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
 
 export interface ComparedState {
   applied(): { readonly index: number; readonly confState: Configuration };
-  readonly hashes: Pick<StateHashes, 'at' | 'newest'>;
+  readonly hashes: Pick<StateHashes, 'at' | 'isAhead' | 'newest'>;
 }
 
 export interface StateComparisonOptions {
@@ -41,6 +41,8 @@ export interface StateComparisonOptions {
 const INTERVAL_MS = 1_000;
 /** How long to wait for a majority before raising the alarm. Members that are down never reply. */
 const MAJORITY_TIMEOUT_MS = 3_000;
+/** The points of one message. */
+const OLDEST_KEPT = 2;
 
 /** A hash mismatch, with the hash that each member has reported. */
 interface Dispute {
@@ -57,7 +59,7 @@ export class StateComparison {
   /** The last index at which a majority confirmed this member's hash. */
   #settledIndex = 0;
   #isCorrupt = false;
-  /** Hashes from other members for entries that are not applied here yet. */
+  /** Hashes from other members for entries that are not applied or swept here yet. */
   #ahead: { readonly from: string; readonly point: HashPoint }[] = [];
 
   constructor(options: StateComparisonOptions) {
@@ -75,12 +77,12 @@ export class StateComparison {
     this.#tick();
   }
 
-  /** Compares the buffered hashes for entries up to `index`, which are now applied. */
-  applied(index: number): void {
+  /** Compares the buffered hashes for which this member now has its own. */
+  applied(): void {
     if (this.#ahead.length === 0) return;
-    const due = this.#ahead.filter(({ point }) => point.index <= index);
-    if (due.length === 0) return;
-    this.#ahead = this.#ahead.filter(({ point }) => point.index > index);
+    const { hashes } = this.#options.state;
+    const due = this.#ahead.filter(({ point }) => !hashes.isAhead(point.index));
+    this.#ahead = this.#ahead.filter((each) => !due.includes(each));
     for (const { from, point } of due) this.#compare(from, point);
   }
 
@@ -89,9 +91,10 @@ export class StateComparison {
     const { state, send, logger } = this.#options;
     try {
       const { points, isQuestion } = decodeSaidHashes(data);
-      const { index } = state.applied();
-      const ahead = points.filter((point) => point.index > index);
-      if (ahead.length > 0) this.#ahead = ahead.map((point) => ({ from, point }));
+      const ahead = points.filter((point) => state.hashes.isAhead(point.index));
+      // The oldest stay, or a member that always lags by a second would never compare any.
+      if (ahead.length > 0) this.#ahead.splice(OLDEST_KEPT);
+      for (const point of ahead) this.#ahead.push({ from, point });
       const own = points.flatMap((point) => state.hashes.at(point.index) ?? []);
       if (isQuestion && own.length > 0) {
         send(encodeSaidHashes({ points: own, isQuestion: false }), from);
@@ -105,8 +108,8 @@ export class StateComparison {
 
   #schedule(): void {
     this.#cancel = this.#options.clock.after(INTERVAL_MS, () => {
-      this.#tick();
       this.#schedule();
+      this.#tick();
     });
   }
 
@@ -116,9 +119,11 @@ export class StateComparison {
       alarms.set({ kind: 'corrupt', memberId }, true);
       return;
     }
+    // Sweeps complete hashes without an apply.
+    this.applied();
     const points = state.hashes.newest();
     if (this.#dispute !== undefined) this.#ask();
-    // A state that sweeps may have no hash to offer.
+    // There is no hash to offer before the first sweep has finished.
     if (!isLeader() || points.length === 0) return;
     send(encodeSaidHashes({ points, isQuestion: false }));
     // Does a majority agree by now? Members may have been replaced.

@@ -107,7 +107,7 @@ export class Upkeep {
 
   /** Called after each applied batch. */
   applied(): void {
-    this.#comparison.applied(this.#options.state.applied().index);
+    this.#comparison.applied();
   }
 
   /** Records corruption for the next start, and then notifies the owner. */

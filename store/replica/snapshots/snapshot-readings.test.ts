@@ -81,8 +81,8 @@ t.test('a reader that never finishes is ended too', async (t) => {
   tick();
   let closed = 0;
   const endless: StateSource = {
-    applied: { revision: 1 as Revision },
-    header: new Uint8Array(1),
+    meta: () =>
+      Promise.resolve({ applied: { revision: 1 as Revision }, header: new Uint8Array(1) }),
     next: () => Promise.resolve(new Uint8Array(1)),
     close: () => (closed += 1),
   };
@@ -91,7 +91,7 @@ t.test('a reader that never finishes is ended too', async (t) => {
     exportState: () => endless,
     onDamage: () => t.fail('nothing is damaged'),
   });
-  const reading = readings.open();
+  const reading = await readings.open();
   const pauseMs = READING_LIMITS.silenceMs - 1_000;
   for (let ms = pauseMs; ms < READING_LIMITS.durationMs; ms += pauseMs) {
     await simulator.runFor(pauseMs);

@@ -2,10 +2,10 @@
  * Snapshot downloads by clients. Each pins the data that is overwritten meanwhile, so their number
  * is limited, and each ends when its reader is idle for long or after an hour.
  */
-import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
+import type { Cancel, Clock } from '../../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
-import type { ExportContent, Sweeper } from '../../state';
+import type { ExportContent } from '../../state';
 import type { SnapshotReading } from '../../wire';
 
 /** Limits of snapshot downloads. */
@@ -15,14 +15,16 @@ export const READING_LIMITS = {
   /** The idle timeout between a piece and the request for the next one. */
   silenceMs: 30_000,
   durationMs: 60 * 60 * 1_000,
-  /** How long a request waits for sweeps. It is below the clients' timeout. */
-  sweepsMs: 10_000,
 } as const;
+
+interface StateMeta {
+  readonly applied: { readonly revision: Revision };
+  readonly header: Uint8Array;
+}
 
 /** The part of `StateExport` that a download uses. */
 export interface StateSource {
-  readonly applied: { readonly revision: Revision };
-  readonly header: Uint8Array;
+  meta(): Promise<StateMeta>;
   next(bytesMax: number): Promise<Uint8Array | undefined>;
   close(): void;
 }
@@ -31,8 +33,6 @@ export interface SnapshotReadingsOptions {
   readonly clock: Clock;
   /** Exports the current state. */
   readonly exportState: (content: ExportContent) => StateSource;
-  /** The sweeper of the current state. */
-  readonly sweeper?: () => Pick<Sweeper, 'isDue' | 'finish'>;
   /** Called when a download finds corruption (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
@@ -40,24 +40,15 @@ export interface SnapshotReadingsOptions {
 /** A member's open snapshot downloads. */
 export class SnapshotReadings {
   readonly #options: SnapshotReadingsOptions;
-  readonly #open = new Set<TimedReading>();
+  readonly #open = new Set<StateSource | TimedReading>();
   #isStopped = false;
 
   constructor(options: SnapshotReadingsOptions) {
     this.#options = options;
   }
 
-  /** Waits a limited time for the state's sweeps, during which {@link open} fails (S9). */
-  async afterSweeps(): Promise<void> {
-    const { clock, sweeper } = this.#options;
-    if (sweeper?.().isDue !== true) return;
-    const isOver = new AbortController();
-    const timeout = delay(clock, READING_LIMITS.sweepsMs, isOver.signal);
-    await Promise.race([sweeper().finish(), timeout]).finally(() => isOver.abort());
-  }
-
   /** Begins to read the present state. */
-  open(content: ExportContent = 'backup'): SnapshotReading {
+  async open(content: ExportContent = 'backup'): Promise<SnapshotReading> {
     if (this.#isStopped) {
       throw storeError('STORE_STOPPED', 'Snapshot download failed: the member is shutting down');
     }
@@ -69,28 +60,31 @@ export class SnapshotReadings {
       );
     }
     const { clock, exportState } = this.#options;
-    const source = this.#checked(() => exportState(content));
-    const reading = new TimedReading(clock, source, {
-      onClosed: () => this.#open.delete(reading),
-      onError: (error) => this.#tell(error),
-    });
-    this.#open.add(reading);
-    return reading;
+    const source = exportState(content);
+    this.#open.add(source);
+    try {
+      const meta = await source.meta();
+      const reading = new TimedReading(clock, source, meta, {
+        onClosed: () => this.#open.delete(reading),
+        onError: (error) => this.#tell(error),
+      });
+      // A stop may have closed the source meanwhile.
+      if (this.#open.has(source)) this.#open.add(reading);
+      else reading.close();
+      return reading;
+    } catch (error) {
+      this.#tell(error);
+      throw error;
+    } finally {
+      this.#open.delete(source);
+    }
   }
 
   /** Closes all downloads, and rejects later ones. */
   stop(): void {
     this.#isStopped = true;
     for (const reading of [...this.#open]) reading.close();
-  }
-
-  #checked<T>(read: () => T): T {
-    try {
-      return read();
-    } catch (error) {
-      this.#tell(error);
-      throw error;
-    }
+    this.#open.clear();
   }
 
   #tell(error: unknown): void {
@@ -112,13 +106,14 @@ class TimedReading implements SnapshotReading {
   constructor(
     clock: Clock,
     source: StateSource,
+    meta: StateMeta,
     owner: { onClosed(): void; onError(error: unknown): void },
   ) {
     this.#clock = clock;
     this.#source = source;
     this.#owner = owner;
-    this.revision = source.applied.revision;
-    this.header = source.header;
+    this.revision = meta.applied.revision;
+    this.header = meta.header;
     const { durationMs } = READING_LIMITS;
     this.#cancelDuration = clock.after(durationMs, () =>
       this.#end(`timed out after ${durationMs} ms`),

@@ -12,16 +12,24 @@ export async function* attachedKeyChunks(
   snapshot?: EngineSnapshot,
   from?: Uint8Array,
 ): AsyncGenerator<readonly Uint8Array[]> {
-  // A deleted key keeps its attachment until its sweep reaches it.
-  const isAttached = (key: Uint8Array): boolean =>
-    sweeps.shadowKeyOf(key) === undefined ||
-    readCurrent(engine, sweeps, key, snapshot)?.keyValue.leaseId === leaseId;
   const iterator = engine.iterate(leaseAttachmentBounds(leaseId, from), { snapshot });
   for await (const chunk of chunksOf(iterator)) {
     yield chunk
       .map(({ key, value }) => decodeAttachment(engine.location, key, value))
-      .filter(isAttached);
+      .filter((key) => isAttached(engine, sweeps, leaseId, key, snapshot));
   }
+}
+
+/** Whether a stored attachment is live. A deleted key keeps it until its sweep reaches it. */
+export function isAttached(
+  engine: KvEngine,
+  sweeps: SweepQueue,
+  leaseId: string,
+  key: Uint8Array,
+  snapshot?: EngineSnapshot,
+): boolean {
+  if (sweeps.shadowKeyOf(key) === undefined) return true;
+  return readCurrent(engine, sweeps, key, snapshot)?.keyValue.leaseId === leaseId;
 }
 
 /** Reads a lease's keys in order, from a position, in chunks. */

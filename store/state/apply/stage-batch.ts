@@ -60,8 +60,7 @@ export async function stageBatch(
     results.push(first.done === true ? first.value : await runSteps(steps, first));
     if (entry.isQuotaExempt === true) staged.schema = LATEST_SCHEMA_VERSION;
     const hasSweep = staged.sweeps !== base.sweeps;
-    if (isHashKept(index) && staged.sweeps.sweeps.length === 0)
-      hashes.add(index, staged.stateHash());
+    if (hasSweep || isHashKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
     // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
     // lookups of large values end a batch well below the limit.
     if (hasSweep || staged.readBytes > limits.bytesMax / 4) break;

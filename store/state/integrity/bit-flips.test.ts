@@ -87,6 +87,7 @@ async function writeSound(directory: string): Promise<Sound> {
   await store.flush();
   await change(100);
   const source = store.export();
+  const { header } = await source.meta();
   const pieces: Uint8Array[] = [];
   for (let piece = await source.next(1e6); piece; piece = await source.next(1e6))
     pieces.push(piece);
@@ -95,7 +96,7 @@ async function writeSound(directory: string): Promise<Sound> {
     model,
     compactRevision: store.compactRevision(),
     durableIndex: store.durableAppliedIndex(),
-    header: source.header,
+    header,
     snapshot: Buffer.concat(pieces),
   };
   // Not `store.close()`: that would flush, and leave nothing in LevelDB's log.

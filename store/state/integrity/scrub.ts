@@ -20,7 +20,8 @@ export async function scrubState(
   pause: (bytes: number) => Promise<void>,
 ): Promise<number> {
   const refuse = (what: string): StoreError => corrupt(location, what);
-  const records = new ReceivedRecords(source.applied, { location, refuse });
+  const { applied } = await source.meta();
+  const records = new ReceivedRecords(applied, { location, refuse });
   const parser = new SnapshotStreamParser();
   let bytes = 0;
   try {
@@ -34,7 +35,7 @@ export async function scrubState(
       bytes += piece.length;
       await pause(piece.length);
     }
-    const [found, expected] = [records.stateHash, source.applied.stateHash].map(hash128ToHex);
+    const [found, expected] = [records.stateHash, applied.stateHash].map(hash128ToHex);
     if (found !== expected) {
       throw refuse(`state hash mismatch: got ${String(found)}, expected ${String(expected)}`);
     }

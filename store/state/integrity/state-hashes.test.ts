@@ -1,7 +1,8 @@
 /** The state hashes that members compare, and the marker that a corrupt member leaves. */
 import t from 'tap';
-import { corrupt } from '../../mvcc';
+import { corrupt, emptyApplied, SweepQueue } from '../../mvcc';
 import { Bench, put, remove } from '../test-support';
+import { StateHashes } from './state-hashes';
 
 t.test('members keep the same hashes, however they batch the log', async (t) => {
   const bodies = Array.from({ length: 700 }, (_, i) =>
@@ -29,13 +30,13 @@ t.test('members keep the same hashes, however they batch the log', async (t) => 
   t.same(first.store.hashes.newest(), [first.store.hashes.at(768)], 'the same one is said once');
 });
 
-t.test('64 hashes are kept', async (t) => {
-  const bench = await Bench.open();
-  for (let i = 0; i < 65; i++) {
-    await bench.apply(...Array.from({ length: 256 }, () => remove('none')));
-  }
-  t.equal(bench.store.hashes.at(256), undefined);
-  t.ok(bench.store.hashes.at(512));
+t.test('1,024 hashes are kept', (t) => {
+  const position = { applied: emptyApplied(), sweeps: SweepQueue.EMPTY };
+  const hashes = new StateHashes(() => position);
+  for (let i = 1; i <= 1_025; i++) hashes.add(256 * i, position.applied.stateHash, position.sweeps);
+  t.equal(hashes.at(256), undefined);
+  t.ok(hashes.at(512));
+  t.end();
 });
 
 t.test('a state that was found corrupt is rejected at every later start (S7)', async (t) => {

@@ -20,6 +20,7 @@ import {
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
 import type { BatchLimits } from '../apply/batch-result';
 import type { Sweeper } from '../sweep/sweeper';
+import { SweptView } from '../sweep/swept-view';
 import { eventSize, EventValues } from './event-values';
 import type { ReadView, ReadViews } from './read-view';
 
@@ -114,9 +115,8 @@ export class EventReader {
     }
   }
 
-  /** See {@link HistoryHash}; 0 for the latest revision. It waits for sweeps, which change it. */
+  /** See {@link HistoryHash}; 0 for the latest revision. */
   async historyHash(wanted: Revision): Promise<HistoryHash> {
-    while (this.#sweeper.isDue) await this.#sweeper.finish();
     const view = this.#views.acquire();
     try {
       const failure = checkReadRevision(wanted, view);
@@ -129,7 +129,8 @@ export class EventReader {
       const value = isKept ? this.#engine.getSync(key, { snapshot }) : undefined;
       // Revisions up to the cluster's base revision were never logged.
       const record = value && decodeRevisionLog(this.#engine.location, key, value);
-      return { revision, hash: record?.head?.fold ?? 0, currentRevision, compactRevision };
+      const fold = isKept ? await new SweptView(this.#engine, view).foldThrough(revision) : 0;
+      return { revision, hash: fold ?? record?.head?.fold ?? 0, currentRevision, compactRevision };
     } finally {
       view.release();
     }

@@ -92,7 +92,7 @@ async function compare(store: StateStore, model: Model, random: Random): Promise
 async function received(source: Bench): Promise<Bench> {
   const exported = source.store.export();
   const engine = new MemoryEngine();
-  const { header } = exported;
+  const { header } = await exported.meta();
   const sink = new StateImport({ engine, clusterId: CLUSTER, header, flushBytes: 1_000_000 });
   for (;;) {
     const piece = await exported.next(100_000);

@@ -1,12 +1,12 @@
 /** The header and the meta records with which an export begins. */
 import { copyBytes } from '../../../base/encoding/bytes';
 import { subtractHash128, type Hash128 } from '../../../base/encoding/hash128';
-import type { EngineEntry, EngineSnapshot, KvEngine } from '../../engine';
+import type { EngineEntry, KvEngine } from '../../engine';
 import {
+  checkedBody,
   corrupt,
   decodeApplied,
   decodeClusterId,
-  decodeMetaCounter,
   META_KEYS,
   putApplied,
   putMetaCounter,
@@ -16,6 +16,8 @@ import {
   type AppliedRecord,
   type RecordSink,
 } from '../../mvcc';
+import type { ReadView } from '../read/read-view';
+import type { SweptView } from '../sweep/swept-view';
 import { encodeSnapshotHeader } from './snapshot-format';
 
 /** What an export says about its state. */
@@ -27,19 +29,25 @@ export interface ExportMeta {
 }
 
 /**
- * Reads the meta records. With `omittedSessions`, the hash of a session table that the export
- * leaves out, they describe the state without it: that is layout 1, which every release reads.
+ * The replicated layout, or the hash of a session table that the export leaves out. Without that
+ * table the state is in layout 1, which every release reads.
  */
-export function readExportMeta(
+export type ExportLayout = { readonly schema: number } | { readonly omittedSessions: Hash128 };
+
+/** Reads the meta records, and makes them describe what the export contains. */
+export async function readExportMeta(
   engine: KvEngine,
-  snapshot: EngineSnapshot,
-  omittedSessions: Hash128 | undefined,
-): ExportMeta {
+  { snapshot }: ReadView,
+  swept: SweptView,
+  layout: ExportLayout,
+): Promise<ExportMeta> {
   const { location } = engine;
   const meta = new Map<Uint8Array, Uint8Array>();
   for (const key of snapshotMetaKeys()) {
     const value = engine.getSync(key, { snapshot });
-    if (value !== undefined) meta.set(key, value);
+    if (value === undefined) continue;
+    checkedBody(location, key, value);
+    meta.set(key, value);
   }
   const required = (key: Uint8Array): Uint8Array => {
     const value = meta.get(key);
@@ -50,15 +58,14 @@ export function readExportMeta(
     put: (_key, value) => void meta.set(key, copyBytes(value)),
     delete: () => void meta.delete(key),
   });
-  const applied = decodeApplied(location, required(META_KEYS.applied));
-  let schema = decodeMetaCounter(location, META_KEYS.schema, required(META_KEYS.schema));
-  if (omittedSessions !== undefined) {
-    const writer = new RecordWriter();
-    schema = SCHEMA_VERSION;
-    subtractHash128(applied.stateHash, omittedSessions);
-    putApplied(writer, replacing(META_KEYS.applied), applied);
-    putMetaCounter(writer, replacing(META_KEYS.schema), META_KEYS.schema, schema);
-  }
+  const stored = decodeApplied(location, required(META_KEYS.applied));
+  const fold = await swept.foldThrough(stored.revision, stored.stateHash);
+  const applied = { ...stored, fold: fold ?? stored.fold };
+  if ('omittedSessions' in layout) subtractHash128(applied.stateHash, layout.omittedSessions);
+  const schema = 'schema' in layout ? layout.schema : SCHEMA_VERSION;
+  const writer = new RecordWriter();
+  putApplied(writer, replacing(META_KEYS.applied), applied);
+  putMetaCounter(writer, replacing(META_KEYS.schema), META_KEYS.schema, schema);
   const header = encodeSnapshotHeader({
     schema,
     clusterId: decodeClusterId(location, required(META_KEYS.clusterId)),

@@ -78,10 +78,11 @@ async function pieces(store: StateStore, random: Random): Promise<Uint8Array[]> 
   return all;
 }
 
-function headerOf(store: StateStore): Uint8Array {
+async function headerOf(store: StateStore): Promise<Uint8Array> {
   const source = store.export();
+  const { header } = await source.meta();
   source.close();
-  return source.header;
+  return header;
 }
 
 async function receive(
@@ -147,7 +148,7 @@ t.test('a received state equals its source in every namespace', async (t) => {
     const alarm = { kind: 'noSpace', memberId: CLUSTER } as const;
     await source.apply({ kind: 'alarm', isRaised: true, alarm });
     const stream = await pieces(source.store, random);
-    const engine = await receive(headerOf(source.store), stream);
+    const engine = await receive(await headerOf(source.store), stream);
     for (const [name, namespace] of Object.entries(NAMESPACE)) {
       if (name === 'meta' || name === 'journal') continue;
       const expected = await contents(source.engine, namespace);
@@ -203,7 +204,7 @@ t.test('a received state applies later entries exactly like its source', async (
   for (let seed = 0; seed < 6; seed++) {
     const random = new SeededRandom(`goes on ${seed}`);
     const source = await randomState(random, 40);
-    const engine = await receive(headerOf(source.store), await pieces(source.store, random));
+    const engine = await receive(await headerOf(source.store), await pieces(source.store, random));
     const copy = await Bench.open(engine);
     const both = [source, copy];
     for (let i = 0; i < 30; i++) {
@@ -241,9 +242,10 @@ t.test('a snapshot is unaffected by concurrent applies', async (t) => {
     await source.apply(put('a', 'later'), remove('c'));
     await source.store.compactSlice(3);
   }
+  const { header } = await each.meta();
   each.close();
   const store = await StateStore.open({
-    engine: await receive(each.header, stream),
+    engine: await receive(header, stream),
     clusterId: CLUSTER,
   });
   t.equal(store.stateHash(), before);
@@ -253,7 +255,7 @@ t.test('a snapshot is unaffected by concurrent applies', async (t) => {
 t.test('any corrupt byte or missing part is rejected', async (t) => {
   const random = new SeededRandom('damage');
   const source = await randomState(random, 25);
-  const header = headerOf(source.store);
+  const header = await headerOf(source.store);
   const whole = Buffer.concat(await pieces(source.store, random));
   await receive(header, [whole]);
   const refused = async (parts: readonly Uint8Array[], what: string, head = header) => {
@@ -282,7 +284,7 @@ t.test('any corrupt byte or missing part is rejected', async (t) => {
 t.test('a valid stream of another state or cluster is rejected', async (t) => {
   const random = new SeededRandom('other');
   const source = await randomState(random, 20);
-  const header = headerOf(source.store);
+  const header = await headerOf(source.store);
   await source.apply(put('a', 'one more'));
   const later = await pieces(source.store, random);
   await t.rejects(receive(header, later), { code: 'STORE_CORRUPT', message: /snapshot/ });
@@ -304,7 +306,7 @@ t.test('records silently lost or replaced at the source are detected', async (t)
     engine.corrupt(chosen!, value);
     const store = await StateStore.open({ engine, clusterId: CLUSTER });
     const stream = await pieces(store, new SeededRandom('lost'));
-    await t.rejects(receive(headerOf(store), stream), { code: 'STORE_CORRUPT' }, name);
+    await t.rejects(receive(await headerOf(store), stream), { code: 'STORE_CORRUPT' }, name);
   };
   await source.one({ kind: 'leaseGrant', leaseId: '00000000000000b1', ttlSeconds: 60 });
   await source.apply(put('a', 'present'), put('z', 'leased', '00000000000000b1'), put('a', 'x'));
@@ -354,7 +356,7 @@ t.test('a scrub stops if its state is replaced during the file check', async (t)
 t.test('a state remembers its snapshot until the Raft log has the mark (R44)', async (t) => {
   const source = await randomState(new SeededRandom('mark'), 5);
   const random = new SeededRandom('mark');
-  const engine = await receive(headerOf(source.store), await pieces(source.store, random));
+  const engine = await receive(await headerOf(source.store), await pieces(source.store, random));
   const store = await StateStore.open({ engine, clusterId: CLUSTER });
   t.same(store.installedSnapshot()?.confState, CONF);
   await store.forgetInstalled();

@@ -23,7 +23,7 @@ async function restored(): Promise<{ source: Bench; engine: MemoryEngine; bench:
   await source.apply(remove('b'), { kind: 'compact', revision: at(3) });
   const reading = source.store.export();
   const engine = new MemoryEngine();
-  const { header } = reading;
+  const { header } = await reading.meta();
   const options = { engine, header, clusterId: NEW_CLUSTER, members: MEMBERS, revision: BASE };
   const restore = new StateRestore(options);
   for (;;) {
@@ -78,7 +78,11 @@ t.test('a restored state can be scrubbed, compacted and exported like any other'
   for (let round = 0; round < 3; round++) {
     const reading = bench.store.export();
     const engine = new MemoryEngine();
-    const sink = new StateImport({ engine, clusterId: NEW_CLUSTER, header: reading.header });
+    const sink = new StateImport({
+      engine,
+      clusterId: NEW_CLUSTER,
+      header: (await reading.meta()).header,
+    });
     for (let piece = await reading.next(99); piece !== undefined; piece = await reading.next(99)) {
       await sink.write(piece);
     }

@@ -1,49 +1,65 @@
-/** One slice of recomputing the revision log's folds, once sweeps have completed the log (S9). */
+/** Recomputes the revision log's folds, once the changes of sweeps are known (S9). */
+import type { EngineEntry, EngineSnapshot, KvEngine } from '../../engine';
 import type { Revision } from '../../kv';
-import {
-  continueFold,
-  corrupt,
-  decodeRevisionLog,
-  NAMESPACE,
-  namespaceBounds,
-  putFold,
-  revisionLogKey,
-  startFold,
-  type RefoldPosition,
-  type RevisionLogRecord,
-} from '../../mvcc';
+import { continueFold, corrupt, decodeRevisionLog, putFold, revisionLogKey } from '../../mvcc';
+import { startFold, type RefoldPosition, type RevisionLogRecord } from '../../mvcc';
 import { take, type Slice, type SweepPosition } from './sweep-slice';
 
-/** Fills the batch with the folds from `from` on. The last slice corrects the state's fold. */
+/** Takes the log's records in order, and throws `STORE_CORRUPT` at a gap. */
+export class Refolder {
+  position: RefoldPosition;
+  readonly #location: string;
+  /** The first record of the revision at the position. */
+  #first: RevisionLogRecord | undefined;
+
+  constructor(engine: KvEngine, from: RefoldPosition, snapshot?: EngineSnapshot) {
+    this.position = from;
+    this.#location = engine.location;
+    const key = revisionLogKey(from.main, 0);
+    const value = engine.getSync(key, { snapshot });
+    this.#first = value && decodeRevisionLog(engine.location, key, value);
+  }
+
+  /** If the record completes a revision, returns the first one, which must hold the new fold. */
+  add({ key, value }: EngineEntry): RevisionLogRecord | undefined {
+    const record = decodeRevisionLog(this.#location, key, value);
+    const { main, sub, fold: before } = this.position;
+    if (record.main !== main || record.sub !== sub) throw this.#gap();
+    if (sub === 0) this.#first = record;
+    const fold = continueFold(sub === 0 ? startFold(before) : before, record.folded);
+    const isLast = sub + 1 === this.#first?.head?.changeCount;
+    this.position = isLast
+      ? { main: (main + 1) as Revision, sub: 0, fold }
+      : { main, sub: sub + 1, fold };
+    return isLast ? this.#first : undefined;
+  }
+
+  /** Checks that all revisions below `end` were complete. */
+  endBefore(end: number): void {
+    if (this.position.main !== end) throw this.#gap();
+  }
+
+  #gap(): Error {
+    const { main } = this.position;
+    return corrupt(this.#location, `the revision log is missing a change of revision ${main}`);
+  }
+}
+
+/** Fills the batch with folds, up to the next sweep. The log's end corrects the state's fold. */
 export async function refoldSlice(from: RefoldPosition, slice: Slice): Promise<SweepPosition> {
   const { engine, writer, sink, applied, sweeps } = slice;
-  const { location } = engine;
-  const { end } = namespaceBounds(NAMESPACE.revisionLog);
-  let { main, sub, fold } = from;
-  const missing = (): Error =>
-    corrupt(location, `the revision log is missing a change of revision ${main}`);
-  const readFirst = (): RevisionLogRecord => {
-    const key = revisionLogKey(main, 0);
-    const value = engine.getSync(key);
-    if (value === undefined) throw missing();
-    return decodeRevisionLog(location, key, value);
-  };
-  const { entries, isWhole } = await take(slice, { start: revisionLogKey(main, sub), end });
-  let first: RevisionLogRecord | undefined;
-  for (const { key, value } of entries) {
-    const record = decodeRevisionLog(location, key, value);
-    if (record.main !== main || record.sub !== sub) throw missing();
-    first = sub === 0 ? record : (first ?? readFirst());
-    fold = continueFold(sub === 0 ? startFold(fold) : fold, record.folded);
-    sub += 1;
-    if (sub !== first.head?.changeCount) continue;
-    putFold(writer, sink, first, fold);
-    [main, sub] = [(main + 1) as Revision, 0];
+  const end = sweeps.sweeps[0]?.main ?? applied.revision + 1;
+  const bounds = { start: revisionLogKey(from.main, from.sub), end: revisionLogKey(end, 0) };
+  const { entries, isWhole } = await take(slice, bounds);
+  const refolder = new Refolder(engine, from);
+  for (const entry of entries) {
+    const first = refolder.add(entry);
+    if (first !== undefined) putFold(writer, sink, first, refolder.position.fold);
   }
-  const isDone = main > applied.revision;
-  if (isWhole && !isDone) throw missing();
+  if (isWhole) refolder.endBefore(end);
+  const { main, fold } = refolder.position;
   return {
-    applied: isDone ? { ...applied, fold } : applied,
-    sweeps: sweeps.refolded({ main, sub, fold }),
+    applied: main > applied.revision ? { ...applied, fold } : applied,
+    sweeps: sweeps.refolded(refolder.position),
   };
 }

@@ -16,9 +16,8 @@ import {
   keyOfCurrent,
   leaseAttachmentBounds,
   leaseAttachmentKey,
-  loggedChange,
-  putChange,
-  putSuperseded,
+  putSweptChange,
+  putSweptVersion,
   removeFromStateHash,
   shadowBounds,
   sweepKey,
@@ -143,16 +142,9 @@ async function sweepLease(sweep: Sweep, slice: Sweeping): Promise<SweepCursor | 
 
 function remove(sweep: Sweep, slice: Sweeping, previous: CurrentRecord, sub: number): void {
   const { engine, writer, sink, applied, sweeps } = slice;
-  const { main, changeCount } = sweep;
   const { key, leaseId } = previous.keyValue;
-  // No read sees a compacted version. Its record must exist until compaction removes it.
-  const kept =
-    applied.compactRevision > main
-      ? { ...previous, keyValue: { ...previous.keyValue, value: EMPTY_BYTES } }
-      : previous;
-  putSuperseded(writer, sink, kept, main, sub);
-  const change = loggedChange({ main, sub, key, previous, record: undefined });
-  putChange(writer, sink, change, changeCount);
+  putSweptVersion(writer, sink, { sweep, sub, previous }, applied.compactRevision);
+  putSweptChange(writer, sink, { sweep, sub, previous });
   sink.delete(previous.engineKey);
   slice.sweptBytes += previous.engineKey.length + previous.engineValue.length;
   removeFromStateHash(applied.stateHash, previous);

@@ -4,7 +4,7 @@
  * slices and crashes. Results and reads are compared all along, and the stored records at the end.
  */
 import t, { type Test } from 'tap';
-import { bytesId, utf8 } from '../../../base/encoding/bytes';
+import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { observeMarks } from '../../../base/mark';
 import { SeededRandom } from '../../../base/ports/random';
@@ -17,29 +17,11 @@ import type { StateEntry } from '../apply/batch-result';
 import { evaluateTxnAt } from '../read/read-txn';
 import type { StateStore } from '../state-store';
 import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';
-import { Commands, keyOf, KEYS, LEASES } from './test-support';
+import { Commands, expectSame, exported, keyOf, KEYS, LEASES } from './test-support';
 
 const SEEDS = isLongRun ? 400 : 15;
 
 t.setTimeout(isLongRun ? 1_200_000 : 300_000);
-
-/** Makes results comparable, whatever holds their bytes. */
-function plain(value: unknown): unknown {
-  if (value instanceof Uint8Array) return bytesId(value);
-  if (value instanceof Error) return (value as Error & { code?: string }).code ?? value;
-  if (Array.isArray(value)) return value.map(plain);
-  if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(
-    Object.entries(value)
-      .sort()
-      .map(([name, each]) => [name, plain(each)]),
-  );
-}
-
-function expectSame(what: string, found: unknown, wanted: unknown): void {
-  const [a, b] = [found, wanted].map((each) => JSON.stringify(plain(each)));
-  if (a !== b) throw new Error(`${what} differs:\n${a}\n${b}`);
-}
 
 /** The events of one revision, in as many parts as the state needs. */
 async function eventsOf({ events }: StateStore, revision: Revision): Promise<unknown> {
@@ -78,12 +60,17 @@ async function compareReads(commands: Commands, random: SeededRandom, stores: St
     await both('list', (s) => s.ranges.list(range, { revision, limit: 3, withCount: true }));
     await both('whole list', (s) => s.ranges.list(ALL, { revision }));
     await both('count', (s) => s.ranges.count(range, revision));
+    await both('history hash', (s) => s.events.historyHash(revision));
     await both('get', (s) => s.ranges.get(key, revision));
   }
   const leaseId = random.pick(LEASES);
   await both('attached keys', (s) => s.attachedKeys(leaseId));
   const revision = commands.past();
   if (revision > 1 && random.below(5) === 0) await both('events', (s) => eventsOf(s, revision));
+}
+
+async function compareExports(sliced: Bench, whole: Bench): Promise<void> {
+  expectSame('export', await recordsOf(await exported(sliced.store)), await recordsOf(whole));
 }
 
 /** With `isGuarded` many writes are rejected, so fewer sweeps overlap. */
@@ -100,6 +87,7 @@ async function runSeed(seed: number, isGuarded: boolean): Promise<void> {
   const whole = await Bench.open();
   let sliced = await Bench.open(new MemoryEngine(), options);
   const log: StateEntry[] = [];
+  const hashes = new Map<number, string>();
   for (let step = 0; step < 60; step++) {
     const next = () => (isGuarded ? commands.next(whole.store.auth().revision) : commands.body());
     const bodies =
@@ -135,9 +123,14 @@ async function runSeed(seed: number, isGuarded: boolean): Promise<void> {
       if (lost.length > 0) await sliced.store.apply(lost, CONF);
     }
     await compareReads(commands, random, [sliced.store, whole.store]);
+    if (step % 12 === 0) await compareExports(sliced, whole);
+    hashes.set(wanted.appliedIndex, whole.store.stateHash());
   }
   expectSame('permissions apply', whole.store.auth().isEnabled, isGuarded);
   expectSame('records', await recordsOf(sliced), await recordsOf(whole));
+  for (const [index, hash] of hashes) {
+    expectSame('state hash', sliced.store.hashes.at(index)?.hash ?? hash, hash);
+  }
   await sliced.store.upkeep.scrub(() => Promise.resolve());
   await Bench.open(sliced.engine.fork());
 }
@@ -237,17 +230,53 @@ t.test('a crash during that sweep is followed by its rest, before any read (S9)'
   await t.resolves(store.upkeep.scrub(() => Promise.resolve()));
 });
 
-t.test('a state is in the latest layout only while it sweeps, and not exported (S9)', async (t) => {
+t.test('a state is in the latest layout only while it sweeps (S9)', async (t) => {
   const { bench } = await filled();
   const { store, engine } = bench;
   await bench.apply(DELETE_ALL);
   t.strictSame([schemaOf(engine), store.storedSchema(), store.schema()], [3, 3, 1]);
-  t.throws(() => store.export(), { code: 'STORE_OVERLOADED', message: /large delete/ });
-  t.strictSame(store.hashes.newest(), [], 'its hash is not compared with the others');
+  t.equal(schemaOf((await exported(store)).engine), 1, 'its export has the replicated one');
   const reopened = await Bench.open(engine.fork());
   await reopened.store.sweeper.finish();
   t.strictSame([schemaOf(reopened.engine), reopened.store.storedSchema()], [1, 1]);
   t.equal(reopened.store.hashes.newest().length, 1);
+});
+
+t.test('hashes, compaction and scrubs advance although a sweep is always due (S9)', async (t) => {
+  const [bench, whole] = [await Bench.open(undefined, { batchLimits: LIMITS }), await Bench.open()];
+  const { store } = bench;
+  const fill = txnOf(Array.from({ length: 20 }, (_, i) => put(`k${i}`, 'v')));
+  for (let round = 0; round < 4; round++) {
+    const [revision, point] = [whole.store.revision(), whole.store.hashes.newest().at(-1)!];
+    for (const each of [bench, whole]) {
+      await each.apply({ kind: 'compact', revision }, fill, DELETE_ALL);
+    }
+    if (round === 0) continue;
+    t.ok(store.hashes.isAhead(point.index));
+    while (store.upkeep.compactDone() < revision) await store.compactSlice();
+    await store.sweeper.finish(revision);
+    t.strictSame(store.hashes.newest(), [point], 'the delete before the pending one');
+    await t.resolves(store.upkeep.scrub(() => Promise.resolve()));
+  }
+});
+
+t.test('sweeps that reclaim space abort a scrub, but hurry its retry (S9)', async (t) => {
+  const bench = await Bench.open();
+  const value = new Uint8Array(1 << 20);
+  const pauses: number[] = [];
+  const scrubBesideSweep = async () => {
+    pauses.length = 0;
+    return bench.store.upkeep.scrub(async (bytes) => {
+      if (pauses.push(bytes) > 1) return;
+      for (let i = 0; i < 40; i++) await bench.apply({ ...put(`k${i}`, ''), value } as CommandBody);
+      await bench.apply(DELETE_ALL, put('other', '1'));
+      await bench.apply({ kind: 'compact', revision: bench.store.revision() });
+      while (await bench.store.compactSlice());
+    });
+  };
+  await t.rejects(scrubBesideSweep(), { code: 'STORE_STOPPED' });
+  await t.resolves(scrubBesideSweep());
+  t.strictSame([...new Set(pauses.slice(1))], [0]);
 });
 
 t.test('a sweep does not copy values that are compacted already (S9)', async (t) => {
@@ -301,6 +330,7 @@ t.test('a sweep that misses a key reports corruption (S7)', async (t) => {
   const { bench } = await filled();
   await bench.apply(DELETE_ALL);
   bench.engine.corrupt(Uint8Array.of(NAMESPACE.current, ...utf8('k150')), undefined);
+  await t.rejects(exported(bench.store), { code: 'STORE_CORRUPT' }, 'so does an export');
   await t.rejects(bench.store.sweeper.finish(), {
     code: 'STORE_CORRUPT',
     message: /99 were found/,

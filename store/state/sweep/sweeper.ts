@@ -1,9 +1,10 @@
 /**
  * Finishes a state's sweeps in slices between applies, and resumes after a crash (S9).
  *
- *   sweeping ──queue empty──> refolding ──log's end──> flushing ──> idle
- *       ▲─────────────────────── another sweep ───────────┘
+ *   sweeping ──its last key──> refolding ──log's end──> flushing ──> idle
+ *       ▲─────── next sweep ───────┘
  *
+ * It works in the order of revisions, so later deletes delay neither a sweep nor its compaction.
  * The flush replaces the provisional fold in `meta.flushed`, where the check at open starts. Until
  * it is idle the state is stored in the latest layout, because older releases would serve the
  * deleted keys. Afterwards its records are those that small deletes would have left.
@@ -29,6 +30,7 @@ import {
 } from '../../mvcc';
 import type { BatchLimits } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
+import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadViews } from '../read/read-view';
 import { PIECE_BYTES, type Reclaimer } from '../reclaimer';
 import { refoldSlice } from './refold-slice';
@@ -50,6 +52,7 @@ export interface SweeperOptions {
   readonly reclaimer: Reclaimer;
   readonly faults: FaultPoint;
   readonly limits: BatchLimits;
+  readonly hashes: StateHashes;
   /** The position that reads see. */
   readonly position: () => StoredPosition;
   readonly publish: (position: StoredPosition) => void;
@@ -60,6 +63,8 @@ export interface SweeperOptions {
 
 /** A slice is this much smaller than a batch, since it delays every apply while sweeps last. */
 const SLICES_PER_BATCH = 4;
+/** A put can cause three: it is refolded, its key is swept, and that is refolded. */
+const RECORDS_PER_CHANGE = 4;
 /** Each estimate is a trip to the engine's threads. */
 const ESTIMATED_RANGES_MAX = 256;
 
@@ -96,12 +101,17 @@ export class Sweeper {
     this.#options = options;
   }
 
-  /** Whether work is left. Until it is done, the state cannot be exported. */
+  /** Whether work is left. */
   get isDue(): boolean {
     return this.#options.position().sweeps.refold !== undefined && !this.#options.isClosed();
   }
 
-  /** Counts applied changes. A slice does twice as many, so that it catches up with any load. */
+  /** The first revision whose records are not final; Infinity if all are. */
+  get nextRevision(): number {
+    return this.#options.position().sweeps.refold?.main ?? Infinity;
+  }
+
+  /** Counts applied changes. The next slice grows with them, to catch up with any load. */
   applied(changes: number): void {
     if (this.isDue) this.#changesSinceSlice += changes;
   }
@@ -164,12 +174,13 @@ export class Sweeper {
     if (passed === undefined || passed.bytes < PIECE_BYTES) return;
     this.#unreclaimed = undefined;
     const { reclaimer } = this.#options;
-    reclaimer.unpin();
+    reclaimer.unpinOrHurry();
     await reclaimer.run(currentBounds(passed), 'reclaim');
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
     const { sweptBytes, ...after } = await sweepSlice(sweep, slice);
+    this.#options.hashes.sweep(slice, after);
     if (slice.applied.compactRevision > sweep.main) this.removedBytes += sweptBytes;
     const { sweeps, cursor } = after.sweeps;
     const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#unreclaimed ?? {};
@@ -192,8 +203,9 @@ export class Sweeper {
     const slice = { ...before, engine, writer, sink, limits: this.#nextLimits() };
     const { sweeps, refold } = before.sweeps;
     let after = { ...before, sweeps: SweepQueue.EMPTY };
-    if (sweeps[0] !== undefined) after = { ...before, ...(await this.#sweep(sweeps[0], slice)) };
-    else if (refold !== undefined && !isLast) {
+    if (sweeps[0] !== undefined && sweeps[0].main === refold?.main) {
+      after = { ...before, ...(await this.#sweep(sweeps[0], slice)) };
+    } else if (refold !== undefined && !isLast) {
       after = { ...before, ...(await refoldSlice(refold, slice)) };
       if (after.applied !== before.applied) this.#refolded = after.sweeps;
     } else mark('sweep finished');
@@ -206,7 +218,8 @@ export class Sweeper {
 
   #nextLimits(): BatchLimits {
     const { keysMax, bytesMax } = this.#options.limits;
-    const keys = Math.max(Math.ceil(keysMax / SLICES_PER_BATCH), 2 * this.#changesSinceSlice);
+    const owed = RECORDS_PER_CHANGE * this.#changesSinceSlice;
+    const keys = Math.max(Math.ceil(keysMax / SLICES_PER_BATCH), owed);
     this.#changesSinceSlice = 0;
     return { keysMax: keys, bytesMax: bytesMax / SLICES_PER_BATCH };
   }

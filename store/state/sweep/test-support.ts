@@ -1,10 +1,14 @@
-/** Random commands on a few keys and leases. */
+/** Random commands on a few keys and leases, and the comparison of their effects. */
+import { bytesId } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { SeededRandom } from '../../../base/ports/random';
 import type { AuthChange } from '../../auth';
 import type { Command, CommandBody } from '../../command';
+import { MemoryEngine } from '../../engine';
 import type { Compare, KeyRange, Operation, Revision, Txn } from '../../kv';
-import { ALL, at, CONF, put } from '../test-support';
+import { StateImport } from '../snapshot/state-import';
+import type { StateStore } from '../state-store';
+import { ALL, at, Bench, CLUSTER, CONF, put } from '../test-support';
 
 export const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
 export const KEYS = 40;
@@ -140,4 +144,32 @@ export class Commands {
 /** Keys that share prefixes, in the order of their numbers. */
 export function keyOf(number: number): Uint8Array {
   return Uint8Array.of(1 + (number >> 2), ...([[], [0], [0, 0], [255]][number & 3] ?? []));
+}
+
+/** Makes results comparable, whatever holds their bytes. */
+function plain(value: unknown): unknown {
+  if (value instanceof Uint8Array) return bytesId(value);
+  if (value instanceof Error) return (value as Error & { code?: string }).code ?? value;
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(
+    Object.entries(value)
+      .sort()
+      .map(([name, each]) => [name, plain(each)]),
+  );
+}
+
+export function expectSame(what: string, found: unknown, wanted: unknown): void {
+  const [a, b] = [found, wanted].map((each) => JSON.stringify(plain(each)));
+  if (a !== b) throw new Error(`${what} differs:\n${a}\n${b}`);
+}
+
+/** The state that a receiver makes of an export, which it verifies. */
+export async function exported(store: StateStore): Promise<Bench> {
+  const [source, engine] = [store.export(), new MemoryEngine()];
+  const sink = new StateImport({ engine, clusterId: CLUSTER, ...(await source.meta()) });
+  for (let piece; (piece = await source.next(4_000));) await sink.write(piece);
+  source.close();
+  await sink.finish();
+  return Bench.open(engine);
 }

@@ -20,9 +20,12 @@ export interface RemoteSnapshotOptions {
   /** See `SnapshotSource`. */
   readonly serializable: boolean;
   readonly withSessions?: boolean;
-  /** The timeout for each response. */
+  /** The timeout for the connection, and for each piece. */
   readonly silenceMs: number;
 }
+
+/** A replica first reads what its sweeps have yet to remove (S9). Pings detect one that is dead. */
+const HEADER_TIMEOUT_MS = 5 * 60_000;
 
 /** Starts a download. Fails with the replica's error, or with `STORE_UNREACHABLE`. */
 export async function openRemoteSnapshot(options: RemoteSnapshotOptions): Promise<SnapshotReading> {
@@ -93,8 +96,7 @@ class Questions {
       }
       this.#lastId += 1;
       this.#question = { id: this.#lastId, body, resolve, reject };
-      const { clock, silenceMs } = this.#options;
-      this.#cancel = clock.after(silenceMs, () => this.close(`no response within ${silenceMs} ms`));
+      this.#closeAfter(this.#options.silenceMs);
       if (this.#connection.isReady) this.#send();
     });
   }
@@ -105,7 +107,14 @@ class Questions {
 
   #send(): void {
     const question = this.#question;
-    if (question !== undefined) this.#connection.write(question.id, question.body);
+    if (question === undefined) return;
+    if (question.body.kind === 'openSnapshot') this.#closeAfter(HEADER_TIMEOUT_MS);
+    this.#connection.write(question.id, question.body);
+  }
+
+  #closeAfter(ms: number): void {
+    this.#cancel();
+    this.#cancel = this.#options.clock.after(ms, () => this.close(`no response within ${ms} ms`));
   }
 
   #answer(id: number, body: ServerBody): void {

@@ -1,0 +1,160 @@
+/**
+ * A view's records as its pending sweeps will leave them (S9). They are derived from the deleted
+ * records, which the view still has. Exports and history hashes therefore never wait for a sweep,
+ * and are the same however far it has come.
+ */
+import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import type { Hash128 } from '../../../base/encoding/hash128';
+import { chunksOf, mergeChunks } from '../../engine';
+import type { Chunks, EngineEntry, EngineIterator, KvEngine } from '../../engine';
+import { isInRange } from '../../key-range';
+import type { Revision } from '../../kv';
+import { decodeAttachment, decodeCurrent, decodeRevisionLog, leaseIdOfKey } from '../../mvcc';
+import { NAMESPACE, putFold, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
+import { removeFromStateHash, revisionLogKey } from '../../mvcc';
+import type { Bounds, RecordSink, SnapshotPart, Sweep, SweptKey } from '../../mvcc';
+import { isAttached } from '../apply/attached-keys';
+import { iterateCurrent } from '../read/current-column';
+import type { ReadView } from '../read/read-view';
+import { Refolder } from './refold-slice';
+
+/**
+ * About one piece of an export. Entries held during a long pause between pieces move to the old
+ * generation, and stay in memory until a full garbage collection.
+ */
+const CHUNK_RECORDS = 200;
+
+/** Reads one view. The caller releases it. */
+export class SweptView {
+  readonly #engine: KvEngine;
+  readonly #view: ReadView;
+  readonly #checkOpen: () => void;
+  readonly #writer = new RecordWriter();
+  /** The final folds of the revisions whose stored ones are provisional. */
+  readonly #folds: number[] = [];
+
+  /** `checkOpen` is called for each chunk, and throws to abort. */
+  constructor(engine: KvEngine, view: ReadView, checkOpen: () => void = () => undefined) {
+    this.#engine = engine;
+    this.#view = view;
+    this.#checkOpen = checkOpen;
+  }
+
+  /**
+   * The final fold of `revision`; undefined if the stored one is final. Also takes the records
+   * that are deleted by then out of `stateHash`. Call it once.
+   */
+  async foldThrough(revision: Revision, stateHash?: Hash128): Promise<number | undefined> {
+    const { refold } = this.#view.sweeps;
+    if (refold === undefined || refold.main > revision) return undefined;
+    const refolder = new Refolder(this.#engine, refold, this.#view.snapshot);
+    const start = revisionLogKey(refold.main, refold.sub);
+    const stored = this.#stored({ start, end: revisionLogKey(revision + 1, 0) });
+    for await (const chunk of mergeChunks([stored, this.#sweptChanges(revision, stateHash)])) {
+      for (const entry of chunk) if (refolder.add(entry)) this.#folds.push(refolder.position.fold);
+    }
+    refolder.endBefore(revision + 1);
+    return refolder.position.fold;
+  }
+
+  /** The records of a namespace, after {@link foldThrough} the view's revision. */
+  async *records({ namespace, bounds }: SnapshotPart): AsyncGenerator<readonly EngineEntry[]> {
+    const engine = this.#engine;
+    const { sweeps, snapshot, revision } = this.#view;
+    if (sweeps.refold === undefined) yield* this.#stored(bounds);
+    else if (namespace === NAMESPACE.current) {
+      const all = { start: EMPTY_BYTES, end: undefined };
+      yield* this.#chunks(iterateCurrent(engine, sweeps, all, { snapshot }));
+    } else if (namespace === NAMESPACE.revisionLog) {
+      for await (const chunk of mergeChunks([this.#stored(bounds), this.#sweptChanges(revision)])) {
+        yield this.#withFolds(chunk, sweeps.refold.main);
+      }
+    } else if (namespace === NAMESPACE.history) {
+      const versions = sweeps.sweeps.map((sweep) => this.#sweptVersions(sweep));
+      yield* mergeChunks([this.#stored(bounds), ...versions]);
+    } else if (namespace === NAMESPACE.leaseKey) {
+      for await (const chunk of this.#stored(bounds)) {
+        yield chunk.filter(({ key, value }) => {
+          const attached = decodeAttachment(engine.location, key, value);
+          return isAttached(engine, sweeps, leaseIdOfKey(key), attached, snapshot);
+        });
+      }
+    } else yield* this.#stored(bounds);
+  }
+
+  async *#sweptChanges(through: Revision, stateHash?: Hash128): Chunks {
+    for (const sweep of this.#view.sweeps.asOf(through).sweeps) {
+      const ranges = sweep.ranges.toSorted((a, b) => a.firstSub - b.firstSub);
+      yield* this.#derived(sweep, ranges, (sink, swept) => {
+        if (stateHash !== undefined) removeFromStateHash(stateHash, swept.previous);
+        putSweptChange(this.#writer, sink, swept);
+      });
+    }
+  }
+
+  #sweptVersions(sweep: Sweep): Chunks {
+    return this.#derived(sweep, sweep.ranges, (sink, swept) =>
+      putSweptVersion(this.#writer, sink, swept, this.#view.compactRevision),
+    );
+  }
+
+  /** What `put` writes for each record that a sweep has yet to remove from `ranges`. */
+  async *#derived(
+    sweep: Sweep,
+    ranges: Sweep['ranges'],
+    put: (sink: RecordSink, swept: SweptKey) => void,
+  ): Chunks {
+    const engine = this.#engine;
+    const { sweeps, snapshot } = this.#view;
+    const before = sweeps.asOf((sweep.main - 1) as Revision);
+    for (const range of ranges) {
+      const [rest] = sweeps.unswept(sweep, range);
+      if (rest === undefined) continue;
+      const isBegun = sweep === sweeps.sweeps[0] && isInRange(sweeps.cursor.key, range);
+      let sub = range.firstSub + (isBegun ? sweeps.cursor.done : 0);
+      for await (const chunk of this.#chunks(iterateCurrent(engine, before, rest, { snapshot }))) {
+        yield rewritten(chunk, (sink, { key, value }) =>
+          put(sink, { sweep, sub: sub++, previous: decodeCurrent(engine.location, key, value) }),
+        );
+      }
+    }
+  }
+
+  #withFolds(chunk: readonly EngineEntry[], firstMain: Revision): EngineEntry[] {
+    return rewritten(chunk, (sink, { key, value }) => {
+      const record = decodeRevisionLog(this.#engine.location, key, value);
+      const fold = record.head && this.#folds[record.main - firstMain];
+      if (fold === undefined) sink.put(key, value);
+      else putFold(this.#writer, sink, record, fold);
+    });
+  }
+
+  /**
+   * One iterator covers the whole range, despite the memory it pins: LevelDB skips an unreadable
+   * block, and reports that only when the iterator reaches its end.
+   */
+  async *#stored(bounds: Bounds): Chunks {
+    yield* this.#chunks(this.#engine.iterate(bounds, { snapshot: this.#view.snapshot }));
+  }
+
+  async *#chunks(iterator: EngineIterator): Chunks {
+    for await (const chunk of chunksOf(iterator, CHUNK_RECORDS)) {
+      this.#checkOpen();
+      yield chunk;
+    }
+  }
+}
+
+/** The records that `write` makes of a chunk's entries. */
+function rewritten(
+  chunk: readonly EngineEntry[],
+  write: (sink: RecordSink, entry: EngineEntry) => void,
+): EngineEntry[] {
+  const records: EngineEntry[] = [];
+  const sink: RecordSink = {
+    put: (key, value) => void records.push({ key: Buffer.from(key), value: Buffer.from(value) }),
+    delete: () => undefined,
+  };
+  for (const entry of chunk) write(sink, entry);
+  return records;
+}
