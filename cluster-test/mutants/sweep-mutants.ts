@@ -40,12 +40,7 @@ const OF_STATE: readonly Row[] = [
     ``,
   ],
   ['an export numbers a begun range from its start', VIEW, `isBegun ? sweeps`, `!isBegun ? sweeps`],
-  [
-    'an export has provisional folds',
-    VIEW,
-    `record.head && this.#folds`,
-    `undefined && this.#folds`,
-  ],
+  ['an export has provisional folds', VIEW, `main >= firstMain`, `main > firstMain`],
   ['a hash is offered before its sweep', HASHES, `next.main <= main`, `next.main < main`],
   [
     'folds wait for an empty queue',

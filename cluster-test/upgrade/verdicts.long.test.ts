@@ -4,6 +4,7 @@
  * Method: two states get the same random commands. One stays with 0.4.0 and never sweeps. The other
  * has tiny limits, and is reopened by either version between slices.
  */
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
@@ -53,6 +54,7 @@ async function runSeed(seed: number, released: typeof current): Promise<void> {
 }
 
 t.test('0.4.0 gives the same results and hashes', { skip: whyUnavailable('0.4.0') }, async (t) => {
-  const released = require(join(releaseFolder('0.4.0'), 'dist/store/state')) as typeof current;
+  const path = join(releaseFolder('0.4.0'), 'dist/store/state');
+  const released = createRequire(__filename)(path) as typeof current;
   for (let seed = 0; seed < 100; seed++) await t.resolves(runSeed(seed, released), `seed ${seed}`);
 });

@@ -1,4 +1,6 @@
 /** Merges streams of entries that are each in key order. */
+import { keyAfter } from '../../base/encoding/bytes';
+import { countBelow } from '../key-range';
 import type { EngineEntry } from './engine';
 
 /** Entries in key order. No chunk is empty. */
@@ -17,13 +19,15 @@ export async function* mergeChunks(streams: readonly Chunks[]): Chunks {
       // Each stream may still have entries above the end of its chunk.
       const [last] = live.map(({ rest }) => rest.at(-1) as EngineEntry).sort(byKey);
       if (last === undefined) return;
-      const chunk = live.flatMap((head) => {
-        const above = head.rest.findIndex((entry) => byKey(entry, last) > 0);
-        const taken = above < 0 ? head.rest : head.rest.slice(0, above);
-        head.rest = head.rest.slice(taken.length);
-        return taken;
-      });
-      yield chunk.sort(byKey);
+      const parts: (readonly EngineEntry[])[] = [];
+      for (const head of live) {
+        const count = countBelow(head.rest, keyAfter(last.key), ({ key }) => key);
+        if (count === 0) continue;
+        parts.push(head.rest.slice(0, count));
+        head.rest = head.rest.slice(count);
+      }
+      const chunk = parts.flat();
+      yield parts.length === 1 ? chunk : chunk.sort(byKey);
     }
   } finally {
     for (const stream of streams) await stream.return(undefined);

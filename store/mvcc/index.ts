@@ -35,6 +35,7 @@ export {
   namespaceBounds,
   revisionBounds,
   revisionLogKey,
+  revisionOfKey,
   shadowBounds,
   sweepKey,
   type Bounds,

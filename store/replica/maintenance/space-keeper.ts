@@ -112,7 +112,7 @@ export class SpaceKeeper {
     const pass = this.#pass === 'none' ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
     this.#dueRevision =
       pass === undefined ? Infinity : Math.min(this.#dueRevision, state.revision());
-    // A pass cannot free what a sweep has yet to remove. Later deletes must not put it off for ever.
+    // A pass cannot free what a sweep has yet to remove. It does not wait for later deletes.
     if (pass !== undefined && sweeper.nextRevision > this.#dueRevision) {
       this.#dueRevision = Infinity;
       if (diskBytes > limit) upkeep.unpin();

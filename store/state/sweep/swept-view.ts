@@ -5,13 +5,13 @@
  */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Hash128 } from '../../../base/encoding/hash128';
-import { chunksOf, mergeChunks } from '../../engine';
+import { mergeChunks } from '../../engine';
 import type { Chunks, EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { Revision } from '../../kv';
 import { decodeAttachment, decodeCurrent, decodeRevisionLog, leaseIdOfKey } from '../../mvcc';
 import { NAMESPACE, putFold, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
-import { removeFromStateHash, revisionLogKey } from '../../mvcc';
+import { checkedBody, removeFromStateHash, revisionLogKey, revisionOfKey } from '../../mvcc';
 import type { Bounds, RecordSink, SnapshotPart, Sweep, SweptKey } from '../../mvcc';
 import { isAttached } from '../apply/attached-keys';
 import { iterateCurrent } from '../read/current-column';
@@ -19,10 +19,10 @@ import type { ReadView } from '../read/read-view';
 import { Refolder } from './refold-slice';
 
 /**
- * About one piece of an export. Entries held during a long pause between pieces move to the old
- * generation, and stay in memory until a full garbage collection.
+ * A busy member reads only one chunk in each turn of its event loop. But entries that are held
+ * during a long pause move to the old generation, and stay until a full garbage collection.
  */
-const CHUNK_RECORDS = 200;
+const CHUNK = { bytes: 256 * 1024, recordsFirst: 16, recordsMax: 4_000 } as const;
 
 /** Reads one view. The caller releases it. */
 export class SweptView {
@@ -66,8 +66,9 @@ export class SweptView {
       const all = { start: EMPTY_BYTES, end: undefined };
       yield* this.#chunks(iterateCurrent(engine, sweeps, all, { snapshot }));
     } else if (namespace === NAMESPACE.revisionLog) {
+      const { main } = sweeps.refold;
       for await (const chunk of mergeChunks([this.#stored(bounds), this.#sweptChanges(revision)])) {
-        yield this.#withFolds(chunk, sweeps.refold.main);
+        yield chunk.map((entry) => this.#withFold(entry, main));
       }
     } else if (namespace === NAMESPACE.history) {
       const versions = sweeps.sweeps.map((sweep) => this.#sweptVersions(sweep));
@@ -120,13 +121,13 @@ export class SweptView {
     }
   }
 
-  #withFolds(chunk: readonly EngineEntry[], firstMain: Revision): EngineEntry[] {
-    return rewritten(chunk, (sink, { key, value }) => {
-      const record = decodeRevisionLog(this.#engine.location, key, value);
-      const fold = record.head && this.#folds[record.main - firstMain];
-      if (fold === undefined) sink.put(key, value);
-      else putFold(this.#writer, sink, record, fold);
-    });
+  #withFold(entry: EngineEntry, firstMain: Revision): EngineEntry {
+    checkedBody(this.#engine.location, entry.key, entry.value);
+    const { main, sub } = revisionOfKey(entry.key);
+    const fold = sub === 0 && main >= firstMain ? this.#folds[main - firstMain] : undefined;
+    if (fold === undefined) return entry;
+    const record = decodeRevisionLog(this.#engine.location, entry.key, entry.value);
+    return rewritten([entry], (sink) => putFold(this.#writer, sink, record, fold))[0] ?? entry;
   }
 
   /**
@@ -138,9 +139,17 @@ export class SweptView {
   }
 
   async *#chunks(iterator: EngineIterator): Chunks {
-    for await (const chunk of chunksOf(iterator, CHUNK_RECORDS)) {
-      this.#checkOpen();
-      yield chunk;
+    try {
+      for (let count: number = CHUNK.recordsFirst; ;) {
+        const chunk = await iterator.next(count);
+        this.#checkOpen();
+        if (chunk.length === 0) return;
+        const bytes = chunk.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+        count = Math.min(Math.ceil((chunk.length * CHUNK.bytes) / bytes), CHUNK.recordsMax);
+        yield chunk;
+      }
+    } finally {
+      await iterator.close();
     }
   }
 }
