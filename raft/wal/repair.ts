@@ -30,7 +30,8 @@ export interface RepairResult {
 /** Replaces the log by its readable part, or by the applied state where that is ahead. */
 export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   const { disk, directory, applied } = options;
-  if (applied.confState.voters.length !== 1 || applied.confState.learners.length > 0) {
+  const report = await inspectLog(disk, directory);
+  if (!isSingleMember(report, applied)) {
     throw raftError(
       'RAFT_LOG_DAMAGED',
       'WAL repair is only safe in a single-member cluster: this member may have voted, and its ' +
@@ -38,7 +39,6 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
         'with a new name',
     );
   }
-  const report = await inspectLog(disk, directory);
   requireSegments(report, directory);
   const fresh = `${directory}.new`;
   await disk.remove(fresh);
@@ -47,9 +47,18 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   await wal.close();
   const keptAt = await unusedDirectoryName(options);
   await disk.rename(directory, keptAt);
+  await disk.syncDirectory('');
   await disk.rename(fresh, directory);
   await disk.syncDirectory('');
   return { keptAt, lastIndex, lostEntries: Math.max(0, report.highest.index - lastIndex) };
+}
+
+/** A crash may have lost the state's last batches, so the log must not add a member either. */
+function isSingleMember({ log }: LogReport, { index, confState }: SnapshotMeta): boolean {
+  if (confState.voters.length !== 1 || confState.learners.length > 0) return false;
+  const from = Math.max(index + 1, log.firstIndex()) as Index;
+  const to = (log.lastIndex() + 1) as Index;
+  return from >= to || log.entries(from, to, Infinity).every(({ kind }) => kind !== 'confChange');
 }
 
 /** Fills the new log; returns its last index. */
@@ -79,8 +88,10 @@ async function copyLog(wal: Wal, report: LogReport, applied: SnapshotMeta): Prom
 
 async function unusedDirectoryName({ disk, directory }: RepairOptions): Promise<string> {
   const names = await disk.list('');
-  for (let number = 1; ; number++) {
-    const name = `${directory}.damaged-${String(number)}`;
-    if (!names.includes(name)) return name;
-  }
+  // Above all others, so that the newest can be found after an interruption.
+  const prefix = `${directory}.damaged-`;
+  const numbers = names
+    .filter((name) => name.startsWith(prefix))
+    .map((name) => Number(name.slice(prefix.length)) || 0);
+  return `${prefix}${Math.max(0, ...numbers) + 1}`;
 }

@@ -7,6 +7,7 @@ import { walOptions, type OfflineMember } from './offline-member';
 /** Replaces a corrupt WAL with its readable part. Acknowledged entries may be lost. */
 export async function repairWal(member: OfflineMember): ReturnType<typeof repairLog> {
   const { disk, location } = member;
+  await undoInterruptedRepair(member);
   const report = await inspectLog(disk, 'wal');
   if (report.segments.length === 0) {
     throw new CommandError(`No WAL segments found in ${location}/wal: nothing to repair.`);
@@ -15,6 +16,17 @@ export async function repairWal(member: OfflineMember): ReturnType<typeof repair
     throw new CommandError(`No corruption found in ${location}/wal: nothing was changed.`);
   }
   return repairLog({ ...walOptions(member), applied: await readApplied(member) });
+}
+
+/** A repair that ended between its two renames left no WAL. Puts the corrupt one back. */
+async function undoInterruptedRepair({ disk }: OfflineMember): Promise<void> {
+  const names = await disk.list('');
+  const kept = names.filter((name) => /^wal\.damaged-\d+$/.test(name));
+  const last = kept.sort((a, b) => a.length - b.length).at(-1);
+  if (last === undefined || !names.includes('wal.new')) return;
+  if ((await disk.list('wal')).length > 0) return;
+  await disk.rename(last, 'wal');
+  await disk.syncDirectory('');
 }
 
 /** The state's applied position and membership, from which the repaired WAL can start. */
