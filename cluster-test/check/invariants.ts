@@ -40,6 +40,7 @@ export const INVARIANTS = {
   'votes and acknowledgements follow the sync': 5,
   'durable state never regresses': 5,
   'a failed sync ends the process': 5,
+  'only a damaged state is rebuilt': 5,
   'a member that lost its log is rejected': 5,
   // 6: configurations
   'consecutive configurations have common quorums': 6,

@@ -113,9 +113,9 @@ export class MemoryEngine implements KvEngine {
     }
   }
 
-  /** Loses one unsynced batch in the middle, as LevelDB may where its log was switched (S3). */
+  /** Loses an unsynced batch. Like `level-recovery.ts`, it then drops all later ones (S3). */
   loseBatch(index: number): void {
-    this.#unsynced.splice(index, 1);
+    this.#unsynced.splice(index);
     this.#pairs = this.#durable.fork();
     for (const changes of this.#unsynced) applyChanges(this.#pairs, changes);
   }

@@ -209,6 +209,7 @@ t.test('corruption that a sweep meets is recorded for the next start (S7)', asyn
   await fill(30);
   await simulator.runFor(1_000);
   first.engines.current.corrupt(utf8('\x10a125'), utf8('rotten value'));
+  cluster.mayRebuild = true;
   await run(write(kv, deletion('a')));
   await simulator.runFor(1_000);
   t.match(cluster.failures.splice(0), [{ code: 'STORE_CORRUPT' }]);

@@ -9,7 +9,7 @@ import {
   SimNetwork,
   type SimProcess,
 } from '../../cluster-test/sim';
-import { nullLogger } from '../../base/ports/logger';
+import { observeRebuilds } from '../../cluster-test/sim/observers/observe-rebuilds';
 import { RAFT_UP } from '../../raft';
 import { MemoryHome } from '../engine';
 import type { MemberStatus } from '../kv';
@@ -37,6 +37,8 @@ export class SimReplicas {
   readonly failures: unknown[] = [];
   /** False if the test uses wire clients only. */
   hasDirectClients = true;
+  /** True if the test damages a state. Otherwise a start that needs a rebuild fails (S3). */
+  mayRebuild = false;
   readonly #config: Partial<ReplicaConfig>;
   readonly #initial: number;
   #clients = 0;
@@ -96,7 +98,9 @@ export class SimReplicas {
       network: network.of(process),
       engines: member.engines,
       hasDirectClients: () => this.hasDirectClients,
-      logger: nullLogger,
+      logger: observeRebuilds((damage) => {
+        if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);
+      }),
     });
     const replica = await simulator.runUntilSettled(opening);
     member.replica = replica;

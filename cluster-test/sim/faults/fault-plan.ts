@@ -247,7 +247,9 @@ export class FaultPlan {
     this.#cluster.crash(member, false);
     if (damageStored(member, fault)) {
       this.#count(fault.kind);
-      member.injuries.isDamaged = true;
+      // A hole is in unsynced data, so it excuses nothing (S3).
+      member.injuries.isDamaged ||= fault.kind !== 'engineHole';
+      member.injuries.isStateDamaged ||= fault.kind === 'engineRot';
     }
     this.#after(fault.lastsMs, () => this.#restart(member));
   }

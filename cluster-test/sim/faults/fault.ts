@@ -218,10 +218,8 @@ function drawDiskFault(
       const place = { where: random.unit(), bit: random.below(8) };
       return damaged === undefined ? undefined : { kind, member: damaged, ...place };
     }
-    case 'engineHole': {
-      const where = random.unit();
-      return damaged === undefined ? undefined : { kind, member: damaged, where };
-    }
+    case 'engineHole':
+      return { kind, member, where: random.unit() };
   }
 }
 

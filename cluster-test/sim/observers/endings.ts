@@ -5,8 +5,10 @@
 
 /** What has been done to a member so far. */
 export interface Injuries {
-  /** Its storage was damaged: it may reject its log, or exit on reading its state (S7, R66). */
+  /** Synced data was damaged: it may reject its log (R66). Losing unsynced data is no damage. */
   isDamaged: boolean;
+  /** That data was in its state: it may exit on reading it, and rebuild it (S7). */
+  isStateDamaged: boolean;
   /** It is permanently out of service and is not restarted. */
   isFailed: boolean;
   /** The operator has requested its removal; it exits when it learns of that (R55, R56). */
@@ -27,7 +29,7 @@ export function judgeEnding(
   const codes = codesOf(error);
   if (codes.includes('RAFT_LOG_DAMAGED')) return injuries.isDamaged ? 'refused' : 'bug';
   // On restart it rebuilds its state from its peers.
-  if (codes.includes('STORE_CORRUPT')) return injuries.isDamaged ? 'restart' : 'bug';
+  if (codes.includes('STORE_CORRUPT')) return injuries.isStateDamaged ? 'restart' : 'bug';
   if (codes.includes('STORE_MEMBER_REMOVED')) return injuries.isToLeave ? 'left' : 'bug';
   // Only an injected disk fault produces EIO.
   if (codes.includes('EIO')) return 'restart';

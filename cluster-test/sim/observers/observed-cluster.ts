@@ -4,7 +4,6 @@
  * here waits for one.
  */
 import { fromUtf8 } from '../../../base/encoding/bytes';
-import { nullLogger } from '../../../base/ports/logger';
 import type { Message, RaftNode, RaftStatus } from '../../../raft';
 import { MemoryHome, type KvEngine } from '../../../store/engine';
 import { Replica } from '../../../store/replica';
@@ -18,6 +17,7 @@ import { RaftObserver } from '../../check/raft-observer';
 import { TrueHistory } from '../../check/true-history';
 import type { KeyState } from '../../check/revision-order';
 import { judgeEnding } from './endings';
+import { observeRebuilds } from './observe-rebuilds';
 import { FaultyProcess } from '../engine/faulty-process';
 import { observeLog } from './observed-disk';
 import {
@@ -176,7 +176,10 @@ export class ObservedCluster implements TapSink {
       }),
       network: network.of(process),
       engines: member.engines,
-      logger: nullLogger,
+      logger: observeRebuilds((damage) => {
+        if (member.injuries.isStateDamaged) return;
+        this.complaints.add('only a damaged state is rebuilt', { member: member.name, damage });
+      }),
       faults: (step) => this.#step(member, process, step),
     }).then((replica) => {
       if (!process.isAlive) return;

@@ -68,7 +68,13 @@ export function newMember(
     engineLatencyMaxMs: 0,
     sinkFailures: 0,
     said: '',
-    injuries: { isDamaged: false, isFailed: false, isToLeave: false, isWiped: false },
+    injuries: {
+      isDamaged: false,
+      isStateDamaged: false,
+      isFailed: false,
+      isToLeave: false,
+      isWiped: false,
+    },
     hasDied: false,
   };
 }

@@ -46,6 +46,7 @@ interface World {
 
 async function start(seed: string): Promise<World> {
   const cluster = new SimReplicas(seed, 3);
+  cluster.mayRebuild = true;
   await cluster.startAll();
   const leader = await cluster.leader();
   const { kv } = cluster.client();

@@ -237,6 +237,7 @@ t.test('a single member with a corrupt table serves only serializable reads (S7)
 t.test('corruption in unread data is found, and ends the member (S7)', async (t) => {
   for (const lost of ['key', 'revision'] as const) {
     const cluster = new SimReplicas(`scrubber ${lost}`, 3);
+    cluster.mayRebuild = true;
     const { simulator } = cluster;
     await cluster.startAll();
     const leader = await cluster.leader();

@@ -24,6 +24,7 @@ async function withKeys(
   config: Partial<ReplicaConfig> = {},
 ): Promise<SimReplicas> {
   const cluster = new SimReplicas(seed, count, { flushEntries: 20, ...config });
+  cluster.mayRebuild = true;
   await cluster.startAll();
   await cluster.leader();
   await write(cluster, 'key', keys);
@@ -175,6 +176,7 @@ t.test('a state whose reading ends the process is replaced after some starts (S7
 
 t.test('power cuts during any number of starts leave a state trusted (S7)', async (t) => {
   const cluster = await withKeys('doubt');
+  cluster.mayRebuild = false;
   const { simulator } = cluster;
   cluster.powerCut(cluster.members);
   for (const member of cluster.members) {

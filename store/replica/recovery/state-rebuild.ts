@@ -27,6 +27,9 @@ import type { ReplicaConfig, ReplicaOptions, ReplicaPeer } from '../replica-opti
 const SILENCE_MS = 10_000;
 const RETRY_MS = 1_000;
 
+/** Logged when a rebuild starts. */
+export const REBUILD_WARNING = 'the state is corrupt: rebuilding it from a peer';
+
 /** Whether `error` reports a corrupt state, and there is a peer to rebuild from. */
 export function isRebuildable(error: unknown, config: ReplicaConfig): error is StoreError {
   return hasCode(error, 'STORE_CORRUPT') && config.peers.length > 1;
@@ -60,9 +63,7 @@ export async function rebuildState(
   // Its votes are gone with its log (R66).
   if (log === undefined) throw damage;
   mark('state rebuilt from a peer');
-  logger.warn('the state is corrupt: rebuilding it from a peer', {
-    damage: damage.message,
-  });
+  logger.warn(REBUILD_WARNING, { damage: damage.message });
   const status = statusOf(config, log);
   const listener = await network.listen(config.address, (link, protocol) =>
     protocol === 'kv' ? serveStatusOnly(link, clock, status) : undefined,
