@@ -11,6 +11,7 @@ import { PACING_MUTANTS } from './pacing-mutants';
 import { PROGRESS_MUTANTS } from './progress-mutants';
 import { RAFT_MUTANTS } from './raft-mutants';
 import { READ_MUTANTS } from './read-mutants';
+import { RECOVERY_MUTANTS } from './recovery-mutants';
 import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...HOT_RANGE_MUTANTS,
   ...AUTH_MUTANTS,
   ...INTEGRITY_MUTANTS,
+  ...RECOVERY_MUTANTS,
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PROGRESS_MUTANTS,

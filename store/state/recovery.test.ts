@@ -147,7 +147,7 @@ t.test('data of another cluster or a later layout is rejected and left unchanged
   t.equal(await (await Bench.open(engine)).keys(), 'a=3 b=2');
 });
 
-t.test('a gap after the last flush is detected at open (S3)', async (t) => {
+t.test('a gap after the last flush is detected at open (S5)', async (t) => {
   const bench = await Bench.open();
   for (let i = 0; i < 6; i++) await bench.apply(put(`k${String(i)}`, '1'));
   const entries = await readAll(bench.engine, ALL);

@@ -1,0 +1,88 @@
+/** Bugs in what a member syncs, and in how it recovers from a power cut. */
+import { sim, test, type Mutant } from './mutant';
+
+/** Each is killed by its module's test, or by the simulator. */
+export const RECOVERY_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'recovery leaves holes in the logs',
+    rule: 'S3',
+    patches: [
+      {
+        file: 'store/engine/level-recovery.ts',
+        old: `    await cutFile(files, name, keptBytes, logger);\n`,
+        new: '',
+      },
+    ],
+    killers: [test('store/engine/level-recovery')],
+  },
+  {
+    name: 'recovery keeps a log after an incomplete one',
+    rule: 'S3',
+    patches: [
+      { file: 'store/engine/level-recovery.ts', old: `sequence === next`, new: `sequence >= next` },
+    ],
+    killers: [test('store/engine/level-recovery')],
+  },
+  {
+    name: 'recovery trusts an outdated CURRENT',
+    rule: 'S3',
+    patches: [
+      {
+        file: 'store/engine/level-recovery.ts',
+        old: `newerVersion(files, newer)`,
+        new: `newerVersion(files, [])`,
+      },
+    ],
+    killers: [test('store/engine/level-recovery')],
+  },
+  {
+    name: 'recovery drops a synced change of the manifest',
+    rule: 'S7',
+    patches: [
+      {
+        file: 'store/engine/level-recovery.ts',
+        old: `hasTables && names.has(fileName(logNumber, 'log'))`,
+        new: `hasTables && logNumber > 0`,
+      },
+    ],
+    killers: [test('store/engine/level-recovery')],
+  },
+  {
+    name: 'an engine keeps the batches after a lost one',
+    rule: 'S3',
+    patches: [
+      { file: 'store/engine/memory-engine.ts', old: `splice(index)`, new: `splice(index, 1)` },
+    ],
+    killers: [sim()],
+  },
+  {
+    name: 'the parents of a new directory are not synced',
+    rule: 'S6',
+    patches: [{ file: 'base/files/durable.ts', old: `      found.push(dirname(at));\n`, new: '' }],
+    killers: [test('base/files/durable')],
+  },
+  {
+    name: 'repeated crashes at startup count as corruption',
+    rule: 'S7',
+    patches: [
+      {
+        file: 'store/replica/recovery/open-state.ts',
+        old: `if (isSuspect) logger.warn(`,
+        new: `if (isSuspect) throw corrupt(engines.location, `,
+      },
+    ],
+    killers: [test('store/replica/recovery/state-rebuild')],
+  },
+  {
+    name: 'a sole voter serves before it has applied its log',
+    rule: 'S8',
+    patches: [
+      {
+        file: 'store/replica/recovery/restart-catch-up.ts',
+        old: `canCommitAlone() ? wait() : this.end()`,
+        new: `this.end()`,
+      },
+    ],
+    killers: [test('store/replica/failover')],
+  },
+];
