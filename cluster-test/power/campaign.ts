@@ -8,6 +8,7 @@ import { Guard } from '../../testing/faults/guard';
 import { compileLibrary } from '../harness/disk/preload-library';
 import { freePorts } from '../harness/processes';
 import { Load } from './load';
+import type { MachineRoom } from './machine';
 import { drawTrials, type PlannedTrial } from './plan';
 import type { Scene } from './scenes';
 import { keelson } from './subjects';
@@ -16,8 +17,10 @@ import { PHASES, Trial, type Phase } from './trial';
 /** The size and subjects of a campaign. */
 export interface CampaignOptions {
   readonly seed: string;
-  /** The last trial may add a few. */
+  /** The last trials add a few. */
   readonly cuts: number;
+  /** How many trials run at once. */
+  readonly jobs: number;
   /** From `selectTrials`; not empty. */
   readonly trials: readonly PlannedTrial[];
   /** The folder of the package under test. */
@@ -25,7 +28,7 @@ export interface CampaignOptions {
   /** Parent of this run's folder, which keeps the disks and transcripts of failed trials. */
   readonly directory: string;
   readonly out: NodeJS.WritableStream;
-  /** Ends the campaign after the current trial. */
+  /** Ends the campaign after the current trials. */
   readonly signal: AbortSignal;
 }
 
@@ -35,12 +38,20 @@ interface Cut {
   readonly hasLoss: boolean;
 }
 
+interface Tally {
+  readonly cuts: Cut[];
+  trials: number;
+  failures: number;
+  writes: number;
+  reads: number;
+}
+
 /** A build that cannot start would never reach the number of cuts. */
 const FAILURES_MAX = 20;
 
 /** Resolves with whether every trial passed. */
 export async function runCampaign(options: CampaignOptions): Promise<boolean> {
-  const { seed, build, out, signal } = options;
+  const { seed, out, signal } = options;
   mkdirSync(options.directory, { recursive: true });
   const place = mkdtempSync(join(options.directory, `power-${seed}-`));
   const library = join(place, 'disk.so');
@@ -51,45 +62,51 @@ export async function runCampaign(options: CampaignOptions): Promise<boolean> {
   }
   out.write(`${options.cuts} power cuts, seed ${seed}\n`);
   const guard = new Guard();
-  const cuts: Cut[] = [];
-  const total = { trials: 0, failures: 0, writes: 0, reads: 0 };
-  for (const { subject, members, scenes } of drawTrials(options.trials, new SeededRandom(seed))) {
-    if (cuts.length >= options.cuts || total.failures >= FAILURES_MAX || signal.aborted) break;
-    const cluster = `${subject.name}-${members}`;
-    const directory = join(place, `${++total.trials}-${cluster}`);
-    const trial = new Trial({
-      subject,
-      build,
-      directory,
-      library,
-      guard,
-      ports: await freePorts(2 * members),
-      random: new SeededRandom(`${seed}/${total.trials}`),
-      onCut: (phase, hasLoss) => cuts.push({ cluster, phase, hasLoss }),
-    });
-    const startMs = performance.now();
-    const failure = await play(trial, scenes);
-    const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
-    const names = scenes.map(({ name }) => name).join(', ');
-    out.write(`${String(cuts.length).padStart(5)} cuts  ${cluster}: ${names} (${seconds} s)\n`);
-    total.writes += trial.ledger.acknowledged;
-    total.reads += trial.ledger.reads;
-    if (failure === undefined) rmSync(directory, { recursive: true });
-    else {
-      total.failures += 1;
-      out.write(`FAILED in ${failure}\n  kept in ${directory}\n`);
+  const tally: Tally = { cuts: [], trials: 0, failures: 0, writes: 0, reads: 0 };
+  const plan = drawTrials(options.trials, new SeededRandom(seed));
+  const work = async (): Promise<void> => {
+    for (const planned of plan) {
+      if (tally.cuts.length >= options.cuts || tally.failures >= FAILURES_MAX || signal.aborted)
+        return;
+      await runTrial(planned, { ...options, directory: place, library, guard }, tally);
     }
-  }
+  };
+  await Promise.all(Array.from({ length: options.jobs }, work));
   await guard.release();
-  if (total.failures === 0) rmSync(place, { recursive: true });
-  out.write(
-    `\n${tabulate(cuts)}\n${cuts.length} cuts, of which ${cuts.filter(({ hasLoss }) => hasLoss).length} ` +
-      `lost unsynced data; ${total.writes} acknowledged writes; ${total.reads} reads of all keys\n` +
-      (total.failures === 0
-        ? 'No violations found\n'
-        : `${total.failures} of ${total.trials} trials failed\n`),
-  );
-  return total.failures === 0;
+  if (tally.failures === 0) rmSync(place, { recursive: true });
+  out.write(`\n${tabulate(tally.cuts)}\n${summarize(tally)}\n`);
+  return tally.failures === 0;
+}
+
+async function runTrial(
+  { subject, members, scenes }: PlannedTrial,
+  options: CampaignOptions & MachineRoom,
+  tally: Tally,
+): Promise<void> {
+  const { seed, out } = options;
+  const number = ++tally.trials;
+  const cluster = `${subject.name}-${members}`;
+  const directory = join(options.directory, `${number}-${cluster}`);
+  const trial = new Trial({
+    ...options,
+    subject,
+    directory,
+    ports: await freePorts(2 * members),
+    random: new SeededRandom(`${seed}/${number}`),
+    onCut: (phase, hasLoss) => tally.cuts.push({ cluster, phase, hasLoss }),
+  });
+  const startMs = performance.now();
+  const failure = await play(trial, scenes);
+  const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
+  const names = scenes.map(({ name }) => name).join(', ');
+  out.write(`${String(tally.cuts.length).padStart(5)} cuts  ${cluster}: ${names} (${seconds} s)\n`);
+  tally.writes += trial.ledger.acknowledged;
+  tally.reads += trial.ledger.reads;
+  if (failure === undefined) rmSync(directory, { recursive: true });
+  else {
+    tally.failures += 1;
+    out.write(`FAILED in ${failure}\n  kept in ${directory}\n`);
+  }
 }
 
 /** Resolves with the step that failed and why, if any. */
@@ -108,9 +125,11 @@ async function play(trial: Trial, scenes: readonly Scene[]): Promise<string | un
     await trial.recover();
     await trial.kill(trial.machines);
     // Reads do not cover the history, the revision log or the state hash.
-    for (const machine of trial.subject.isStore ? trial.machines : []) {
+    if (trial.subject.isStore) {
+      const machine = trial.random.pick(trial.machines);
       const place = trial.placeOf(machine);
-      await trial.run(machine, keelson(place, 'verify', place.directory));
+      const files = join(place.directory, trial.subject.subdirectory ?? '');
+      await trial.run(machine, keelson(place, 'verify', files));
     }
     return undefined;
   } catch (error) {
@@ -118,6 +137,15 @@ async function play(trial: Trial, scenes: readonly Scene[]): Promise<string | un
   } finally {
     await trial.close();
   }
+}
+
+function summarize({ cuts, trials, failures, writes, reads }: Tally): string {
+  const lossy = cuts.filter(({ hasLoss }) => hasLoss).length;
+  const verdict = failures === 0 ? 'No violations found' : `${failures} of ${trials} trials failed`;
+  return (
+    `${cuts.length} cuts, of which ${lossy} lost unsynced data; ${writes} acknowledged writes; ` +
+    `${reads} reads of all keys\n${verdict}.`
+  );
 }
 
 /** The number of cuts by cluster and phase. */

@@ -12,7 +12,7 @@ export interface PlannedTrial {
 }
 
 /** Few, so that a short campaign reaches every subject, and many cuts hit a young directory. */
-const SCENES_PER_TRIAL = 3;
+const SCENES_PER_TRIAL = 4;
 
 /**
  * Each cluster with all its scenes. `names` limit the subjects, the scenes or both. Empty if a name

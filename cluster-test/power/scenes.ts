@@ -26,14 +26,14 @@ const TRAP_MS = 4_000;
 const START_TRAP_MS = 200;
 /** A member that has crashed in five starts suspects its state (S7). */
 const REPEATED_STARTS = 6;
-/** 64 × 125 keys are four times what the store deletes in one batch. */
-const LARGE = { batches: 64, count: 125, value: 'v'.repeat(100) };
+/** 48 × 125 keys are three times what the store deletes in one batch. */
+const LARGE = { batches: 48, count: 125, value: 'v'.repeat(100) };
 /** A store has released its log after 36 MiB, and the Raft library after 50 entries. */
 const OUTRUN_STEPS = 72;
 
 /** One machine or all. */
 function drawVictims({ machines, random }: Trial): readonly Machine[] {
-  return random.below(3) === 0 ? [random.pick(machines)] : machines;
+  return random.below(2) === 0 ? [random.pick(machines)] : machines;
 }
 
 function isSprung({ disk }: Machine): boolean {
@@ -146,14 +146,15 @@ async function sweep(trial: Trial, load: Load): Promise<void> {
     (requests, id) => load.put(requests, { prefix: `${prefix}${id}/`, count, value }),
     batches,
   );
-  await trial.recover();
+  // A victim that still applied these writes would spring its trap before the sweep.
+  await Promise.allSettled(victims.map((each) => trial.connectionTo(each).list('/empty/')));
   const requests = trial.connectionTo(trial.random.pick(victims));
   // An election may leave its outcome unknown, which the ledger allows for.
   const phase = await load.delete(requests, prefix).then(
     (): Phase => 'sweep',
     (): Phase => 'other',
   );
-  arm(trial, victims, 'write*/state/*', 80);
+  arm(trial, victims, 'write*/state/*', 60);
   await cutAtTrap(trial, victims, phase);
 }
 

@@ -26,6 +26,8 @@ export interface Subject {
   readonly isStore: boolean;
   /** Set if one machine runs all members. */
   readonly isSupervisor?: boolean;
+  /** Where the member's files are, if not in the directory itself. */
+  readonly subdirectory?: string;
   /** Matches its output once it accepts requests, for which it may still lack a quorum. */
   readonly ready: RegExp;
   readonly command: (place: Placement) => readonly string[];
@@ -92,6 +94,7 @@ function etcdFlags(place: Placement): readonly string[] {
 
 const ETCD: Subject = {
   name: 'etcd',
+  subdirectory: 'keelson',
   isStore: true,
   ready: /\bready\b/,
   command: (place) =>

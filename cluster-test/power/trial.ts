@@ -50,6 +50,8 @@ const POLL_MS = 5;
 const RETRY_MS = 50;
 /** Far longer than any step takes on a busy machine. */
 const STEP_TIMEOUT_MS = 60_000;
+/** Files that hold no data. Nearly every cut affects one. */
+const DISPENSABLE = /\/(lock|LOCK|LOG|logs|up\.json)\b/;
 const ALARMING = /^.*\b(corrupt|rebuil|diverge).*$/im;
 
 /** A cluster of simulated machines. */
@@ -155,7 +157,7 @@ export class Trial {
       // A stream of its own, since the number of draws depends on timing.
       const losses = disk.cut(this.random.fork(`cut ${this.random.unit()}`));
       machine.log(losses.map((loss) => `    lost ${loss}\n`).join(''));
-      hasLoss ||= losses.length > 0;
+      hasLoss ||= losses.some((loss) => !DISPENSABLE.test(loss));
       rmSync(`${root}.cut`, { recursive: true, force: true });
       cpSync(root, `${root}.cut`, { recursive: true });
     }

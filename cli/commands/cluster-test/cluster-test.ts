@@ -23,6 +23,7 @@ export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 
   readonly load: number;
   readonly directory: string;
   readonly powerCuts?: number;
+  readonly jobs?: number;
   readonly build?: string;
 }
 
@@ -30,7 +31,9 @@ export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 
 export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<void> {
   const { replicas, profile, minutes, load, apiservers, scenario, directory } = flags;
   const seed = seedOf(flags);
-  if (flags.build !== undefined) throw new CommandError('--build requires --power-cuts.');
+  if ((flags.build ?? flags.jobs) !== undefined) {
+    throw new CommandError('--build and --jobs require --power-cuts.');
+  }
   if (replicas < 3) {
     throw new CommandError(
       `--replicas must be 3, 5 or 7, got ${replicas}: a single replica loses quorum on any fault.`,
@@ -82,6 +85,7 @@ export async function runPowerCutsCommand(
   const run = runCampaign({
     seed,
     cuts,
+    jobs: flags.jobs ?? 2,
     trials,
     build,
     directory,

@@ -29,9 +29,10 @@ export function registerClusterTest(program: Command): void {
     .option('--directory <dir>', 'directory for data and the report', 'keelson-cluster-test')
     .addOption(
       new Option('--power-cuts <n>', 'instead, cut the power of small clusters this many times')
-        .argParser(wholeNumber(1, 100_000))
+        .argParser(wholeNumber(1, 10_000))
         .conflicts(['minutes', 'apiservers', 'load', 'profile']),
     )
+    .option('--jobs <n>', 'with --power-cuts: clusters at a time (default: 2)', wholeNumber(1, 16))
     .option('--build <dir>', 'with --power-cuts: folder of another keelson package to test')
     .addHelpText('after', () => `\n${test().describeCatalogue()}`)
     .action(async (flags: ClusterTestFlags, command: Command) => {
