@@ -127,9 +127,7 @@ async function play(trial: Trial, scenes: readonly Scene[]): Promise<string | un
     // Reads do not cover the history, the revision log or the state hash.
     if (trial.subject.isStore) {
       const machine = trial.random.pick(trial.machines);
-      const place = trial.placeOf(machine);
-      const files = join(place.directory, trial.subject.subdirectory ?? '');
-      await trial.run(machine, keelson(place, 'verify', files));
+      await trial.run(machine, keelson(trial.placeOf(machine), 'verify', trial.filesOf(machine)));
     }
     return undefined;
   } catch (error) {

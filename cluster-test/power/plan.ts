@@ -28,8 +28,10 @@ export function selectTrials(
     const named = all.filter(({ name }) => names.includes(name));
     return named.length > 0 ? named : all;
   };
-  return sizes.flatMap((members) =>
-    select(SUBJECTS).flatMap((subject) => {
+  return sizes.flatMap((_, round) =>
+    select(SUBJECTS).flatMap((subject, index) => {
+      // Sizes alternate, so that a short campaign has each.
+      const members = sizes[(round + index) % sizes.length] as number;
       const scenes = select(SCENES).filter(({ suits }) => suits?.(subject, members) ?? true);
       return scenes.length > 0 ? [{ subject, members, scenes }] : [];
     }),

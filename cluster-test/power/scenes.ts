@@ -192,7 +192,7 @@ async function restore(trial: Trial, load: Load): Promise<void> {
     );
   };
   const restoreMissing = (): Promise<unknown> => {
-    const missing = machines.filter((each) => !existsSync(trial.placeOf(each).directory));
+    const missing = machines.filter((each) => !existsSync(trial.filesOf(each)));
     return Promise.all(missing.map((each) => trial.run(each, command('restore', each))));
   };
   await load.run(load.mixed, 20);

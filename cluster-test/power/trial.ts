@@ -96,6 +96,11 @@ export class Trial {
     };
   }
 
+  /** The directory that a restore creates, and that `keelson verify` reads. */
+  filesOf(machine: Machine): string {
+    return join(machine.root, this.dataPath, this.subject.subdirectory ?? '');
+  }
+
   /** A machine that runs no member. The caller kills it. */
   spareMachine(name: string): Machine {
     return new Machine(join(this.#options.directory, name), this.#options);
@@ -212,7 +217,7 @@ export class Trial {
   async #stop(victims: readonly Machine[]): Promise<void> {
     await Promise.all(victims.map((machine) => this.#switchOff(machine)));
     for (const machine of victims) {
-      checkMessages(machine, machine.messages(join(machine.root, this.dataPath)));
+      checkMessages(machine, machine.messages(this.filesOf(machine)));
     }
   }
 
