@@ -48,6 +48,7 @@ const OF_STATE: readonly Row[] = [
     ` && sweeps[0].main === refold?.main`,
     ``,
   ],
+  ['results do not end a batch', 'store/state/apply/evaluate.ts', `state.readBytes += `, `void `],
   ['every scrub is aborted', 'store/state/reclaimer.ts', `this.scrub?.isRetry === true`, `false`],
   [
     'a range is read without the changes of its batch',

@@ -88,7 +88,7 @@ export class StagedState {
   /** The replicated layout. It never falls. */
   schema: number;
   sweeps: SweepQueue;
-  /** The size of the stored records that commands have looked up by key. */
+  /** The size of the stored records that commands have looked up by key, or return. */
   readBytes = 0;
   /** An upper bound of what the batch adds to the state's size for good. */
   grownBytes = 0;

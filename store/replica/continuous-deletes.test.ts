@@ -9,6 +9,7 @@ import { delay } from '../../base/ports/clock';
 import type { EngineIterateOptions, EngineRange } from '../engine';
 import type { Operation, Revision } from '../kv';
 import { currentKey, CurrentRecordMaker, decodeCurrent, NAMESPACE } from '../mvcc';
+import { SnapshotCheck } from '../state';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import type { ReplicaConfig } from './replica-options';
 
@@ -59,6 +60,7 @@ async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = {})
       await round();
       const records = leader.engines.current.iterate({ start: Uint8Array.of(NAMESPACE.sweep) });
       isSweeping &&= (await run(records.next(2)))[1]?.key[0] === NAMESPACE.sweep;
+      await records.close();
     }
     t.ok(isDone(), what);
     t.ok(isSweeping, 'each delete came before the previous sweep had ended');
@@ -98,6 +100,20 @@ t.test('a follower catches up by one snapshot, also if that is slow to begin (S9
   const { revision, hash } = await run(follower.replica!.kv.historyHash(0 as Revision));
   t.equal((await run(kv.historyHash(revision))).hash, hash);
   t.strictSame(cluster.failures, []);
+});
+
+t.test('a backup finishes, in the layout that every release reads (S9)', async (t) => {
+  const { kv, deleteUntil } = await setUp(t, 1);
+  let saved: unknown;
+  const saving = kv.openSnapshot({ serializable: false }).then(async (reading) => {
+    const check = new SnapshotCheck(reading.header);
+    for (let piece; (piece = await reading.next());) check.look(piece);
+    check.finish();
+    saved = check.header.schema;
+  });
+  await deleteUntil('it is verified', () => saved !== undefined);
+  await saving;
+  t.equal(saved, 1);
 });
 
 t.test('the space of compacted records is reclaimed (S9, S27)', async (t) => {

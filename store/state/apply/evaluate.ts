@@ -5,6 +5,7 @@
 import { waitFor, type Steps } from '../../../base/async/steps';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { hasAlarm, withAlarm } from '../../alarm';
+import { txnAnswerBytes } from '../../answer-size';
 import { authRefused, changeAuth, rightsOf, type AuthChange } from '../../auth';
 import { refusedByAlarms, refusedByRights } from '../../command';
 import type { Command, CommandBody, CommandResult } from '../../command';
@@ -120,6 +121,7 @@ function* applyTxn(
     const again = { kind: 'reevaluate', revision: source.revision } as const;
     return { kind: 'repeat', outcome: isTxn ? again : { kind: 'done', revision } };
   }
+  state.readBytes += txnAnswerBytes(result, stored.limits.bytesMax);
   if (isTxn) return { kind: 'txn', result };
   const only = result.results[0] as Extract<OperationResult, { kind: 'put' | 'deleteRange' }>;
   return { ...only, revision };

@@ -20,7 +20,6 @@ import {
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
 import type { BatchLimits } from '../apply/batch-result';
 import type { Sweeper } from '../sweep/sweeper';
-import { SweptView } from '../sweep/swept-view';
 import { eventSize, EventValues } from './event-values';
 import type { ReadView, ReadViews } from './read-view';
 
@@ -129,7 +128,7 @@ export class EventReader {
       const value = isKept ? this.#engine.getSync(key, { snapshot }) : undefined;
       // Revisions up to the cluster's base revision were never logged.
       const record = value && decodeRevisionLog(this.#engine.location, key, value);
-      const fold = isKept ? await new SweptView(this.#engine, view).foldThrough(revision) : 0;
+      const fold = isKept ? await this.#sweeper.finalFold(view, revision) : 0;
       return { revision, hash: fold ?? record?.head?.fold ?? 0, currentRevision, compactRevision };
     } finally {
       view.release();

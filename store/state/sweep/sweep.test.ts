@@ -208,6 +208,26 @@ t.test('no way of deleting many keys writes them in one batch (S9)', async (t) =
   }
 });
 
+t.test('commands that change nothing do not pile up their results in a batch (S9)', async (t) => {
+  const { bench } = await filled();
+  const read = txnOf([
+    { kind: 'range', range: ALL, revision: at(0), limit: 0, keysOnly: false, countOnly: false },
+  ]);
+  const last = await bench.store.apply(bench.entries([read, read, read]), CONF);
+  t.equal(last.results.length, 1);
+});
+
+t.test('a command that pauses for large values is applied once, after earlier ones', async (t) => {
+  const bench = await Bench.open();
+  const keys = ['a', 'b', 'c'];
+  const overwrite = txnOf(keys.map((key) => ({ ...put(key, '2'), withPrevious: false })));
+  const fill = keys.map((key) => put(key, 'v'.repeat(600_000)));
+  const { changes } = await bench.apply(...fill, overwrite, put('a', '3'));
+  const versions = changes.map(({ events }) => events.map(({ keyValue }) => keyValue.version));
+  t.strictSame(versions, [[1], [1], [1], [2, 2, 2], [3]]);
+  t.equal(await (await exported(bench.store)).keys(), 'a=3 b=2 c=2');
+});
+
 t.test('a lease with scattered keys is swept before its revocation is visible (S9)', async (t) => {
   const state = await filled((i) => (i % 2 === 0 ? LEASE : NO_ID));
   const { bench } = state;

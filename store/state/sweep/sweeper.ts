@@ -14,6 +14,7 @@ import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { mark } from '../../../base/mark';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import type { KvEngine } from '../../engine';
+import { storeError } from '../../errors';
 import type { KeyRange, Revision } from '../../kv';
 import {
   currentBounds,
@@ -31,10 +32,11 @@ import {
 import type { BatchLimits } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
-import type { ReadViews } from '../read/read-view';
+import type { ReadView, ReadViews } from '../read/read-view';
 import { PIECE_BYTES, type Reclaimer } from '../reclaimer';
 import { refoldSlice } from './refold-slice';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
+import { SweptView } from './swept-view';
 
 /** The meta records that an apply or a slice may change. */
 export interface StoredPosition extends SweepPosition {
@@ -152,6 +154,14 @@ export class Sweeper {
       await flusher.beginIfDue(position().applied);
     }
     return current;
+  }
+
+  /** See {@link SweptView.foldThrough}. It can take long, so it fails once the state is closed. */
+  finalFold(view: ReadView, revision: Revision): Promise<number | undefined> {
+    const { engine, isClosed } = this.#options;
+    return new SweptView(engine, view, () => {
+      if (isClosed()) throw storeError('STORE_STOPPED', 'Read aborted: the state was closed');
+    }).foldThrough(revision);
   }
 
   /** The approximate size of the records that are deleted and compacted, but not swept yet. */

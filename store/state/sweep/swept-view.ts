@@ -22,7 +22,7 @@ import { Refolder } from './refold-slice';
  * A busy member reads only one chunk in each turn of its event loop. But entries that are held
  * during a long pause move to the old generation, and stay until a full garbage collection.
  */
-const CHUNK = { bytes: 256 * 1024, recordsFirst: 16, recordsMax: 4_000 } as const;
+const CHUNK = { bytes: 256 * 1024, bytesMin: 16 * 1024, recordsMax: 4_000 } as const;
 
 /** Reads one view. The caller releases it. */
 export class SweptView {
@@ -34,7 +34,7 @@ export class SweptView {
   readonly #folds: number[] = [];
 
   /** `checkOpen` is called for each chunk, and throws to abort. */
-  constructor(engine: KvEngine, view: ReadView, checkOpen: () => void = () => undefined) {
+  constructor(engine: KvEngine, view: ReadView, checkOpen: () => void) {
     this.#engine = engine;
     this.#view = view;
     this.#checkOpen = checkOpen;
@@ -86,7 +86,7 @@ export class SweptView {
   async *#sweptChanges(through: Revision, stateHash?: Hash128): Chunks {
     for (const sweep of this.#view.sweeps.asOf(through).sweeps) {
       const ranges = sweep.ranges.toSorted((a, b) => a.firstSub - b.firstSub);
-      yield* this.#derived(sweep, ranges, (sink, swept) => {
+      yield* this.#derived(sweep, ranges, CHUNK.bytes, (sink, swept) => {
         if (stateHash !== undefined) removeFromStateHash(stateHash, swept.previous);
         putSweptChange(this.#writer, sink, swept);
       });
@@ -94,7 +94,9 @@ export class SweptView {
   }
 
   #sweptVersions(sweep: Sweep): Chunks {
-    return this.#derived(sweep, sweep.ranges, (sink, swept) =>
+    // The merge holds a chunk of every sweep.
+    const bytes = Math.max(CHUNK.bytes / this.#view.sweeps.sweeps.length, CHUNK.bytesMin);
+    return this.#derived(sweep, sweep.ranges, bytes, (sink, swept) =>
       putSweptVersion(this.#writer, sink, swept, this.#view.compactRevision),
     );
   }
@@ -103,6 +105,7 @@ export class SweptView {
   async *#derived(
     sweep: Sweep,
     ranges: Sweep['ranges'],
+    chunkBytes: number,
     put: (sink: RecordSink, swept: SweptKey) => void,
   ): Chunks {
     const engine = this.#engine;
@@ -113,7 +116,8 @@ export class SweptView {
       if (rest === undefined) continue;
       const isBegun = sweep === sweeps.sweeps[0] && isInRange(sweeps.cursor.key, range);
       let sub = range.firstSub + (isBegun ? sweeps.cursor.done : 0);
-      for await (const chunk of this.#chunks(iterateCurrent(engine, before, rest, { snapshot }))) {
+      const iterator = iterateCurrent(engine, before, rest, { snapshot });
+      for await (const chunk of this.#chunks(iterator, chunkBytes)) {
         yield rewritten(chunk, (sink, { key, value }) =>
           put(sink, { sweep, sub: sub++, previous: decodeCurrent(engine.location, key, value) }),
         );
@@ -138,14 +142,14 @@ export class SweptView {
     yield* this.#chunks(this.#engine.iterate(bounds, { snapshot: this.#view.snapshot }));
   }
 
-  async *#chunks(iterator: EngineIterator): Chunks {
+  async *#chunks(iterator: EngineIterator, chunkBytes: number = CHUNK.bytes): Chunks {
     try {
-      for (let count: number = CHUNK.recordsFirst; ;) {
+      for (let count = 1; ;) {
         const chunk = await iterator.next(count);
         this.#checkOpen();
         if (chunk.length === 0) return;
         const bytes = chunk.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-        count = Math.min(Math.ceil((chunk.length * CHUNK.bytes) / bytes), CHUNK.recordsMax);
+        count = Math.min(Math.ceil((chunk.length * chunkBytes) / bytes), CHUNK.recordsMax);
         yield chunk;
       }
     } finally {

@@ -90,7 +90,7 @@ export class Commands {
 
   range(): KeyRange {
     const start = this.#random.below(KEYS);
-    const end = start + this.#random.below(KEYS / 2);
+    const end = start + this.#random.below(KEYS / 2) - Math.min(start, 1);
     return {
       start: start === 0 ? ALL.start : keyOf(start),
       end: end < KEYS ? keyOf(end) : undefined,
