@@ -31,7 +31,12 @@ export class KeelsonError<Code extends string = string> extends Error {
   /** A bundle has its own copy of this class, and so has a module that a test runner reloads. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== KeelsonError) return Function.prototype[Symbol.hasInstance].call(this, value);
-    return typeof value === 'object' && value !== null && BRAND in value;
+    try {
+      return typeof value === 'object' && value !== null && Reflect.get(value, BRAND) === true;
+    } catch {
+      // A user's code has thrown a proxy.
+      return false;
+    }
   }
 
   static {

@@ -27,6 +27,8 @@ export const RAFT_ERRORS = {
   RAFT_DIVERGED: { retriable: false, outcome: 'none' },
   /** The state could not be saved because of `cause`. The log is kept (R48). */
   RAFT_SNAPSHOT_FAILED: { retriable: false, outcome: 'none' },
+  /** This version of Node.js cannot read a snapshot. No file was replaced. */
+  RAFT_SNAPSHOT_UNREADABLE: { retriable: false, outcome: 'none' },
   /** Leadership was not handed over; `details.reason` says why. */
   RAFT_TRANSFER_FAILED: { retriable: true, outcome: 'none' },
   /** A member's directory is locked, is not its own, or has no intact snapshot. */

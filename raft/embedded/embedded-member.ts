@@ -7,6 +7,7 @@
 import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
+import { describeThrown } from '../../base/thrown';
 import { raftError } from '../errors';
 import type { WalIdentity } from '../wal';
 import type { MemberStatus, ProposeOptions, RaftMember, RaftMemberStatus } from './contract';
@@ -164,7 +165,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       return await ending;
     } catch (error) {
       this.#state = 'failed';
-      this.#options.logger.error('the member failed', { error: String(error) });
+      this.#options.logger.error('the member failed', { error: describeThrown(error) });
       throw error;
     } finally {
       await this.#close();

@@ -6,6 +6,7 @@
  */
 import { types } from 'node:util';
 import { assert } from '../../base/assert';
+import { describeThrown } from '../../base/thrown';
 import {
   decodeConfChange,
   membersOf,
@@ -175,7 +176,7 @@ export class ProgramMachine implements StateMachine {
       value = passIndex ? machine.apply(command, index) : machine.apply(command);
     } catch (reason) {
       this.#owner.agreement.threw(index);
-      logger.warn('apply threw', { index, error: String(reason) });
+      logger.warn('apply threw', { index, error: describeThrown(reason) });
       return { status: 'rejected', reason };
     }
     requireSynchronous('apply', value);
@@ -236,7 +237,7 @@ export class ProgramMachine implements StateMachine {
 }
 
 function applyFailed(cause: unknown): RaftError {
-  const message = `The command was committed, but apply threw ${String(cause)}`;
+  const message = `The command was committed, but apply threw ${describeThrown(cause)}`;
   return raftError('RAFT_APPLY_FAILED', message, { cause });
 }
 

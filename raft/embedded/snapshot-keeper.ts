@@ -10,6 +10,7 @@ import { Serial } from '../../base/async/serial';
 import { concatBytes } from '../../base/encoding/bytes';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
+import { describeThrown } from '../../base/thrown';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import type { SnapshotSink, StateSnapshot } from '../transport';
@@ -109,7 +110,7 @@ export class SnapshotKeeper {
       this.#owner.onSaved(snapshot);
       return this.#durable.meta.index;
     } catch (cause) {
-      this.#failure = String(cause);
+      this.#failure = describeThrown(cause);
       const fields = { error: this.#failure, snapshotIndex: this.#durable.meta.index };
       this.#options.logger.error('failed to take a snapshot: the log is kept, and grows', fields);
       throw raftError('RAFT_SNAPSHOT_FAILED', `Snapshot failed: ${this.#failure}`, { cause });
@@ -225,7 +226,9 @@ export class SnapshotKeeper {
 
   readonly #rewrite = (cause: unknown): never => {
     this.#saveInBackground();
-    throw new Error(`the snapshot file is unreadable, and will be written again: ${String(cause)}`);
+    throw new Error(
+      `the snapshot file is unreadable, and will be written again: ${describeThrown(cause)}`,
+    );
   };
 
   #write(snapshot: StoredSnapshot): Promise<void> {

@@ -7,11 +7,15 @@
 import { types } from 'node:util';
 import { DefaultDeserializer, serialize } from 'node:v8';
 import { concatBytes } from '../../base/encoding/bytes';
+import { describeThrown } from '../../base/thrown';
+import { raftError } from '../errors';
 import { findSharing, plainCopy } from './json-like';
 import { surveyState } from './state-survey';
 import { decodeValue, encodeJson, encodeValue, isJsonLike } from './value-codec';
 
 const V8_TAG = 2;
+/** V8's header is 0xff and the version. */
+const V8_VERSION_AT = 1;
 
 /** The format of an encoded state. */
 export type StateFormat = 1 | 2;
@@ -36,7 +40,7 @@ export function encodeState(
   } catch (error) {
     if (!isJsonLike(state)) throw error;
     const bytes = encodeJsonLike(state, heldBy);
-    onLoss?.(String(error));
+    onLoss?.(describeThrown(error));
     return bytes;
   }
 }
@@ -60,10 +64,27 @@ function needsFormat2(part: string, heldBy: string): TypeError {
   return new TypeError(`${part}, which needs snapshot format 2, but ${heldBy}`);
 }
 
-/** Returns a state that shares no memory with `bytes`. */
+/** Returns a state that shares no memory with `bytes`, or throws `RAFT_SNAPSHOT_UNREADABLE`. */
 export function decodeState(bytes: Uint8Array): unknown {
   if (formatOf(bytes) === 1) return decodeValue(bytes);
-  const deserializer = new CopyingDeserializer(bytes.subarray(1));
+  const serialized = bytes.subarray(1);
+  try {
+    return deserialize(serialized);
+  } catch (cause) {
+    // A checksum has ruled out damage. Node.js can also add types without a new version.
+    const [written, own] = [serialized, serialize(null)].map((each) => each[V8_VERSION_AT]);
+    throw raftError(
+      'RAFT_SNAPSHOT_UNREADABLE',
+      `This Node.js cannot read the snapshot, which has V8 serialization version ${written} ` +
+        `(its own is ${own}). Nothing was replaced. Restart this member on a Node.js at least ` +
+        `as new as the one that wrote the snapshot. ${describeThrown(cause)}`,
+      { cause },
+    );
+  }
+}
+
+function deserialize(serialized: Uint8Array): unknown {
+  const deserializer = new CopyingDeserializer(serialized);
   deserializer.readHeader();
   const [state, bare] = deserializer.readValue() as [unknown, object[]];
   for (const each of bare) Object.setPrototypeOf(each, null);

@@ -15,6 +15,7 @@
  */
 import { whenAborted } from '../../base/async/abortable';
 import { noFaults } from '../../base/ports/fault-point';
+import { toError } from '../../base/thrown';
 import type {
   ConfChange,
   ConfState,
@@ -109,7 +110,7 @@ export class RaftNode {
     this.#failed = new Promise((_resolve, reject) => {
       this.#fail = (error) => {
         this.#state = 'closed';
-        reject(error instanceof Error ? error : new Error(String(error)));
+        reject(toError(error));
       };
     });
     // `run` reports the failure. Outside of `run` it must not be an unhandled rejection.
