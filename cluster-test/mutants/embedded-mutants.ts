@@ -152,4 +152,16 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `new CopyingDeserializer(`,
     `new DefaultDeserializer(`,
   ),
+  {
+    name: 'founders with different initial states connect',
+    rule: 'R97',
+    patches: [
+      {
+        file: 'raft/transport/hello.ts',
+        old: `own.stateCheck?.objection(hello);`,
+        new: `undefined as string | undefined;`,
+      },
+    ],
+    killers: [test('raft/embedded/initial-sharing')],
+  },
 ];

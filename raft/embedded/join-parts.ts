@@ -20,6 +20,7 @@ import {
 } from '../service';
 import { PeerTransport, type PeerOptions } from '../transport';
 import { describeDispute } from './dispute-text';
+import { SharingCheck } from './initial-sharing';
 import { joinState, type StateParts } from './join-state';
 import { MemberChanges } from './member-changes';
 import { configuredMembers, type OpenDirectory } from './open-directory';
@@ -163,6 +164,7 @@ function createTransport(
     isMutuallyAuthenticated,
     storeSchema: SCHEMA,
     storeSchemaMax: ownVersion(options),
+    stateCheck: new SharingCheck(machine, options),
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,
     random: random.fork('transport'),

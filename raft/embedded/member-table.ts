@@ -9,10 +9,19 @@ import {
   type PeerAddress,
 } from '../service';
 
+/** What became of shared references in the initial state that a member's state stems from (R97). */
+export interface InitialSharing {
+  readonly isKept: boolean;
+  /** Describes the first one; absent if the state had none. */
+  readonly part?: string | undefined;
+}
+
 /** Immutable. */
 export interface FoundedTable extends MemberTable {
   /** The sorted names of the first voters. */
   readonly founders: readonly string[];
+  /** Unknown after a snapshot of 0.3.0 or 0.4.0, which drop it. */
+  readonly sharing?: InitialSharing | undefined;
 }
 
 /** The table as JSON. */
@@ -20,6 +29,7 @@ export interface StoredTable {
   readonly members: readonly MemberRecord[];
   readonly removed: readonly string[];
   readonly founders: readonly string[];
+  readonly sharing?: InitialSharing | undefined;
 }
 
 /** The value of an entry of kind `logId`. Every first leader writes one. */
@@ -34,15 +44,15 @@ export function foundingTable(founders: readonly PeerAddress[]): StoredTable {
 }
 
 /** For a snapshot. */
-export function storeTable({ members, removed, founders }: FoundedTable): StoredTable {
-  return { members: [...members.values()], removed: [...removed.keys()], founders };
+export function storeTable({ members, removed, founders, sharing }: FoundedTable): StoredTable {
+  return { members: [...members.values()], removed: [...removed.keys()], founders, sharing };
 }
 
 /** From a snapshot, which does not keep the names of removed members. */
-export function loadTable({ members, removed, founders }: StoredTable): FoundedTable {
+export function loadTable({ members, removed, founders, sharing }: StoredTable): FoundedTable {
   const byId = new Map(members.map((member) => [member.memberId, member]));
   const gone = new Map(removed.map((memberId) => [memberId, { memberId, name: memberId }]));
-  return { members: byId, removed: gone, founders };
+  return { members: byId, removed: gone, founders, sharing };
 }
 
 /**

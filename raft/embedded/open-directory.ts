@@ -9,6 +9,7 @@ import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
 import { openWal, type Wal } from '../wal';
+import { initialSharing } from './initial-sharing';
 import { foundingTable } from './member-table';
 import type { EmbeddedOptions } from './options';
 import {
@@ -52,7 +53,15 @@ export async function openDirectory(options: EmbeddedOptions): Promise<OpenDirec
   if (snapshot.name !== options.name) {
     throw unusable(options, `it belongs to the member "${snapshot.name}"`);
   }
-  return { wal: await openLog(options, snapshot), snapshot };
+  const examined = withSharing(snapshot, () => options.machine.snapshot());
+  return { wal: await openLog(options, snapshot), snapshot: examined };
+}
+
+/** Completes a founder's first snapshot, which may come from an earlier release. */
+function withSharing(snapshot: StoredSnapshot, programState: () => unknown): StoredSnapshot {
+  const { meta, table, state } = snapshot;
+  if (meta.index > 0 || table.founders.length === 0 || table.sharing !== undefined) return snapshot;
+  return { ...snapshot, table: { ...table, sharing: initialSharing(state, programState) } };
 }
 
 async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
@@ -80,12 +89,13 @@ function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
   const table = foundingTable(isJoining ? [] : configuredMembers(options));
   const confState = simpleConfState(table.founders.map(idOf));
   const meta = { index: 0 as Index, term: 0 as Term, confState };
-  return { clusterId, name, meta, isInstalled: false, table, state: firstState(options) };
+  const initial = options.machine.snapshot();
+  const state = firstState(initial, options);
+  return withSharing({ clusterId, name, meta, isInstalled: false, table, state }, () => initial);
 }
 
 /** A joining member gets the leader's state, so its own may be inexact. */
-function firstState({ machine, holdFormat, isJoining }: EmbeddedOptions): Uint8Array {
-  const state = machine.snapshot();
+function firstState(state: unknown, { holdFormat, isJoining }: EmbeddedOptions): Uint8Array {
   try {
     return encodeState(state, holdFormat ? HELD_BY_OPTION : undefined);
   } catch (error) {

@@ -14,7 +14,7 @@ const BYTES_TAG = 1;
 /** Throws a `TypeError` that names the first unsupported part of `value`, starting from `name`. */
 export function encodeValue(value: unknown, name: string): Uint8Array {
   if (types.isUint8Array(value)) return concatBytes(Uint8Array.of(BYTES_TAG), value);
-  const fault = findFault(value, new Set());
+  const fault = findFault(value, new Map());
   if (fault !== undefined) {
     throw new TypeError(
       `${name} must be a JSON value or a Uint8Array, but ${name}${fault.path} is ${fault.found}`,
@@ -30,7 +30,7 @@ export function encodeJson(value: unknown): Uint8Array {
 
 /** Whether `encodeValue` accepts it as JSON. */
 export function isJsonLike(value: unknown): boolean {
-  return findFault(value, new Set()) === undefined;
+  return findFault(value, new Map()) === undefined;
 }
 
 /** Returns a value that shares no memory with `bytes`. */
@@ -44,21 +44,23 @@ interface Fault {
   readonly found: string;
 }
 
-function findFault(value: unknown, ancestors: Set<unknown>): Fault | undefined {
+/** Checks a shared object once, since there can be exponentially many paths to it. */
+function findFault(value: unknown, seen: Map<unknown, 'ancestor' | 'valid'>): Fault | undefined {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return undefined;
   if (Number.isFinite(value)) return undefined;
   const isArray = Array.isArray(value);
   if (!isArray && !isPlainObject(value)) return { path: '', found: show(value) };
-  if (ancestors.has(value)) return { path: '', found: 'a circular reference' };
-  ancestors.add(value);
+  if (seen.get(value) === 'valid') return undefined;
+  if (seen.has(value)) return { path: '', found: 'a circular reference' };
+  seen.set(value, 'ancestor');
   for (const [key, child] of isArray ? value.entries() : Object.entries(value)) {
     // An undefined property reads the same after it was dropped.
-    const fault = child === undefined && !isArray ? undefined : findFault(child, ancestors);
+    const fault = child === undefined && !isArray ? undefined : findFault(child, seen);
     if (fault !== undefined) {
       return { ...fault, path: `${isArray ? `[${key}]` : `.${key}`}${fault.path}` };
     }
   }
-  ancestors.delete(value);
+  seen.set(value, 'valid');
   return undefined;
 }
 

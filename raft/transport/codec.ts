@@ -29,6 +29,8 @@ export interface Hello {
   readonly address: string;
   /** Where the sender serves clients; absent if it does so at its address. */
   readonly clientUrls?: readonly string[];
+  /** Describes the sender's state machine to the receiver's. */
+  readonly stateTag?: number;
 }
 
 /** Messages of one sender to one receiver. */

@@ -30,7 +30,7 @@ import {
 import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './transport';
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
-export interface PeerTransportOptions extends ClientUrlExchange {
+export interface PeerTransportOptions extends ClientUrlExchange, Pick<OwnSide, 'stateCheck'> {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;

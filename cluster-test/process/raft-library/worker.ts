@@ -8,30 +8,43 @@ export interface RecordsCommand {
   readonly count?: number;
   readonly fail?: boolean;
   readonly alias?: boolean;
+  /** Added to the first counter. */
+  readonly add?: number;
 }
 
 /** The first message to the process. */
 export interface WorkerStart {
   /** The path of `keelson/raft`. */
   readonly library: string;
-  readonly options: Omit<Library.StartRaftNodeOptions, keyof Library.RaftStateMachine>;
+  readonly options: Omit<Library.StartRaftNodeOptions, keyof Library.RaftStateMachine> & {
+    /** The initial state has one counter this many times. */
+    readonly counters?: number;
+  };
 }
 
 /** What the parent can call. */
 export type WorkerCalls = Awaited<ReturnType<typeof start>>;
 
-async function start({ library, options }: WorkerStart) {
+async function start({ library, options: { counters = 0, ...options } }: WorkerStart) {
   const { startRaftNode } = createRequire(__filename)(library) as typeof Library;
-  let state = { size: 0, records: {} as Record<string, object | undefined> };
+  let state = {
+    size: 0,
+    records: {} as Record<string, object | undefined>,
+    counters: Array<{ n: number }>(counters).fill({ n: 0 }),
+  };
+  const lines: string[] = [];
+  const log = (...line: unknown[]): unknown => lines.push(JSON.stringify(line));
   let snapshots = 0;
   const node = await startRaftNode({
     ...options,
-    apply: ({ count = 0, fail, alias }: RecordsCommand) => {
+    logger: { info: () => undefined, warn: log, error: log },
+    apply: ({ count = 0, fail, alias, add = 0 }: RecordsCommand) => {
       if (fail === true) throw new Error('as requested');
       for (let i = 0; i < count; i++) {
         state.records[`key-${state.size++}`] = { id: i, name: 'x'.repeat(60), done: false };
       }
       if (alias === true) state.records['alias'] = state.records['key-0'];
+      if (state.counters[0] !== undefined) state.counters[0].n += add;
       return state.size;
     },
     snapshot: () => {
@@ -44,6 +57,8 @@ async function start({ library, options }: WorkerStart) {
     ...node,
     size: () => node.read(() => state.size),
     isShared: () => node.read(() => state.records['alias'] === state.records['key-0']),
+    counters: () => node.read(() => state.counters.map(({ n }) => n).join()),
+    log: () => lines.join('\n'),
     snapshotCalls: () => snapshots,
   };
 }
