@@ -61,6 +61,7 @@ export const CLOSE = {
 /** A link over a WebSocket that `WsNetwork` dialled or accepted, and monitors. */
 export class WsLink implements Link {
   readonly remoteAddress: string;
+  isClosedHere = false;
   onLocalClose: ((reason: CloseReason) => void) | undefined;
   readonly #webSocket: WebSocket;
   readonly #limits: WsNetworkLimits;
@@ -180,6 +181,7 @@ export class WsLink implements Link {
   close(code: number, message: string): void {
     if (this.#state === 'closed') return;
     const webSocket = this.#webSocket;
+    this.isClosedHere = true;
     this.end();
     if (webSocket.isPaused) webSocket.resume();
     webSocket.close(code, Buffer.from(message).subarray(0, 120));

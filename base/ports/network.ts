@@ -37,6 +37,8 @@ export function describeClose({ message }: CloseReason): string {
 
 /** One end of an open or opening link. */
 export interface Link {
+  /** Whether this end closed it, and so chose the reason. Only WebSocket links tell. */
+  readonly isClosedHere?: boolean;
   /** The DNS names in the peer's verified certificate; empty without TLS. */
   readonly peerNames: readonly string[];
   /** The common name in that certificate. */

@@ -131,8 +131,8 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
   ),
   mutantsOf('snapshot-keeper', 'R48', SNAPSHOTS)(
     'a failed snapshot releases the log',
-    `      this.#failure = String(cause);`,
-    `      this.#failure = String(cause);\n      this.#durable = { ...this.#durable, meta: { ...this.#durable.meta, index: 40 } };`,
+    `      this.#failure = describeThrown(cause);`,
+    `      this.#failure = describeThrown(cause);\n      this.#durable = { ...this.#durable, meta: { ...this.#durable.meta, index: 40 } };`,
   ),
   mutantsOf('snapshot-keeper', 'R49', SNAPSHOTS)(
     'format 2 is sent to a member that holds the format',
@@ -163,5 +163,25 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
       },
     ],
     killers: [test('raft/embedded/initial-sharing')],
+  },
+  {
+    name: 'a sole founder serves before its peers can dial it',
+    rule: 'R66',
+    patches: [
+      {
+        file: 'runtime/library/raft/watched-network.ts',
+        old: `await wait(isSoleVoter ?`,
+        new: `await wait(isSoleVoter && false ?`,
+      },
+    ],
+    killers: [test('runtime/library/lost-directory')],
+  },
+  {
+    name: 'an empty directory founds a cluster without bootstrap',
+    rule: 'R66',
+    patches: [
+      { file: 'raft/embedded/open-directory.ts', old: `options.mustExist === true`, new: `false` },
+    ],
+    killers: [test('runtime/library/lost-directory')],
   },
 ];

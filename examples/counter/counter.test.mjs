@@ -13,8 +13,10 @@ const members = ids.map((id, i) => `${id}=127.0.0.1:${firstPort + i}`);
 test('the counter survives a killed leader', { timeout: 60_000 }, async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'counter-'));
   const children = {};
-  const start = (id) => {
-    children[id] = fork(new URL('member.mjs', import.meta.url), [id, join(root, id), ...members]);
+  const start = (id, extra) => {
+    const env = { ...process.env, ...extra };
+    const args = [id, join(root, id), ...members];
+    children[id] = fork(new URL('member.mjs', import.meta.url), args, { env });
     return once(children[id], 'message');
   };
   const kill = (id) => children[id].kill('SIGKILL') && once(children[id], 'exit');
@@ -24,7 +26,7 @@ test('the counter survives a killed leader', { timeout: 60_000 }, async (t) => {
   };
   t.after(() => Promise.all(ids.map(kill)).then(() => rmSync(root, { recursive: true })));
 
-  await Promise.all(ids.map(start));
+  await Promise.all(ids.map((id) => start(id, { BOOTSTRAP: '1' })));
   await ask('a', { add: 1 });
   const { value, leader } = await ask('b', { add: 2 });
   assert.equal(value, 3);

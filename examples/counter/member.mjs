@@ -8,6 +8,8 @@ const node = await startRaftNode({
   id,
   directory,
   members: Object.fromEntries(members.map((member) => member.split('='))),
+  // Only at the first start: a lost directory must be an error, and not a new counter.
+  bootstrap: process.env.BOOTSTRAP === '1',
   apply: (amount) => (count += amount),
   snapshot: () => count,
   restore: (saved) => (count = saved),

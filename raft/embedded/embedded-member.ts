@@ -4,6 +4,7 @@
  *   running --stop()--> finishing proposals, handing over --> closed
  *   running --removed, or a failure-----------------------> closed
  */
+import { abortable } from '../../base/async/abortable';
 import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
@@ -14,7 +15,7 @@ import type { MemberStatus, ProposeOptions, RaftMember, RaftMemberStatus } from 
 import { VALUE_BYTES_MAX } from './entry-codec';
 import { joinParts, stoppedError, type Parts } from './join-parts';
 import { transferAtLeader } from './leader-changes';
-import { openDirectory, REMEDY, type OpenDirectory } from './open-directory';
+import { openDirectory, REMEDY, unusable, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { submit } from './submit';
 import { encodeValue } from './value-codec';
@@ -30,6 +31,9 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   readonly #identity: WalIdentity;
   readonly #parts: Parts;
   readonly #abort = new AbortController();
+  /** Pending until the peers have had their chance to reject this member. */
+  #verdict: Promise<Error | undefined> | undefined;
+  readonly #held: Promise<unknown>[] = [];
   #listener: Listener | undefined;
   #end: (ending: Ending) => void = () => undefined;
   #fail: (error: unknown) => void = () => undefined;
@@ -68,20 +72,17 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     if (value.length > VALUE_BYTES_MAX) {
       throw new RangeError(`command has ${value.length} bytes; the limit is ${VALUE_BYTES_MAX}`);
     }
-    this.#requireRunning();
-    if (signal?.aborted === true) throw signal.reason;
     const { memberId, incarnation } = this.#identity;
-    return submit(this.#parts.proposals, { memberId, incarnation, kind: 'command', value }, signal);
+    const entry = { memberId, incarnation, kind: 'command', value } as const;
+    return this.#admit(() => submit(this.#parts.proposals, entry, signal), signal);
   }
 
   async read<Value>(query: () => Value): Promise<Value> {
-    this.#requireRunning();
-    return this.#parts.read(query);
+    return this.#admit(() => this.#parts.read(query));
   }
 
   async snapshot(): Promise<number> {
-    this.#requireRunning();
-    return this.#parts.read(() => this.#parts.machine.snapshots.save());
+    return this.read(() => this.#parts.machine.snapshots.save());
   }
 
   async transferLeadership(name?: string): Promise<void> {
@@ -96,9 +97,8 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   async addMember(name: string, address: string, { learner = false } = {}): Promise<void> {
-    this.#requireRunning();
     const memberId = this.#options.idOf(name);
-    await this.#parts.changes.request({ kind: 'add', memberId, name, address });
+    await this.#admit(() => this.#parts.changes.request({ kind: 'add', memberId, name, address }));
     if (!learner) await this.#parts.changes.request({ kind: 'promote', memberId, name });
     await this.#catchUp();
   }
@@ -106,12 +106,8 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   async removeMember(name: string): Promise<void> {
     const isSelf = name === this.#options.name;
     try {
-      this.#requireRunning();
-      await this.#parts.changes.request({
-        kind: 'remove',
-        memberId: this.#options.idOf(name),
-        name,
-      });
+      const memberId = this.#options.idOf(name);
+      await this.#admit(() => this.#parts.changes.request({ kind: 'remove', memberId, name }));
     } catch (error) {
       // The leader closes its connection to a removed member before it can respond.
       if (!isSelf || this.#state !== 'removed') throw error;
@@ -149,6 +145,37 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     await Promise.allSettled([this.ended]);
   }
 
+  /**
+   * Holds requests until `heard`, and fails the member on `rejected` (R66). Both give the message
+   * of a peer that knows this member by another log.
+   */
+  obeyPeers(heard: Promise<string | undefined>, rejected: Promise<string>): void {
+    const errorOf = (message: string): Error =>
+      unusable(
+        this.#options,
+        `the cluster rejects it as empty or an old copy. ${REMEDY}. ${message}`,
+      );
+    void rejected.then((message) => this.#fail(errorOf(message)));
+    this.#verdict = heard.then((message) => {
+      this.#verdict = undefined;
+      return message === undefined ? undefined : errorOf(message);
+    });
+  }
+
+  /** The request's timeout begins after the wait, which may be longer. */
+  async #admit<Value>(request: () => Promise<Value>, signal?: AbortSignal): Promise<Value> {
+    this.#requireRunning();
+    if (signal?.aborted === true) throw signal.reason;
+    if (this.#verdict !== undefined) {
+      const held = abortable(this.#verdict, signal);
+      this.#held.push(held);
+      const error = await held;
+      if (error !== undefined) throw error;
+      if (this.#abort.signal.aborted) this.#requireRunning();
+    }
+    return request();
+  }
+
   async #start(): Promise<void> {
     const { network, members, name } = this.#options;
     const { node, transport } = this.#parts;
@@ -174,6 +201,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
 
   /** Lets pending proposals finish, and spares the others an election. */
   async #handOver(): Promise<void> {
+    await Promise.allSettled(this.#held);
     const { clock, settings } = this.#options;
     const { node, proposals } = this.#parts;
     const timeoutMs = settings.electionTimeoutTicks * settings.tickMs;

@@ -12,7 +12,7 @@ const revoked = Proxy.revocable({}, {});
 revoked.revoke();
 
 const THROWN: Record<string, unknown> = {
-  'an object without a prototype': Object.create(null),
+  'an object without a prototype': Object.create(null) as object,
   'a revoked proxy': revoked.proxy,
   'a proxy whose traps throw': new Proxy({}, new Proxy({}, { get: () => trap })),
   'a proxy that has every key': new Proxy({}, { has: () => true, get: trap }),

@@ -25,23 +25,26 @@ t.test('a founder warns with the path, if 0.3.0 would have made copies', async (
   t.match(await warningsFor(tree), 'shared reference', 'with 2^100 paths');
 });
 
-t.test('a founder that has made copies serves nothing beside those that have not', async (t) => {
-  const kept = program(Array(3).fill(Object.freeze({ n: 0 })));
-  const cluster = await Cluster.start('apart', {
-    a: kept,
-    b: kept,
-    c: { ...kept, holdFormat: true },
-  });
-  await t.rejects(cluster.items('c'), /shared reference on one member, and copies on the other/);
-  t.match(kept.lines.join(), /rejected a peer.*snapshot\(\)\[1\]/);
+t.test(
+  'a founder that has made copies serves nothing beside those that have not (R97)',
+  async (t) => {
+    const kept = program(Array(3).fill(Object.freeze({ n: 0 })));
+    const cluster = await Cluster.start('apart', {
+      a: kept,
+      b: kept,
+      c: { ...kept, holdFormat: true },
+    });
+    await t.rejects(cluster.items('c'), /shared reference on one member, and copies on the other/);
+    t.match(kept.lines.join(), /rejected a peer.*snapshot\(\)\[1\]/);
 
-  for (const name of ['a', 'b']) await cluster.run(cluster.at(name).snapshot());
-  for (const name of cluster.founders) cluster.powerCut(name);
-  for (const name of cluster.founders) await cluster.start(name, kept);
-  await t.rejects(cluster.items('c'), /shared reference/, 'also after snapshots and restarts');
+    for (const name of ['a', 'b']) await cluster.run(cluster.at(name).snapshot());
+    for (const name of cluster.founders) cluster.powerCut(name);
+    for (const name of cluster.founders) await cluster.start(name, kept);
+    await t.rejects(cluster.items('c'), /shared reference/, 'also after snapshots and restarts');
 
-  await cluster.run(cluster.at('a').removeMember('c'));
-  await cluster.start('d', kept);
-  await cluster.run(cluster.at('a').addMember('d', 'd:1'));
-  t.strictSame(await cluster.items('d'), await cluster.items('a'));
-});
+    await cluster.run(cluster.at('a').removeMember('c'));
+    await cluster.start('d', kept);
+    await cluster.run(cluster.at('a').addMember('d', 'd:1'));
+    t.strictSame(await cluster.items('d'), await cluster.items('a'));
+  },
+);

@@ -66,6 +66,10 @@ function withSharing(snapshot: StoredSnapshot, programState: () => unknown): Sto
 
 async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
   const { disk } = options;
+  if (options.mustExist === true) {
+    const reason = 'it holds no member, and "bootstrap" is false. Set it only to found a cluster';
+    throw unusable(options, `${reason}. Otherwise the data is lost. ${REMEDY}`);
+  }
   const stranger = (await disk.list('')).find((name) => !BEFORE_FIRST_SNAPSHOT.test(name));
   if (stranger !== undefined) {
     throw unusable(options, `a new member needs an empty directory, but it has "${stranger}"`);
@@ -121,6 +125,7 @@ function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined)
   });
 }
 
-function unusable({ directory }: EmbeddedOptions, reason: string): RaftError {
+/** The error for a directory with which the member must not run. */
+export function unusable({ directory }: EmbeddedOptions, reason: string): RaftError {
   return raftError('RAFT_DIRECTORY_UNUSABLE', `Cannot use the directory ${directory}: ${reason}`);
 }

@@ -17,6 +17,8 @@ export interface EmbeddedOptions {
   readonly idOf: (name: string) => MemberId;
   /** On an empty directory: wait to be added, instead of founding a cluster with `members`. */
   readonly isJoining: boolean;
+  /** Rejects an empty directory. */
+  readonly mustExist?: boolean;
   readonly machine: Omit<RaftStateMachine, 'apply'> & {
     apply(command: unknown, index?: number): unknown;
   };

@@ -40,6 +40,7 @@ async function runSamples(files: readonly string[], cleanups: Step[]): Promise<v
   const provide = (names: object): object => Object.assign(globalThis, names);
   const page = files.map((file) => readFileSync(file, 'utf8')).join('\n');
   provide({ assert, https, ...raft, ...client, ...kit, runMyOperator: () => undefined });
+  process.env['BOOTSTRAP'] = '1';
   provide({ handler: () => undefined });
   for (const [name, steps] of Object.entries(hooks)) provide({ [name]: steps.push.bind(steps) });
   if (page.includes('connectStore(')) provide(await storeStandIns(cleanups));

@@ -40,6 +40,11 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   readonly directory: string;
   /** At the first start, waits for `addMember` on an existing cluster instead of founding one. */
   readonly join?: boolean | undefined;
+  /**
+   * Whether an empty directory may found a cluster; default true. Pass false after the first
+   * start, so that a lost directory is an error and not a second, empty cluster.
+   */
+  readonly bootstrap?: boolean | undefined;
   /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */
   readonly profile?: 'default' | 'up' | 'fast' | undefined;
   /** How long a request may take, elections included. Default 10 s. */
@@ -85,6 +90,7 @@ export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = 
   restore: SYNCHRONOUS,
   passIndex: BOOLEAN,
   join: BOOLEAN,
+  bootstrap: BOOLEAN,
   ...NETWORK_RULES,
   profile: oneOf('default', 'up', 'fast'),
   requestTimeoutMs: POSITIVE_INTEGER,

@@ -16,6 +16,7 @@ import { memberIdOf } from '../../data-dir/data-directory';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
 import { checkOptions, type IndexedRaftNodeOptions, type StartRaftNodeOptions } from './options';
+import { WatchedNetwork } from './watched-network';
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const SNAPSHOT_EVERY_ENTRIES = 10_000;
@@ -31,17 +32,29 @@ export async function startRaftNode<Command, Result, State>(
   const options = given as StartRaftNodeOptions;
   checkOptions(options);
   installNativeCrc32();
-  const network = openNetwork('startRaftNode', options, [options.id]);
+  const network = new WatchedNetwork(openNetwork('startRaftNode', options, [options.id]));
   const directory = resolve(options.directory);
   const disk = new RealDisk(directory);
   const release = await takeDirectory(disk, directory);
   try {
-    const member = await EmbeddedMember.open({ ...settingsOf(options), directory, disk, network });
+    const member = await openMember({ ...settingsOf(options), directory, disk, network }, network);
     return checkedMember(member, options, release) as RaftMember<Command, Result>;
   } catch (error) {
     await release();
     throw error;
   }
+}
+
+/** Requests wait for the peers, not the start: a program expects the member before any event. */
+async function openMember(
+  options: EmbeddedOptions,
+  network: WatchedNetwork,
+): Promise<EmbeddedMember> {
+  const member = await EmbeddedMember.open(options);
+  const voters = member.status().members.filter(({ role }) => role === 'voter');
+  const heard = network.hearPeers(options.clock, options.settings, voters.length === 1);
+  member.obeyPeers(heard, network.rejected);
+  return member;
 }
 
 /** Returns how to release it. */
@@ -69,6 +82,7 @@ function settingsOf(
     members: new Map(Object.entries(options.members)),
     idOf,
     isJoining: options.join === true,
+    mustExist: options.bootstrap === false && options.join !== true,
     machine: { apply, snapshot, restore },
     passIndex: options.passIndex === true,
     settings: {

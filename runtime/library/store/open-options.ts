@@ -26,6 +26,11 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   readonly cluster?: string | undefined;
   /** Adds this member to the running cluster of the other `members`, and waits until it votes. */
   readonly join?: boolean | undefined;
+  /**
+   * Whether an empty directory may found a cluster; default true. Pass false after the first
+   * start, so that a lost directory is an error and not a second, empty cluster.
+   */
+  readonly bootstrap?: boolean | undefined;
   /** Cancels the opening. It has no effect afterwards. */
   readonly signal?: AbortSignal | undefined;
   /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */

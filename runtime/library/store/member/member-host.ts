@@ -10,7 +10,6 @@ import {
   systemCode,
   systemRandom,
 } from '../../../../base/node';
-import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
 import { raftError } from '../../../../raft';
 import { LevelHome } from '../../../../store/engine/level-home';
@@ -34,9 +33,6 @@ export interface Failure {
   readonly retriable: boolean;
   readonly cause: unknown;
 }
-
-/** How long a start waits for a peer that neither answers nor refuses the connection. */
-const CONTACT_MS = 2_000;
 
 /** The calls that the program makes, `open` first. */
 export class MemberHost {
@@ -84,27 +80,39 @@ export class MemberHost {
     const { random } = systemRandom();
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
     const replica = await Replica.open({ config, clock, random, disk, engines, logger, ...access });
+    network.rejectsClients = true;
     defer(() => replica.close());
     await this.#checkMembers(plan, replica);
     const log = new ClusterLog(logger, config.peers);
     defer(observeCluster(replica, clock, (view) => log.observe(view)));
-    const rejected = network.rejected.then((reason) => {
-      throw new CommandError(
-        `The cluster rejects ${config.name}, because ${root} is empty or an old copy, and the ` +
-          'member could vote twice. Remove it with memberRemove, then open an empty directory ' +
-          `with a new "id" and "join: true". ${reason}`,
-      );
+    const rejected = network.peers.rejected.then((reason) => {
+      network.rejectsClients = true;
+      throw rejectedError(plan, reason);
     });
     const ended = Promise.race([replica.run(), rejected]);
-    await Promise.race([ended, network.contacted(), delay(clock, CONTACT_MS)]);
-    if (network.stranger !== undefined) {
+    await Promise.race([ended, this.#hearPeers(plan, replica, network)]);
+    return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+  }
+
+  /** Admits clients unless the peers show that this member would serve a second cluster. */
+  async #hearPeers(plan: MemberPlan, replica: Replica, network: MemberNetwork): Promise<void> {
+    if (plan.network === undefined) return;
+    const { peers } = network;
+    const { members } = await replica.kv.membership.memberList();
+    const isSoleVoter = members.filter(({ role }) => role !== 'learner').length === 1;
+    const rejection = await peers.hearPeers(this.#clock, plan.config.raft, isSoleVoter);
+    if (rejection !== undefined) throw rejectedError(plan, rejection);
+    // A store with data must still open while a misconfigured process dials it.
+    const isNew = isSoleVoter && replica.kv.localRevision() === 1;
+    const stranger = peers.stranger ?? (isNew ? peers.foreignCaller : undefined);
+    if (stranger !== undefined) {
       throw new CommandError(
-        `${root} and the member at ${network.stranger} belong to different clusters. All ` +
+        `${plan.directory} and the member at ${stranger} belong to different clusters. All ` +
           'founders need the same "members" and "cluster". A member that is added later needs ' +
           'an empty directory and "join: true".',
       );
     }
-    return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+    network.rejectsClients = false;
   }
 
   async #checkMembers({ directory, config, network }: MemberPlan, replica: Replica): Promise<void> {
@@ -125,6 +133,14 @@ export class MemberHost {
       throw new CommandError(`${directory} belongs to a cluster (${stored}): pass "members".`);
     }
   }
+}
+
+function rejectedError({ directory, config }: MemberPlan, reason: string): CommandError {
+  return new CommandError(
+    `The cluster rejects ${config.name}, because ${directory} is empty or an old copy, and the ` +
+      'member could vote twice. Remove it with memberRemove, then open an empty directory ' +
+      `with a new "id" and "join: true". ${reason}`,
+  );
 }
 
 async function takeDirectory({ directory, config }: MemberPlan, defer: Defer): Promise<RealDisk> {

@@ -10,7 +10,7 @@ import {
 } from '../../../../base/arguments/check-fields';
 import { unusableLink } from '../../../../base/node/unusable-link';
 import type { Network } from '../../../../base/ports/network';
-import { RAFT_PROFILES } from '../../../../raft';
+import { RAFT_PROFILES, raftError, type RaftSettings } from '../../../../raft';
 import type { ReplicaConfig } from '../../../../store/replica';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
@@ -21,7 +21,7 @@ import { COMMON_RULES, historyKeptMsOf, POSITIVE, type DurableOptions } from '..
 /** All that the member's thread needs, as plain data. */
 export interface MemberPlan {
   readonly directory: string;
-  readonly config: ReplicaConfig;
+  readonly config: ReplicaConfig & { readonly raft: RaftSettings };
   /** Undefined for a store without `members`, which opens no socket. */
   readonly network: PeerOptions | undefined;
 }
@@ -46,6 +46,7 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   id: NAME,
   members: { ...MEMBER_RULES.members, isRequired: false },
   join: BOOLEAN,
+  bootstrap: BOOLEAN,
   ...NETWORK_RULES,
   ...COMMON_RULES,
   signal: SIGNAL,
@@ -66,6 +67,15 @@ export async function planMember(
   const { cluster = DEFAULT_CLUSTER, members, quotaBytes, join = false } = options;
   const directory = resolve(options.directory);
   const found = readMemberFile(directory);
+  const mustExist = options.bootstrap === false && !join;
+  if (mustExist && found === 'missing') {
+    throw raftError(
+      'RAFT_DIRECTORY_UNUSABLE',
+      `${directory} holds no store, and "bootstrap" is false. Set it only to found a new store. ` +
+        'If this member has lost its data, remove it with memberRemove, then open a new "id" ' +
+        'with "join: true".',
+    );
+  }
   const stored = typeof found === 'object' ? found : undefined;
   const id = options.id ?? stored?.name ?? SOLE_ID;
   // Founders need the same order everywhere.
@@ -84,6 +94,7 @@ export async function planMember(
       ...peerOf(id),
       peers: names.map(peerOf),
       isJoining: join,
+      isLogCreationAllowed: !mustExist,
       isMutuallyAuthenticated: options.tls !== undefined,
       raft: RAFT_PROFILES[options.profile ?? 'default'],
       historyKeptMs: historyKeptMsOf(options),
