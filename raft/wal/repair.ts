@@ -30,8 +30,7 @@ export interface RepairResult {
 /** Replaces the log by its readable part, or by the applied state where that is ahead. */
 export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   const { disk, directory, applied } = options;
-  const report = await inspectLog(disk, directory);
-  if (!isSingleMember(report, applied)) {
+  if (applied.confState.voters.length !== 1 || applied.confState.learners.length > 0) {
     throw raftError(
       'RAFT_LOG_DAMAGED',
       'WAL repair is only safe in a single-member cluster: this member may have voted, and its ' +
@@ -39,6 +38,7 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
         'with a new name',
     );
   }
+  const report = await inspectLog(disk, directory);
   requireSegments(report, directory);
   const fresh = `${directory}.new`;
   await disk.remove(fresh);
@@ -51,14 +51,6 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   await disk.rename(fresh, directory);
   await disk.syncDirectory('');
   return { keptAt, lastIndex, lostEntries: Math.max(0, report.highest.index - lastIndex) };
-}
-
-/** A crash may have lost the state's last batches, so the log must not add a member either. */
-function isSingleMember({ log }: LogReport, { index, confState }: SnapshotMeta): boolean {
-  if (confState.voters.length !== 1 || confState.learners.length > 0) return false;
-  const from = Math.max(index + 1, log.firstIndex()) as Index;
-  const to = (log.lastIndex() + 1) as Index;
-  return from >= to || log.entries(from, to, Infinity).every(({ kind }) => kind !== 'confChange');
 }
 
 /** Fills the new log; returns its last index. */

@@ -57,8 +57,6 @@ export interface AssemblyOptions {
   readonly limits?: Partial<RequestLimits> | undefined;
   /** Where the log ended at the start; absent without a log. */
   readonly logEnd?: LogPosition;
-  /** Whether this member is the only voter, and has the disk space to be elected. */
-  readonly canCommitAlone?: () => boolean;
   readonly commitApplyGap: () => number;
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
@@ -86,7 +84,6 @@ export interface StoreLoad {
 /** A store with the controls that only its owner uses. */
 export interface AssembledStore {
   readonly store: ReplicatedStore;
-  readonly restart: RestartCatchUp;
   /** Replicates a command that this member itself issues. */
   submit(body: CommandBody): Promise<CommandResult>;
   /** Messages to this member were dropped. */
@@ -117,8 +114,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     roundTimeoutMs: electionTimeoutMs,
     createError,
   });
-  const { logEnd = state.applied(), canCommitAlone } = options;
-  const restart = new RestartCatchUp(clock, state.applied(), logEnd, canCommitAlone);
+  const restart = new RestartCatchUp(clock, state.applied(), options.logEnd ?? state.applied());
   const feed = makeFeed(options);
   const leases = makeLeases(options, { reads, proposals, deadlineMs });
   const membership = options.membership((body) => proposals.submit(body));
@@ -155,7 +151,6 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     store,
     submit: (body) => proposals.submit(body),
     messagesLost: (id) => proposals.messagesLost(id),
-    restart,
     load: () => loadOf(proposals, feed),
     begin: (term) => {
       proposals.termApplied(term);

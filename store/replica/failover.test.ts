@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Network } from '../../base/ports/network';
-import type { Revision, Txn } from '../kv';
+import type { Txn } from '../kv';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { createKvClient, type KvClient } from '../wire';
 import type { ReplicaConfig } from '.';
@@ -165,18 +165,6 @@ t.test('requests on a member that the client has left move when it loses its lea
   await cluster.simulator.runUntilSettled(requests, 10 * ELECTION_TIMEOUT_MS);
   cluster.network.heal();
   t.equal(await version(), 2);
-});
-
-t.test('a sole voter has applied its log before it serves, however long that takes', async (t) => {
-  const cluster = new SimReplicas('sole', 1);
-  const [{ simulator }, member] = [cluster, cluster.members[0]!];
-  await cluster.startAll();
-  const put = cluster.client().kv.optimisticPut(KEY, utf8('1'), 0 as Revision);
-  const { revision } = await simulator.runUntilSettled(put);
-  cluster.powerCut([member]);
-  Object.assign(member.disk.conditions, { latencyMinMs: 1_200, latencyMaxMs: 1_200 });
-  await cluster.start(member);
-  t.match(await cluster.statuses(), [{ revision }]);
 });
 
 t.test('a killed member serves no serializable read that is older than before', async (t) => {

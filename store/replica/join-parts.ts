@@ -115,7 +115,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     ...storeSettingsOf(config),
     formatGate: formatGate({ config, state, transport }),
     logEnd: logEndOf(wal),
-    canCommitAlone: () => state.isSoleVoter(config.memberId) && wal.reserve === 'ok',
     commitApplyGap: gapReader(node, clock),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),

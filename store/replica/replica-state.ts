@@ -77,7 +77,7 @@ export interface ReplicaStateOptions {
   /** The home's active engine. */
   readonly engine: KvEngine;
   /** Options for this state and each one that replaces it. */
-  readonly store: Omit<StateStoreOptions, 'engine'>;
+  readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
   readonly random: Random;
   /** Called when a snapshot export finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
@@ -102,6 +102,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
   private constructor(options: ReplicaStateOptions, current: StateStore) {
     this.#options = options;
     this.#current = current;
+    current.setSyncEveryBatch(isAlone(current.applied().confState));
   }
 
   get ranges(): RangeReader {
@@ -118,12 +119,6 @@ export class ReplicaState implements ServedState, StateSnapshots {
 
   applied(): AppliedPosition {
     return this.#current.applied();
-  }
-
-  /** Whether `memberId` is the only voter. */
-  isSoleVoter(memberId: string): boolean {
-    const { confState } = this.applied();
-    return isAlone(confState) && confState.voters[0] === memberId;
   }
 
   revision(): Revision {
@@ -187,6 +182,8 @@ export class ReplicaState implements ServedState, StateSnapshots {
   }
 
   async apply(entries: readonly StateEntry[], confState: Configuration): Promise<BatchResult> {
+    // A sole voter has no peer to rebuild from, so it syncs every batch (S6).
+    this.#current.setSyncEveryBatch(isAlone(confState));
     try {
       return await this.#current.apply(entries, confState);
     } catch (error) {
@@ -279,6 +276,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
     const { engine } = receiver;
     const next = await openCounted({ ...store, engine });
     this.#checkForward(next);
+    next.setSyncEveryBatch(isAlone(next.applied().confState));
     const { faults = noFaults } = store;
     await faults('installBeforeSwitch');
     await home.switchTo(engine);

@@ -49,20 +49,11 @@ export class Replica {
   readonly #stop = new AbortController();
   #closing: Promise<void> | undefined;
 
-  /** Opens log and state, listens, joins its peers. A sole voter also applies its log. */
+  /** Opens log and state, listens, joins its peers. */
   static async open(options: ReplicaOptions): Promise<Replica> {
-    const replica = await Replica.#start(options);
-    const { restart } = replica.#parts.assembled;
-    // `run` reports a failure.
-    const ended = replica.#ended.catch(() => undefined);
-    if (restart.holdsClients) await Promise.race([restart.pending, ended]);
-    return replica;
-  }
-
-  static async #start(options: ReplicaOptions): Promise<Replica> {
     const { config } = options;
     const opened: { parts?: Parts } = {};
-    const { state, mayServe: isComplete } = await openReplicaState(options, opened);
+    const { state, mayServe } = await openReplicaState(options, opened);
     let wal: Wal | undefined;
     try {
       wal = await openLog(options, state);
@@ -70,7 +61,6 @@ export class Replica {
       const clientUrls = await ClientUrls.open(options);
       const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls });
       opened.parts = parts;
-      const mayServe = (): boolean => isComplete() && !parts.assembled.restart.holdsClients;
       // Opening the log added the snapshot's mark, if that was missing (R44).
       await state.installed();
       const listener = await options.network.listen(config.address, (link, protocol) => {

@@ -137,6 +137,15 @@ t.test('applied position, configuration and durable index survive', async (t) =>
   await t.rejects(again.store.apply(empty, CONF), /entries are applied in order/);
 });
 
+t.test('S6 with syncEveryBatch nothing that was applied can be lost', async (t) => {
+  const bench = await Bench.open(new MemoryEngine(), { syncEveryBatch: true });
+  await bench.apply(put('a', '1'));
+  t.equal(bench.engine.unsyncedBatches, 0);
+  bench.store.setSyncEveryBatch(false);
+  await bench.apply(put('a', '2'));
+  t.equal(bench.engine.unsyncedBatches, 1);
+});
+
 t.test('data of another cluster or a later layout is rejected and left unchanged', async (t) => {
   const { engine } = await seeded();
   const clusterId = '00000000000000c2';

@@ -11,6 +11,8 @@ export interface StateStoreOptions {
   readonly clusterId: string;
   /** The members of a new cluster. Empty (the default) for a member that joins one. */
   readonly initialMembers?: readonly PeerAddress[];
+  /** For a cluster with a single voter (S6). May be changed later. */
+  readonly syncEveryBatch?: boolean;
   /** Flush after this many bytes (S4); at most half of the engine's write buffer. */
   readonly flushBytes?: number;
   readonly flushEntries?: number;
@@ -32,6 +34,7 @@ export interface StateStoreOptions {
 /** The defaults of {@link StateStoreOptions}. */
 export const STATE_DEFAULTS = {
   initialMembers: [],
+  syncEveryBatch: false,
   flushBytes: 16 * 1024 * 1024,
   flushEntries: 40_000,
   cacheBytes: 4 * 1024 * 1024,

@@ -57,6 +57,7 @@ export class StateStore {
   readonly #flusher: Flusher;
   readonly #encoders = makeEncoders();
   readonly #serial = new Serial();
+  #syncEveryBatch: boolean;
   #position: StoredPosition;
   /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
@@ -89,6 +90,7 @@ export class StateStore {
     const { engine, cacheBytes, faults, batchLimits } = this.#options;
     this.#engine = engine;
     this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
+    this.#syncEveryBatch = this.#options.syncEveryBatch;
     this.#leases = opened.leases;
     this.#members = opened.members;
     this.#alarms = opened.alarms;
@@ -211,6 +213,11 @@ export class StateStore {
     return storedSchemaOf(this.#position);
   }
 
+  /** Sets whether each batch is synced (S6). */
+  setSyncEveryBatch(sync: boolean): void {
+    this.#syncEveryBatch = sync;
+  }
+
   /**
    * Applies whole entries; `confState` is the membership after the last of them. They share one
    * engine batch as far as possible. Resolves with the outcome of the last batch. Concurrent
@@ -320,7 +327,7 @@ export class StateStore {
     });
     await faults('applyBeforeBatch');
     this.#views.beginWrite();
-    await batch.records.write();
+    await batch.records.write({ sync: this.#syncEveryBatch });
     await faults('applyAfterBatch');
     const { position, outcome } = batch;
     this.#position =

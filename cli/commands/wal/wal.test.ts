@@ -148,19 +148,6 @@ t.test('a member of a larger cluster is never repaired, but replaced (R66)', asy
   );
 });
 
-t.test('nor is a member repaired whose log changes the members after its state', async (t) => {
-  const { disk } = await memberDirectory(t);
-  const wal = await openWal(walOptions(disk));
-  const entries = [
-    { index: 11 as Index, term: 1 as Term, kind: 'confChange', data: Uint8Array.of(1) },
-  ] as const;
-  await new Promise<void>((onDurable) =>
-    wal.save({ hardState: undefined, entries, mustSync: true, onDurable }),
-  );
-  await wal.close();
-  await t.rejects(repairLog({ ...walOptions(disk), applied: meta(10) }), /only safe in a single/);
-});
-
 t.test('the command asks for consent, a member, damage and a store that knows it', async (t) => {
   const { root, disk } = await memberDirectory(t);
   const repair = (): Promise<string> => run(() => runWalRepair(root, { acceptLoss: true }));

@@ -3,8 +3,7 @@
  * last applied batches (S8), and clients may already have read them from this member.
  *
  * Without a quorum the member never learns that those entries are committed. Serializable reads
- * exist for that situation, so the wait is bounded. A sole voter needs no peer, so it always
- * catches up, and admits no client before.
+ * exist for that situation, so the wait is bounded.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 
@@ -18,30 +17,15 @@ export interface LogPosition {
 /** The time from a start until the state includes the log as it was then. */
 export class RestartCatchUp {
   readonly #logEnd: LogPosition;
-  readonly #canCommitAlone: () => boolean;
   #pending: Promise<void> | undefined;
   #resolve: () => void = () => undefined;
   #cancel: Cancel | undefined;
 
-  constructor(
-    clock: Clock,
-    applied: LogPosition,
-    logEnd: LogPosition,
-    canCommitAlone = (): boolean => false,
-  ) {
-    this.#canCommitAlone = canCommitAlone;
+  constructor(clock: Clock, applied: LogPosition, logEnd: LogPosition) {
     this.#logEnd = logEnd;
     if (applied.index >= logEnd.index) return;
     this.#pending = new Promise((resolve) => (this.#resolve = resolve));
-    const wait = (): void => {
-      this.#cancel = clock.after(WAIT_MS_MAX, () => (canCommitAlone() ? wait() : this.end()));
-    };
-    wait();
-  }
-
-  /** Whether clients must wait, since even its status, users and new watches would be outdated. */
-  get holdsClients(): boolean {
-    return this.#pending !== undefined && this.#canCommitAlone();
+    this.#cancel = clock.after(WAIT_MS_MAX, () => this.end());
   }
 
   /** Resolves when reads may proceed; undefined once they may. */
