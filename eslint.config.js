@@ -89,7 +89,7 @@ module.exports = tseslint.config(
     rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
   {
-    // Rule S6: a file or directory that was not synced may be gone after a power cut.
+    // Rule S61: a file or directory that was not synced may be gone after a power cut.
     files: ['{apiserver,base,cli,raft,runtime,store,workloads}/**'],
     ignores: [
       '**/*.test.ts',

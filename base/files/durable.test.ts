@@ -35,7 +35,7 @@ function observeSyncs(t: Test, failure: { code?: string } = {}): number[] {
 }
 
 for (const [form, { makeDirectory, move, replace }] of Object.entries(FORMS)) {
-  t.test(`${form}: contents and every name that leads to them are synced (S6)`, async (t) => {
+  t.test(`${form}: contents and every name that leads to them are synced (S61)`, async (t) => {
     const root = t.testdir();
     const inodes = (...paths: string[]) => paths.map((path) => fs.statSync(join(root, path)).ino);
     const synced = observeSyncs(t);

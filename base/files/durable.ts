@@ -1,5 +1,5 @@
 /**
- * Creates, replaces and moves files and directories so that they survive a power cut (S6).
+ * Creates, replaces and moves files and directories so that they survive a power cut (S61).
  * `RealDisk` and all code outside a `Disk` use it, and lint rejects the plain calls elsewhere. What
  * it creates is accessible only to its owner. As in `node:fs`, a function whose name ends in `Sync`
  * blocks.

@@ -39,7 +39,7 @@ export interface Disk {
   replaceFile(path: string, bytes: Uint8Array): Promise<void>;
   /** Names in a directory in byte order; empty if there is no such directory. */
   list(path: string): Promise<readonly string[]>;
-  /** Makes a directory if it is missing. Either way, syncs it and its parents (S6). */
+  /** Makes a directory if it is missing. Either way, syncs it and its parents (S61). */
   makeDirectory(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   /** Removes a file, or a directory with all it holds. Nothing there is not an error. */

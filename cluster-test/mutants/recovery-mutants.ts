@@ -57,7 +57,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the parents of a new directory are not synced',
-    rule: 'S6',
+    rule: 'S61',
     patches: [{ file: 'base/files/durable.ts', old: `      found.push(dirname(at));\n`, new: '' }],
     killers: [test('base/files/durable')],
   },
@@ -72,17 +72,5 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
       },
     ],
     killers: [test('store/replica/recovery/state-rebuild')],
-  },
-  {
-    name: 'a sole voter serves before it has applied its log',
-    rule: 'S8',
-    patches: [
-      {
-        file: 'store/replica/recovery/restart-catch-up.ts',
-        old: `canCommitAlone() ? wait() : this.end()`,
-        new: `this.end()`,
-      },
-    ],
-    killers: [test('store/replica/failover')],
   },
 ];

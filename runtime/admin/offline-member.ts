@@ -1,5 +1,6 @@
 /** Opens a member's directory for the offline operations of `store/backup`. */
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
 import type { OfflineMember } from '../../store/backup/offline-member';
 import { LevelHome } from '../../store/engine/level-home';
 import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
@@ -9,11 +10,12 @@ export async function withStoppedMember<T>(
   root: string,
   verb: string,
   use: (member: OfflineMember) => Promise<T>,
+  logger = nullLogger,
 ): Promise<T> {
   const identity = requireMemberFile(root);
   const lock = await lockMemberDirectory(new RealDisk(root), root, verb);
   try {
-    return await withMemberStorage(root, identity, use);
+    return await withMemberStorage(root, identity, use, logger);
   } finally {
     await lock.release();
   }
@@ -24,10 +26,11 @@ export async function withMemberStorage<T>(
   root: string,
   { clusterId, memberId }: MemberFile,
   use: (member: OfflineMember) => Promise<T>,
+  logger = nullLogger,
 ): Promise<T> {
   installNativeCrc32();
   const disk = new RealDisk(root);
-  const engines = new LevelHome({ disk, root });
+  const engines = new LevelHome({ disk, root, logger });
   const clock = new RealClock();
   const { random } = systemRandom();
   try {

@@ -1,5 +1,5 @@
 /** Creates a data directory under a temporary name, so that it appears complete or not at all. */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { move, syncDirectory } from '../../base/files/durable';
@@ -56,9 +56,12 @@ export async function buildDirectory<T>(
 
 /** Locks a directory that is new or was left by an interrupted build; undefined for any other. */
 async function takeOver(directory: string): Promise<DirectoryLock | undefined> {
+  const found = lstatSync(directory, { throwIfNoEntry: false });
+  if (found && (!found.isDirectory() || found.uid !== process.geteuid?.())) return undefined;
   makePrivateDirectory(directory);
   const names = readdirSync(directory);
   if (!names.includes(MARKER) && names.some((name) => name !== LOCK)) return undefined;
+  if (found) chmodSync(directory, 0o700);
   const lock = await lockDirectory(directory);
   return 'release' in lock ? lock : undefined;
 }

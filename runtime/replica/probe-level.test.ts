@@ -7,12 +7,14 @@ import { levelChecksum } from '../../store/engine/level-checksum';
 import { LevelHome } from '../../store/engine/level-home';
 import { probeLevel } from './probe-level';
 
-t.test('a suspect state is corrupt only if LevelDB really crashes on it (S7)', async (t) => {
+// With two tables a scan compares keys and aborts. With one, only a point read does.
+for (const [keys, message] of [['ab', /with SIG/], ['a', /with a corruption error/]] as const) {
+t.test(`a suspect state is corrupt only if LevelDB fails on it: keys ${keys} (S7)`, async (t) => {
   const root = t.testdir();
   const open = () =>
     new LevelHome({ disk: new RealDisk(root), root, probe: probeLevel }).open({ isSuspect: true });
   const engine = await open();
-  for (const key of ['a', 'b']) {
+  for (const key of keys) {
     const batch = engine.batch();
     batch.put(utf8(key), utf8('1'));
     await batch.write();
@@ -35,5 +37,6 @@ t.test('a suspect state is corrupt only if LevelDB really crashes on it (S7)', a
   table.set([1, 9], table.indexOf(Buffer.of(9, 1, ...utf8('a'))));
   table.writeUInt32LE(levelChecksum(table.subarray(0, end)), end);
   writeFileSync(path, table);
-  await t.rejects(open(), { code: 'STORE_CORRUPT', message: /ends LevelDB with SIG/ });
+  await t.rejects(open(), { code: 'STORE_CORRUPT', message });
 });
+}

@@ -4,8 +4,11 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { isBuiltin } from 'node:module';
 
 const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;
+/** A module in NODE_OPTIONS may block the child before it runs the script. */
+const LOAD_TIMEOUT_MS = 30_000;
 
 /**
  * It must not outlive the parent, which holds the directory's lock: its write fails if the parent
@@ -15,8 +18,10 @@ const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;
 const SCRIPT = `
 const [, level, directory] = require('node:process').argv;
 const { Level } = require(level);
-process.stdin.on('close', () => process.kill(process.pid, 'SIGKILL')).resume().unref();
-require('node:fs').writeSync(1, 'loaded');
+const end = () => process.kill(process.pid, 'SIGKILL');
+const say = (word) => require('node:fs').writeSync(1, word);
+process.stdin.on('close', end).resume();
+say('<loaded>');
 (async () => {
   const database = new Level(directory, { keyEncoding: 'view' });
   const keys = database.keys();
@@ -24,21 +29,35 @@ require('node:fs').writeSync(1, 'loaded');
   const last = new Uint8Array(33).fill(0xff);
   await database.compactRange(last, last);
   await database.close();
-})();`;
+})().catch((error) => error.code === 'LEVEL_CORRUPTION' && say('<corrupt>')).finally(end);`;
 
-/** Resolves with the signal if LevelDB crashed. Any other ending says nothing about the state. */
+/** Resolves with how LevelDB failed, if it did. Any other ending says nothing about the state. */
 export async function probeLevel(directory: string): Promise<string | undefined> {
+  if (isPackaged()) return undefined;
   try {
     const child = spawn(process.execPath, ['-e', SCRIPT, require.resolve('level'), directory], {
       stdio: ['pipe', 'pipe', 'ignore'],
-      env: { ...process.env, ELECTRON_RUN_AS_NODE: '1' },
     });
     await once(child, 'spawn');
-    const [output] = await Promise.all([child.stdout.toArray(), once(child, 'close')]);
+    const timer = setTimeout(() => child.kill('SIGKILL'), LOAD_TIMEOUT_MS);
+    let output = '';
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      output += text;
+      if (output.includes('<loaded>')) clearTimeout(timer);
+    });
+    await once(child, 'close').finally(() => clearTimeout(timer));
+    // A scan reports an invalid key on which a point read aborts.
+    if (output.includes('<corrupt>')) return 'a corruption error';
     const signal = child.signalCode ?? '';
-    return output.length > 0 && CRASH_SIGNALS.test(signal) ? signal : undefined;
+    return output.includes('<loaded>') && CRASH_SIGNALS.test(signal) ? signal : undefined;
   } catch {
     // This process may not start another. The scrub that follows still checks the state.
     return undefined;
   }
+}
+
+/** Whether the executable is an application, which would run itself instead of the script. */
+function isPackaged(): boolean {
+  if ('pkg' in process || 'electron' in process.versions) return true;
+  return isBuiltin('node:sea') && (require('node:sea') as { isSea(): boolean }).isSea();
 }

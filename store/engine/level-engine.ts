@@ -12,7 +12,7 @@
 import { Level } from 'level';
 import { assert } from '../../base/assert';
 import { nullLogger, type Logger } from '../../base/ports/logger';
-import { damagedState, storeError, type StoreError } from '../errors';
+import { damagedState, storeError } from '../errors';
 import type {
   EngineBatch,
   EngineEntry,
@@ -23,7 +23,8 @@ import type {
   EngineSnapshot,
   KvEngine,
 } from './engine';
-import type { LevelFiles } from './level-files';
+import { damaged, openError } from './level-errors';
+import { codeOf, type LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
 import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
 import { splitAtTables } from './level-manifest';
@@ -51,6 +52,7 @@ const EMPTY_RANGE_KEY = new Uint8Array(33).fill(0xff);
  * save system calls.
  */
 const TABLES = { maxFileSize: 1024 * 1024, blockSize: 16 * 1024 } as const;
+const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
 /** The default of 16 KiB cuts chunks short and doubles the cost of a scan. */
 const ITERATOR_BYTES = 1024 * 1024;
 
@@ -82,14 +84,18 @@ export interface LevelEngineOptions {
   /** Called when a batch write starts. The returned function is called when it ends. */
   readonly onWrite?: () => () => void;
   readonly logger?: Logger;
-  /** Reads the recovered directory in another process, and returns the signal of its crash. */
+  /** Reads the recovered directory in another process, and returns how LevelDB failed. */
   readonly probe?: ((directory: string) => Promise<string | undefined>) | undefined;
 }
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
 export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEngine> {
-  const { directory, writeBufferBytes = 32 * 1024 * 1024, cacheBytes = 8 * 1024 * 1024 } = options;
-  if (options.files) await recoverLevelFiles(options.files, options.logger ?? nullLogger);
+  const { directory, writeBufferBytes = WRITE_BUFFER_BYTES, cacheBytes = 8 * 1024 * 1024 } = options;
+  if (options.files) {
+    await options.files.makeDirectory();
+    await rejectLocked(directory);
+    await recoverLevelFiles(options.files, options.logger ?? nullLogger);
+  }
   const signal = await options.probe?.(directory);
   if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
   const database = new Level<Uint8Array, Uint8Array>(directory, {
@@ -107,31 +113,13 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
   return new LevelEngine(database, options);
 }
 
-function openError(directory: string, error: unknown): StoreError {
-  const cause = error instanceof Error ? error.cause : undefined;
-  const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-  if (code === 'LEVEL_LOCKED') {
-    return storeError(
-      'STORE_INVALID',
-      `The store in ${directory} is locked by another process: stop it, or use a different ` +
-        'data directory',
-      { cause: error, details: { directory } },
-    );
+/** Recovery must not cut files that are in use. This open takes LevelDB's lock, and then fails. */
+async function rejectLocked(directory: string): Promise<void> {
+  try {
+    await new Level(directory, { createIfMissing: false, errorIfExists: true }).open();
+  } catch (error) {
+    if (codeOf((error as Error).cause) === 'LEVEL_LOCKED') throw openError(directory, error);
   }
-  const reason = cause instanceof Error ? cause.message : String(error);
-  // A missing file is corruption. A missing LOCK means that the owner did not create the directory.
-  const isFileMissing = /(?<!\/LOCK): No such file or directory$/.test(reason);
-  if (code === 'LEVEL_CORRUPTION' || code === 'LEVEL_NOT_FOUND' || isFileMissing) {
-    return damaged(directory, reason, error);
-  }
-  return storeError('STORE_INVALID', `Cannot open the store in ${directory}: ${reason}`, {
-    cause: error,
-    details: { directory },
-  });
-}
-
-function damaged(directory: string, reason: string, error: unknown): StoreError {
-  return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
 }
 
 class LevelSnapshot implements EngineSnapshot {
@@ -160,6 +148,7 @@ class LevelEngine implements KvEngine {
   #flushingBytes = 0;
   #unsyncedBytes = 0;
   #writesInFlight = 0;
+  #hasNewLog = false;
   /** Set during a flush that overlaps writes: checks whether the flush has finished. */
   #lookForEnd: (() => void) | undefined;
   #nextLookBytes = 0;
@@ -256,7 +245,7 @@ class LevelEngine implements KvEngine {
         const done = this.#options.onWrite?.();
         try {
           await batch.write({ sync: isSynced } as object);
-          if (sync) await this.#options.files?.syncLogs();
+          if (sync) await this.#syncSwitchedLogs();
         } finally {
           done?.();
           this.#garbage.add(bytes);
@@ -265,6 +254,14 @@ class LevelEngine implements KvEngine {
         if (this.#unflushedBytes >= this.#nextLookBytes) this.#lookForEnd?.();
       },
     };
+  }
+
+  /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */
+  async #syncSwitchedLogs(): Promise<void> {
+    const { files, writeBufferBytes = WRITE_BUFFER_BYTES } = this.#options;
+    if (!this.#hasNewLog && this.#unflushedBytes <= writeBufferBytes / 2) return;
+    await files?.syncLogs();
+    this.#hasNewLog = false;
   }
 
   snapshot(): EngineSnapshot {
@@ -299,6 +296,7 @@ class LevelEngine implements KvEngine {
     this.#flushingBytes = this.#unflushedBytes;
     this.#unflushedBytes = 0;
     this.#unsyncedBytes = 0;
+    this.#hasNewLog = true;
     onRoom?.();
     await Promise.race([compacted, this.#endOf(before)]);
     this.#lookForEnd = undefined;

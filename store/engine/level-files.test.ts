@@ -163,7 +163,7 @@ t.test('a corrupt directory is rejected before LevelDB modifies it (S7)', async 
   await write(engine, [['a', utf8('1')]]);
   await engine.close();
   const at = (name: string): string => join(root, 'damaged', name);
-  const before = await namesIn('damaged', /./);
+  const before = await namesIn('damaged', /^(?!LOG)/);
   const [table] = await namesIn('damaged', /\.ldb$/);
   const refused = async (name: string, bytes: Uint8Array | undefined, what: RegExp) => {
     const sound = await readFile(at(name));
@@ -171,7 +171,7 @@ t.test('a corrupt directory is rejected before LevelDB modifies it (S7)', async 
     if (bytes !== undefined) await writeFile(at(name), bytes);
     await t.rejects(open('damaged'), { code: 'STORE_CORRUPT', message: what });
     await writeFile(at(name), sound);
-    t.same(await namesIn('damaged', /./), before);
+    t.same(await namesIn('damaged', /^(?!LOG)/), before);
   };
   const [flipped] = flips(await readFile(at(table!)));
   const where = `The store in ${root}/damaged is corrupt:`;

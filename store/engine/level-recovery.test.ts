@@ -140,7 +140,7 @@ t.test('an unsynced change of the manifest may be torn, or name lost files', asy
   const [whole, at] = [done[manifest]!, before[manifest]!.length];
   for (const files of combinations(before, {
     [manifest]: [whole, whole.subarray(0, -5), zeroed(whole, at, at + 9), zeroed(whole, at + 9)],
-    [table]: [done[table], undefined],
+    [table]: [done[table], EMPTY, undefined],
     [log]: [done[log], undefined],
   })) {
     t.equal(await recovered(files), files[log] ? 9 : 6);
@@ -208,13 +208,30 @@ t.test('any part of a repair may be lost', async (t) => {
   for (const files of combinations(before, versions)) t.equal(await recovered(files), 4);
 });
 
-t.test("a synced batch also syncs its log's name", async (t) => {
+t.test('an abandoned table is removed before LevelDB can reuse its number', async (t) => {
+  const { done } = await flushed();
+  place({ ...done, '000099.ldb': EMPTY });
+  await recoverLevelFiles(levelFiles(), nullLogger);
+  t.same(read(), done);
+});
+
+t.test('a database in use is not recovered', async (t) => {
+  await after({}, async () => {
+    fs.appendFileSync(join(directory, newest(read(), '.log')), 'half a record');
+    const files = read();
+    await t.rejects(openLevelEngine({ directory, files: levelFiles() }), /locked by another/);
+    t.same(read(), files);
+  });
+});
+
+t.test("the first synced batch of a log also syncs the log's name", async (t) => {
   place({});
   const files = levelFiles();
   const engine = await openLevelEngine({ directory, files });
   const syncs = t.capture(files, 'syncDirectory');
   await write(engine, 0, 1);
-  await engine.batch().write({ sync: true });
+  await engine.flush();
+  for (let i = 0; i < 3; i++) await engine.batch().write({ sync: true });
   t.equal(syncs().length, 1);
   await engine.close();
 });

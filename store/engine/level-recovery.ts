@@ -33,7 +33,6 @@ interface Version {
 
 /** Recovers and verifies a directory that no process has open. Throws `STORE_CORRUPT`. */
 export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Promise<void> {
-  await files.makeDirectory();
   const current = await files.current();
   const newer = numbered(await files.names(), /^MANIFEST-\d+$/).filter(
     (name) => current !== undefined && numberOf(name) > numberOf(current),
@@ -45,8 +44,10 @@ export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Prom
     await cutFile(files, version.name, version.end, logger);
     if (version.name !== current) await files.setCurrent(version.name);
   }
-  // LevelDB reuses the file numbers in an abandoned manifest, which could then seem complete.
+  // LevelDB reuses the numbers of abandoned files, which the next power cut could bring back.
   await files.remove(newer.filter((name) => name !== version?.name));
+  const tables = numbered(await files.names(), /^\d+\.ldb$/);
+  await files.remove(tables.filter((name) => version?.manifest.tables.has(numberOf(name)) === false));
   await cutLogs(files, version?.manifest.logNumber ?? 0, logger);
 }
 
@@ -56,13 +57,8 @@ async function newerVersion(
   names: readonly string[],
 ): Promise<Version | undefined> {
   for (const name of [...names].reverse()) {
-    try {
-      const version = await completeVersion(files, name);
-      if (version !== undefined) return await verified(files, version);
-    } catch (error) {
-      // Up to 0.4.0, the next open overwrote these tables, and may have been interrupted too.
-      if (!hasCode(error, 'STORE_CORRUPT')) throw error;
-    }
+    const version = await completeVersion(files, name);
+    if (version !== undefined) return version;
   }
   return undefined;
 }
@@ -75,7 +71,7 @@ async function currentVersion(
   if (name === undefined) return undefined;
   if (name === FIRST_MANIFEST && !(await files.hasTables())) return undefined;
   const complete = await completeVersion(files, name);
-  if (complete !== undefined) return verified(files, complete);
+  if (complete !== undefined) return complete;
   const { changes, size } = await readChanges(files, name);
   if (size === undefined) throw files.damaged(`file ${name} is missing`);
   const version = versionOf(name, changes);
@@ -87,19 +83,27 @@ async function currentVersion(
   if (!logs.includes(logNumber) && logs.some((number) => number > logNumber)) {
     throw files.damaged(`file ${name} is incomplete, or ${fileName(logNumber, 'log')} is missing`);
   }
-  // LevelDB reports a missing table. Without any log, the tables alone are a prefix.
+  const names = new Set(await files.names());
+  const lost = tablesOf(version).find((table) => !names.has(table));
+  if (lost !== undefined) throw files.damaged(`file ${lost} is missing`);
+  // Without any log, the tables alone are a prefix.
   return verified(files, version);
 }
 
-/** The version after the last readable change or the one before, if all its files exist. */
+/** The version after the last readable change or the one before, if all its files are intact. */
 async function completeVersion(files: LevelFiles, name: string): Promise<Version | undefined> {
   const names = new Set(await files.names());
   const { changes } = await readChanges(files, name);
   for (const kept of [changes, changes.slice(0, -1)]) {
     const version = versionOf(name, kept);
-    const { logNumber, tables } = version.manifest;
-    const hasTables = [...tables.keys()].every((number) => names.has(fileName(number, 'ldb')));
-    if (hasTables && names.has(fileName(logNumber, 'log'))) return version;
+    const { logNumber } = version.manifest;
+    const hasTables = tablesOf(version).every((table) => names.has(table));
+    try {
+      if (hasTables && names.has(fileName(logNumber, 'log'))) return await verified(files, version);
+    } catch (error) {
+      // Up to 0.4.0, an abandoned table could come back under the name of a new one.
+      if (!hasCode(error, 'STORE_CORRUPT')) throw error;
+    }
   }
   return undefined;
 }
@@ -116,6 +120,10 @@ function versionOf(name: string, changes: readonly LevelRecord[]): Version {
   const manifest = new LevelManifest();
   for (const { bytes } of changes) manifest.apply(bytes);
   return { name, manifest, end: changes.at(-1)?.end ?? 0 };
+}
+
+function tablesOf({ manifest }: Version): string[] {
+  return [...manifest.tables.keys()].map((number) => fileName(number, 'ldb'));
 }
 
 async function verified(files: LevelFiles, version: Version): Promise<Version> {
@@ -156,7 +164,7 @@ async function cutFile(
 ): Promise<void> {
   const bytes = await files.cut(name, offset);
   if (bytes === 0) return;
-  logger.warn('discarded the torn or damaged end of a state file; the WAL has its entries', {
+  logger.warn('discarded the torn or damaged end of a state file', {
     file: name,
     offset,
     bytes,

@@ -182,7 +182,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
   }
 
   async apply(entries: readonly StateEntry[], confState: Configuration): Promise<BatchResult> {
-    // A sole voter has no peer to rebuild from, so it syncs every batch (S6).
+    // Only a synced state reveals that a sole voter's last WAL batch is damaged, not torn (S6).
     this.#current.setSyncEveryBatch(isAlone(confState));
     try {
       return await this.#current.apply(entries, confState);

@@ -6,6 +6,7 @@ import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-direc
 import { verifyMember } from '../../../store/backup/verify';
 import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
+import { warningLogger } from '../../output/warning-logger';
 
 /** Checks one member's directory, or all members of a cluster. Exits with 1 if any check fails. */
 export async function runVerify(directory: string): Promise<void> {
@@ -18,7 +19,7 @@ export async function runVerify(directory: string): Promise<void> {
     const name = basename(root);
     try {
       const { revision, keys, lastIndex } = await withStoppedMember(root, 'verify', (member) =>
-        withProgress((show) => verifyMember(member, show)),
+        withProgress((show) => verifyMember(member, show)), warningLogger(root),
       );
       print(`${name}: ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}`);
     } catch (error) {

@@ -9,6 +9,7 @@ import { installNativeCrc32, RealDisk } from '../../../base/node';
 import { inspectLog, type LogReport, type SegmentReport } from '../../../raft';
 import { withStoppedMember } from '../../../runtime/admin/offline-member';
 import { repairWal } from '../../../store/backup/repair-wal';
+import { warningLogger } from '../../output/warning-logger';
 
 /** The flags of `keelson wal repair`. */
 export interface WalRepairFlags {
@@ -39,7 +40,7 @@ export async function runWalRepair(directory: string, flags: WalRepairFlags): Pr
         'wal inspect` for a read-only report.',
     );
   }
-  const result = await withStoppedMember(root, 'repair', repairWal);
+  const result = await withStoppedMember(root, 'repair', repairWal, warningLogger(root));
   process.stdout.write(
     `Repaired the WAL: its last index is ${result.lastIndex}. The old files are in ` +
       `${join(root, result.keptAt)}.\n` +

@@ -1,0 +1,14 @@
+/** Shows the warnings of an offline operation on standard error. */
+import { StderrLogger } from '../../base/node';
+import type { Logger } from '../../base/ports/logger';
+
+/** Each line names `directory`. */
+export function warningLogger(directory: string): Logger {
+  return new StderrLogger({
+    writer: { write: (line) => process.stderr.write(`${line}\n`) },
+    level: 'warn',
+    format: 'human',
+    wallMs: Date.now,
+    fields: { directory },
+  });
+}

@@ -1,0 +1,32 @@
+/** Translates LevelDB's errors into the store's. */
+import { damagedState, storeError, type StoreError } from '../errors';
+
+/** Why a directory did not open, with the remedy. */
+export function openError(directory: string, error: unknown): StoreError {
+  const cause = error instanceof Error ? error.cause : undefined;
+  const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
+  if (code === 'LEVEL_LOCKED') {
+    return storeError(
+      'STORE_INVALID',
+      `The store in ${directory} is locked by another process: stop it, or use a different ` +
+        'data directory',
+      { cause: error, details: { directory } },
+    );
+  }
+  const reason = cause instanceof Error ? cause.message : String(error);
+  // A missing file is corruption. A missing LOCK means that the owner did not create the directory.
+  const isFileMissing = /(?<!\/LOCK): No such file or directory$/.test(reason);
+  if (code === 'LEVEL_CORRUPTION' || code === 'LEVEL_NOT_FOUND' || isFileMissing) {
+    return damaged(directory, reason, error);
+  }
+  return storeError('STORE_INVALID', `Cannot open the store in ${directory}: ${reason}`, {
+    cause: error,
+    details: { directory },
+  });
+}
+
+/** Corruption that LevelDB found itself. */
+export function damaged(directory: string, reason: string, error: unknown): StoreError {
+  return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
+}
+
