@@ -3,7 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writePrivateFile, type ClusterFile, type DataPaths } from './data-directory';
 
-const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up)\.json.*|.+\.keelson-\d+\.tmp|\.keelson-unfinished)$/;
+const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up)\.json.*)$/;
+const LEFTOVER = /\.keelson-\d+\.tmp$|^\.keelson-unfinished$/;
 
 /** Writes `.gitignore`, unless there is one or it would hide a user's files (`--data-dir .`). */
 export function ensureGitIgnore(
@@ -11,6 +12,6 @@ export function ensureGitIgnore(
   { members }: Pick<ClusterFile, 'members'>,
 ): void {
   const isOwn = (entry: string): boolean =>
-    OWN_ENTRY.test(entry) || members.some(({ name }) => name === entry);
+    OWN_ENTRY.test(entry) || LEFTOVER.test(entry) || members.some(({ name }) => name === entry);
   if (readdirSync(root).every(isOwn)) writePrivateFile(join(root, '.gitignore'), '*\n');
 }

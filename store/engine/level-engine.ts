@@ -90,7 +90,11 @@ export interface LevelEngineOptions {
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
 export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEngine> {
-  const { directory, writeBufferBytes = WRITE_BUFFER_BYTES, cacheBytes = 8 * 1024 * 1024 } = options;
+  const {
+    directory,
+    writeBufferBytes = WRITE_BUFFER_BYTES,
+    cacheBytes = 8 * 1024 * 1024,
+  } = options;
   if (options.files) {
     await options.files.makeDirectory();
     await rejectLocked(directory);

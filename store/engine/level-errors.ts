@@ -29,4 +29,3 @@ export function openError(directory: string, error: unknown): StoreError {
 export function damaged(directory: string, reason: string, error: unknown): StoreError {
   return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
 }
-

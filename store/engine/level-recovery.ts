@@ -47,7 +47,9 @@ export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Prom
   // LevelDB reuses the numbers of abandoned files, which the next power cut could bring back.
   await files.remove(newer.filter((name) => name !== version?.name));
   const tables = numbered(await files.names(), /^\d+\.ldb$/);
-  await files.remove(tables.filter((name) => version?.manifest.tables.has(numberOf(name)) === false));
+  await files.remove(
+    tables.filter((name) => version?.manifest.tables.has(numberOf(name)) === false),
+  );
   await cutLogs(files, version?.manifest.logNumber ?? 0, logger);
 }
 

@@ -18,8 +18,11 @@ export async function runVerify(directory: string): Promise<void> {
   for (const root of roots) {
     const name = basename(root);
     try {
-      const { revision, keys, lastIndex } = await withStoppedMember(root, 'verify', (member) =>
-        withProgress((show) => verifyMember(member, show)), warningLogger(root),
+      const { revision, keys, lastIndex } = await withStoppedMember(
+        root,
+        'verify',
+        (member) => withProgress((show) => verifyMember(member, show)),
+        warningLogger(root),
       );
       print(`${name}: ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}`);
     } catch (error) {
