@@ -1,4 +1,5 @@
 // One process of a replicated counter: node member.mjs ID DIRECTORY a=HOST:PORT b=... c=...
+// Set BOOTSTRAP=1 for the first start.
 import { startRaftNode } from 'keelson/raft';
 
 const [id, directory, ...members] = process.argv.slice(2);

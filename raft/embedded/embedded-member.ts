@@ -29,6 +29,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   readonly ended: Promise<Ending>;
   readonly #options: EmbeddedOptions;
   readonly #identity: WalIdentity;
+  readonly #log: OpenDirectory['wal']['log'];
   readonly #parts: Parts;
   readonly #abort = new AbortController();
   /** Pending until the peers have had their chance to reject this member. */
@@ -55,6 +56,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
 
   private constructor(options: EmbeddedOptions, opened: OpenDirectory) {
     this.#options = options;
+    this.#log = opened.wal.log;
     this.#identity = opened.wal.identity;
     const ending = new Promise<Ending>((resolve, reject) => {
       this.#end = resolve;
@@ -146,19 +148,28 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   /**
-   * Holds requests until `heard`, and fails the member on `rejected` (R66). Both give the message
-   * of a peer that knows this member by another log.
+   * Holds requests until `heard`, and fails the member on `rejected` (R66). That has the message
+   * of a peer that knows this member by another log. That peer may be the one with the wrong
+   * directory, so a member that has a log and other voters leaves the decision to their quorum.
    */
-  obeyPeers(heard: Promise<string | undefined>, rejected: Promise<string>): void {
+  obeyPeers(heard: Promise<unknown>, rejected: Promise<string>): void {
     const errorOf = (message: string): Error =>
       unusable(
         this.#options,
         `the cluster rejects it as empty or an old copy. ${REMEDY}. ${message}`,
       );
-    void rejected.then((message) => this.#fail(errorOf(message)));
-    this.#verdict = heard.then((message) => {
+    const isAlone = (): boolean => this.#parts.machine.applied().confState.voters.length === 1;
+    const isEmpty = (): boolean => this.#log.lastIndex() === 0;
+    const wasEmpty = isEmpty();
+    let error: Error | undefined;
+    void rejected.then((message) => {
+      if (!isAlone() && !(this.#verdict === undefined ? isEmpty() : wasEmpty)) return;
+      error = errorOf(message);
+      this.#fail(error);
+    });
+    this.#verdict = heard.then(() => {
       this.#verdict = undefined;
-      return message === undefined ? undefined : errorOf(message);
+      return error;
     });
   }
 

@@ -28,11 +28,11 @@ t.test('a founder warns with the path, if 0.3.0 would have made copies', async (
 t.test(
   'a founder that has made copies serves nothing beside those that have not (R97)',
   async (t) => {
-    const kept = program(Array(3).fill(Object.freeze({ n: 0 })));
+    const kept = program(Array(3).fill({ n: 0 }));
     const cluster = await Cluster.start('apart', {
       a: kept,
       b: kept,
-      c: { ...kept, holdFormat: true },
+      c: program([{ n: 0 }, { n: 0 }, { n: 0 }]),
     });
     await t.rejects(cluster.items('c'), /shared reference on one member, and copies on the other/);
     t.match(kept.lines.join(), /rejected a peer.*snapshot\(\)\[1\]/);
@@ -48,3 +48,10 @@ t.test(
     t.strictSame(await cluster.items('d'), await cluster.items('a'));
   },
 );
+
+t.test('founders may differ on a shared object that is frozen', async (t) => {
+  const a = program(Array(3).fill(Object.freeze({ n: 0 })));
+  const cluster = await Cluster.start('frozen', { a, b: { ...a, holdFormat: true } });
+  t.strictSame(await cluster.items('b'), ['first']);
+  t.match(a.lines.join(), 'snapshot()[1] is a shared reference');
+});

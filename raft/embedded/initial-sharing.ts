@@ -8,7 +8,7 @@
  */
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Hello, StateCheck } from '../transport';
-import { findSharing } from './json-like';
+import { findSharing, type Sharing } from './json-like';
 import type { InitialSharing } from './member-table';
 import type { EmbeddedOptions } from './options';
 import type { ProgramMachine } from './program-machine';
@@ -23,21 +23,21 @@ const REMEDY = 'remove the members of the minority, and add new ones with "join:
 
 /** Examines a founder's first snapshot. `programState` may throw. */
 export function initialSharing(saved: Uint8Array, programState: () => unknown): InitialSharing {
-  if (formatOf(saved) === 2) {
-    const part = sharedPart(decodeState(saved));
-    return { isKept: part !== undefined, part };
-  }
+  const kept = formatOf(saved) === 2 ? sharingOf(decodeState(saved)) : undefined;
+  let own: Sharing | undefined;
   try {
-    return { isKept: false, part: sharedPart(programState()) };
+    // Only the program's own state shows what is frozen, and what JSON has copied.
+    own = sharingOf(programState());
   } catch {
     // A restart must not depend on `snapshot` working before `restore`.
-    return { isKept: false };
   }
+  const part = (kept ?? own)?.description;
+  return { isKept: kept !== undefined, part, isConstant: own?.isConstant };
 }
 
 /** 0.3.0 rejects any state that is not like JSON, so such a state has only one meaning. */
-function sharedPart(state: unknown): string | undefined {
-  return isJsonLike(state) ? findSharing(state)?.description : undefined;
+function sharingOf(state: unknown): Sharing | undefined {
+  return isJsonLike(state) ? findSharing(state) : undefined;
 }
 
 /** Warns of a shared reference in the initial state, and compares its fate with each peer's. */
@@ -62,6 +62,7 @@ export class SharingCheck implements StateCheck {
 
   tag(): number | undefined {
     const { sharing } = this.#machine.table;
+    if (sharing?.isConstant === true) return undefined;
     return sharing && (sharing.isKept ? TAGS.kept : TAGS.separate);
   }
 

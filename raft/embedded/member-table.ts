@@ -12,6 +12,8 @@ import {
 /** What became of shared references in the initial state that a member's state stems from (R97). */
 export interface InitialSharing {
   readonly isKept: boolean;
+  /** All are deeply frozen, so that copies would stay equal. */
+  readonly isConstant?: boolean | undefined;
   /** Describes the first one; absent if the state had none. */
   readonly part?: string | undefined;
 }

@@ -67,7 +67,7 @@ function withSharing(snapshot: StoredSnapshot, programState: () => unknown): Sto
 async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
   const { disk } = options;
   if (options.mustExist === true) {
-    const reason = 'it holds no member, and "bootstrap" is false. Set it only to found a cluster';
+    const reason = 'it holds no member, and "bootstrap" is false. Pass true to found a cluster';
     throw unusable(options, `${reason}. Otherwise the data is lost. ${REMEDY}`);
   }
   const stranger = (await disk.list('')).find((name) => !BEFORE_FIRST_SNAPSHOT.test(name));

@@ -102,3 +102,23 @@ t.test('openStore: a sole founder does not open if a peer dials it', async (t) =
   lose('a');
   await t.rejects(open('a', 'a', { cluster: 'other' }), unusable(/different clusters/));
 });
+
+t.test('startRaftNode: a directory of an earlier cluster does not stop the majority', async (t) => {
+  const { start, lose } = await setUp(t);
+  {
+    await using old = await start('c', 'abc');
+    await using peer = await start('a', 'abc');
+    for (let i = 0; i < 3; i++) await peer.propose(1);
+    await old.snapshot();
+  }
+  lose('a');
+  await using a = await start('a', 'abc');
+  await using b = await start('b', 'abc');
+  await a.propose(1);
+  await Promise.all([a.stop(), b.stop()]);
+  await using stale = await start('c', 'abc');
+  await using restarted = await start('a', 'abc', { requestTimeoutMs: 100 });
+  await t.rejects(restarted.propose(1), { code: 'RAFT_NO_LEADER', message: /log ID mismatch/ });
+  await Promise.all([stale.stop(), restarted.stop()]);
+  t.equal(await restarted.ended, 'stopped');
+});

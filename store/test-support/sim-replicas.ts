@@ -2,6 +2,7 @@
  * Real replicas and clients on simulated edges, in one process on virtual time. The engine of a
  * replica that dies keeps what a crash leaves of it, its disk what a power cut leaves.
  */
+import type { FaultPoint } from '../../base/ports/fault-point';
 import {
   FaultyProcess,
   Simulator,
@@ -26,6 +27,8 @@ export interface SimMember {
   process: FaultyProcess | undefined;
   replica: Replica | undefined;
   lives: number;
+  /** Can stall the running replica at a named step. */
+  faults?: FaultPoint;
 }
 
 /** A cluster whose members come and go. */
@@ -97,6 +100,7 @@ export class SimReplicas {
       disk: member.disk.of(process),
       network: network.of(process),
       engines: member.engines,
+      faults: (step) => member.faults?.(step),
       hasDirectClients: () => this.hasDirectClients,
       logger: observeRebuilds((damage) => {
         if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);

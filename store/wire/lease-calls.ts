@@ -27,9 +27,9 @@ export function callLease(
   const clocks = body.atLeader ? store.atLeader : store;
   switch (body.kind) {
     case 'keepAliveLease': {
-      const { leaseId, isUnchecked = false } = body;
+      const { leaseId, isUnchecked = false, authRevision } = body;
       return clocks
-        .keepAliveLease(leaseId, { isUnchecked })
+        .keepAliveLease(leaseId, { isUnchecked, authRevision })
         .then((kept) => ({ kind: 'lease', leaseId, ...kept }));
     }
     case 'leaseTimeToLive':
@@ -72,7 +72,10 @@ export class WireLeases implements LeaseClocks {
 
   async keepAliveLease(leaseId: string, options?: RenewalOptions): Promise<LeaseRenewal> {
     const body = { kind: 'keepAliveLease', leaseId, atLeader: this.#atLeader } as const;
-    const unchecked = options?.isUnchecked === true && { isUnchecked: true };
+    const unchecked = options?.isUnchecked === true && {
+      isUnchecked: true,
+      authRevision: options.authRevision,
+    };
     const { revision, ttlSeconds } = await this.#ask({ ...body, ...unchecked }, 'lease');
     return { revision, ttlSeconds };
   }

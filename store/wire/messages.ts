@@ -77,6 +77,7 @@ export type ClientBody =
       /** Forwarded by a member to the presumed leader, which must not forward it again. */
       readonly atLeader: boolean;
       readonly isUnchecked?: boolean;
+      readonly authRevision?: number | undefined;
     }
   | {
       readonly kind: 'leaseTimeToLive';

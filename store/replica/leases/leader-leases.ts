@@ -28,6 +28,7 @@ export class LeaderLeases implements ServedLeases {
     const { keeper, store } = this.#options;
     return keeper.renew(leaseId, () => {
       if (options?.isUnchecked !== true || !store.auth().isEnabled) return;
+      if (options.authRevision === store.auth().revision) return;
       throw authRefused('userNameEmpty', 'authentication was enabled');
     });
   }

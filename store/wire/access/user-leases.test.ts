@@ -48,13 +48,8 @@ async function setUp(t: Test) {
   /** From now on the follower applies each batch 300 ms late. */
   const lag = async () => {
     await run(local.currentRevision());
-    const engine = follower.engines.current;
-    const begin = engine.batch.bind(engine);
-    engine.batch = () => {
-      const batch = begin();
-      const write = batch.write.bind(batch);
-      batch.write = (...given) => delay(follower.process!.clock, 300).then(() => write(...given));
-      return batch;
+    follower.faults = async (step) => {
+      if (step === 'applyBeforeBatch') await delay(follower.process!.clock, 300);
     };
   };
   return { cluster, follower, run, root, eve, leaseId, change, attach, lag };
@@ -126,4 +121,13 @@ t.test('a follower that lags serves a permitted user, with the current keys', as
   await attach(['b']);
   const { keys } = await run(follower.replica!.kv.leaseTimeToLive(leaseId, { withKeys: true }));
   t.strictSame(keys.map(fromUtf8), ['b']);
+});
+
+t.test('root renews without waiting for a follower that lags', async (t) => {
+  const { follower, run, eve, leaseId, change, attach, lag } = await setUp(t);
+  await change({ kind: 'userGrantRole', user: 'eve', role: 'root' }, ENABLE);
+  await lag();
+  await attach(['a']);
+  const { revision } = await run(eve.keepAliveLease(leaseId));
+  t.ok(revision > follower.replica!.kv.localRevision());
 });

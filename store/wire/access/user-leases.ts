@@ -24,11 +24,13 @@ export class UserLeases implements ServedLeases {
     this.#admit = admit;
   }
 
-  /** Without authentication, a member that lags still renews at once. */
+  /** For root, or without authentication, a member that lags still renews at once. */
   async keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
-    if (!this.#store.auth().isEnabled) {
+    const { isEnabled, revision } = this.#store.auth();
+    if (!isEnabled || (await this.#granted('writable')) === undefined) {
+      const authRevision = isEnabled ? revision : undefined;
       try {
-        return await this.#clocks.keepAliveLease(leaseId, { isUnchecked: true });
+        return await this.#clocks.keepAliveLease(leaseId, { isUnchecked: true, authRevision });
       } catch (error) {
         if (!hasCode(error, 'STORE_AUTH_REFUSED')) throw error;
       }

@@ -80,6 +80,8 @@ export type LeasedAttempt = WriteAttempt & { readonly leaseId?: string };
 export interface RenewalOptions {
   /** It took authentication for disabled, and may lag. The leader rejects that if it is wrong. */
   readonly isUnchecked?: boolean;
+  /** Or it found that the caller has full access at this revision of users and roles. */
+  readonly authRevision?: number | undefined;
 }
 
 /** Whether a lease's keys are wanted, and which. */

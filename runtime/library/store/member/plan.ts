@@ -71,7 +71,7 @@ export async function planMember(
   if (mustExist && found === 'missing') {
     throw raftError(
       'RAFT_DIRECTORY_UNUSABLE',
-      `${directory} holds no store, and "bootstrap" is false. Set it only to found a new store. ` +
+      `${directory} holds no store, and "bootstrap" is false. Pass true to found a new store. ` +
         'If this member has lost its data, remove it with memberRemove, then open a new "id" ' +
         'with "join: true".',
     );
