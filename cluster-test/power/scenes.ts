@@ -20,8 +20,10 @@ export interface Scene {
   readonly play: (trial: Trial, load: Load) => Promise<void>;
 }
 
-/** How long a trap may take to spring. It exceeds the time after which an idle member flushes. */
+/** How long a trap may take to spring. */
 const TRAP_MS = 4_000;
+/** The same if many megabytes must be written first. */
+const SLOW_TRAP_MS = 20_000;
 /** The same for a start, from the moment at which the member is ready. */
 const START_TRAP_MS = 200;
 /** A member that has crashed in five starts suspects its state (S7). */
@@ -123,18 +125,12 @@ async function recovery(trial: Trial, load: Load): Promise<void> {
 /** The state becomes durable: by a sync of LevelDB's log, a new table, or a snapshot file. */
 async function flush(trial: Trial, load: Load): Promise<void> {
   const victims = drawVictims(trial);
-  const cut = (): Promise<void> => cutAtTrap(trial, victims, 'flush');
-  if (!trial.subject.isStore) {
-    arm(trial, victims, 'create*snapshot*', 8);
-    await load.during(load.mixed, cut);
-  } else if (trial.random.below(2) === 0) {
-    await load.run(load.mixed, 100);
-    arm(trial, victims, 'sync*/state/*', 1);
-    await cut();
-  } else {
-    arm(trial, victims, trial.random.pick(['create*/state/*.log*', 'sync*/state/*.ldb*']), 12);
-    await load.during(load.heavy, cut);
-  }
+  const { isStore } = trial.subject;
+  const steps = ['sync*/state/*.log*', 'create*/state/*.log*', 'sync*/state/*.ldb*'];
+  arm(trial, victims, isStore ? trial.random.pick(steps) : 'create*snapshot*', 8);
+  await load.during(isStore ? load.heavy : load.mixed, () =>
+    cutAtTrap(trial, victims, 'flush', SLOW_TRAP_MS),
+  );
 }
 
 /** A member that keeps writing its state after the last request, a large delete, is sweeping. */
@@ -172,7 +168,7 @@ async function install(trial: Trial, load: Load): Promise<void> {
     : { 'create*snapshot*': 3, 'rename*snapshot*': 8 };
   for (const [from, span] of Object.entries(traps)) {
     await startIntoTrap(trial, [lagging], from, span);
-    await cutAtTrap(trial, random.pick([[lagging], machines]), 'install', 3 * TRAP_MS);
+    await cutAtTrap(trial, random.pick([[lagging], machines]), 'install', SLOW_TRAP_MS);
   }
 }
 

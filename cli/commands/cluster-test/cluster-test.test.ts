@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { runClusterTestCommand } from './cluster-test';
+import { runClusterTestCommand, runPowerCutsCommand } from './cluster-test';
 
 t.test('a run that cannot start says why, and ends; what was there before stays', async (t) => {
   const directory = t.testdir();
@@ -42,4 +42,21 @@ t.test('a single replica is not tested: it has no majority to bear a fault', asy
     directory: '',
   } as const;
   await t.rejects(runClusterTestCommand(flags), { message: /^--replicas must be 3, 5 or 7/ });
+});
+
+t.test('a campaign that would test nothing, or another build, is rejected', async (t) => {
+  const flags = {
+    replicas: 3,
+    apiservers: 1,
+    minutes: 1,
+    load: 100,
+    profile: 'up',
+    directory: '',
+  } as const;
+  for (const scenario of ['etcd,swep', 'startRaftNode,sweep', 'install']) {
+    await t.rejects(runPowerCutsCommand({ ...flags, scenario }, 1, [1]), /No subject and phase/);
+  }
+  const build = t.testdir();
+  await t.rejects(runPowerCutsCommand({ ...flags, build }, 1, [1]), /not a built keelson package/);
+  await t.rejects(runClusterTestCommand({ ...flags, build }), /require --power-cuts/);
 });
