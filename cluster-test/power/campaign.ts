@@ -40,6 +40,7 @@ interface Cut {
 
 interface Tally {
   readonly cuts: Cut[];
+  readonly played: Phase[];
   trials: number;
   failures: number;
   writes: number;
@@ -48,8 +49,10 @@ interface Tally {
 
 /** A build that cannot start would never reach the number of cuts. */
 const FAILURES_MAX = 20;
+/** If a phase is missed more often and never hit, its trap no longer fits the files. */
+const MISSES_MAX = 3;
 
-/** Resolves with whether every trial passed. */
+/** Resolves with whether the campaign was complete, and every trial passed. */
 export async function runCampaign(options: CampaignOptions): Promise<boolean> {
   const { seed, out, signal } = options;
   mkdirSync(options.directory, { recursive: true });
@@ -62,7 +65,7 @@ export async function runCampaign(options: CampaignOptions): Promise<boolean> {
   }
   out.write(`${options.cuts} power cuts, seed ${seed}\n`);
   const guard = new Guard();
-  const tally: Tally = { cuts: [], trials: 0, failures: 0, writes: 0, reads: 0 };
+  const tally: Tally = { cuts: [], played: [], trials: 0, failures: 0, writes: 0, reads: 0 };
   const plan = drawTrials(options.trials, new SeededRandom(seed));
   const work = async (): Promise<void> => {
     for (const planned of plan) {
@@ -74,8 +77,11 @@ export async function runCampaign(options: CampaignOptions): Promise<boolean> {
   await Promise.all(Array.from({ length: options.jobs }, work));
   await guard.release();
   if (tally.failures === 0) rmSync(place, { recursive: true });
-  out.write(`\n${tabulate(tally.cuts)}\n${summarize(tally)}\n`);
-  return tally.failures === 0;
+  const complaint = complaintAbout(tally, options.cuts);
+  out.write(
+    `\n${tabulate(tally.cuts)}\n${summarize(tally)}\n${complaint ?? 'No violations found'}.\n`,
+  );
+  return complaint === undefined;
 }
 
 async function runTrial(
@@ -100,6 +106,7 @@ async function runTrial(
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
   const names = scenes.map(({ name }) => name).join(', ');
   out.write(`${String(tally.cuts.length).padStart(5)} cuts  ${cluster}: ${names} (${seconds} s)\n`);
+  if (failure === undefined) tally.played.push(...scenes.map(({ name }) => name));
   tally.writes += trial.ledger.acknowledged;
   tally.reads += trial.ledger.reads;
   if (failure === undefined) rmSync(directory, { recursive: true });
@@ -137,12 +144,25 @@ async function play(trial: Trial, scenes: readonly Scene[]): Promise<string | un
   }
 }
 
-function summarize({ cuts, trials, failures, writes, reads }: Tally): string {
+function complaintAbout(
+  { cuts, played, trials, failures }: Tally,
+  wanted: number,
+): string | undefined {
+  if (failures > 0) return `${failures} of ${trials} trials failed`;
+  if (cuts.length < wanted) return 'Incomplete: stopped early, without a violation so far';
+  const missed = PHASES.filter(
+    (each) =>
+      played.filter((name) => name === each).length > MISSES_MAX &&
+      !cuts.some(({ phase }) => phase === each),
+  );
+  return missed.length > 0 ? `Incomplete: no cut hit ${missed.join(', ')}` : undefined;
+}
+
+function summarize({ cuts, writes, reads }: Tally): string {
   const lossy = cuts.filter(({ hasLoss }) => hasLoss).length;
-  const verdict = failures === 0 ? 'No violations found' : `${failures} of ${trials} trials failed`;
   return (
     `${cuts.length} cuts, of which ${lossy} lost unsynced data; ${writes} acknowledged writes; ` +
-    `${reads} reads of all keys\n${verdict}.`
+    `${reads} reads of all keys`
   );
 }
 

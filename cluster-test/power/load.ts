@@ -65,7 +65,8 @@ export class Load {
       this.#writers += 1;
       while (!stop.signal.aborted) {
         try {
-          await write(trial.connectionTo(this.#random.pick(trial.machines)), ++this.#lastId);
+          const connections = trial.connectionsTo(this.#random.pick(trial.machines));
+          await write(this.#random.pick(connections), ++this.#lastId);
           this.done += 1;
         } catch {
           // The ledger allows for both outcomes.

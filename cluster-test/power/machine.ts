@@ -71,6 +71,11 @@ export class Machine {
     return child;
   }
 
+  /** Stops all its processes at once. `kill` must follow. */
+  freeze(): void {
+    if (this.#running !== undefined) signalGroup(this.#running.pid, 'SIGSTOP');
+  }
+
   /** Sends SIGKILL to all its processes, and waits for them. Then cut or settle the disk. */
   async kill(): Promise<void> {
     if (this.#running === undefined) return;

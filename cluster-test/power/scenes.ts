@@ -26,6 +26,14 @@ const TRAP_MS = 4_000;
 const SLOW_TRAP_MS = 20_000;
 /** The same for a start, from the moment at which the member is ready. */
 const START_TRAP_MS = 200;
+const SLOW_SYNC_MS = 50;
+/** Traps in the start of a store: anywhere, in LevelDB's recovery, and at its new manifest. */
+const RECOVERY_TRAPS = [
+  ['*', 30],
+  ['*/state/*', 30],
+  ['*/state/*', 30],
+  ['write*/MANIFEST*', 12],
+] as const;
 /** A member that has crashed in five starts suspects its state (S7). */
 const REPEATED_STARTS = 6;
 /** 48 × 125 keys are three times what the store deletes in one batch. */
@@ -80,8 +88,12 @@ function cutUnderLoad(
 ): Promise<void> {
   return load.during(load.mixed, async () => {
     await load.reach(trial.random.pick([1, 20, 100, 200]));
+    // Slow syncs widen the window in which a premature acknowledgement would be lost.
+    const delayMs = trial.random.pick([0, SLOW_SYNC_MS]);
+    for (const { disk } of victims) disk.control.trouble({ delayMs, isFailing: false });
     arm(trial, victims, '*', 20);
     await cutAtTrap(trial, victims, phase);
+    for (const { disk } of victims) disk.control.trouble({ delayMs: 0, isFailing: false });
   });
 }
 
@@ -116,10 +128,13 @@ async function recovery(trial: Trial, load: Load): Promise<void> {
   const victims = drawVictims(trial);
   await cutUnderLoad(trial, load, victims, 'load');
   for (let left = random.pick([1, 2, REPEATED_STARTS]); left > 0; left--) {
-    const from = subject.isStore && random.below(4) > 0 ? '*/state/*' : '*';
-    await startIntoTrap(trial, victims, from, subject.isStore ? 30 : 8);
+    const [from, span] = subject.isStore ? random.pick(RECOVERY_TRAPS) : ['*', 8];
+    await startIntoTrap(trial, victims, from, span);
     await cutAtTrap(trial, victims, 'recovery', START_TRAP_MS);
   }
+  const first = random.pick(victims);
+  trial.start([first]);
+  await trial.until('a start before the other victims', () => trial.isReady(first));
 }
 
 /** The state becomes durable: by a sync of LevelDB's log, a new table, or a snapshot file. */
@@ -142,9 +157,10 @@ async function sweep(trial: Trial, load: Load): Promise<void> {
     (requests, id) => load.put(requests, { prefix: `${prefix}${id}/`, count, value }),
     batches,
   );
+  const connections = victims.flatMap((each) => trial.connectionsTo(each));
   // A victim that still applied these writes would spring its trap before the sweep.
-  await Promise.allSettled(victims.map((each) => trial.connectionTo(each).list('/empty/')));
-  const requests = trial.connectionTo(trial.random.pick(victims));
+  await Promise.allSettled(connections.map((each) => each.list('/empty/')));
+  const requests = trial.random.pick(connections);
   // An election may leave its outcome unknown, which the ledger allows for.
   const phase = await load.delete(requests, prefix).then(
     (): Phase => 'sweep',

@@ -1,8 +1,12 @@
 /** The ways to run keelson that power-cut trials cover, each started as its users start it. */
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
+import { RealClock, systemRandom } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
-import { connectStore } from '../../runtime/store-entry';
+import type { Network } from '../../base/ports/network';
+import { openStoreAccess } from '../../runtime/client/store-access';
+import { StoreClient } from '../../store/client';
+import { createKvClient } from '../../store/wire';
 import { etcdConnection, storeConnection, workerConnection, type Connection } from './connections';
 import type { WorkerStart } from './worker';
 
@@ -31,7 +35,8 @@ export interface Subject {
   /** Matches its output once it accepts requests, for which it may still lack a quorum. */
   readonly ready: RegExp;
   readonly command: (place: Placement) => readonly string[];
-  readonly connect: (place: Placement, child: ChildProcess) => Connection;
+  /** A connection to each member on the machine. */
+  readonly connect: (place: Placement, child: ChildProcess) => readonly Connection[];
   /** The flags of `keelson snapshot save` and `restore`, if it can start from a backup. */
   readonly backupFlags?: (place: Placement) => Record<'save' | 'restore', readonly string[]>;
 }
@@ -45,6 +50,20 @@ function memberList({ members }: Placement, scheme = ''): string {
   return Object.entries(members)
     .map(([name, address]) => `${name}=${scheme}${address}`)
     .join();
+}
+
+/** `connectStore` would discover the other members, and fail over to them. */
+function pinnedConnection(network: Network, address: string): Connection {
+  const clock = new RealClock();
+  const { random } = systemRandom();
+  const kv = createKvClient({
+    network,
+    clock,
+    random,
+    endpoints: [address],
+    followsMembers: false,
+  });
+  return storeConnection(new StoreClient(kv, clock));
 }
 
 const REPLICA: Subject = {
@@ -62,8 +81,12 @@ const REPLICA: Subject = {
       '--insecure-plaintext',
       '--profile=up',
     ),
-  connect: ({ address }) =>
-    storeConnection(connectStore({ endpoints: [address], insecurePlaintext: true })),
+  connect: ({ address, directory: dataDir }) => [
+    pinnedConnection(
+      openStoreAccess({ dataDir, endpoints: [address], insecurePlaintext: true }).network,
+      address,
+    ),
+  ],
 };
 
 function upFlags({ directory, members }: Placement): readonly string[] {
@@ -76,7 +99,10 @@ const UP: Subject = {
   isSupervisor: true,
   ready: /without an API server/,
   command: (place) => keelson(place, 'up', ...upFlags(place), '--apiservers=0', '--no-restart'),
-  connect: ({ directory }) => storeConnection(connectStore({ dataDir: directory })),
+  connect: ({ directory }) => {
+    const { network, members } = openStoreAccess({ dataDir: directory });
+    return members.map(({ address }) => pinnedConnection(network, address));
+  },
   backupFlags: (place) => ({
     save: [`--data-dir=${place.directory}`],
     restore: [...upFlags(place), '--bump-revision=0'],
@@ -108,7 +134,7 @@ const ETCD: Subject = {
       '--heartbeat-interval=50',
       '--election-timeout=500',
     ),
-  connect: ({ clientAddress }) => etcdConnection(`http://${clientAddress}`),
+  connect: ({ clientAddress }) => [etcdConnection(`http://${clientAddress}`)],
   backupFlags: (place) => ({
     save: [`--endpoints=${place.clientAddress}`, '--insecure-plaintext'],
     restore: etcdFlags(place),
@@ -124,7 +150,7 @@ function embedding(name: string, library: WorkerStart['library']): Subject {
       builtPath('cluster-test/power/worker.ts'),
       JSON.stringify({ library, build, directory, id, members } satisfies WorkerStart),
     ],
-    connect: (_place, child) => workerConnection(child),
+    connect: (_place, child) => [workerConnection(child)],
   };
 }
 

@@ -64,7 +64,10 @@ export class Trial {
   dataPath = 'lib/data';
   readonly #options: TrialOptions;
   readonly #members: Readonly<Record<string, string>>;
-  readonly #servers = new Map<Machine, { readonly child: ChildProcess; connection?: Connection }>();
+  readonly #servers = new Map<
+    Machine,
+    { readonly child: ChildProcess; connections?: readonly Connection[] }
+  >();
 
   constructor(options: TrialOptions) {
     const { subject, directory, ports } = options;
@@ -107,8 +110,8 @@ export class Trial {
   }
 
   /** Starts the machines that are off. */
-  start(): void {
-    for (const machine of this.machines.filter(({ isOn }) => !isOn)) {
+  start(machines: readonly Machine[] = this.machines): void {
+    for (const machine of machines.filter(({ isOn }) => !isOn)) {
       this.#servers.set(machine, {
         child: machine.start(this.subject.command(this.placeOf(machine))),
       });
@@ -120,10 +123,10 @@ export class Trial {
   }
 
   /** Throws unless the machine is ready. */
-  connectionTo(machine: Machine): Connection {
+  connectionsTo(machine: Machine): readonly Connection[] {
     const server = this.#servers.get(machine);
     if (server === undefined || !this.isReady(machine)) throw new Error('it is not ready');
-    return (server.connection ??= this.subject.connect(this.placeOf(machine), server.child));
+    return (server.connections ??= this.subject.connect(this.placeOf(machine), server.child));
   }
 
   /** Waits for a condition while watching the members. Returns whether it came true in time. */
@@ -169,12 +172,15 @@ export class Trial {
     this.#options.onCut(phase, hasLoss);
   }
 
-  /** Starts what is off, and checks the first read that each machine serves. */
+  /** Starts what is off, and checks the first read that each member serves. */
   async recover(): Promise<void> {
     this.start();
     const results = new Map<Machine, readonly string[]>();
     for (const machine of this.machines) {
-      void this.#read(machine).then((wrong) => results.set(machine, wrong));
+      const reads = Array.from({ length: this.membersPerMachine }, (_, member) =>
+        this.#read(machine, member),
+      );
+      void Promise.all(reads).then((wrong) => results.set(machine, wrong.flat()));
     }
     await this.until('every member to serve a read', () => {
       for (const [{ name }, [first, ...more]] of results) {
@@ -201,12 +207,14 @@ export class Trial {
     await Promise.all(this.machines.map((machine) => this.#switchOff(machine)));
   }
 
-  async #read(machine: Machine): Promise<readonly string[]> {
+  async #read(machine: Machine, member: number): Promise<readonly string[]> {
     while (machine.isOn) {
       const judge = this.ledger.read();
       try {
-        if (this.isReady(machine)) return judge(await this.connectionTo(machine).list(CHECKED));
+        const connection = this.isReady(machine) ? this.connectionsTo(machine)[member] : undefined;
+        if (connection !== undefined) return judge(await connection.list(CHECKED));
       } catch (error) {
+        if (ALARMING.test(String(error))) return [String(error)];
         machine.log(`--- a read failed: ${String(error)}\n`);
       }
       await sleep(RETRY_MS);
@@ -215,6 +223,8 @@ export class Trial {
   }
 
   async #stop(victims: readonly Machine[]): Promise<void> {
+    // Killing takes a moment, in which the next victim could finish a sync.
+    for (const machine of victims) machine.freeze();
     await Promise.all(victims.map((machine) => this.#switchOff(machine)));
     for (const machine of victims) {
       checkMessages(machine, machine.messages(this.filesOf(machine)));
@@ -225,7 +235,7 @@ export class Trial {
     const server = this.#servers.get(machine);
     this.#servers.delete(machine);
     await machine.kill();
-    server?.connection?.close?.();
+    for (const connection of server?.connections ?? []) connection.close?.();
   }
 
   #address(index: number): string {
@@ -241,7 +251,9 @@ function checkMessages({ name, root }: Machine, messages: string): void {
 function checkHealth(machine: Machine): void {
   const { name, exit, disk, output: messages } = machine;
   checkMessages(machine, messages);
-  if (exit === undefined || disk.control.isSprung) return;
+  const childExit = /^.*not restarted.*$/m.exec(messages)?.[0];
+  if ((exit ?? childExit) === undefined || disk.control.isSprung) return;
+  if (exit === undefined) throw new Error(`manual step needed: ${childExit ?? ''}`);
   const said = /^\w*Error\b.*/m.exec(messages)?.[0] ?? messages.trim().split('\n').at(-1) ?? '';
   throw new Error(`manual step needed: ${name} exited with ${exit}: ${said}`);
 }

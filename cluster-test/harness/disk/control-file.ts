@@ -15,7 +15,7 @@ const FILE_BYTES = 4096;
 const TRAP_WAITING = 1;
 const TRAP_SPRUNG = 3;
 
-/** The faults to inject into syncs below `state/`. */
+/** The faults to inject into syncs. */
 export interface SyncTrouble {
   /** Extra latency per sync. */
   readonly delayMs: number;

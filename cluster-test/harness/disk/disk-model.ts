@@ -4,7 +4,8 @@
  *
  * A creation, link, rename or removal is durable once its directory is synced; syncing the file is
  * not enough. Any subset of the others survives, with two limits: a rename is atomic, and changes
- * of the same name or the same file keep their order.
+ * of the same name or the same file keep their order. So a move between directories is durable
+ * once either is synced, together with their own creation.
  */
 import type { Random } from '../../../base/ports/random';
 import { FileModel, type FileChange, type Severity } from './file-model';

@@ -1,7 +1,7 @@
 /**
  * The C library that is preloaded into each process on a `VolatileDisk`. It journals every change
  * and sync below one directory, from Node.js and LevelDB alike. On demand it delays or fails
- * LevelDB's syncs, or kills the process at a chosen operation.
+ * syncs, or kills the process at a chosen operation.
  *
  * An operation and its record happen under one lock, which all processes on the disk share. So at
  * most one operation lacks its record after a SIGKILL, and the control file names it.
@@ -42,7 +42,7 @@ static struct control {
   volatile uint32_t trap, trap_after;
   char trap_from[224], current[3840];
 } *control;
-static const char *root, *records;
+static const char *root, *records, *troubled;
 static FILE *streams[STREAMS_MAX];
 
 static void fail(const char *what) {
@@ -53,6 +53,7 @@ static void fail(const char *what) {
 __attribute__((constructor)) static void attach(void) {
   char path[PATH_MAX];
   root = strdup(getenv("KEELSON_DISK_ROOT"));
+  troubled = strdup(getenv("KEELSON_DISK_TROUBLED"));
   records = strdup(getenv("KEELSON_DISK_RECORDS"));
   snprintf(path, sizeof path, "%s/control", records);
   int fd = REAL(open)(path, O_RDWR | O_CLOEXEC);
@@ -189,7 +190,7 @@ static int sync_with(int (*sync)(int), int fd) {
   const char *path = by_descriptor(fd, &file, buffer);
   if (!path) return sync(fd);
   uint32_t before = control->operations;
-  if (strncmp(path, "state", 5) == 0) {
+  if (strncmp(path, troubled, strlen(troubled)) == 0) {
     for (uint32_t ms = 0; ms < control->delay_ms; ms += 5) usleep(5000);
     if (control->is_failing) {
       errno = EIO;

@@ -36,7 +36,8 @@ export class ReplicaDisks {
     this.#attempt(replica, (disk) => disk.settle());
     const records = join(this.#directory, `${replica}.journal`);
     const disk =
-      this.#disks.get(replica) ?? new VolatileDisk({ root, records, library: this.#library });
+      this.#disks.get(replica) ??
+      new VolatileDisk({ root, records, library: this.#library, troubled: 'state' });
     this.#disks.set(replica, disk);
     return disk.environment;
   }

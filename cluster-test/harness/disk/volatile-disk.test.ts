@@ -25,7 +25,7 @@ const PRELUDE = `const fs = require('node:fs');
 function setUp() {
   if (obstacle !== undefined) throw new Error(obstacle);
   const root = mkdtempSync(join(directory, 'root-'));
-  const disk = new VolatileDisk({ root, records: `${root}.journal`, library });
+  const disk = new VolatileDisk({ root, records: `${root}.journal`, library, troubled: 'state' });
   const run = (code: string): string => {
     const env = { ...process.env, ...disk.environment, NODE_EXTRA_CA_CERTS: undefined };
     const { stdout, stderr, signal } = spawnSync(process.execPath, ['-e', PRELUDE + code], {

@@ -21,6 +21,8 @@ export interface VolatileDiskOptions {
   readonly records: string;
   /** From `compileLibrary`. */
   readonly library: string;
+  /** Sync faults affect only paths with this prefix. */
+  readonly troubled?: string;
 }
 
 /** One disk. While a process runs on it, only `control` and `follow` may be used. */
@@ -33,7 +35,7 @@ export class VolatileDisk {
   #model: DiskModel;
   #nextSegment = 0;
 
-  constructor({ root, records, library }: VolatileDiskOptions) {
+  constructor({ root, records, library, troubled = '' }: VolatileDiskOptions) {
     rmSync(records, { recursive: true, force: true });
     mkdirSync(records, { recursive: true });
     this.#root = join(realpathSync(dirname(root)), basename(root));
@@ -44,6 +46,7 @@ export class VolatileDisk {
       LD_PRELOAD: library,
       KEELSON_DISK_ROOT: this.#root,
       KEELSON_DISK_RECORDS: records,
+      KEELSON_DISK_TROUBLED: troubled,
       // io_uring would bypass the library.
       UV_USE_IO_URING: '0',
     };
