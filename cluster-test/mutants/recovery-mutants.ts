@@ -1,7 +1,7 @@
 /** Bugs in what a member syncs, and in how it recovers from a power cut. */
-import { sim, test, type Mutant } from './mutant';
+import { test, type Mutant } from './mutant';
 
-/** Each is killed by its module's test, or by the simulator. */
+/** Each is killed by its module's test. */
 export const RECOVERY_MUTANTS: readonly Mutant[] = [
   {
     name: 'recovery leaves holes in the logs',
@@ -53,7 +53,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     patches: [
       { file: 'store/engine/memory-engine.ts', old: `splice(index)`, new: `splice(index, 1)` },
     ],
-    killers: [sim()],
+    killers: [test('store/replica/recovery/state-rebuild')],
   },
   {
     name: 'the parents of a new directory are not synced',

@@ -193,6 +193,21 @@ t.test('power cuts during any number of starts leave a state trusted (S7)', asyn
   t.equal((await cluster.statuses())[0]?.rebuiltMs, 0);
 });
 
+t.test('all members lose an unsynced batch, and none needs a peer (S3)', async (t) => {
+  const cluster = new SimReplicas('holes', 3);
+  await cluster.startAll();
+  for (const name of ['a', 'b', 'c']) {
+    await write(cluster, name, 2);
+    await cluster.simulator.runFor(500);
+  }
+  for (const member of cluster.members) {
+    member.engines.current.loseBatch(1);
+    cluster.kill(member);
+  }
+  await cluster.startAll();
+  t.ok(await areEqual(cluster));
+});
+
 t.test('a member without peers fails to start, and names the remedy', async (t) => {
   const cluster = await withKeys('single', 1);
   const member = cluster.members[0]!;
