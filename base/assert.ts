@@ -34,8 +34,3 @@ export function assertNever(value: never): never {
     value: JSON.stringify(value),
   });
 }
-
-/** Marks a branch that cannot be reached, and says why. */
-export function unreachable(why: string): never {
-  throw new InvariantError(`unreachable: ${why}`);
-}
