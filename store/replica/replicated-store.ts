@@ -237,6 +237,9 @@ export class ReplicatedStore implements ServedStore {
   }
 
   leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
+    if (options?.asksLeader === true) {
+      return this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId, { withKeys: true }));
+    }
     return withLocalKeys(this, { ...options, leaseId }, () =>
       this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId)),
     );

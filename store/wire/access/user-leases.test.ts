@@ -123,11 +123,13 @@ t.test('a follower that lags serves a permitted user, with the current keys', as
   t.strictSame(keys.map(fromUtf8), ['b']);
 });
 
-t.test('root renews without waiting for a follower that lags', async (t) => {
-  const { follower, run, eve, leaseId, change, attach, lag } = await setUp(t);
-  await change({ kind: 'userGrantRole', user: 'eve', role: 'root' }, ENABLE);
-  await lag();
-  await attach(['a']);
-  const { revision } = await run(eve.keepAliveLease(leaseId));
-  t.ok(revision > follower.replica!.kv.localRevision());
-});
+for (const role of ['root', 'eve']) {
+  t.test(`the role ${role} renews without waiting for a follower that lags`, async (t) => {
+    const { follower, run, eve, leaseId, change, attach, lag } = await setUp(t);
+    await change({ kind: 'userGrantRole', user: 'eve', role }, ENABLE);
+    await lag();
+    await attach(['b']);
+    const { revision } = await run(eve.keepAliveLease(leaseId));
+    t.ok(revision > follower.replica!.kv.localRevision());
+  });
+}

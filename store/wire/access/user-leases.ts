@@ -7,7 +7,10 @@
 import { hasCode } from '../../../base/error';
 import type { KeySet, Rights } from '../../auth';
 import type { LeaseList, LeaseRenewal, LeaseTimeToLive } from '../../kv';
+import { listedBytes } from '../../lease';
 import type { LeaseKeysOptions, ServedLeases, ServedStore } from '../server/watch-source';
+
+const FETCHED_BYTES_MAX = 1024 * 1024;
 
 /** Rejects unless the caller has full access, or is a user whose permissions satisfy `need`. */
 type Admit = (need: (rights: Rights) => boolean) => Promise<void>;
@@ -24,10 +27,10 @@ export class UserLeases implements ServedLeases {
     this.#admit = admit;
   }
 
-  /** For root, or without authentication, a member that lags still renews at once. */
+  /** A member that lags renews at once if it can, since the lease might expire meanwhile. */
   async keepAliveLease(leaseId: string): Promise<LeaseRenewal> {
     const { isEnabled, revision } = this.#store.auth();
-    if (!isEnabled || (await this.#granted('writable')) === undefined) {
+    if (!isEnabled || (await this.#mayRenewByLocalRoles(leaseId))) {
       const authRevision = isEnabled ? revision : undefined;
       try {
         return await this.#clocks.keepAliveLease(leaseId, { isUnchecked: true, authRevision });
@@ -64,6 +67,17 @@ export class UserLeases implements ServedLeases {
       const forbidden = await this.#store.attachedKeys(leaseId, { except, bytesMax: 0 });
       await this.#admit(() => forbidden.length === 0);
     }
+  }
+
+  /** False also for a lease with too many keys to fetch them from the leader at each renewal. */
+  async #mayRenewByLocalRoles(leaseId: string): Promise<boolean> {
+    const granted = await this.#granted('writable');
+    if (granted === undefined) return true;
+    const known = await this.#store.attachedKeys(leaseId, { bytesMax: FETCHED_BYTES_MAX });
+    if (known.reduce((sum, key) => sum + listedBytes(key), 0) > FETCHED_BYTES_MAX) return false;
+    const options = { withKeys: true, asksLeader: true };
+    const { keys } = await this.#clocks.leaseTimeToLive(leaseId, options);
+    return keys.every((key) => granted.rangeOf(key) !== undefined);
   }
 
   /** Undefined for a caller with full access, whose permissions are not consulted. */

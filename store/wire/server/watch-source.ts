@@ -80,12 +80,14 @@ export type LeasedAttempt = WriteAttempt & { readonly leaseId?: string };
 export interface RenewalOptions {
   /** It took authentication for disabled, and may lag. The leader rejects that if it is wrong. */
   readonly isUnchecked?: boolean;
-  /** Or it found that the caller has full access at this revision of users and roles. */
+  /** Or it found that the caller may renew at this revision of users and roles. */
   readonly authRevision?: number | undefined;
 }
 
 /** Whether a lease's keys are wanted, and which. */
 export interface LeaseKeysOptions {
+  /** A follower fetches all keys from the leader, instead of catching up. */
+  readonly asksLeader?: boolean;
   readonly withKeys?: boolean;
   readonly page?: KeySelection | undefined;
 }
