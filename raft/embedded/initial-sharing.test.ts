@@ -2,6 +2,7 @@
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
+import { decodeSnapshotFile, encodeSnapshotFile, SNAPSHOT_FILE } from './snapshot-file';
 
 function program(initial: unknown) {
   const lines: string[] = [];
@@ -54,4 +55,23 @@ t.test('founders may differ on a shared object that is frozen', async (t) => {
   const cluster = await Cluster.start('frozen', { a, b: { ...a, holdFormat: true } });
   t.strictSame(await cluster.items('b'), ['first']);
   t.match(a.lines.join(), 'snapshot()[1] is a shared reference');
+});
+
+t.test('a member warns if its snapshot does not record the kind', async (t) => {
+  const a = program(Array(3).fill({ n: 0 }));
+  const cluster = await Cluster.start('unknown', { a });
+  await cluster.run(cluster.at('a').snapshot());
+  const warningsAtStart = async () => {
+    cluster.powerCut('a');
+    a.lines.length = 0;
+    await cluster.start('a', a);
+    return a.lines.join();
+  };
+  t.notMatch(await warningsAtStart(), 'shared reference');
+  const disk = cluster.disks.get('a')!;
+  const saved = decodeSnapshotFile(disk.snapshot().get(SNAPSHOT_FILE)!)!;
+  Reflect.deleteProperty(saved.table, 'sharing');
+  const bytes = encodeSnapshotFile(saved);
+  await cluster.run(disk.of(cluster.life('a').process).replaceFile(SNAPSHOT_FILE, bytes));
+  t.match(await warningsAtStart(), /compare the members' states.*snapshot\(\)\[1\]/);
 });

@@ -24,15 +24,30 @@ const REMEDY = 'remove the members of the minority, and add new ones with "join:
 /** Examines a founder's first snapshot. `programState` may throw. */
 export function initialSharing(saved: Uint8Array, programState: () => unknown): InitialSharing {
   const kept = formatOf(saved) === 2 ? sharingOf(decodeState(saved)) : undefined;
-  let own: Sharing | undefined;
-  try {
-    // Only the program's own state shows what is frozen, and what JSON has copied.
-    own = sharingOf(programState());
-  } catch {
-    // A restart must not depend on `snapshot` working before `restore`.
-  }
+  // Only the program's own state shows what is frozen, and what JSON has copied.
+  const own = programSharing(programState);
   const part = (kept ?? own)?.description;
   return { isKept: kept !== undefined, part, isConstant: own?.isConstant };
+}
+
+/** For a directory whose snapshots, made by 0.3.0 or 0.4.0, do not record its kind. */
+export function warnOfUnknownSharing({ machine, logger }: EmbeddedOptions): void {
+  const own = programSharing(() => machine.snapshot());
+  if (own === undefined) return;
+  logger.warn(
+    'the initial state has a shared reference: if only some founders ran 0.3.0, compare the ' +
+      "members' states",
+    { part: own.description },
+  );
+}
+
+function programSharing(programState: () => unknown): Sharing | undefined {
+  try {
+    return sharingOf(programState());
+  } catch {
+    // A restart must not depend on `snapshot` working before `restore`.
+    return undefined;
+  }
 }
 
 /** 0.3.0 rejects any state that is not like JSON, so such a state has only one meaning. */

@@ -9,7 +9,7 @@ import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
 import { openWal, type Wal } from '../wal';
-import { initialSharing } from './initial-sharing';
+import { initialSharing, warnOfUnknownSharing } from './initial-sharing';
 import { foundingTable } from './member-table';
 import type { EmbeddedOptions } from './options';
 import {
@@ -54,6 +54,9 @@ export async function openDirectory(options: EmbeddedOptions): Promise<OpenDirec
     throw unusable(options, `it belongs to the member "${snapshot.name}"`);
   }
   const examined = withSharing(snapshot, () => options.machine.snapshot());
+  if (snapshot.meta.index > 0 && snapshot.table.sharing === undefined) {
+    warnOfUnknownSharing(options);
+  }
   return { wal: await openLog(options, snapshot), snapshot: examined };
 }
 
