@@ -110,6 +110,7 @@ module.exports = tseslint.config(
               regex: '^(node:)?fs(/promises)?$',
               importNamePattern:
                 '^(default|promises|createWriteStream|(appendFile|copyFile|cp|link|mkdir|rename|symlink|writeFile)(Sync)?)$',
+              allowTypeImports: true,
               message: 'Use base/files/durable.ts or a Disk.',
             },
           ],
