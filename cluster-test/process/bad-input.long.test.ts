@@ -292,7 +292,7 @@ t.test('foreign member directories and a damaged LevelDB are reported', async (t
     writeFileSync(join(home, manifest), 'no manifest');
     await cluster.up();
     const log = readFileSync(join(cluster.dataDir, 'logs', 'replica-2.log'), 'utf8');
-    t.match(log, /state is corrupt: rebuilding it.*LevelDB reports corruption/);
+    t.match(log, /state is corrupt: rebuilding it.*MANIFEST-\d+: invalid record/);
     t.match(log, /state rebuild complete/);
     t.notMatch(cluster.output, noStackTrace);
     t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');

@@ -7,7 +7,7 @@ import { packageRoot } from '../../base/node/package-info';
 import { npm } from '../fixtures/cache';
 
 /** Of `cluster-test`, only what `keelson cluster-test` and `keelson demo` run on ships. */
-const SHIPPED = 'check|demo|faults|harness|history|report|run|workloads';
+const SHIPPED = 'check|demo|faults|harness|history|power|report|run|workloads';
 const NOT_SHIPPED = new RegExp(
   `^dist/.+(test-support|conformance|\\.test\\.)|^dist/(\\.|bench|tools|cluster-test/(?!(${SHIPPED})/))`,
 );

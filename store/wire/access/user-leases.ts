@@ -38,12 +38,12 @@ export class UserLeases implements ServedLeases {
         if (!hasCode(error, 'STORE_AUTH_REFUSED')) throw error;
       }
     }
-    await this.require('writable', [leaseId]);
+    await this.authorize('writable', [leaseId]);
     return this.#clocks.keepAliveLease(leaseId);
   }
 
   async leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
-    await this.require('readable', options?.withKeys === true ? [leaseId] : []);
+    await this.authorize('readable', options?.withKeys === true ? [leaseId] : []);
     const lease = await this.#clocks.leaseTimeToLive(leaseId, options);
     // Keys may have been attached, or permissions revoked, since the first check.
     await this.#admit((rights) => lease.keys.every((key) => rights.mayRead({ key })));
@@ -54,12 +54,12 @@ export class UserLeases implements ServedLeases {
   async leaseList(): Promise<LeaseList> {
     await this.#admit(() => true);
     const list = await this.#clocks.leaseList();
-    await this.require('readable', list.leaseIds);
+    await this.authorize('readable', list.leaseIds);
     return list;
   }
 
   /** Rejects a caller that is no user, or lacks this access to any key of these leases. */
-  async require(access: 'readable' | 'writable', leaseIds: readonly string[]): Promise<void> {
+  async authorize(access: 'readable' | 'writable', leaseIds: readonly string[]): Promise<void> {
     await this.#store.currentRevision();
     const except = await this.#granted(access);
     if (except === undefined) return;

@@ -159,7 +159,7 @@ export class UserStore {
     leaseId: string,
     attempt?: WriteAttempt,
   ): Promise<{ readonly revision: Revision }> {
-    if (this.#store.auth().isEnabled) await this.#leases().require('writable', [leaseId]);
+    if (this.#store.auth().isEnabled) await this.#leases().authorize('writable', [leaseId]);
     return this.#command(anyUser, (store) => store.revokeLease(leaseId, attempt), attempt);
   }
 
