@@ -12,5 +12,5 @@ export {
   type Role,
   type User,
 } from './auth-table';
-export type { KeySet } from './key-set';
+export { KeySet } from './key-set';
 export { refusedAsAdmin, rightsOf, type Rights } from './rights';

@@ -6,7 +6,7 @@ import type { KeyRange } from '../kv';
 /** A set of keys. Overlapping and adjacent ranges are merged. */
 export class KeySet {
   /** Sorted, with a gap between any two. */
-  readonly #ranges: readonly KeyRange[];
+  readonly ranges: readonly KeyRange[];
 
   constructor(ranges: readonly KeyRange[]) {
     const joined: KeyRange[] = [];
@@ -15,17 +15,17 @@ export class KeySet {
       if (last === undefined || endsBefore(last.end, range.start)) joined.push(range);
       else joined.splice(-1, 1, { start: last.start, end: laterEnd(last.end, range.end) });
     }
-    this.#ranges = joined;
+    this.ranges = joined;
   }
 
   /** The widest range of the set that contains `key`, if there is one. */
   rangeOf(key: Uint8Array): KeyRange | undefined {
-    return this.#ranges.find((range) => isInRange(key, range));
+    return this.ranges.find((range) => isInRange(key, range));
   }
 
   /** Whether every key of `range` is in the set. An empty range has to lie within it too. */
   covers({ start, end }: KeyRange): boolean {
-    return this.#ranges.some(
+    return this.ranges.some(
       (each) =>
         compareBytes(each.start, start) <= 0 &&
         !endsBefore(each.end, start) &&

@@ -237,8 +237,8 @@ export class ReplicatedStore implements ServedStore {
   }
 
   leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
-    if (options?.asksLeader === true) {
-      return this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId, { withKeys: true }));
+    if (options?.firstOutside !== undefined) {
+      return this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId, options));
     }
     return withLocalKeys(this, { ...options, leaseId }, () =>
       this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId)),

@@ -6,7 +6,7 @@ import { listedBytes } from '../lease';
 import { STORE_LIMITS } from '../limits';
 import { WIRE_LIMITS } from './flow-control';
 import type { ClientBody, ServerBody } from './messages';
-import type { RenewalOptions, ServedLeases } from './server/watch-source';
+import type { LeaseKeysOptions, RenewalOptions, ServedLeases } from './server/watch-source';
 
 /** Leaves room in a response for the next key and the other fields. */
 const PAGE_BYTES_MAX = WIRE_LIMITS.answerBytesMax - 2 * STORE_LIMITS.keyBytesMax;
@@ -43,10 +43,11 @@ export function callLease(
 
 async function timeToLive(
   clocks: ServedLeases,
-  { leaseId, withKeys, keysFrom, kind }: Extract<LeaseBody, { readonly kind: 'leaseTimeToLive' }>,
+  body: Extract<LeaseBody, { readonly kind: 'leaseTimeToLive' }>,
 ): Promise<ServerBody> {
+  const { leaseId, withKeys, keysFrom, firstOutside, kind } = body;
   const page = keysFrom && { from: keysFrom, bytesMax: PAGE_BYTES_MAX };
-  const lease = await clocks.leaseTimeToLive(leaseId, { withKeys, page });
+  const lease = await clocks.leaseTimeToLive(leaseId, { withKeys, page, firstOutside });
   const bytes = lease.keys.reduce((sum, key) => sum + listedBytes(key), 0);
   const nextKey = page !== undefined && bytes > page.bytesMax ? lease.keys.at(-1) : undefined;
   if (nextKey === undefined) return { kind, lease };
@@ -82,10 +83,11 @@ export class WireLeases implements LeaseClocks {
 
   async leaseTimeToLive(
     leaseId: string,
-    { withKeys = false }: { readonly withKeys?: boolean } = {},
+    { withKeys = false, firstOutside }: LeaseKeysOptions = {},
   ): Promise<LeaseTimeToLive> {
     const body = { kind: 'leaseTimeToLive', leaseId, withKeys, atLeader: this.#atLeader } as const;
-    const first = await this.#ask({ ...body, keysFrom: EMPTY_BYTES }, body.kind);
+    const wanted = firstOutside ? { firstOutside } : { keysFrom: EMPTY_BYTES };
+    const first = await this.#ask({ ...body, ...wanted }, body.kind);
     let { keys } = first.lease;
     for (let page = first; page.nextKey !== undefined;) {
       const keysFrom = page.nextKey;

@@ -84,6 +84,7 @@ export type ClientBody =
       readonly leaseId: string;
       readonly withKeys: boolean;
       readonly keysFrom?: Uint8Array;
+      readonly firstOutside?: { readonly ranges: readonly KeyRange[] };
       /** As for `keepAliveLease`. */
       readonly atLeader: boolean;
     }

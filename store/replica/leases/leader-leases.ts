@@ -2,7 +2,7 @@
  * The lease calls. Times come from the leader, which alone measures them (S46). Keys come from this
  * member's own state, because they may be too many for a message between members.
  */
-import { authRefused } from '../../auth';
+import { authRefused, KeySet } from '../../auth';
 import type { LeaseList, LeaseRenewal, LeaseTimeToLive, Revision } from '../../kv';
 import type { LeaseKeysOptions, RenewalOptions, ServedLeases, ServedStore } from '../../wire';
 import type { LeaseKeeper } from './lease-keeper';
@@ -50,12 +50,13 @@ export class LeaderLeases implements ServedLeases {
 /** Reads the keys before the time, or a lease that ends between would seem alive and empty. */
 export async function withLocalKeys(
   store: LocalState,
-  { leaseId, withKeys = false, page }: LeaseKeysOptions & { readonly leaseId: string },
+  { leaseId, withKeys = false, page, firstOutside }: LeaseKeysOptions & { readonly leaseId: string },
   timeToLive: () => Promise<LeaseTimeToLive>,
 ): Promise<LeaseTimeToLive> {
   if (!withKeys) return timeToLive();
   const revision = await store.currentRevision();
-  const keys = await store.attachedKeys(leaseId, page);
+  const wanted = firstOutside ? { except: new KeySet(firstOutside.ranges), bytesMax: 0 } : page;
+  const keys = await store.attachedKeys(leaseId, wanted);
   const lease = await timeToLive();
   return lease.remainingSeconds < 0 ? lease : { ...lease, revision, keys };
 }

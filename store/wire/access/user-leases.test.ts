@@ -127,6 +127,7 @@ for (const role of ['root', 'eve']) {
   t.test(`the role ${role} renews without waiting for a follower that lags`, async (t) => {
     const { follower, run, eve, leaseId, change, attach, lag } = await setUp(t);
     await change({ kind: 'userGrantRole', user: 'eve', role }, ENABLE);
+    await attach(names('b', 40, 60_000));
     await lag();
     await attach(['b']);
     const { revision } = await run(eve.keepAliveLease(leaseId));

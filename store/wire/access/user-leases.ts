@@ -7,10 +7,7 @@
 import { hasCode } from '../../../base/error';
 import type { KeySet, Rights } from '../../auth';
 import type { LeaseList, LeaseRenewal, LeaseTimeToLive } from '../../kv';
-import { listedBytes } from '../../lease';
 import type { LeaseKeysOptions, ServedLeases, ServedStore } from '../server/watch-source';
-
-const FETCHED_BYTES_MAX = 1024 * 1024;
 
 /** Rejects unless the caller has full access, or is a user whose permissions satisfy `need`. */
 type Admit = (need: (rights: Rights) => boolean) => Promise<void>;
@@ -69,15 +66,18 @@ export class UserLeases implements ServedLeases {
     }
   }
 
-  /** False also for a lease with too many keys to fetch them from the leader at each renewal. */
+  /** False also if a leader of 0.4.0 has more keys than it can send. */
   async #mayRenewByLocalRoles(leaseId: string): Promise<boolean> {
     const granted = await this.#granted('writable');
     if (granted === undefined) return true;
-    const known = await this.#store.attachedKeys(leaseId, { bytesMax: FETCHED_BYTES_MAX });
-    if (known.reduce((sum, key) => sum + listedBytes(key), 0) > FETCHED_BYTES_MAX) return false;
-    const options = { withKeys: true, asksLeader: true };
-    const { keys } = await this.#clocks.leaseTimeToLive(leaseId, options);
-    return keys.every((key) => granted.rangeOf(key) !== undefined);
+    try {
+      const options = { withKeys: true, firstOutside: granted };
+      const { keys } = await this.#clocks.leaseTimeToLive(leaseId, options);
+      return keys.every((key) => granted.rangeOf(key) !== undefined);
+    } catch (error) {
+      if (hasCode(error, 'STORE_ANSWER_TOO_LARGE')) return false;
+      throw error;
+    }
   }
 
   /** Undefined for a caller with full access, whose permissions are not consulted. */

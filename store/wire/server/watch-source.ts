@@ -5,7 +5,7 @@
  * accepted (S33). `feed/watch-feed.ts` implements the watches.
  */
 import type { Alarm } from '../../alarm';
-import type { AuthChange, AuthTable, Caller } from '../../auth';
+import type { AuthChange, AuthTable, Caller, KeySet } from '../../auth';
 import type { StoreError } from '../../errors';
 import type {
   HistoryHash,
@@ -86,8 +86,11 @@ export interface RenewalOptions {
 
 /** Whether a lease's keys are wanted, and which. */
 export interface LeaseKeysOptions {
-  /** A follower fetches all keys from the leader, instead of catching up. */
-  readonly asksLeader?: boolean;
+  /**
+   * Asks the leader, without catching up, for the first key outside these ranges. A leader of 0.4.0
+   * sends all keys.
+   */
+  readonly firstOutside?: Pick<KeySet, 'ranges'> | undefined;
   readonly withKeys?: boolean;
   readonly page?: KeySelection | undefined;
 }
