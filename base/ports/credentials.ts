@@ -12,3 +12,11 @@ export interface Credentials {
   sign(text: string, secret: string): string;
   isSigned(text: string, secret: string, signature: string): boolean;
 }
+
+/** Signs and verifies JSON Web Tokens with one algorithm and key. */
+export interface JwtKey {
+  /** Undefined if only the public key is known. */
+  readonly sign: ((claims: Record<string, unknown>) => Promise<string>) | undefined;
+  /** The claims; undefined if the token is malformed, signed otherwise, or not valid at `nowMs`. */
+  verify(token: string, nowMs: number): Promise<Record<string, unknown> | undefined>;
+}

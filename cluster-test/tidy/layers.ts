@@ -124,7 +124,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^fs-native-extensions$/, /^base\/node\/file-lock\.ts$/],
   [/^bytes-iec$/, /^cli\//],
   [/^commander$/, /^cli\//],
-  [/^jose$/, /^apiserver\/auth\/service-account-tokens\.ts$/],
+  [/^jose$/, /^(apiserver\/auth\/service-account-tokens|base\/node\/jwt-key)\.ts$/],
   [/^js-yaml$/, /^apiserver\/machinery\/yaml\/|^ui\/model\/object-yaml\.ts$/],
   [/^(preact|uplot)/, /^ui\/page\//],
   [/^croner$/, /^workloads\/batch\/cron-job\/schedule\.ts$/],

@@ -14,11 +14,16 @@ import { snapshotBytes } from '../../store/backup/snapshot-file';
 /** What etcd's own clients expect of the size of a snapshot without its checksum. */
 const SNAPSHOT_SIZE_STEP = 512;
 
+/** How passwords are hashed, and which tokens a login gets. */
+export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
+  readonly bcryptCost?: number;
+}
+
 /** What the face speaks for. */
 export interface EtcdFaceOptions {
   readonly replica: Replica;
   readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId'>;
-  readonly tokenTtlMs?: number | undefined;
+  readonly login?: LoginOptions | undefined;
   /** Without certificates `http`. */
   readonly scheme: 'http' | 'https';
   readonly holderOf?: ServedMember['holderOf'];
@@ -93,8 +98,9 @@ export class EtcdFace implements WebHandler {
       meterCall: this.#meterCall,
       clock,
       random: random.fork('etcd'),
-      credentials: realCredentials(),
-      tokenTtlMs: options.tokenTtlMs,
+      credentials: realCredentials(options.login?.bcryptCost),
+      tokenTtlMs: options.login?.tokenTtlMs,
+      jwt: options.login?.jwt,
       holderOf: options.holderOf,
     };
   }

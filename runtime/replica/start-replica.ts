@@ -32,7 +32,7 @@ import { startService, type Defer, type RunningService, type ServiceContext } fr
 import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
 import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
-import { EtcdFace } from './etcd-api';
+import { EtcdFace, type LoginOptions } from './etcd-api';
 import { historyOf } from './history';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { observeCluster } from './observe-cluster';
@@ -55,7 +55,7 @@ export interface StartReplicaOptions
 
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
 export interface ReplicaTuning extends Pick<ReplicaConfig, 'raft' | 'limits'> {
-  readonly tokenTtlMs?: number | undefined;
+  readonly login?: LoginOptions;
 }
 
 /** A replica that is up. */
@@ -112,7 +112,7 @@ async function assemble(
   const { clusterId } = config;
   const ports = openPorts(options, membership, { ...context, certificates, web, clusterId });
   const { network, originOf, clientUrls, scheme, holderOf, traffic } = ports;
-  const { tokenTtlMs, ...tuning } = options.tuning ?? {};
+  const { login, ...tuning } = options.tuning ?? {};
   const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
   const replica = await openReplica({
     config: {
@@ -142,7 +142,7 @@ async function assemble(
   });
   const shown = { replica, scrape: backups.extendScrape(scrape) };
   const pages = replicaPages(shown);
-  etcd.begin({ replica, config, scheme, holderOf, tokenTtlMs, pages, clock, random });
+  etcd.begin({ replica, config, scheme, holderOf, login, pages, clock, random });
   const metricsAddress = await serveMetrics(options, ports, shown, defer);
   return {
     replica,

@@ -13,4 +13,4 @@ export {
   type User,
 } from './auth-table';
 export { KeySet } from './key-set';
-export { refusedAsAdmin, rightsOf, type Rights } from './rights';
+export { refusedAsAdmin, rightsOf, withoutKeys, type Rights } from './rights';

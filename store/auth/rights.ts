@@ -42,6 +42,12 @@ export function refusedAsAdmin(auth: AuthTable, { user }: Caller): AuthRefusal |
   return rights.isRoot ? undefined : 'permissionDenied';
 }
 
+/** The same user, with access to no key. */
+export function withoutKeys(rights: Rights): Rights {
+  const none = new KeySet([]);
+  return { ...rights, readable: none, writable: none, mayRead: () => false, mayWrite: () => false };
+}
+
 function rightsOfUser(auth: AuthTable, name: string): Rights | undefined {
   const known = RIGHTS.get(auth) ?? new Map<string, Rights>();
   RIGHTS.set(auth, known);

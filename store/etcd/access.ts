@@ -9,8 +9,9 @@ import {
   type ServedStore,
 } from '../wire';
 import type { Call } from './grpc';
+import { JwtTokens } from './jwt-tokens';
 import type { ServedMember } from './served-member';
-import { Tokens } from './tokens';
+import { Tokens, type TokenProvider } from './tokens';
 
 const BEARER = 'Bearer ';
 
@@ -19,30 +20,34 @@ type Calling = Pick<Call<never>, 'metadata' | 'certificate'>;
 
 /** Identifies the caller of each call. */
 export class Access {
-  readonly tokens: Tokens;
+  readonly tokens: TokenProvider;
   readonly #unnamed: ServedStore;
   readonly #store: ServedStore;
   readonly #holderOf: CertificateRule;
 
-  constructor({ store, clock, credentials, tokenTtlMs, holderOf = BY_COMMON_NAME }: ServedMember) {
+  constructor(member: ServedMember) {
+    const { store, clock, credentials, tokenTtlMs, jwt, holderOf = BY_COMMON_NAME } = member;
     this.#store = store;
     this.#holderOf = holderOf;
-    this.tokens = new Tokens(clock, credentials, tokenTtlMs);
+    this.tokens = jwt ? new JwtTokens(clock, jwt) : new Tokens(clock, credentials, tokenTtlMs);
     this.#unnamed = store.as(ANONYMOUS);
   }
 
   /** The store, restricted to the permissions of this call's user. */
-  storeOf(call: Calling): UserStore {
-    const identify = (auth: AuthTable): Identified => this.#identify(auth, call);
-    return new UserStore(this.#store, { unnamed: this.#unnamed, identify });
-  }
-
-  #identify(auth: AuthTable, { metadata, certificate }: Calling): Identified {
-    const token = textOf(metadata['token']) ?? textOf(metadata['authorization']);
-    if (token === undefined) return byCertificate(certificate && this.#holderOf(certificate), auth);
-    const plain = token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
-    const user = this.tokens.userOf(auth, plain);
-    return user === undefined ? 'invalidAuthToken' : { user, authRevision: auth.revision };
+  storeOf({ metadata, certificate }: Calling): UserStore {
+    const unnamed = this.#unnamed;
+    const header = textOf(metadata['token']) ?? textOf(metadata['authorization']);
+    if (header === undefined) {
+      const identify = (auth: AuthTable): Identified =>
+        byCertificate(certificate && this.#holderOf(certificate), auth);
+      return new UserStore(this.#store, { unnamed, identify });
+    }
+    const token = header.startsWith(BEARER) ? header.slice(BEARER.length) : header;
+    return new UserStore(this.#store, {
+      unnamed,
+      identify: (auth) => this.tokens.identify(auth, token),
+      verify: async () => this.tokens.verify?.(token),
+    });
   }
 }
 

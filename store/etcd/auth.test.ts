@@ -5,6 +5,7 @@ import t, { type Test } from 'tap';
 import type { Clock } from '../../base/ports/clock';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { createAuthority, issueCertificate, realCredentials, RealClock } from '../../base/node';
+import { jwtKey } from '../../base/node/jwt-key';
 import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
@@ -89,6 +90,22 @@ t.test('a token expires 300 s after its last use, or when the password changes',
   await caller.ask(Auth.userChangePassword, { name: 'eve', password: 'fig' }, root);
   await t.rejects(caller.ask(KV.put, { key }, again), invalid, 'of the old password');
   await caller.ask(KV.put, { key }, await logIn(caller, 'eve', 'fig'));
+});
+
+t.test('a JWT expires although it is in use, and needs both claims', async (t) => {
+  const clock = new ShiftedClock();
+  const signer = jwtKey('HS256', { privateKey: Buffer.from('secret'), publicKey: undefined });
+  const { caller } = await withEtcd(t, { clock, jwt: { key: signer, ttlMs: 600_000 } });
+  await addUsers(caller);
+  const eve = await logIn(caller, 'eve', 'apple');
+  clock.shiftMs += 400_000;
+  await caller.ask(KV.put, { key }, eve);
+  clock.shiftMs += 200_000;
+  await t.rejects(caller.ask(KV.put, { key }, eve), /invalid auth token/);
+  for (const claims of [{ username: 'eve' }, { revision: 99 }]) {
+    const token = await signer.sign!(claims);
+    await t.rejects(caller.ask(KV.put, { key }, { token }), /invalid auth token/);
+  }
 });
 
 t.test('a bcrypt hash can replace a password, and an invalid hash is rejected', async (t) => {

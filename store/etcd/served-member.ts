@@ -7,6 +7,7 @@ import type { Membership } from '../membership';
 import type { CertificateRule, LeaderHealth, ServedStore } from '../wire';
 import type { WebPages } from './gateway/gateway';
 import type { MeterCall } from './grpc';
+import type { JwtOptions } from './jwt-tokens';
 import type { Of, ResponseHeader } from './proto';
 
 /** The etcd version to report. Clients check it to decide which features they can use. */
@@ -36,6 +37,8 @@ export interface ServedMember {
   readonly credentials: Credentials;
   /** How long an unused auth token stays valid. Default 300 s. */
   readonly tokenTtlMs?: number | undefined;
+  /** Replaces the member's own tokens. */
+  readonly jwt?: JwtOptions | undefined;
   /** Default: a certificate's common name is the user. */
   readonly holderOf?: CertificateRule | undefined;
 }

@@ -11,8 +11,18 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials } from '../../base/ports/credentials';
 import type { AuthTable } from '../auth';
+import type { Identified } from '../wire';
 
 const LIFETIME_MS = 300_000;
+
+/** One kind of auth token. */
+export interface TokenProvider {
+  /** Issues a token for an existing user. */
+  make(auth: AuthTable, user: string): string | Promise<string>;
+  identify(auth: AuthTable, token: string): Identified;
+  /** Does the slow work, if any, after which `identify` may accept the token. */
+  verify?(token: string): Promise<void>;
+}
 
 interface UsedToken {
   readonly user: string;
@@ -22,7 +32,7 @@ interface UsedToken {
 }
 
 /** Issues and verifies tokens, and tracks their last use on this member. */
-export class Tokens {
+export class Tokens implements TokenProvider {
   readonly #clock: Clock;
   readonly #credentials: Credentials;
   readonly #lifetimeMs: number;
@@ -34,14 +44,18 @@ export class Tokens {
     this.#credentials = credentials;
   }
 
-  /** Issues a token for an existing user. */
   make(auth: AuthTable, user: string): string {
     const text = `${Buffer.from(user).toString('base64url')}.${this.#clock.wallMs().toString(36)}`;
     return `${text}.${this.#credentials.sign(text, secretOf(auth, user))}`;
   }
 
+  identify(auth: AuthTable, token: string): Identified {
+    const user = this.#userOf(auth, token);
+    return user === undefined ? 'invalidAuthToken' : { user, authRevision: auth.revision };
+  }
+
   /** The token's user; undefined if it is invalid or has expired. */
-  userOf(auth: AuthTable, token: string): string | undefined {
+  #userOf(auth: AuthTable, token: string): string | undefined {
     const nowMs = this.#clock.monotonicMs();
     const used = this.#used.get(token);
     if (used === undefined || this.#isOver(used, nowMs)) return this.#firstUse(auth, token, nowMs);

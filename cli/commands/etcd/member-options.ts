@@ -8,6 +8,7 @@ import { historyOf } from '../../../runtime/replica/history';
 import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';
 import type { GoFlags } from '../../flags/go/go-flags';
+import { loginOf } from './auth-options';
 import { choiceOf, portsOf, unusedTlsFlags } from './port-options';
 import type { GivenSettings } from './sources';
 
@@ -40,6 +41,7 @@ export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): T
   }
   const ports = portsOf(flags);
   const { limits, warnings } = limitsOf(flags);
+  const auth = loginOf(flags);
   const options: EtcdMemberOptions = {
     bootstrap: {
       name: flags.text('name'),
@@ -52,11 +54,11 @@ export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): T
       walDir: flags.text('wal-dir'),
     },
     ports,
-    tuning: { raft: raftOf(flags), limits, tokenTtlMs: tokenTtlMsOf(flags) },
+    tuning: { raft: raftOf(flags), limits, login: auth.login },
     ...retentionOf(flags),
   };
   const unused = [...flags.unmet('ignored'), ...unusedTlsFlags(flags, ports), ...unread];
-  return { options, unused, warnings };
+  return { options, unused, warnings: [...warnings, ...auth.warnings] };
 }
 
 /** Reads `--log-level`, `--debug` and `--log-format`. */
@@ -114,12 +116,6 @@ function limitsOf(flags: GoFlags): { limits: RequestLimits; warnings: readonly s
     ...lowered('max-txn-ops', 'operationsPerTxnMax'),
   ];
   return { limits, warnings };
-}
-
-/** As in etcd, zero selects the default. */
-function tokenTtlMsOf(flags: GoFlags): number | undefined {
-  const seconds = flags.count('auth-token-ttl') ?? 0;
-  return seconds === 0 ? undefined : seconds * 1_000;
 }
 
 function retentionOf(flags: GoFlags): RetentionOptions {

@@ -35,7 +35,7 @@ t.test("the defaults are etcd's", (t) => {
     tuning: {
       raft: { tickMs: 10, heartbeatTicks: 10, electionTimeoutTicks: 100 },
       limits: { requestBytesMax: 1_572_864, operationsPerTxnMax: 128 },
-      tokenTtlMs: 300_000,
+      login: { tokenTtlMs: 300_000, bcryptCost: 10 },
     },
     autoCompactionRetention: '0',
     watchProgressNotifyInterval: 600_000,
@@ -65,6 +65,8 @@ t.test('every honoured setting changes the options', (t) => {
   const special: Readonly<Record<string, string>> = {
     'initial-cluster-state': 'existing',
     'auto-compaction-mode': 'revision',
+    'auth-token': `jwt,sign-method=HS256,priv-key=${fileWith('secret')}`,
+    'bcrypt-cost': '12',
     'tls-min-version': 'TLS1.3',
     'log-level': 'fatal',
     'log-format': 'json',
@@ -140,7 +142,7 @@ peer-transport-security:
 
 t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t) => {
   const cases = {
-    '--peer-crl-file=f --auth-token=jwt,a=b': /cannot honour --auth-token, --peer-crl-file,/,
+    '--peer-crl-file=f': /cannot honour --peer-crl-file,/,
     '--force-new-cluster': /cannot honour --force-new-cluster/,
     '--listen-client-urls=http://127.0.0.1:1': /requires --advertise-client-urls/,
     '--listen-peer-urls=unix://socket:1': /--listen-peer-urls must have URLs/,

@@ -25,9 +25,11 @@ function ignored(type: FlagType, ...equivalents: string[]): FlagRow {
 /** By the name of the flag. */
 export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'advertise-client-urls': honoured('string', 'http://localhost:2379'),
+  'auth-token': honoured('string', 'simple'),
   'auth-token-ttl': honoured('int', '300'),
   'auto-compaction-mode': honoured('string', 'periodic'),
   'auto-compaction-retention': honoured('string', '0'),
+  'bcrypt-cost': honoured('int', '10'),
   'cert-file': honoured('string'),
   'client-cert-allowed-hostname': honoured('string'),
   'client-cert-auth': honoured('bool'),
@@ -69,9 +71,7 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   version: honoured('bool'),
   'watch-progress-notify-interval': honoured('duration'),
 
-  'auth-token': rejected('string', 'simple'),
   'auto-tls': rejected('bool', 'false'),
-  'bcrypt-cost': rejected('string', '10'),
   'cipher-suites': rejected('string'),
   'client-crl-file': rejected('string'),
   discovery: rejected('string'),

@@ -36,7 +36,7 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
     client: { listenUrls: ['http://127.0.0.1:0'] },
   };
   const member = await startEtcdMember(
-    { bootstrap, ports, tuning: { raft: RAFT_PROFILES.default, tokenTtlMs: 0 } },
+    { bootstrap, ports, tuning: { raft: RAFT_PROFILES.default, login: { tokenTtlMs: 0 } } },
     { clock: new RealClock(), random: systemRandom().random, logger },
   );
   t.teardown(() => member.close());

@@ -21,7 +21,6 @@ import type { KeyValue, Revision } from '../../../store';
 import { EMPTY_AUTH_TABLE } from '../../../store/auth';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
 import { MemoryEngine } from '../../../store/engine';
-import { Tokens } from '../../../store/etcd/tokens';
 import { buildSnapshot, SnapshotCheck, StateStore } from '../../../store/state';
 import { withStoppedMember } from '../../admin/offline-member';
 import { restoreCluster, restoreMember } from '../../admin/restore';
@@ -159,9 +158,6 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
         { kind: 'readWrite', range: { start: utf8('/z'), end: undefined } },
       ]);
       t.ok(await realCredentials().isPassword('secret', auth.users.get('root')!.passwordHash));
-      const tokens = new Tokens(parts.clock, realCredentials());
-      const users = ['root', 'cert'].map((user) => tokens.userOf(auth, tokens.make(auth, user)));
-      t.same(users, ['root', undefined], 'only a password hash keeps a token secret');
     });
   });
 

@@ -14,8 +14,7 @@ import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { EtcdCaller } from '../../../store/test-support/etcd-member';
 import { freeAddress } from '../../data-dir/data-directory';
 import type { NamedMember } from '../../options';
-import { startReplica, type StartReplicaOptions } from '../start-replica';
-import type { RunningService } from '../../service';
+import { startReplica, type RunningReplica, type StartReplicaOptions } from '../start-replica';
 
 /** The ID of every test cluster. */
 export const CLUSTER_ID = '0123456789abcdef';
@@ -61,7 +60,7 @@ export async function startMember(
   t: Test,
   options: Pick<StartReplicaOptions, 'name' | 'dataDir'> & Partial<StartReplicaOptions>,
   logger: Logger = nullLogger,
-): Promise<RunningService> {
+): Promise<RunningReplica> {
   const memberDir = join(options.dataDir, options.name);
   const member = await startReplica(
     { clusterId: CLUSTER_ID, profile: 'default', memberDir, ...options },

@@ -104,7 +104,9 @@ function userCalls(
       return change(call, { kind: 'userAdd', user: request.name, passwordHash });
     }),
     onUnary(Auth.userGet, async ({ name }, call) => {
-      const auth = await access.storeOf(call).auth(({ user }) => user.name === name);
+      const auth = await access
+        .storeOf(call)
+        .auth(({ isRoot, user }) => isRoot || user.name === name);
       const found = auth.users.get(name);
       if (found === undefined) throw refusal('userNotFound');
       return { header: headerOf(member), roles: found.roles };
@@ -132,7 +134,9 @@ function roleCalls(member: ServedMember, access: Access): readonly Implementatio
   return [
     onUnary(Auth.roleAdd, ({ name: role }, call) => change(call, { kind: 'roleAdd', role })),
     onUnary(Auth.roleGet, async ({ role: name }, call) => {
-      const auth = await access.storeOf(call).auth(({ user }) => user.roles.includes(name));
+      const auth = await access
+        .storeOf(call)
+        .auth(({ isRoot, user }) => isRoot || user.roles.includes(name));
       const role = auth.roles.get(name);
       if (role === undefined) throw refusal('roleNotFound');
       const perm = name === ROOT ? [EVERYTHING] : role.permissions.map(toMessage);

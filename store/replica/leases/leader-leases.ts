@@ -50,7 +50,12 @@ export class LeaderLeases implements ServedLeases {
 /** Reads the keys before the time, or a lease that ends between would seem alive and empty. */
 export async function withLocalKeys(
   store: LocalState,
-  { leaseId, withKeys = false, page, firstOutside }: LeaseKeysOptions & { readonly leaseId: string },
+  {
+    leaseId,
+    withKeys = false,
+    page,
+    firstOutside,
+  }: LeaseKeysOptions & { readonly leaseId: string },
   timeToLive: () => Promise<LeaseTimeToLive>,
 ): Promise<LeaseTimeToLive> {
   if (!withKeys) return timeToLive();

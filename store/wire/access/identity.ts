@@ -3,8 +3,13 @@ import type { CertifiedNames } from '../../../base/tls';
 import { ANONYMOUS, type AuthTable, type Caller } from '../../auth';
 import type { ServedStore } from '../server/watch-source';
 
+interface NamedCaller extends Caller {
+  /** Its JWT predates a change of users or roles. As in etcd, it then opens no key. */
+  readonly isOutdated?: boolean;
+}
+
 /** A user, the store's own client, or why the client's token or password is rejected. */
-export type Identified = Caller | 'trusted' | 'invalidAuthToken' | 'authFailed';
+export type Identified = NamedCaller | 'trusted' | 'invalidAuthToken' | 'authFailed';
 
 /** The credentials of one call or connection. */
 export interface Identity {

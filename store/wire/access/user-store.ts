@@ -11,6 +11,7 @@ import {
   authRefused,
   refusedAsAdmin,
   rightsOf,
+  withoutKeys,
   type AuthChange,
   type AuthRefusal,
   type AuthTable,
@@ -284,7 +285,9 @@ export class UserStore {
   }
 
   #leases(clocks: ServedLeases = this.#store): UserLeases {
-    return new UserLeases(this.#store, clocks, (need) => this.#admit(need));
+    return new UserLeases(this.#store, clocks, (need) =>
+      this.#admit((rights) => rights.isRoot || need(rights)),
+    );
   }
 
   async #read<T>(need: Need, read: () => Promise<T>): Promise<T> {
@@ -343,6 +346,8 @@ export class UserStore {
     if (need === rootAlone) return refusedAsAdmin(auth, caller);
     const rights = rightsOf(auth, caller);
     if (typeof rights === 'string') return rights;
+    if (caller.isOutdated === true)
+      return need(withoutKeys(rights)) ? undefined : 'authRevisionOld';
     return rights.isRoot || need(rights) ? undefined : 'permissionDenied';
   }
 
@@ -359,7 +364,7 @@ export class UserStore {
     const caller = this.#identity.identify(auth);
     if (caller === 'trusted') return this.#store;
     if (typeof caller === 'string') throw this.#error(caller);
-    return this.#store.as(caller);
+    return this.#store.as({ user: caller.user, authRevision: caller.authRevision });
   }
 }
 
