@@ -6,6 +6,7 @@ import { benchFailover, FAILOVER_PARTS } from './failover/failover';
 import { runtimeOf } from './harness/comparison';
 import { benchInspection } from './inspection/inspection';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
+import { benchMaintenance } from './maintenance/maintenance';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
@@ -13,6 +14,7 @@ import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
        npm run bench -- etcd [--only PART,...] [--seconds N] [--node PATH]...
+       npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
@@ -25,6 +27,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           in the part native, keelson over its own protocol;
           parts: ${Object.keys(ETCD_PARTS).join(', ')}
+  maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
+          with a defragmentation; needs 2.5 times the data of all members on disk
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   failover  what API clients of the same two see when the store's leader fails;
@@ -41,11 +45,15 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
   --seconds N   how long each load is measured (default 5)
   --versions N  how many old versions are compacted (default 1000000)
-  --tries N     how often a failover is tried (default 20)`;
+  --tries N     how often a failover is tried (default 20)
+  --gib N       the size of the large store's values (default 8)
+  --members N   its members (default 1)
+  --minutes N   how long it is overwritten (default 10)`;
 
 const BENCHMARKS = [
   'store',
   'etcd',
+  'maintenance',
   'kubernetes',
   'failover',
   'operators',
@@ -53,7 +61,7 @@ const BENCHMARKS = [
   'workloads',
   'inspection',
 ];
-const NUMBERS = ['seconds', 'versions', 'tries'] as const;
+const NUMBERS = ['seconds', 'versions', 'tries', 'gib', 'members', 'minutes'] as const;
 
 const FLAGS = {
   json: { type: 'boolean', default: false },
@@ -62,6 +70,9 @@ const FLAGS = {
   seconds: { type: 'string', default: '5' },
   versions: { type: 'string', default: '1000000' },
   tries: { type: 'string', default: '20' },
+  gib: { type: 'string', default: '8' },
+  members: { type: 'string', default: '1' },
+  minutes: { type: 'string', default: '10' },
   help: { type: 'boolean', short: 'h', default: false },
 } as const;
 
@@ -89,6 +100,9 @@ async function main(): Promise<number> {
   } else if (name === 'etcd') {
     const parts = partsOf(ETCD_PARTS, only);
     return parts === undefined ? 2 : benchEtcd(parts, seconds, runtimes);
+  } else if (name === 'maintenance') {
+    const size = { gib: number('gib'), members: number('members'), minutes: number('minutes') };
+    return benchMaintenance(size, runtimes);
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
     return parts === undefined ? 2 : benchKubernetes(parts, seconds, runtimes);

@@ -9,7 +9,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
-import { KV, Watch, type Given, type Method } from '../../store/etcd/proto';
+import { KV, Maintenance, Watch, type Given, type Method } from '../../store/etcd/proto';
 import { WatchCounts } from './generated/etcd-counts';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
 import type { Pair } from '../harness/peer';
@@ -44,6 +44,16 @@ export class EtcdClient {
     await this.put(key, key);
     const { kvs } = KV.range.response.decode(await this.#call(KV.range, { key }));
     await this.#call(KV.compact, { revision: kvs[0]?.modRevision });
+  }
+
+  async defragment(): Promise<void> {
+    await this.#call(Maintenance.defragment, {});
+  }
+
+  /** Raft's term. */
+  async term(): Promise<number> {
+    const { status } = Maintenance;
+    return Number(status.response.decode(await this.#call(status, {})).raftTerm);
   }
 
   /** Opens watches of a prefix on one stream; resolves when all are there. */

@@ -101,6 +101,7 @@ function formatValue(value: number): string {
 }
 
 function formatRatio(ratio: number): string {
+  if (!Number.isFinite(ratio)) return '';
   if (ratio >= 10) return ratio.toFixed(0);
   return ratio.toFixed(ratio < 2 ? 2 : 1);
 }

@@ -7,6 +7,8 @@ export interface ProcessUsage {
   readonly cpuSeconds: number;
   readonly residentBytes: number;
   readonly residentPeakBytes: number;
+  /** Without mapped files, which the kernel can drop. Only Linux tells them apart. */
+  readonly anonymousBytes: number;
 }
 
 /** Linux counts CPU time in ticks of 1/100 s on all platforms that Node runs on (USER_HZ). */
@@ -26,6 +28,7 @@ export function processUsage(pid: number): ProcessUsage {
     cpuSeconds: ticks / TICKS_PER_SECOND,
     residentBytes: kilobytes('VmRSS') * 1024,
     residentPeakBytes: kilobytes('VmHWM') * 1024,
+    anonymousBytes: kilobytes('RssAnon') * 1024,
   };
 }
 
@@ -34,7 +37,12 @@ function usageByPs(pid: number): ProcessUsage {
   const [rss = '0', time = '0:0'] = printed.trim().split(/\s+/);
   const cpuSeconds = time.split(':').reduce((sum, part) => sum * 60 + Number(part), 0);
   const residentBytes = Number(rss) * 1024;
-  return { cpuSeconds, residentBytes, residentPeakBytes: residentBytes };
+  return {
+    cpuSeconds,
+    residentBytes,
+    residentPeakBytes: residentBytes,
+    anonymousBytes: residentBytes,
+  };
 }
 
 /** The sum over several processes. */
@@ -46,6 +54,7 @@ export function sumUsage(pids: readonly number[]): ProcessUsage {
     cpuSeconds: sum((usage) => usage.cpuSeconds),
     residentBytes: sum((usage) => usage.residentBytes),
     residentPeakBytes: sum((usage) => usage.residentPeakBytes),
+    anonymousBytes: sum((usage) => usage.anonymousBytes),
   };
 }
 

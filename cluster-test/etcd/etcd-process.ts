@@ -18,6 +18,7 @@ export interface EtcdMember {
 /** A running member. */
 export interface EtcdProcess extends EtcdMember {
   readonly url: string;
+  readonly dataDir: string;
   readonly process: Program;
   /** Kills it and removes its data. */
   close(signal?: NodeJS.Signals): Promise<void>;
@@ -26,6 +27,8 @@ export interface EtcdProcess extends EtcdMember {
 /** How members run. */
 export interface EtcdOptions {
   readonly command: string;
+  /** Before all flags, for a command that is not etcd itself. */
+  readonly leadingArgs?: readonly string[];
   readonly flags?: readonly string[];
   /** Keeps the data on disk. By default it is in memory, where syncs cost nothing. */
   readonly isOnDisk?: boolean;
@@ -64,7 +67,7 @@ export async function planEtcdCluster(count: number): Promise<readonly EtcdMembe
 export async function startMember(
   cluster: readonly EtcdMember[],
   index: number,
-  { command, flags = [], isOnDisk = false, listenPeerUrl }: EtcdOptions,
+  { command, leadingArgs = [], flags = [], isOnDisk = false, listenPeerUrl }: EtcdOptions,
 ): Promise<EtcdProcess> {
   const member = cluster[index] as EtcdMember;
   const workspace = new Workspace(
@@ -74,6 +77,7 @@ export async function startMember(
   const hasTls = flags.includes('--cert-file');
   const url = urlOf(member.port, hasTls ? 'https' : 'http');
   const program = workspace.run(command.includes('/') ? resolve(command) : command, [
+    ...leadingArgs,
     `--name=${member.name}`,
     '--data-dir=data',
     `--initial-cluster=${cluster.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')}`,
@@ -90,7 +94,8 @@ export async function startMember(
     await workspace.close();
     throw error;
   }
-  return { ...member, url, process: program, close: (signal) => workspace.close(signal) };
+  const dataDir = resolve(workspace.directory, 'data');
+  return { ...member, url, dataDir, process: program, close: (signal) => workspace.close(signal) };
 }
 
 async function checkHealth(url: string): Promise<void> {
