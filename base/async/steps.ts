@@ -1,6 +1,6 @@
 /**
  * Work that is synchronous unless it has to wait. An async function always suspends its caller.
- * These generators suspend only to request I/O, and their driver decides whether to perform it.
+ * These generators suspend only to request I/O from their driver.
  */
 
 /** Yields a function that starts some I/O, and is resumed with its result. */

@@ -51,16 +51,35 @@ const OF_STATE: readonly Row[] = [
   ['results do not end a batch', 'store/state/apply/evaluate.ts', `state.readBytes += `, `void `],
   ['every scrub is aborted', 'store/state/reclaimer.ts', `this.scrub?.isRetry === true`, `false`],
   [
-    'a range is read without the changes of its batch',
-    'store/state/apply/stage-batch.ts',
-    ` && staged.hasChangedKeys`,
-    ` && false`,
-  ],
-  [
     'a sweep follows other changes in its batch',
     'store/state/apply/stage-changes.ts',
-    `  if (!deleted.fits) yield pause;`,
+    `if (!this.fits) requireInEngine(state);`,
     ``,
+  ],
+];
+
+const LAG = 'store/state/apply/engine-lag.ts';
+
+const OF_BATCHES: readonly Row[] = [
+  ['a new pair of the batch is missed', LAG, `isRead(record.keyValue)`, `false`],
+  ['a replaced pair of the batch is read', LAG, `isRead(previous.keyValue)`, `false`],
+  [
+    'a past revision of the batch is read from the engine',
+    'store/state/apply/command-source.ts',
+    ` || revision < this.revision`,
+    ``,
+  ],
+  [
+    'a lease ends without the keys of its batch',
+    'store/state/apply/stage-changes.ts',
+    `leaseIds.has(leaseId)`,
+    `false`,
+  ],
+  [
+    'a permission is checked without the keys of its batch',
+    'store/state/apply/evaluate.ts',
+    `pair.leaseId === leaseId`,
+    `false`,
   ],
 ];
 
@@ -120,6 +139,7 @@ function mutantOf([name, file, old, changed]: Row, killer: Mutant['killers'][num
 /** Each breaks one clause of S9 or S27. */
 export const SWEEP_MUTANTS: readonly Mutant[] = [
   ...OF_STATE.map((row) => mutantOf(row, SWEEP)),
+  ...OF_BATCHES.map((row) => mutantOf(row, test('store/state/apply/engine-lag'))),
   ...OF_CLUSTER.map((row) => mutantOf(row, CLUSTER)),
   ...OF_CONTINUOUS.map((row) => mutantOf(row, test('store/replica/continuous-deletes'))),
 ];

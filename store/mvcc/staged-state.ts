@@ -116,9 +116,13 @@ export class StagedState {
     this.sweeps = before.sweeps;
   }
 
-  /** Whether the engine lacks a change to a key, so that its ranges are outdated. */
-  get hasChangedKeys(): boolean {
-    return this.revision > this.#base.revision;
+  /** The revision that the engine has. */
+  get baseRevision(): Revision {
+    return this.#base.revision;
+  }
+
+  get changedKeyCount(): number {
+    return this.#keys.size;
   }
 
   /** The key as it is now; `id` is its `bytesId`. */

@@ -1,16 +1,17 @@
 /**
  * What one command reads. Single keys come from the staged state, synchronously. Everything else
- * waits for the engine, which lacks the batch's changes: `stage-batch.ts` sees to it that there are
- * none then.
+ * waits for the engine.
  */
 import { waitFor, type Steps } from '../../../base/async/steps';
 import { bytesId } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
-import type { KeyValue, Revision } from '../../kv';
+import { isInRange } from '../../key-range';
+import type { KeyRange, KeyValue, Revision } from '../../kv';
 import type { CurrentRecord, StagedState, SweepQueue, TxnSource } from '../../mvcc';
 import { Pacer } from '../read/pacer';
 import type { RangeReader } from '../read/range-reader';
 import type { BatchLimits } from './batch-result';
+import { requireInEngine } from './engine-lag';
 
 /** The state before a batch. It does not change while the batch is staged. */
 export interface StoredState {
@@ -24,7 +25,7 @@ export interface StoredState {
 export class CommandSource implements TxnSource {
   readonly revision: Revision;
   readonly compactRevision: Revision;
-  readonly ranges: RangeReader;
+  readonly #ranges: RangeReader;
   readonly #state: StagedState;
   readonly #pacer: Pacer;
   /** Most transactions compare a key, and then change it. */
@@ -33,9 +34,16 @@ export class CommandSource implements TxnSource {
   constructor(state: StagedState, ranges: RangeReader) {
     this.revision = state.revision;
     this.compactRevision = state.compactRevision;
-    this.ranges = ranges;
+    this.#ranges = ranges;
     this.#state = state;
     this.#pacer = new Pacer(ranges);
+  }
+
+  get ranges(): TxnSource['ranges'] {
+    return {
+      count: (range, revision) => this.#ranges.count(range, this.#inEngine(revision, range)),
+      walk: (range, at, take) => this.#ranges.walk(range, this.#inEngine(at, range), take),
+    };
   }
 
   hasLease(leaseId: string): boolean {
@@ -44,7 +52,7 @@ export class CommandSource implements TxnSource {
 
   *get(key: Uint8Array, revision: Revision): Steps<KeyValue | undefined> {
     if (revision === this.revision) return (yield* this.record(key))?.keyValue;
-    return yield* waitFor(() => this.#pacer.get(key, revision));
+    return yield* waitFor(() => this.#pacer.get(key, this.#inEngine(revision)));
   }
 
   *record(key: Uint8Array): Steps<CurrentRecord | undefined> {
@@ -52,7 +60,17 @@ export class CommandSource implements TxnSource {
     if (this.#last?.id === id) return this.#last.record;
     const record = this.#state.current(key, id);
     this.#last = { id, record };
-    if (this.#pacer.isDueAfter(record?.keyValue)) yield () => this.ranges.pause();
+    if (this.#pacer.isDueAfter(record?.keyValue)) yield () => this.#ranges.pause();
     return record;
+  }
+
+  /** The revision at which the engine has the same pairs. */
+  #inEngine(revision: Revision, range?: KeyRange): Revision {
+    const state = this.#state;
+    if (revision <= state.baseRevision) return revision;
+    // A batch does not keep the versions between its first and its last.
+    if (range === undefined || revision < this.revision) requireInEngine(state);
+    else requireInEngine(state, ({ key }) => isInRange(key, range));
+    return state.baseRevision;
   }
 }

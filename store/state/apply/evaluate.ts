@@ -25,9 +25,10 @@ import {
 } from '../../mvcc';
 import { attachedKeyChunks, selectKeys } from './attached-keys';
 import { CommandSource, type StoredState } from './command-source';
+import { requireInEngine } from './engine-lag';
 import { stageChanges, stageLeaseEnds } from './stage-changes';
 
-/** Evaluates the command of an entry. It stages nothing before it waits for the first time. */
+/** Evaluates the command of an entry. It stages nothing before its last `requireInEngine`. */
 export function* evaluateCommand(
   state: StagedState,
   command: Command,
@@ -80,10 +81,11 @@ export function* evaluateCommand(
 
 /** Checks the command itself, and then the keys of each lease that this check asked for (S51). */
 function* authorize(
-  { auth }: StagedState,
+  state: StagedState,
   command: Command,
   { engine, sweeps }: StoredState,
 ): Steps<StoreError | undefined> {
+  const { auth } = state;
   const leaseIds = new Set<string>();
   const refusal = refusedByRights(auth, command, (leaseId) => {
     leaseIds.add(leaseId);
@@ -92,6 +94,10 @@ function* authorize(
   const rights = command.caller && rightsOf(auth, command.caller);
   if (refusal !== undefined || typeof rights !== 'object') return refusal;
   for (const leaseId of leaseIds) {
+    requireInEngine(
+      state,
+      (pair) => pair.leaseId === leaseId && rights.writable.rangeOf(pair.key) === undefined,
+    );
     const forbidden = yield* waitFor(() =>
       selectKeys((from) => attachedKeyChunks(engine, sweeps, leaseId, undefined, from), {
         except: rights.writable,

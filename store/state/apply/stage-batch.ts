@@ -1,7 +1,6 @@
 /**
  * Turns leading entries into the records of one engine batch, without writing it. Commands on
- * single keys are evaluated synchronously, and share a batch. One that waits for the engine would
- * miss the batch's changes there, so after a change it is abandoned, and begins the next batch.
+ * single keys are evaluated synchronously.
  */
 import { assert } from '../../../base/assert';
 import { runSteps, type Steps } from '../../../base/async/steps';
@@ -14,6 +13,7 @@ import { isHashKept, type StateHashes } from '../integrity/state-hashes';
 import { putPosition, type StoredPosition } from '../sweep/sweeper';
 import type { BatchResult, StateEntry } from './batch-result';
 import type { StoredState } from './command-source';
+import { NEEDS_NEXT_BATCH } from './engine-lag';
 import { evaluateCommand, evaluateConfChange } from './evaluate';
 
 /** The state before a batch, and the tools to evaluate it. */
@@ -51,13 +51,15 @@ export async function stageBatch(
       evaluateConfChange(staged, entry.command, configuration);
     }
     const { length } = records;
-    const steps = evaluateOnce(staged, entry, base);
-    const first = steps.next();
-    if (first.done !== true && staged.hasChangedKeys) {
+    try {
+      const steps = evaluateOnce(staged, entry, base);
+      const first = steps.next();
+      results.push(first.done === true ? first.value : await runSteps(steps, first));
+    } catch (error) {
+      if (error !== NEEDS_NEXT_BATCH) throw error;
       assert(records.length === length, 'an abandoned command has staged nothing');
       break;
     }
-    results.push(first.done === true ? first.value : await runSteps(steps, first));
     if (entry.isQuotaExempt === true) staged.schema = LATEST_SCHEMA_VERSION;
     const hasSweep = staged.sweeps !== base.sweeps;
     if (hasSweep || isHashKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);

@@ -13,6 +13,7 @@ import { iterateCurrent, readCurrent } from '../read/current-column';
 import { Pacer } from '../read/pacer';
 import { attachedKeyChunks } from './attached-keys';
 import type { CommandSource, StoredState } from './command-source';
+import { requireInEngine } from './engine-lag';
 import { leasedKeys } from './leased-keys';
 
 /** Stages a transaction's changes as one revision. */
@@ -31,11 +32,8 @@ export function* stageChanges(
     if ('key' in range) deleted.add(yield* source.record(range.key));
     else yield* waitFor(() => deleted.addRange(range, count));
   }
-  const pause = (): Promise<void> => stored.ranges.pause();
-  // A sweep finds only keys that the engine has, so it too must follow no other change.
-  if (!deleted.fits) yield pause;
+  deleted.finish(state);
   const write = new WriteTxn(state);
-  // This pauses only if loading the same values did, so never for the first time.
   const pacer = new Pacer(stored.ranges);
   for (const [at, change] of changes.entries()) {
     if (change.kind === 'put') write.put(change, overwritten[at]);
@@ -44,7 +42,7 @@ export function* stageChanges(
     if (!pacer.isDueAfter(overwritten[at]?.keyValue)) continue;
     // Hashes what is staged so far, instead of everything in the batch's last turn.
     state.stateHash();
-    yield pause;
+    yield () => stored.ranges.pause();
   }
   write.commit();
 }
@@ -55,9 +53,11 @@ export async function stageLeaseEnds(
   state: StagedState,
   stored: StoredState,
 ): Promise<number> {
+  requireInEngine(state, ({ leaseId }) => leaseIds.has(leaseId));
   const deleted = new DeletedRecords(stored);
   const counts = new Map<string, number>();
   for (const leaseId of leaseIds) counts.set(leaseId, await deleted.addAttached(leaseId));
+  deleted.finish(state);
   let runsLeft = stored.limits.keysMax;
   let total = 0;
   for (const [leaseId, loaded] of counts) {
@@ -130,6 +130,12 @@ class DeletedRecords {
       if (!keys.every((key) => this.add(readCurrent(engine, sweeps, key)))) break;
     }
     return this.#keys - before;
+  }
+
+  /** Ends the loading. A sweep finds only the keys that the engine has. */
+  finish(state: StagedState): void {
+    if (!this.fits) requireInEngine(state);
+    state.readBytes += this.#bytes;
   }
 
   take(count: number): CurrentRecord[] {

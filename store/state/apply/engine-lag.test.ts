@@ -1,0 +1,69 @@
+/** Goal: commands share a batch unless one reads what another has changed, and none can tell. */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { SeededRandom } from '../../../base/ports/random';
+import { isLongRun } from '../../../base/test-support/run-size';
+import type { CommandBody } from '../../command';
+import { Commands, expectSame, keyOf, KEYS } from '../sweep/test-support';
+import { at, Bench, CONF, LEASE, put, remove } from '../test-support';
+
+const GRANT = { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 } as const;
+
+async function runSeed(seed: number): Promise<void> {
+  const commands = new Commands(new SeededRandom(`batch ${seed}`));
+  const [together, alone] = [await Bench.open(), await Bench.open()];
+  for (const bench of [together, alone]) await bench.apply(...commands.setUp());
+  for (let step = 0; step < 25; step++) {
+    const [bodies, results] = [[] as CommandBody[], [] as unknown[]];
+    while (bodies.length < 8) {
+      const body = seed % 2 === 0 ? commands.body() : commands.next(alone.store.auth().revision);
+      bodies.push(body);
+      results.push(await alone.one(body));
+      commands.revision = alone.store.revision();
+    }
+    expectSame('results', (await together.apply(...bodies)).results, results);
+    expectSame('state hash', together.store.stateHash(), alone.store.stateHash());
+  }
+}
+
+async function sizeOfLastBatch(bench: Bench, ...bodies: CommandBody[]): Promise<number> {
+  return (await bench.store.apply(bench.entries(bodies), CONF)).results.length;
+}
+
+t.test('random commands have the same results in a batch as one by one (S9)', async (t) => {
+  for (let seed = 0; seed < (isLongRun ? 300 : 6); seed++) {
+    await t.resolves(runSeed(seed), `seed ${seed}`);
+  }
+});
+
+t.test('ranges and leases that the batch has not changed do not end it', async (t) => {
+  const bench = await Bench.open();
+  await bench.apply(GRANT, put('a1', ''), put('b1', '', LEASE));
+  const revoke = { kind: 'leaseRevoke', leaseId: LEASE } as const;
+  t.equal(await sizeOfLastBatch(bench, put('c', ''), remove('a', 'b'), revoke), 3);
+  t.equal(await bench.keys(), 'c=');
+});
+
+t.test('a past revision has a key that the batch has created and deleted', async (t) => {
+  const range = { start: utf8('a'), end: utf8('b') };
+  const options = { revision: at(2), limit: 0, keysOnly: false, countOnly: true };
+  const success = [{ kind: 'range', range, ...options } as const];
+  const deletion = { kind: 'deleteRange', range: { key: utf8('a') }, withPrevious: false } as const;
+  const bench = await Bench.open();
+  const { results } = await bench.apply(
+    put('a', ''),
+    { kind: 'txn', txn: { compare: [], success: [deletion], failure: [] } },
+    { kind: 'txn', txn: { compare: [], success, failure: [] } },
+  );
+  t.match(results[2], { result: { results: [{ count: 1 }] } });
+});
+
+t.test("a user's puts on a lease share a batch, until it has a forbidden key (S51)", async (t) => {
+  const bench = await Bench.open();
+  await bench.apply(...new Commands(new SeededRandom('')).setUp(), GRANT);
+  const caller = { user: 'user', authRevision: bench.store.auth().revision };
+  const allowed = { ...put('', '', LEASE), key: keyOf(0), caller };
+  const forbidden = { ...put('', '', LEASE), key: keyOf(KEYS - 1) };
+  t.equal(await sizeOfLastBatch(bench, allowed, allowed, allowed), 3);
+  t.match((await bench.apply(forbidden, allowed)).results, [{ kind: 'put' }, { kind: 'failed' }]);
+});

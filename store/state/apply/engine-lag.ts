@@ -1,0 +1,22 @@
+/**
+ * The engine lacks the changes of the batch that is being staged. A command that would miss one
+ * there is abandoned before it has staged anything, and begins the next batch.
+ */
+import type { KeyValue } from '../../kv';
+import type { StagedState } from '../../mvcc';
+
+/** Thrown to abandon a command. One instance serves all, since a stack trace is costly. */
+export const NEEDS_NEXT_BATCH = new Error('The command reads what its batch has changed');
+
+/** Searching more changed keys would cost more than a new batch. */
+const SEARCHED_KEYS_MAX = 500;
+
+/** Call it before reading from the engine the pairs that `isRead` selects, or any by default. */
+export function requireInEngine(state: StagedState, isRead?: (pair: KeyValue) => boolean): void {
+  if (state.changedKeyCount === 0) return;
+  if (isRead === undefined || state.changedKeyCount > SEARCHED_KEYS_MAX) throw NEEDS_NEXT_BATCH;
+  state.forEachChangedKey((_, record, previous) => {
+    if (record !== undefined && isRead(record.keyValue)) throw NEEDS_NEXT_BATCH;
+    if (previous !== undefined && isRead(previous.keyValue)) throw NEEDS_NEXT_BATCH;
+  });
+}
