@@ -11,6 +11,10 @@ export interface Toll {
   readonly unfit: number;
 }
 
+const SOUND_SECONDS_MAX = 3_600;
+/** A mutant hangs if it takes this much longer than the sound sources did on the same machine. */
+const HANG = { factor: 4, extraSeconds: 60 } as const;
+
 /** Runs the killers of each mutant, and passes a result line per mutant to `say`. */
 export async function kill(
   mutants: readonly Mutant[],
@@ -23,8 +27,10 @@ export async function kill(
     const killers = new Map<string, Killer>();
     for (const each of mutants.flatMap((mutant) => mutant.killers)) killers.set(nameOf(each), each);
     const unfit = new Set<string>();
+    const limits = new Map<string, number>();
     await atOnce([...killers.values()], jobs, async (killer) => {
-      const { isKilled, what } = await run(sound, killer);
+      const { isKilled, seconds, what } = await run(sound, killer, SOUND_SECONDS_MAX);
+      limits.set(nameOf(killer), HANG.factor * seconds + HANG.extraSeconds);
       if (!isKilled) return;
       unfit.add(nameOf(killer));
       say(`UNFIT    ${nameOf(killer)} fails without any mutant, so it kills nobody: ${what}`);
@@ -33,7 +39,7 @@ export async function kill(
     let survived = 0;
     await atOnce(mutants, jobs, async (mutant) => {
       const fit = mutant.killers.filter((killer) => !unfit.has(nameOf(killer)));
-      if (!(await killOne(workshop, { ...mutant, killers: fit }, say))) survived += 1;
+      if (!(await killOne(workshop, { ...mutant, killers: fit }, limits, say))) survived += 1;
     });
     say(`${mutants.length - survived} killed, ${survived} survived, ${unfit.size} suites unfit`);
     return { killed: mutants.length - survived, survived, unfit: unfit.size };
@@ -45,6 +51,7 @@ export async function kill(
 async function killOne(
   workshop: Workshop,
   mutant: Mutant,
+  limits: ReadonlyMap<string, number>,
   say: (line: string) => void,
 ): Promise<boolean> {
   const { name, rule } = mutant;
@@ -52,7 +59,8 @@ async function killOne(
   let spent = 0;
   try {
     for (const killer of mutant.killers) {
-      const { isKilled, seconds, what } = await run(place, killer);
+      const limitSeconds = limits.get(nameOf(killer)) ?? SOUND_SECONDS_MAX;
+      const { isKilled, seconds, what } = await run(place, killer, limitSeconds);
       spent += seconds;
       if (isKilled) {
         const time = `${spent.toFixed(1)} s`.padStart(8);

@@ -11,8 +11,6 @@ export interface Verdict {
   readonly what: string;
 }
 
-const LIMIT_MS = 600_000;
-
 /** A killer's name in the report. */
 export function nameOf(killer: Killer): string {
   if (killer.kind === 'test') return killer.file;
@@ -20,13 +18,13 @@ export function nameOf(killer: Killer): string {
 }
 
 /** Runs one killer on a copy. A failing exit or a timeout counts as a kill. */
-export async function run(place: string, killer: Killer): Promise<Verdict> {
+export async function run(place: string, killer: Killer, limitSeconds: number): Promise<Verdict> {
   const [script, ...flags] = commandOf(killer);
   const startMs = performance.now();
   const child = spawn(process.execPath, [join(place, 'dist', script), ...flags], {
     cwd: place,
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, TAP_BAIL: '1' },
+    env: { ...process.env, TAP_BAIL: '1', TAP_TIMEOUT: '0' },
   });
   let text = '';
   const take = (part: string): void => {
@@ -34,10 +32,11 @@ export async function run(place: string, killer: Killer): Promise<Verdict> {
   };
   child.stdout.setEncoding('utf8').on('data', take);
   child.stderr.setEncoding('utf8').on('data', take);
-  const timer = setTimeout(() => child.kill('SIGKILL'), LIMIT_MS);
+  const timer = setTimeout(() => child.kill('SIGKILL'), limitSeconds * 1_000);
   const code = await new Promise<number | null>((resolve) => child.on('close', resolve));
   clearTimeout(timer);
   const seconds = (performance.now() - startMs) / 1_000;
+  if (child.killed) return { isKilled: true, seconds, what: 'timeout' };
   return { isKilled: code !== 0, seconds, what: code === 0 ? '' : firstFailure(text) };
 }
 
