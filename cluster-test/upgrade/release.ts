@@ -57,11 +57,6 @@ export function releaseManual(release: Release): string {
   });
 }
 
-/** Whether the tracked files under `path` in the working tree are those of a release. */
-export function isUnchangedSince(release: Release, path: string): boolean {
-  return git('diff', '--name-only', RELEASES[release], '--', path) === '';
-}
-
 /** A release's `keelson` command. */
 export function releasedCommand(release: Release): string {
   return join(releaseFolder(release), 'dist', 'bin', 'keelson.js');
