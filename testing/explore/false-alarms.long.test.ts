@@ -146,9 +146,10 @@ t.test('Pods are ready when their webhook port listens, whatever the probe says'
 
 t.test('a kill restarts all replicas, and finds a bug of theirs', async (t) => {
   const scenario = podScenario(t, 'forgetful');
-  const { findings } = await explore({ scenario, env, plans: ['kill'], steps: [1] });
+  const report = await explore({ scenario, env, plans: ['kill'], steps: [1] });
   const symptoms = [{ message: /^Site default\/a .*status/ }];
-  t.match(findings, { length: 1, 0: { symptoms, replay: /--plan kill-\w+ --hold$/ } });
+  const finding = { symptoms, replay: /--plan kill-\w+ --hold$/ };
+  t.match(report.findings, { length: 1, 0: finding }, formatReport(report));
 });
 
 t.test('there must be exactly one operator', async (t) => {
