@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { constants, gunzipSync, inflateRawSync } from 'node:zlib';
 import { MAGIC } from '../../store/backup/snapshot-file';
+import { hasOrigin } from '../etcd/snapshot/origin';
 
 /** An `opaque` file is compressed, encrypted or an archive, and may hold other data. */
 export type BackupKind = 'snapshot' | 'opaque' | 'other';
@@ -30,15 +31,20 @@ const OPAQUE_SIGNATURES = [
 /** Classifies a file that is not empty. */
 export function backupKindOf(head: Buffer): BackupKind {
   const text = head.toString('latin1');
-  if (text.startsWith(SNAPSHOT)) return 'snapshot';
+  if (isSnapshot(text)) return 'snapshot';
   if (text.startsWith(GZIP)) {
     const content = inflated(() => gunzipSync(head, PARTIAL));
-    if (content.startsWith(SNAPSHOT)) return 'snapshot';
+    if (isSnapshot(content)) return 'snapshot';
     return isTarOfSnapshot(content) ? 'opaque' : 'other';
   }
-  if (text.startsWith(ZIP)) return firstZipEntry(head).startsWith(SNAPSHOT) ? 'opaque' : 'other';
+  if (text.startsWith(ZIP)) return isSnapshot(firstZipEntry(head)) ? 'opaque' : 'other';
   const isKnown = OPAQUE_SIGNATURES.some((signature) => text.startsWith(signature));
   return isKnown || isTarOfSnapshot(text) || looksRandom(head) ? 'opaque' : 'other';
+}
+
+/** A database that etcd wrote is not one: it may be a member's only copy. */
+function isSnapshot(text: string): boolean {
+  return text.startsWith(SNAPSHOT) || hasOrigin(text);
 }
 
 /** Empty if the data is corrupt. */
@@ -51,7 +57,11 @@ function inflated(inflate: () => Buffer): string {
 }
 
 function isTarOfSnapshot(text: string): boolean {
-  return text.startsWith('ustar', 257) && text.indexOf(SNAPSHOT) % TAR_BLOCK_BYTES === 0;
+  if (!text.startsWith('ustar', 257)) return false;
+  for (let at = 0; at < text.length; at += TAR_BLOCK_BYTES) {
+    if (isSnapshot(text.slice(at))) return true;
+  }
+  return false;
 }
 
 /** A local file header has 30 bytes, and ends with the lengths of the two fields that follow it. */

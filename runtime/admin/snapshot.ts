@@ -1,10 +1,19 @@
-/** Saves and inspects snapshot files. */
+/** Saves, converts and inspects snapshot files. */
+import { statSync } from 'node:fs';
+import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { downloadSnapshot, type CheckedSnapshot } from '../../store/backup/save';
-import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
+import {
+  checkSnapshotFile,
+  isEtcdSnapshot,
+  openSnapshotFile,
+  readState,
+} from '../../store/backup/snapshot-file';
 import type { StoreOptions } from '../options';
 import { openStoreAccess } from '../client/store-access';
+import { writeEtcdFile } from '../etcd/snapshot/etcd-file';
+import { checkOrigin } from '../etcd/snapshot/etcd-file-check';
 import { prepareTarget } from './snapshot-target';
 
 /** What `-o json` prints of a snapshot. */
@@ -21,10 +30,17 @@ export interface SnapshotSummary {
   readonly kept?: string;
 }
 
+/** How a snapshot is saved. */
+export interface SaveSettings {
+  readonly serializable?: boolean;
+  readonly force?: boolean;
+  readonly format?: 'keelson' | 'etcd';
+}
+
 /** Saves a snapshot of a running store to `path`. Only `force` replaces an unrelated file. */
 export async function saveSnapshot(
   path: string,
-  options: StoreOptions & { readonly serializable?: boolean; readonly force?: boolean },
+  options: StoreOptions & SaveSettings,
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
@@ -38,8 +54,29 @@ export async function saveSnapshot(
     endpoints,
     serializable,
     onProgress,
+    ...(options.format === 'etcd' && { write: writeEtcdFile }),
   });
   return { ...summaryOf(saved), ...(kept !== undefined && { kept }) };
+}
+
+/** Writes the keelson snapshot `source` to `path` in etcd's format. */
+export async function convertSnapshot(
+  source: string,
+  path: string,
+  { force = false }: Pick<SaveSettings, 'force'>,
+  onProgress?: OnProgress,
+): Promise<SnapshotSummary> {
+  installNativeCrc32();
+  if (await isEtcdSnapshot(source)) {
+    throw new CommandError(`${source} is already in etcd's format.`);
+  }
+  const file = await openSnapshotFile(source);
+  const check = await checkSnapshotFile(file, onProgress);
+  const kept = await prepareTarget(path, force);
+  onProgress?.('converting', file.bytes);
+  const bytes = await writeEtcdFile(path, file, readState(file));
+  const summary = summaryOf({ file: { ...file, path, bytes }, check });
+  return { ...summary, ...(kept !== undefined && { kept }) };
 }
 
 /** Verifies a whole snapshot file; throws if it is corrupt. */
@@ -48,6 +85,12 @@ export async function inspectSnapshot(
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
+  const origin = await checkOrigin(path, onProgress);
+  if (origin !== undefined) {
+    const { revision, compactRevision, keys, madeMs, clusterId } = origin;
+    const [bytes, made] = [statSync(path).size, new Date(madeMs).toISOString()];
+    return { file: path, revision, compactRevision, keys, bytes, made, clusterId };
+  }
   const file = await openSnapshotFile(path);
   return summaryOf({ file, check: await checkSnapshotFile(file, onProgress) });
 }

@@ -4,15 +4,11 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/ports/clock';
 import { realCredentials, type WebHandler } from '../../base/node';
 import type { Random } from '../../base/ports/random';
 import type { EtcdServer, MeterCall, ServedMember, WebPages } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
-import { snapshotBytes } from '../../store/backup/snapshot-file';
-
-/** What etcd's own clients expect of the size of a snapshot without its checksum. */
-const SNAPSHOT_SIZE_STEP = 512;
+import type { DownloadParts } from '../etcd/snapshot/downloads';
 
 /** How passwords are hashed, and which tokens a login gets. */
 export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
@@ -20,7 +16,7 @@ export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
 }
 
 /** What the face speaks for. */
-export interface EtcdFaceOptions {
+export interface EtcdFaceOptions extends DownloadParts {
   readonly replica: Replica;
   readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId'>;
   readonly login?: LoginOptions | undefined;
@@ -28,7 +24,6 @@ export interface EtcdFaceOptions {
   readonly scheme: 'http' | 'https';
   readonly holderOf?: ServedMember['holderOf'];
   readonly pages: WebPages;
-  readonly clock: Clock;
   readonly random: Random;
 }
 
@@ -83,6 +78,9 @@ export class EtcdFace implements WebHandler {
   #member(options: EtcdFaceOptions): ServedMember {
     const { replica, config, clock, scheme, pages, random } = options;
     const { clusterId, memberId } = config;
+    const { Downloads } =
+      require('../etcd/snapshot/downloads') as typeof import('../etcd/snapshot/downloads');
+    const downloads = new Downloads(options);
     return {
       store: replica.kv,
       clusterId,
@@ -93,7 +91,7 @@ export class EtcdFace implements WebHandler {
       quotaBytes: replica.figures().quotaBytes,
       scheme,
       membership: replica.membership,
-      snapshotFile: () => snapshotFile(replica, clock),
+      snapshotFile: (download) => downloads.file(download),
       pages,
       meterCall: this.#meterCall,
       clock,
@@ -103,22 +101,5 @@ export class EtcdFace implements WebHandler {
       jwt: options.login?.jwt,
       holderOf: options.holderOf,
     };
-  }
-}
-
-async function* snapshotFile({ kv }: Replica, clock: Clock): AsyncGenerator<Uint8Array> {
-  const reading = await kv.openSnapshot({ serializable: false });
-  const pieces = async function* (): AsyncGenerator<Uint8Array> {
-    for (;;) {
-      const piece = await reading.next();
-      if (piece === undefined) return;
-      yield piece;
-    }
-  };
-  try {
-    const head = { madeMs: clock.wallMs(), header: reading.header };
-    yield* snapshotBytes(head, pieces(), SNAPSHOT_SIZE_STEP);
-  } finally {
-    reading.close();
   }
 }

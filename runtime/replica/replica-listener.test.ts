@@ -1,6 +1,7 @@
 /** Health and metrics of a replica, by what the replica says of itself; when its port serves. */
 import t, { type Test } from 'tap';
 import { RealClock, WsNetwork } from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import type { MemberId } from '../../raft';
 import { storeError, type Alarms, type MemberStatus, type Revision } from '../../store';
@@ -219,6 +220,8 @@ t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async 
     pages: () => Promise.resolve(undefined),
     clock: new RealClock(),
     random: new SeededRandom('face'),
+    disk: undefined as never,
+    logger: nullLogger,
   });
   const ask = async (): Promise<number> =>
     (await fetch(`http://${listener.address}/version`)).status;

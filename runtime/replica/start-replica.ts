@@ -142,7 +142,7 @@ async function assemble(
   });
   const shown = { replica, scrape: backups.extendScrape(scrape) };
   const pages = replicaPages(shown);
-  etcd.begin({ replica, config, scheme, holderOf, login, pages, clock, random });
+  etcd.begin({ replica, config, scheme, holderOf, login, pages, disk, ...context });
   const metricsAddress = await serveMetrics(options, ports, shown, defer);
   return {
     replica,

@@ -15,6 +15,8 @@ export interface SaveOptions {
   readonly endpoints: readonly string[];
   /** Accept one replica's possibly stale state; works without quorum. */
   readonly serializable: boolean;
+  /** Writes another format than keelson's. */
+  readonly write?: typeof writeSnapshotFile;
   readonly onProgress?: OnProgress | undefined;
 }
 
@@ -59,14 +61,14 @@ export async function downloadSnapshot(
 async function saveFrom(
   address: string,
   path: string,
-  { network, clock, serializable, onProgress }: SaveOptions,
+  { network, clock, serializable, onProgress, write = writeSnapshotFile }: SaveOptions,
 ): Promise<CheckedSnapshot> {
   const options = { network, clock, address, serializable, silenceMs: SILENCE_MS };
   const reading = await openAfterSweeps(options);
   try {
     const head = { madeMs: clock.wallMs(), header: reading.header };
     const check = new SnapshotCheck(reading.header);
-    const bytes = await writeSnapshotFile(path, head, checkedPieces(reading, check, onProgress));
+    const bytes = await write(path, head, checkedPieces(reading, check, onProgress));
     return { file: { path, bytes, madeMs: head.madeMs }, check };
   } finally {
     reading.close();

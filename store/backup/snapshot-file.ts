@@ -57,17 +57,22 @@ const PARTIAL = /^(.+)\.[0-9a-f]{16}\.partial$/;
 const ABANDONED_MS = 10 * 60_000;
 
 /** Writes a snapshot file atomically, and resolves with its size once it is durable. */
-export async function writeSnapshotFile(
+export function writeSnapshotFile(
   path: string,
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<number> {
+  return writeBackup(path, snapshotBytes(head, pieces));
+}
+
+/** The same for the bytes of a file in any format. */
+export function writeBackup(path: string, content: AsyncIterable<Uint8Array>): Promise<number> {
   // Another backup to the same path may be running.
   const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;
   return replaceFile(path, partial, async (file) => {
     await removeAbandonedPartials(path, (await stat(partial)).mtimeMs);
     let bytes = 0;
-    for await (const piece of snapshotBytes(head, pieces)) {
+    for await (const piece of content) {
       await file.writeFile(piece);
       bytes += piece.length;
     }

@@ -4,7 +4,7 @@ import type { Credentials } from '../../base/ports/credentials';
 import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
 import type { Membership } from '../membership';
-import type { CertificateRule, LeaderHealth, ServedStore } from '../wire';
+import type { CertificateRule, LeaderHealth, ServedStore, SnapshotReading } from '../wire';
 import type { WebPages } from './gateway/gateway';
 import type { MeterCall } from './grpc';
 import type { JwtOptions } from './jwt-tokens';
@@ -12,6 +12,21 @@ import type { Of, ResponseHeader } from './proto';
 
 /** The etcd version to report. Clients check it to decide which features they can use. */
 export const ETCD_VERSION = '3.6.0';
+
+/** A caller's request for a backup. */
+export interface SnapshotDownload {
+  /** Opens the member's state, if the caller may read it. */
+  readonly open: () => Promise<SnapshotReading>;
+  readonly signal: AbortSignal;
+  /** No leader has confirmed the state. */
+  readonly mayBeStale: boolean;
+}
+
+/** A part of a backup, and how much follows it. */
+export interface SnapshotPiece {
+  readonly blob: Uint8Array;
+  readonly remainingBytes: number;
+}
 
 /** The replica, as it is assembled by its owner. */
 export interface ServedMember {
@@ -27,8 +42,8 @@ export interface ServedMember {
   readonly scheme: string;
   /** The members as this one knows them. Changes are forwarded to the leader. */
   readonly membership: Membership;
-  /** A snapshot in the form that `keelson snapshot restore` takes. */
-  readonly snapshotFile: () => AsyncIterable<Uint8Array>;
+  /** The file of `etcdctl snapshot save`. */
+  readonly snapshotFile: (download: SnapshotDownload) => AsyncIterable<SnapshotPiece>;
   /** The member's own pages on this port, besides etcd's. */
   readonly pages: WebPages;
   readonly meterCall?: MeterCall | undefined;

@@ -101,10 +101,10 @@ export async function withEtcd(
 }
 
 /** A dummy snapshot, of a length that etcd clients accept. */
-async function* someSnapshot(): AsyncGenerator<Uint8Array> {
+async function* someSnapshot(): ReturnType<ServedMember['snapshotFile']> {
   await Promise.resolve();
-  yield new Uint8Array(512);
-  yield new Uint8Array(32).fill(1);
+  yield { blob: new Uint8Array(512), remainingBytes: 32 };
+  yield { blob: new Uint8Array(32).fill(1), remainingBytes: 0 };
 }
 
 /** Calls methods of the API. */

@@ -5,7 +5,7 @@ import type { RestoreOptions } from '../../../runtime/admin/restore';
 import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
 import { replicaCount, wholeNumber } from '../../flags/parsers';
-import type { SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
+import type { SnapshotConvertFlags, SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
 /** More than any cluster writes between its last backup and its end. */
 const BUMP_REVISION = 1_000_000_000;
@@ -32,16 +32,29 @@ export function registerSnapshot(program: Command): void {
     )
     .option('--force', 'replace the file even if it is not a snapshot')
     .option('--serializable', 'read from one replica without quorum; may be stale')
+    .addOption(
+      new Option('--format <format>', 'file format; etcdutl can restore only etcd')
+        .choices(['keelson', 'etcd'])
+        .default('keelson'),
+    )
     .addOption(outputOption())
     .action(async (file: string, flags: SnapshotSaveFlags) =>
       online().runSnapshotSave(file, flags),
     );
   for (const option of storeUserOptions()) save.addOption(option);
   snapshot
+    .command('convert <snapshot> <file>')
+    .description("Write a keelson snapshot in etcd's format, for etcdutl.")
+    .option('--force', 'replace the file even if it is not a snapshot')
+    .addOption(outputOption())
+    .action(async (source: string, file: string, flags: SnapshotConvertFlags) =>
+      online().runSnapshotConvert(source, file, flags),
+    );
+  snapshot
     .command('inspect <file>')
     .description('Verify a snapshot and print its metadata.')
     .addOption(outputOption())
-    .addHelpText('after', '\nExits with 1 and prints the byte offset if the file is corrupt.')
+    .addHelpText('after', '\nExits with 1 if the file is corrupt.')
     .action(async (file: string, flags: SnapshotOutputFlags) =>
       online().runSnapshotInspect(file, flags),
     );

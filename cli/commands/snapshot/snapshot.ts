@@ -1,7 +1,9 @@
-/** `keelson snapshot save` and `inspect`: backups of a store that runs. */
+/** `keelson snapshot save`, `convert` and `inspect`. */
 import {
+  convertSnapshot,
   inspectSnapshot,
   saveSnapshot,
+  type SaveSettings,
   type SnapshotSummary,
 } from '../../../runtime/admin/snapshot';
 import type { StoreOptions } from '../../../runtime/options';
@@ -13,17 +15,29 @@ export interface SnapshotOutputFlags {
 }
 
 /** The flags of `keelson snapshot save`. */
-export interface SnapshotSaveFlags extends StoreOptions, SnapshotOutputFlags {
-  readonly serializable?: boolean;
-  readonly force?: boolean;
-}
+export type SnapshotSaveFlags = StoreOptions & SnapshotOutputFlags & SaveSettings;
+
+/** The flags of `keelson snapshot convert`. */
+export type SnapshotConvertFlags = Pick<SnapshotSaveFlags, 'output' | 'force'>;
 
 /** Saves a snapshot and prints its summary. */
 export async function runSnapshotSave(path: string, flags: SnapshotSaveFlags): Promise<void> {
-  const summary = await withProgress((show) => saveSnapshot(path, flags, show));
+  printSaved(await withProgress((show) => saveSnapshot(path, flags, show)), flags);
+}
+
+/** Converts a snapshot and prints the summary of the result. */
+export async function runSnapshotConvert(
+  source: string,
+  path: string,
+  flags: SnapshotConvertFlags,
+): Promise<void> {
+  printSaved(await withProgress((show) => convertSnapshot(source, path, flags, show)), flags);
+}
+
+function printSaved(summary: SnapshotSummary, flags: SnapshotOutputFlags): void {
   if (summary.kept !== undefined) {
     process.stderr.write(
-      `Cannot tell whether ${path} was only a backup: kept as ${summary.kept}\n`,
+      `Cannot tell whether ${summary.file} was only a backup: kept as ${summary.kept}\n`,
     );
   }
   printSummary(summary, flags, 'saved');

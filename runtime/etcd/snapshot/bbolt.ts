@@ -1,16 +1,6 @@
-/**
- * Reads a bbolt database, the B+tree file in which etcd keeps its state. Only the meta pages have
- * checksums, so every reference and length is checked. Numbers are little-endian.
- *
- *   page     u64 id · u16 type · u16 count · u32 further pages · elements · their keys and values
- *   branch   u32 offset · u32 keyLength · u64 child page
- *   leaf     u32 flags · u32 offset · u32 keyLength · u32 valueLength
- *   bucket   u64 root page · u64 sequence · with root 0, its only page
- *   meta     u32 magic · u32 version · u32 pageSize · u32 flags · bucket root · u64 freelist ·
- *            u64 pages · u64 transaction · u64 FNV-1a of these fields
- *
- * Pages 0 and 1 are meta pages. An offset counts from its element. A bucket is a leaf's value.
- */
+/** Reads a bbolt database. Only meta pages have checksums, so all references are checked. */
+import { BRANCH, BUCKET_BYTES, ELEMENT_BYTES, fnv1a, HEADER_BYTES } from './bbolt-format';
+import { IS_BUCKET, LEAF, MAGIC, META_BYTES, VERSION, type BboltEntry } from './bbolt-format';
 
 /** The bytes of a database. */
 export interface BboltFile {
@@ -19,21 +9,6 @@ export interface BboltFile {
   read(offset: number, length: number): Buffer;
 }
 
-/** A key of a bucket, and its value. */
-export interface BboltEntry {
-  readonly key: Buffer;
-  readonly value: Buffer;
-}
-
-const HEADER_BYTES = 16;
-const ELEMENT_BYTES = 16;
-const BUCKET_BYTES = 16;
-const META_BYTES = 64;
-const MAGIC = 0xed0cdaed;
-const VERSION = 2;
-const BRANCH = 1;
-const LEAF = 2;
-const IS_BUCKET = 1;
 /** A branch has at least two children, so no file is large enough for a deeper tree. */
 const DEPTH_MAX = 64;
 /** A leaf holds only a few large values. A larger length must not be allocated. */
@@ -149,12 +124,6 @@ function readMeta(file: BboltFile, id: number, offset: number): Meta {
   if (version !== VERSION) throw new RangeError(`bbolt version ${version} is not supported`);
   const root = meta.subarray(16, 16 + BUCKET_BYTES);
   return { pageSize, root, pages: readU64(meta, 40), transaction: meta.readBigUInt64LE(48) };
-}
-
-function fnv1a(bytes: Uint8Array): bigint {
-  let hash = 0xcbf29ce484222325n;
-  for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
-  return hash;
 }
 
 function readU64(bytes: Buffer, offset: number): number {

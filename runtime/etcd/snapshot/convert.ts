@@ -2,11 +2,9 @@
  * Converts etcd's database to a keelson snapshot. A file from `etcdctl snapshot save` is the
  * database followed by its SHA-256; a member's `db` has no checksum.
  */
-import { createHash } from 'node:crypto';
-import { closeSync, createReadStream, existsSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { CommandError } from '../../../base/failure';
 import type { OnProgress } from '../../../store/backup/progress';
 import { isEtcdSnapshot, writeSnapshotFile } from '../../../store/backup/snapshot-file';
@@ -14,7 +12,9 @@ import { openLevelEngine } from '../../../store/engine/level-engine';
 import { buildSnapshot } from '../../../store/state';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import { Bbolt, type BboltFile } from './bbolt';
+import { checkOrigin, HASH_BYTES, hasRightChecksum } from './etcd-file-check';
 import { readEtcdState } from './etcd-state';
+import type { Origin } from './origin';
 import { checkStopped, findDatabase } from './stopped-etcd';
 
 /** How a file of etcd is converted. */
@@ -35,7 +35,6 @@ export interface SnapshotSource {
   readonly warnings: readonly string[];
 }
 
-const HASH_BYTES = 32;
 const SECTOR_BYTES = 512;
 
 /** Runs `use` on `source`, or on a temporary keelson snapshot with its content if it is etcd's. */
@@ -48,16 +47,22 @@ export async function withKeelsonSnapshot<T>(
   const path = isDirectory ? findDatabase(source) : source;
   if (!(await isEtcdSnapshot(path))) return use({ path, isFromEtcd: false, warnings: [] });
   const { mtimeMs } = statSync(path);
-  const doubt = await checkSource(path, options);
+  const origin = await checkOrigin(path, options.onProgress);
+  const doubt = origin === undefined ? await checkSource(path, options) : undefined;
   makePrivateDirectory(options.scratch);
   try {
     const converted = join(options.scratch, 'snapshot');
-    const warnings = await convert(path, converted, doubt !== undefined, options);
+    const warnings = await convert(
+      path,
+      converted,
+      { isUnverified: doubt !== undefined, origin },
+      options,
+    );
     if (doubt !== undefined && statSync(path).mtimeMs !== mtimeMs) {
       throw new CommandError(`${path} changed while it was read. Stop etcd first.`);
     }
     if (doubt !== undefined) warnings.push(doubt);
-    return await use({ path: converted, isFromEtcd: true, warnings });
+    return await use({ path: converted, isFromEtcd: origin === undefined, warnings });
   } finally {
     rmSync(options.scratch, { recursive: true, force: true });
   }
@@ -86,25 +91,11 @@ async function checkSource(path: string, options: ConvertOptions): Promise<strin
   );
 }
 
-async function hasRightChecksum(
-  path: string,
-  length: number,
-  onProgress?: OnProgress,
-): Promise<boolean> {
-  const hash = createHash('sha256');
-  const database = createReadStream(path, { end: length - 1 });
-  for await (const chunk of database) {
-    hash.update(chunk as Buffer);
-    onProgress?.('checking', database.bytesRead);
-  }
-  return hash.digest().equals(await buffer(createReadStream(path, { start: length })));
-}
-
 /** Writes the snapshot `target`, and returns warnings. */
 async function convert(
   path: string,
   target: string,
-  isUnverified: boolean,
+  { isUnverified, origin }: { readonly isUnverified: boolean; readonly origin: Origin | undefined },
   { scratch, keepsHistory, tokenSeed, onProgress }: ConvertOptions,
 ): Promise<string[]> {
   const engine = await openLevelEngine({ directory: join(scratch, 'state') });
@@ -112,11 +103,19 @@ async function convert(
   try {
     const database = new Bbolt(fileOf(descriptor, statSync(path).size, onProgress));
     const state = readEtcdState(database, isUnverified || keepsHistory, tokenSeed);
-    const { header, pieces, missingLeases } = await buildSnapshot(state, engine, keepsHistory);
-    // Without a time, equal states give equal files, from which members derive their cluster id.
-    await writeSnapshotFile(target, { madeMs: 0, header }, pieces);
+    // Once etcd has run on a database, what keelson noted about its leases is out of date.
+    const exact = origin && { revision: origin.revision, elapsedSeconds: state.notedSeconds };
+    const { header, pieces, missingLeases } = await buildSnapshot(
+      { ...state, ...exact },
+      engine,
+      keepsHistory,
+    );
+    // Equal sources must give equal files, from which members derive their cluster id.
+    await writeSnapshotFile(target, { madeMs: origin?.madeMs ?? 0, header }, pieces);
     return [
-      ...state.alarms.map((alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`),
+      ...(origin === undefined ? state.alarms : []).map(
+        (alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`,
+      ),
       ...missingLeases.map((id) => `Lease ${id} is missing, so its keys never expire.`),
     ];
   } catch (error) {

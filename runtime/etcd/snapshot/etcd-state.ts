@@ -25,6 +25,8 @@ import { Alarm, Lease, Role, User } from './generated/records';
 export interface EtcdState extends ForeignState {
   /** Such as `NOSPACE on member 8e9e05c52164694d`. */
   readonly alarms: readonly string[];
+  /** By lease id, the part of the TTL that had elapsed when keelson wrote the record. */
+  readonly notedSeconds: ReadonlyMap<string, number>;
 }
 
 const BUCKETS = ['key', 'meta', 'lease', 'auth', 'authUsers', 'authRoles', 'alarm'];
@@ -45,7 +47,7 @@ export function readEtcdState(database: Bbolt, isStrict: boolean, tokenSeed: str
   return {
     compactRevision: compactRevision as Revision,
     changes: readChanges(database, compactRevision, isStrict),
-    leases: readLeases(database),
+    ...readLeases(database),
     auth: readAuth(database, isStrict, tokenSeed),
     alarms: [...database.entries('alarm')].map(({ key }) => {
       const { type, memberId } = Alarm.decode(key);
@@ -63,7 +65,7 @@ function* readChanges(
   let last = { main: Math.max(1, compactRevision), sub: 0 };
   for (const { key: revision, value } of database.entries('key')) {
     const [main, sub] = [mainOf(revision), counterAt(revision, 9)];
-    // etcdutl's --bump-revision leaves an empty record at the compact revision.
+    // etcdutl's --bump-revision and keelson leave an empty record at the compact revision.
     if (value.length === 0 && main <= compactRevision) continue;
     if (main > compactRevision) {
       const isNext =
@@ -83,14 +85,16 @@ function* readChanges(
   }
 }
 
-function readLeases(database: Bbolt): ReadonlyMap<string, number> {
+function readLeases(database: Bbolt): Pick<EtcdState, 'leases' | 'notedSeconds'> {
+  const notedSeconds = new Map<string, number>();
   const ttls = new Map<string, number>();
   for (const { key, value } of database.entries('lease')) {
-    const { id, ttl } = Lease.decode(value);
+    const { id, ttl, elapsed } = Lease.decode(value);
     if (!key.equals(hexIdToBytes(id))) throw new RangeError(`lease ${id} is under another id`);
     ttls.set(id, Math.min(Math.max(1, ttl), STORE_LIMITS.leaseTtlSecondsMax));
+    if (elapsed > 0) notedSeconds.set(id, elapsed);
   }
-  return ttls;
+  return { leases: ttls, notedSeconds };
 }
 
 function readAuth(database: Bbolt, isStrict: boolean, tokenSeed: string): AuthTable {

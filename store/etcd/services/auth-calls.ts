@@ -174,7 +174,8 @@ export function fromMessage({ permType, key, rangeEnd }: Of<typeof Permission>):
   return { kind, range: toKeyRange(key, rangeEnd) };
 }
 
-function toMessage({ kind, range }: StoredPermission): Given<Of<typeof Permission>> {
+/** Converts a permission to etcd's form. */
+export function toMessage({ kind, range }: StoredPermission): Given<Of<typeof Permission>> {
   const permType = [...KINDS].find(([, each]) => each === kind)?.[0] ?? PERMISSION_TYPES.READ;
   if ('key' in range) return { permType, key: range.key };
   return { permType, key: range.start, rangeEnd: range.end ?? END_OF_ALL };

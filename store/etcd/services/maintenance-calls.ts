@@ -8,10 +8,10 @@ import { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, Maintenance, type Of } f
 import { refusal, type Refusal } from '../refusals';
 import { ETCD_VERSION, headerOf, type ServedMember } from '../served-member';
 import type { UserStore } from '../../wire';
+import { streamSnapshot } from './snapshot-call';
 
 type AlarmRequest = Of<typeof Maintenance.alarm.request>;
 type AlarmResponse = Of<typeof Maintenance.alarm.response>;
-type SnapshotPart = Of<typeof Maintenance.snapshot.response>;
 
 const TYPE_OF_ALARM: Readonly<Record<AlarmKind, number>> = {
   noSpace: ALARM_TYPES.NOSPACE,
@@ -57,7 +57,9 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
       const header = headerOf(member, currentRevision);
       return { header, hash, compactRevision, hashRevision };
     }),
-    onServerStream(Maintenance.snapshot, (_, call) => snapshot(member, access.storeOf(call))),
+    onServerStream(Maintenance.snapshot, (_, call) =>
+      streamSnapshot(member, access.storeOf(call), call.signal),
+    ),
     onUnary(Maintenance.moveLeader, async ({ targetId }, call) => {
       await access.storeOf(call).requireRoot();
       const { reason } = await store.transferLeadership(targetId);
@@ -124,25 +126,4 @@ async function changeAlarms(
   }
   const shown = found.map((each) => ({ memberId: each.memberId, alarm: TYPE_OF_ALARM[each.kind] }));
   return { header: headerOf(member), alarms: shown };
-}
-
-/** Streams a file for `keelson snapshot restore`. `remainingBytes` is only an estimate. */
-async function* snapshot(
-  member: ServedMember,
-  store: UserStore,
-): AsyncGenerator<Partial<SnapshotPart>> {
-  await store.confirmRoot();
-  const { databaseBytes } = await member.store.status();
-  const header = headerOf(member);
-  let sent = 0;
-  let last: Uint8Array | undefined;
-  for await (const blob of member.snapshotFile()) {
-    if (last !== undefined) {
-      sent += last.length;
-      const remainingBytes = Math.max(1, databaseBytes - sent);
-      yield { header, remainingBytes, blob: last, version: ETCD_VERSION };
-    }
-    last = blob;
-  }
-  if (last !== undefined) yield { header, blob: last, version: ETCD_VERSION };
 }

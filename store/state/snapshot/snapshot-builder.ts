@@ -30,11 +30,15 @@ import { encodeEnd, encodeRecords, encodeSnapshotHeader, VALUE_BYTES_MAX } from 
 
 /** The content of another store. */
 export interface ForeignState {
+  /** Default: that of the last change or compaction. */
+  readonly revision?: number;
   readonly compactRevision: Revision;
   /** In order: all above the compact revision, and at least those that are visible at it. */
   readonly changes: Iterable<ForeignChange>;
   /** TTLs in seconds by lease id. */
   readonly leases: ReadonlyMap<string, number>;
+  /** How much of those TTLs is used up. Default: nothing. */
+  readonly elapsedSeconds?: ReadonlyMap<string, number>;
   readonly auth: AuthTable;
 }
 
@@ -58,14 +62,15 @@ export async function buildSnapshot(
   // If the last changes were deletions and are compacted, they have no records.
   const revision = Math.max(
     FIRST_REVISION,
-    state.compactRevision,
+    state.revision ?? state.compactRevision,
     replayed.lastRevision,
   ) as Revision;
   const { stateHash, leaseIds } = await indexKeys(engine, bulk);
   const missingLeases = [...leaseIds].filter((id) => !state.leases.has(id));
   for (const leaseId of [...state.leases.keys(), ...missingLeases]) {
     const ttlSeconds = state.leases.get(leaseId) ?? STORE_LIMITS.leaseTtlSecondsMax;
-    const lease = { leaseId, ttlSeconds, remainingSeconds: ttlSeconds, grantedRevision: revision };
+    const remainingSeconds = ttlSeconds - (state.elapsedSeconds?.get(leaseId) ?? 0);
+    const lease = { leaseId, ttlSeconds, remainingSeconds, grantedRevision: revision };
     putLease(writer, bulk, lease);
     if (bulk.isDue) await bulk.write();
   }

@@ -233,6 +233,12 @@ export class UserStore {
     return this.#admit(rootAlone);
   }
 
+  /** Rejects every caller but root by this member's table, without asking a leader first. */
+  requireRootNow(): void {
+    const refused = this.#refusedTo(rootAlone);
+    if (refused !== undefined) throw this.#error(refused);
+  }
+
   /** Rejects anonymous and unknown callers. */
   requireUser(): Promise<void> {
     return this.#admit(anyUser);

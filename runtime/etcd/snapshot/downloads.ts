@@ -1,0 +1,108 @@
+/** Produces the files that a member sends to `etcdctl snapshot save`. */
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { snapshotBytes } from '../../../store/backup/snapshot-file';
+import { storeError } from '../../../store/errors';
+import type { SnapshotDownload, SnapshotPiece } from '../../../store/etcd/served-member';
+import { READING_LIMITS } from '../../../store/replica/snapshots/snapshot-readings';
+import type { SnapshotReading } from '../../../store/wire';
+import { EntrySorter, NoScratchSpace, type ScratchDisk } from './entry-sorter';
+import { encodeEtcdFile } from './etcd-file';
+
+/** What etcd's own clients expect of the size of a snapshot without its checksum. */
+const SIZE_STEP = 512;
+
+/** What downloads need of their member. */
+export interface DownloadParts {
+  readonly disk: ScratchDisk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A download holds a temporary file after its reading has ended, so it has the same limits. */
+export class Downloads {
+  readonly #parts: DownloadParts;
+  readonly #sorters = new Set<EntrySorter>();
+
+  constructor(parts: DownloadParts) {
+    this.#parts = parts;
+  }
+
+  /** etcd's format, or on a nearly full disk keelson's, which is better than no backup. */
+  async *file(download: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
+    const { logger } = this.#parts;
+    if (download.mayBeStale) logger.warn('Saving a snapshot without a leader: it may be stale');
+    try {
+      yield* this.#etcdFile(download);
+    } catch (error) {
+      if (!(error instanceof NoScratchSpace)) throw error;
+      logger.warn(`${error.message} Sending keelson's format: see keelson snapshot convert`);
+      yield* this.#keelsonFile(download);
+    }
+  }
+
+  async *#etcdFile({ open, signal }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
+    const { disk, clock } = this.#parts;
+    const { readingsMax, silenceMs, pieceBytes } = READING_LIMITS;
+    if (this.#sorters.size >= readingsMax) {
+      throw storeError('STORE_OVERLOADED', 'Too many concurrent snapshot downloads');
+    }
+    const sorter = new EntrySorter(disk, signal);
+    this.#sorters.add(sorter);
+    let reading: SnapshotReading | undefined;
+    let cancelTimeout: Cancel | undefined;
+    try {
+      reading = await open();
+      const head = { madeMs: clock.wallMs(), header: reading.header };
+      const file = await encodeEtcdFile(head, piecesOf(reading, signal), sorter);
+      let remainingBytes = file.bytes;
+      for await (const piece of file.pieces) {
+        for (let at = 0; at < piece.length; at += pieceBytes) {
+          const blob = piece.subarray(at, at + pieceBytes);
+          remainingBytes -= blob.length;
+          cancelTimeout = clock.after(silenceMs, () => void this.#release(sorter));
+          yield { blob, remainingBytes };
+          cancelTimeout();
+          if (remainingBytes === 0 || this.#sorters.has(sorter)) continue;
+          throw storeError('STORE_STOPPED', 'Snapshot download aborted: the client was idle');
+        }
+      }
+    } finally {
+      cancelTimeout?.();
+      reading?.close();
+      await this.#release(sorter);
+    }
+  }
+
+  /** Its size is unknown, so only the last piece has the right `remainingBytes`. */
+  async *#keelsonFile({ open, signal }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
+    const reading = await open();
+    try {
+      const head = { madeMs: this.#parts.clock.wallMs(), header: reading.header };
+      let blob: Uint8Array | undefined;
+      for await (const next of snapshotBytes(head, piecesOf(reading, signal), SIZE_STEP)) {
+        if (blob !== undefined) yield { blob, remainingBytes: next.length };
+        blob = next;
+      }
+      if (blob !== undefined) yield { blob, remainingBytes: 0 };
+    } finally {
+      reading.close();
+    }
+  }
+
+  async #release(sorter: EntrySorter): Promise<void> {
+    this.#sorters.delete(sorter);
+    // The file's content is no longer needed, so a failure loses nothing.
+    await sorter.close().catch(() => undefined);
+  }
+}
+
+async function* piecesOf(
+  reading: SnapshotReading,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  for (let piece = await reading.next(); piece !== undefined; piece = await reading.next()) {
+    signal.throwIfAborted();
+    yield piece;
+  }
+}

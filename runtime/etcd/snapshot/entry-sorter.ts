@@ -1,0 +1,163 @@
+/**
+ * Sorts more entries than fit in memory: sorted runs go to a temporary file, and are merged.
+ *
+ *   entry   u8 keyLength · u32 valueLength · key · value
+ */
+import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { Heap } from 'heap-js';
+import { CommandError } from '../../../base/failure';
+import type { Disk, DiskFile } from '../../../base/ports/disk';
+import type { BboltEntry } from './bbolt-format';
+
+/** Where the temporary file goes. */
+export type ScratchDisk = Pick<Disk, 'open' | 'remove' | 'freeBytes'>;
+
+/** The disk is too full for the temporary file. */
+export class NoScratchSpace extends CommandError {}
+
+const HEAD_BYTES = 5;
+/** Above the largest entry. */
+const RUN_BYTES = 16 * 1024 * 1024;
+/** Sorting a run blocks the event loop. */
+const RUN_ENTRIES = 50_000;
+const READ_BYTES = 64 * 1024;
+const TURN_BYTES = 256 * 1024;
+/** A member's log must not run out of space because of a backup. */
+const RESERVE_BYTES = 512 * 1024 * 1024;
+
+interface Ordered {
+  /** The key in Latin-1, which compares faster than bytes. */
+  readonly order: string;
+}
+
+const byOrder = (a: Ordered, b: Ordered): number => (a.order < b.order ? -1 : 1);
+
+/** Takes entries with distinct, short keys. A single run needs no disk. */
+export class EntrySorter {
+  readonly #disk: ScratchDisk;
+  readonly #signal: AbortSignal | undefined;
+  readonly #unsorted = Buffer.allocUnsafe(RUN_BYTES);
+  readonly #sorted = Buffer.allocUnsafe(RUN_BYTES);
+  readonly #pending: (Ordered & { readonly start: number; readonly end: number })[] = [];
+  readonly #runs: { readonly start: number; readonly end: number }[] = [];
+  #file: DiskFile | undefined;
+
+  constructor(disk: ScratchDisk, signal?: AbortSignal) {
+    this.#disk = disk;
+    this.#signal = signal;
+  }
+
+  /** One call at a time. */
+  async add(key: Buffer, value: Uint8Array): Promise<void> {
+    const length = HEAD_BYTES + key.length + value.length;
+    let start = this.#pending.at(-1)?.end ?? 0;
+    if (start + length > RUN_BYTES || this.#pending.length === RUN_ENTRIES) {
+      await this.#spill();
+      start = 0;
+    }
+    this.#unsorted.writeUInt8(key.length, start);
+    this.#unsorted.writeUInt32LE(value.length, start + 1);
+    this.#unsorted.set(key, start + HEAD_BYTES);
+    this.#unsorted.set(value, start + HEAD_BYTES + key.length);
+    this.#pending.push({ order: key.toString('latin1'), start, end: start + length });
+  }
+
+  /** All entries in key order. May be called again. */
+  async *entries(): AsyncGenerator<BboltEntry> {
+    const readers = this.#runs.map((run) => new RunReader(Buffer.alloc(0), this.#file, run));
+    readers.push(new RunReader(this.#sortPending()));
+    const heap = new Heap<RunReader>(byOrder);
+    for (const reader of readers) if (await reader.advance()) heap.push(reader);
+    let bytes = 0;
+    for (let reader = heap.pop(); reader !== undefined; reader = heap.pop()) {
+      const entry = await reader.entry();
+      yield entry;
+      if (await reader.advance()) heap.push(reader);
+      bytes += entry.key.length + entry.value.length;
+      if (bytes < TURN_BYTES) continue;
+      bytes = 0;
+      await setImmediate();
+      this.#signal?.throwIfAborted();
+    }
+  }
+
+  /** Frees the temporary file. Idempotent. */
+  async close(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close();
+  }
+
+  #sortPending(): Buffer {
+    let at = 0;
+    for (const { start, end } of this.#pending.toSorted(byOrder)) {
+      at += this.#unsorted.copy(this.#sorted, at, start, end);
+    }
+    return this.#sorted.subarray(0, at);
+  }
+
+  async #spill(): Promise<void> {
+    const run = this.#sortPending();
+    const start = this.#runs.at(-1)?.end ?? 0;
+    const end = start + run.length;
+    // The finished backup often goes to the same disk.
+    if ((await this.#disk.freeBytes('')) < end + RESERVE_BYTES) {
+      throw new NoScratchSpace(
+        "Not enough disk space for etcd's format: it needs twice the snapshot's size plus 512 MiB.",
+      );
+    }
+    if (this.#file === undefined) {
+      const name = `.sorting-${randomUUID()}`;
+      this.#file = await this.#disk.open(name, { create: true });
+      // Without a name, the data cannot outlive a killed process.
+      await this.#disk.remove(name);
+    }
+    await this.#file.writeAt(start, run);
+    this.#runs.push({ start, end });
+    this.#pending.length = 0;
+  }
+}
+
+/** Reads a value only when it is due, or the merge could hold a large one of every run. */
+class RunReader implements Ordered {
+  order = '';
+  readonly #file: DiskFile | undefined;
+  readonly #end: number;
+  #position: number;
+  #block: Buffer;
+
+  /** The run is `block`, followed by a range of `file`. */
+  constructor(block: Buffer, file?: DiskFile, { start, end } = { start: 0, end: 0 }) {
+    this.#block = block;
+    this.#file = file;
+    this.#position = start;
+    this.#end = end;
+  }
+
+  /** Reads the next key. False at the end. */
+  async advance(): Promise<boolean> {
+    if (this.#block.length < HEAD_BYTES + 255) await this.#refill(READ_BYTES);
+    if (this.#block.length === 0) return false;
+    this.order = this.#block.toString('latin1', HEAD_BYTES, HEAD_BYTES + this.#block.readUInt8());
+    return true;
+  }
+
+  /** Consumes the entry of that key. */
+  async entry(): Promise<BboltEntry> {
+    const keyEnd = HEAD_BYTES + this.order.length;
+    const end = keyEnd + this.#block.readUInt32LE(1);
+    if (this.#block.length < end) await this.#refill(Math.max(end, READ_BYTES));
+    const block = this.#block;
+    this.#block = block.subarray(end);
+    return { key: block.subarray(HEAD_BYTES, keyEnd), value: block.subarray(keyEnd, end) };
+  }
+
+  async #refill(length: number): Promise<void> {
+    if (this.#file === undefined || this.#position === this.#end) return;
+    const start = this.#position - this.#block.length;
+    this.#position = Math.min(start + length, this.#end);
+    const bytes = await this.#file.readAt(start, this.#position - start);
+    this.#block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+}

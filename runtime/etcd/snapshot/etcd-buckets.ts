@@ -1,0 +1,126 @@
+/** Turns the records of a keelson snapshot into the buckets that `etcd-state.ts` describes. */
+import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { hexIdToBytes } from '../../../base/encoding/hex-id';
+import type { EngineEntry } from '../../../store/engine';
+import { ALARM_TYPES, KeyValue } from '../../../store/etcd/proto';
+import { toMessage } from '../../../store/etcd/services/auth-calls';
+import { decodeAlarm, decodeAuth, decodeCurrent, decodeHistory } from '../../../store/mvcc';
+import { decodeLease, decodeRevisionLog, NAMESPACE } from '../../../store/mvcc';
+import type { BucketSource } from './bbolt-writer';
+import type { EntrySorter } from './entry-sorter';
+import { Alarm, Lease, Role, User } from './generated/records';
+
+type Pair = readonly [key: Uint8Array | string, value: Uint8Array];
+
+const LOCATION = 'a snapshot';
+
+/** Collects one snapshot. Key versions go to the sorter; a member has the rest in memory too. */
+export class EtcdBuckets {
+  readonly #sorter: EntrySorter;
+  readonly #compactRevision: number;
+  readonly #leases: Pair[] = [];
+  readonly #alarms: Pair[] = [];
+  readonly #auth: EngineEntry[] = [];
+  #lastMain = 0;
+
+  constructor(sorter: EntrySorter, compactRevision: number) {
+    this.#sorter = sorter;
+    this.#compactRevision = compactRevision;
+  }
+
+  /** Leaves out what a compaction has yet to remove, since it may have removed a part. */
+  async add({ key, value }: EngineEntry): Promise<void> {
+    switch (key[0] as number) {
+      case NAMESPACE.current: {
+        const { keyValue, modSub } = decodeCurrent(LOCATION, key, value);
+        return this.#addChange(keyValue.modRevision, modSub, '', KeyValue.encode(keyValue));
+      }
+      case NAMESPACE.history: {
+        const { keyValue, sub, supersededMain } = decodeHistory(LOCATION, key, value);
+        if (supersededMain < this.#compactRevision) return;
+        return this.#addChange(keyValue.modRevision, sub, '', KeyValue.encode(keyValue));
+      }
+      case NAMESPACE.revisionLog: {
+        const change = decodeRevisionLog(LOCATION, key, value);
+        if (change.type === 'put' || change.main < this.#compactRevision) return;
+        return this.#addChange(change.main, change.sub, 't', KeyValue.encode({ key: change.key }));
+      }
+      case NAMESPACE.lease: {
+        const { leaseId: id, ttlSeconds: ttl, ...lease } = decodeLease(LOCATION, key, value);
+        const elapsed = ttl - lease.remainingSeconds;
+        this.#leases.push([hexIdToBytes(id), Lease.encode({ id, ttl, elapsed })]);
+        return;
+      }
+      case NAMESPACE.alarm: {
+        const { kind, memberId } = decodeAlarm(LOCATION, key, value);
+        const type = kind === 'noSpace' ? ALARM_TYPES.NOSPACE : ALARM_TYPES.CORRUPT;
+        this.#alarms.push([Alarm.encode({ memberId, type }), EMPTY_BYTES]);
+        return;
+      }
+      case NAMESPACE.auth:
+      case NAMESPACE.user:
+      case NAMESPACE.role:
+        this.#auth.push({ key: Buffer.from(key), value: Buffer.from(value) });
+    }
+  }
+
+  /** The buckets, after the last record. A restore fills those of the members. */
+  async finish(): Promise<Record<string, BucketSource>> {
+    const compacted = this.#compactRevision;
+    // etcdutl takes the last record's revision for the store's, so --bump-revision could lower it.
+    if (this.#lastMain < compacted) await this.#addChange(compacted, 0, 't', EMPTY_BYTES);
+    const compactions = compacted > 0 ? ['scheduledCompactRev', 'finishedCompactRev'] : [];
+    return {
+      key: () => this.#sorter.entries(),
+      meta: bucketOf(compactions.map((name) => [name, revisionKey(compacted, 0, '')])),
+      lease: bucketOf(this.#leases),
+      alarm: bucketOf(this.#alarms),
+      ...authBuckets(this.#auth),
+      cluster: bucketOf([]),
+      members: bucketOf([]),
+      members_removed: bucketOf([]),
+    };
+  }
+
+  #addChange(main: number, sub: number, mark: '' | 't', value: Uint8Array): Promise<void> {
+    this.#lastMain = Math.max(this.#lastMain, main);
+    return this.#sorter.add(revisionKey(main, sub, mark), value);
+  }
+}
+
+/** Everything but the token secret. */
+function authBuckets(records: readonly EngineEntry[]): Record<string, BucketSource> {
+  const auth = decodeAuth(LOCATION, records);
+  const revision = Buffer.alloc(8);
+  revision.writeBigUInt64BE(BigInt(auth.revision));
+  const users = [...auth.users.values()].map(({ name, passwordHash, roles }): Pair => {
+    const [password, options] = [Buffer.from(passwordHash), { noPassword: passwordHash === '' }];
+    return [name, User.encode({ name: Buffer.from(name), password, roles, options })];
+  });
+  const roles = [...auth.roles.values()].map(({ name, permissions }): Pair => {
+    const role = { name: Buffer.from(name), permissions: permissions.map(toMessage) };
+    return [name, Role.encode(role)];
+  });
+  return {
+    auth: bucketOf([
+      ['authEnabled', Uint8Array.of(auth.isEnabled ? 1 : 0)],
+      ['authRevision', revision],
+    ]),
+    authUsers: bucketOf(users),
+    authRoles: bucketOf(roles),
+  };
+}
+
+function bucketOf(pairs: readonly Pair[]): BucketSource {
+  const entries = pairs
+    .map(([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value) }))
+    .sort((a, b) => a.key.compare(b.key));
+  return () => entries;
+}
+
+function revisionKey(main: number, sub: number, mark: '' | 't'): Buffer {
+  const key = Buffer.from(`........_........${mark}`, 'latin1');
+  key.writeBigUInt64BE(BigInt(main), 0);
+  key.writeBigUInt64BE(BigInt(sub), 9);
+  return key;
+}

@@ -1,0 +1,41 @@
+/** Verifies a file of `etcdctl snapshot save`. */
+import { createHash } from 'node:crypto';
+import { createReadStream, statSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { CommandError } from '../../../base/failure';
+import type { OnProgress } from '../../../store/backup/progress';
+import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
+import { decodeOrigin, hasOrigin, ORIGIN_END, type Origin } from './origin';
+
+/** The SHA-256 that follows the database. */
+export const HASH_BYTES = 32;
+
+/** Verifies an etcd snapshot that keelson wrote. Undefined for any other file. */
+export async function checkOrigin(
+  path: string,
+  onProgress?: OnProgress,
+): Promise<Origin | undefined> {
+  if (!(await isEtcdSnapshot(path))) return undefined;
+  const head = (await buffer(createReadStream(path, { end: ORIGIN_END - 1 }))).toString('latin1');
+  if (!hasOrigin(head)) return undefined;
+  const length = statSync(path).size - HASH_BYTES;
+  if (await hasRightChecksum(path, length, onProgress)) return decodeOrigin(head);
+  throw new CommandError(
+    `Snapshot ${path} is corrupt: SHA-256 checksum mismatch. Use another copy, or an older snapshot.`,
+  );
+}
+
+/** Whether the first `length` bytes are followed by their SHA-256. */
+export async function hasRightChecksum(
+  path: string,
+  length: number,
+  onProgress?: OnProgress,
+): Promise<boolean> {
+  const hash = createHash('sha256');
+  const database = createReadStream(path, { end: length - 1 });
+  for await (const chunk of database) {
+    hash.update(chunk as Buffer);
+    onProgress?.('checking', database.bytesRead);
+  }
+  return hash.digest().equals(await buffer(createReadStream(path, { start: length })));
+}

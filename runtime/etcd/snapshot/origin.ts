@@ -1,0 +1,35 @@
+/**
+ * What keelson notes in an etcd snapshot that it writes, as a marker and a line of JSON. It is
+ * outside the buckets: there it would pass into etcd's own snapshots, and describe an older state.
+ */
+import { NOTE_OFFSET } from './bbolt-writer';
+
+/** The state that a file was written from. */
+export interface Origin {
+  readonly clusterId: string;
+  readonly madeMs: number;
+  readonly revision: number;
+  readonly compactRevision: number;
+  readonly keys: number;
+}
+
+/** The bytes at the start of a file that include the note. */
+export const ORIGIN_END = 4096;
+
+const MARKER = 'keelson backup ';
+
+/** Encodes the note. */
+export function encodeOrigin(origin: Origin): Uint8Array {
+  return Buffer.from(`${MARKER}${JSON.stringify(origin)}\n`);
+}
+
+/** Whether keelson wrote the file that begins with `head`, in Latin-1. */
+export function hasOrigin(head: string): boolean {
+  return head.startsWith(MARKER, NOTE_OFFSET);
+}
+
+/** Decodes the note of a file whose checksum is right. */
+export function decodeOrigin(head: string): Origin {
+  const start = NOTE_OFFSET + MARKER.length;
+  return JSON.parse(head.slice(start, head.indexOf('\n', start))) as Origin;
+}
