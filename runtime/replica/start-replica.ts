@@ -113,6 +113,7 @@ async function assemble(
   const ports = openPorts(options, membership, { ...context, certificates, web, clusterId });
   const { network, originOf, clientUrls, scheme, holderOf, traffic } = ports;
   const { login, ...tuning } = options.tuning ?? {};
+  const { quotaBytes } = options;
   const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
   const replica = await openReplica({
     config: {
@@ -129,7 +130,7 @@ async function assemble(
     ...{ network, originOf, clientUrls },
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
-    engines: new LevelHome({ disk, root: directory, logger, ...level }),
+    engines: new LevelHome({ disk, root: directory, logger, quotaBytes, ...level }),
     logger,
   });
   defer(() => replica.close());

@@ -30,6 +30,7 @@ import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators
 import { splitAtTables } from './level-manifest';
 import { recoverLevelFiles } from './level-recovery';
 import { NativeGarbage } from './native-garbage';
+import { tableBytesFor } from './table-size';
 
 /** `level` also runs in browsers and so does not declare what only LevelDB has. */
 type Database = Level<Uint8Array, Uint8Array> & {
@@ -46,12 +47,8 @@ const FLUSH_KEY = new Uint8Array(32).fill(0xff);
  * range to compact, and a flush would otherwise wait for a merge of all new data, up to 1.3 s.
  */
 const EMPTY_RANGE_KEY = new Uint8Array(33).fill(0xff);
-/**
- * New keys and log records are appended to their namespaces, so each merge rewrites the files where
- * one namespace ends and the next begins. Halving the file size halves that cost. Larger blocks
- * save system calls.
- */
-const TABLES = { maxFileSize: 1024 * 1024, blockSize: 16 * 1024 } as const;
+/** Larger blocks save system calls. */
+const BLOCK_BYTES = 16 * 1024;
 const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
 /** The default of 16 KiB cuts chunks short and doubles the cost of a scan. */
 const ITERATOR_BYTES = 1024 * 1024;
@@ -71,6 +68,8 @@ export interface LevelEngineOptions {
   readonly directory: string;
   /** Memory for what is not flushed yet; at least twice the owner's flush interval. */
   readonly writeBufferBytes?: number;
+  /** How large the database may become. */
+  readonly quotaBytes?: number | undefined;
   /** Memory for blocks that were read. */
   readonly cacheBytes?: number;
   /**
@@ -107,7 +106,8 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
     valueEncoding: 'view',
     writeBufferSize: writeBufferBytes,
     cacheSize: cacheBytes,
-    ...TABLES,
+    blockSize: BLOCK_BYTES,
+    maxFileSize: tableBytesFor(options.quotaBytes ?? 0),
   }) as Database;
   try {
     await database.open();

@@ -344,3 +344,22 @@ t.test('Snappy: literals and copies of every kind', (t) => {
   t.equal(fromUtf8(uncompressSnappy(bytes)), `abcabcababcbc${long}`);
   t.end();
 });
+
+t.test('a larger quota makes larger tables, up to a limit', async (t) => {
+  const value = new SeededRandom('large').bytes(100_000);
+  const pairs = Array.from({ length: 90 }, (_, i) => [`key ${i}`, value] as const);
+  const tablesAt = async (quotaBytes: number | undefined): Promise<number> => {
+    const name = `quota-${String(quotaBytes)}`;
+    const files = filesIn(name);
+    const engine = await openLevelEngine({ directory: join(root, name), files, quotaBytes });
+    await write(engine, pairs);
+    await write(engine, pairs.slice(0, 1));
+    await engine.reclaim({ start: utf8('key') });
+    await engine.close();
+    t.ok((await files.check(noPause)) > 9_000_000);
+    return [...(await files.tables()).values()].filter(({ size }) => size > value.length).length;
+  };
+  t.equal(await tablesAt(undefined), 9);
+  t.equal(await tablesAt(8 * 2 ** 30), 3);
+  t.equal(await tablesAt(Number.MAX_SAFE_INTEGER), 2);
+});

@@ -10,9 +10,8 @@ import type { DiskFile } from '../../base/ports/disk';
 import { codeOf, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { ReadKeys } from './read-keys';
+import { TABLES_AT_QUOTA } from './table-size';
 
-/** File descriptors for the default quota, at 1 MiB per table. */
-const OPEN_TABLES_MAX = 2048;
 /** The share of the process's descriptors. The WAL and LevelDB fail if they cannot get one. */
 const DESCRIPTOR_SHARE = 0.25;
 
@@ -27,7 +26,7 @@ export class LevelGuard {
   #reads = new ReadKeys();
 
   constructor(files: LevelFiles, openFilesLimit = Infinity) {
-    this.#openMax = Math.min(OPEN_TABLES_MAX, Math.floor(openFilesLimit * DESCRIPTOR_SHARE));
+    this.#openMax = Math.min(TABLES_AT_QUOTA, Math.floor(openFilesLimit * DESCRIPTOR_SHARE));
     this.#files = files;
   }
 

@@ -24,7 +24,7 @@ const TRAILER_BYTES = 5;
 const FOOTER_BYTES = 48;
 const MAGIC_AT = 40;
 const MAGIC = 0xdb47_7524_8b80_fb57n;
-/** The size of one read, unless a block is larger. It holds a table that a merge has written. */
+/** The size of one read, unless a block is larger. It holds a table of the default size. */
 export const PIECE_BYTES = 1280 * 1024;
 
 /** Where a block lies, its trailer included. */

@@ -73,6 +73,7 @@ export class MemberHost {
     const engines = new LevelHome({
       disk,
       root,
+      quotaBytes: config.quotaBytes,
       openFilesLimit: openFilesLimit(),
       probe: probeLevel,
       logger,
