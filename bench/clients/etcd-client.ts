@@ -38,12 +38,16 @@ export class EtcdClient {
     await this.#call(KV.txn, { success });
   }
 
-  /** Compacts at the present revision. */
-  async compact(): Promise<void> {
+  async deleteRange(key: Uint8Array, rangeEnd: Uint8Array): Promise<void> {
+    await this.#call(KV.deleteRange, { key, rangeEnd });
+  }
+
+  /** Compacts at the present revision. With `physical` it waits until the history is removed. */
+  async compact({ physical = false } = {}): Promise<void> {
     const key = Buffer.from('/bench/compacted');
     await this.put(key, key);
     const { kvs } = KV.range.response.decode(await this.#call(KV.range, { key }));
-    await this.#call(KV.compact, { revision: kvs[0]?.modRevision });
+    await this.#call(KV.compact, { revision: kvs[0]?.modRevision, physical });
   }
 
   async defragment(): Promise<void> {
@@ -122,7 +126,11 @@ export class EtcdClient {
 }
 
 function dial(endpoint: string): ClientHttp2Session {
-  const session = connect(endpoint, { settings: { initialWindowSize: WINDOW_BYTES } });
+  const session = connect(endpoint, {
+    settings: { initialWindowSize: WINDOW_BYTES },
+    // In MB. Requests pile up while a member stalls.
+    maxSessionMemory: 1024,
+  });
   session.once('connect', () => session.setLocalWindowSize(WINDOW_BYTES));
   // Each request fails by itself; the next one dials again.
   session.on('error', () => undefined);

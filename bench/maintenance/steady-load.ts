@@ -49,9 +49,9 @@ export async function overwriteDuring(
     }
   };
   await Promise.all([work.finally(() => stop.abort()), send()]);
+  await Promise.all(puts);
   // A member may have failed every put up to the end.
   clients.forEach(endStall);
-  await Promise.all(puts);
   latencies.sort((a, b) => a - b);
   return { p99Ms: percentile(latencies, 0.99), stallMs, failures };
 }
