@@ -4,7 +4,7 @@
  * without this count the member would crash-loop forever (S7).
  *
  * Kills and power cuts raise the count too, so it proves nothing. From the fifth start on, another
- * process reads the state first, and only a crash of that process makes it corrupt. The state is
+ * process reads the state first, and only LevelDB's failure there makes it corrupt. The state is
  * then scrubbed before it is used. A full scrub or a clean shutdown resets the count.
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
