@@ -1,5 +1,6 @@
 /** The list of all mutants. */
 import { AUTH_MUTANTS } from './auth-mutants';
+import { BACKUP_MUTANTS } from './backup-mutants';
 import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
@@ -31,6 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...INTEGRITY_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...SNAPSHOT_MUTANTS,
+  ...BACKUP_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PROGRESS_MUTANTS,
   ...SESSION_MUTANTS,

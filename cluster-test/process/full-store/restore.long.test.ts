@@ -1,21 +1,24 @@
 /**
- * Goal: a million keys are restored within the memory cap and can be counted at once. One delete
- * then empties the full store, although its leaders are killed (S9, S27).
+ * Goal: a million keys are saved in etcd's format and restored within the memory cap, and can be
+ * counted at once. One delete then empties the full store, through leader kills (S9, S27).
  */
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import t from 'tap';
-import { KEELSON, keelson } from '../process-cluster';
+import { whyUnusable } from '../../etcd/etcd-oracle';
+import { KEELSON } from '../process-cluster';
 import { ResidentMemory } from '../resident-memory';
 import { CAP_MIB, FullCluster, noise, skip, STEP_MS } from './full-cluster';
 
 const KEYS = 1_000_000;
 const KEYS_PER_TXN = 100;
+const options = { skip: whyUnusable('etcd') ?? skip };
 
 t.setTimeout(2 * STEP_MS);
 
-t.test('a restored store is emptied through leader kills', { skip }, async (t) => {
+t.test('a restored store is emptied through leader kills', options, async (t) => {
   const source = await FullCluster.start(t, ['--replicas', '1', '--quota-bytes', '3GiB']);
   await source.capped('fill', async () => {
     for (let keys = 0; keys < KEYS; keys += KEYS_PER_TXN) {
@@ -27,7 +30,10 @@ t.test('a restored store is emptied through leader kills', { skip }, async (t) =
   });
   const { dataDir } = source.processes;
   const [file, restored] = [join(dataDir, 'backup'), join(dataDir, 'restored')];
-  t.equal((await keelson(['snapshot', 'save', file, '--data-dir', dataDir], STEP_MS)).exitCode, 0);
+  const { endpoints, ca, cert, key } = source.processes.upFile().etcd!;
+  const flags = ['--endpoints', endpoints, '--cacert', ca, '--cert', cert, '--key', key];
+  const save = ['--dial-timeout=60s', ...flags, 'snapshot', 'save', file];
+  await source.capped('etcdctl snapshot save', () => promisify(execFile)('etcdctl', save));
   await source.processes.stop();
 
   const args = [KEELSON, 'snapshot', 'restore', file, '--data-dir', restored];

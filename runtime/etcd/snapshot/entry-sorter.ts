@@ -65,15 +65,18 @@ export class EntrySorter {
 
   /** All entries in key order. May be called again. */
   async *entries(): AsyncGenerator<BboltEntry> {
-    const readers = this.#runs.map((run) => new RunReader(Buffer.alloc(0), this.#file, run));
-    readers.push(new RunReader(this.#sortPending()));
     const heap = new Heap<RunReader>(byOrder);
-    for (const reader of readers) if (await reader.advance()) heap.push(reader);
+    // Only the heap refers to a reader, so that a finished one frees its last value.
+    const enqueue = async (reader: RunReader): Promise<void> => {
+      if (await reader.advance()) heap.push(reader);
+    };
+    for (const run of this.#runs) await enqueue(new RunReader(Buffer.alloc(0), this.#file, run));
+    await enqueue(new RunReader(this.#sortPending()));
     let bytes = 0;
     for (let reader = heap.pop(); reader !== undefined; reader = heap.pop()) {
       const entry = await reader.entry();
       yield entry;
-      if (await reader.advance()) heap.push(reader);
+      await enqueue(reader);
       bytes += entry.key.length + entry.value.length;
       if (bytes < TURN_BYTES) continue;
       bytes = 0;
@@ -113,7 +116,10 @@ export class EntrySorter {
       // Without a name, the data cannot outlive a killed process.
       await this.#disk.remove(name);
     }
-    await this.#file.writeAt(start, run);
+    await this.#file.writeAt(start, run).catch((error: unknown) => {
+      // The free space says nothing of a disk quota or a limit on file sizes.
+      throw new NoScratchSpace(`Cannot write a temporary file for etcd's format: ${String(error)}.`);
+    });
     this.#runs.push({ start, end });
     this.#pending.length = 0;
   }

@@ -1,0 +1,28 @@
+/** Bugs in the backups that `etcdctl snapshot save` receives. */
+import { test, type Mutant } from './mutant';
+
+const BUCKETS = 'runtime/etcd/snapshot/etcd-buckets.ts';
+const CALL = 'store/etcd/services/snapshot-call.ts';
+const FILE_TEST = test('runtime/etcd/snapshot/etcd-file');
+
+/** Each loses history, or gives a backup that must be refused. */
+export const BACKUP_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'a backup lacks the deletions at the compact revision',
+    rule: 'S30',
+    patches: [{ file: BUCKETS, old: 'change.main < this', new: 'change.main <= this' }],
+    killers: [FILE_TEST],
+  },
+  {
+    name: 'a backup lacks the previous values at the compact revision',
+    rule: 'S31',
+    patches: [{ file: BUCKETS, old: 'supersededMain < this', new: 'supersededMain <= this' }],
+    killers: [FILE_TEST],
+  },
+  {
+    name: 'a backup lacks both a leader and a member that has joined',
+    rule: 'S51',
+    patches: [{ file: CALL, old: `throw refusal('noLeader');`, new: `refusal('noLeader');` }],
+    killers: [test('store/etcd/services/snapshot-call')],
+  },
+];

@@ -1,0 +1,220 @@
+/** The writer of etcd's file, judged by keelson's reader. cluster-test/etcd has etcd's verdict. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
+import t, { type Test } from 'tap';
+import { RealDisk } from '../../../base/node';
+import { nullLogger } from '../../../base/ports/logger';
+import { SeededRandom } from '../../../base/ports/random';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { isLongRun } from '../../../base/test-support/run-size';
+import { openSnapshotFile, readState } from '../../../store/backup/snapshot-file';
+import { MemoryEngine } from '../../../store/engine';
+import type { SnapshotPiece } from '../../../store/etcd/served-member';
+import { SnapshotReadings } from '../../../store/replica/snapshots/snapshot-readings';
+import { SnapshotCheck, StateRestore, type StateStore } from '../../../store/state';
+import { Commands, expectSame } from '../../../store/state/sweep/test-support';
+import { ALL, at, Bench, CLUSTER, LEASE, put, remove, seeded } from '../../../store/state/test-support';
+import { inspectSnapshot } from '../../admin/snapshot';
+import { prepareTarget } from '../../admin/snapshot-target';
+import { Bbolt } from './bbolt';
+import { BRANCH } from './bbolt-format';
+import { encodeBbolt } from './bbolt-writer';
+import { withKeelsonSnapshot } from './convert';
+import { Downloads } from './downloads';
+import type { ScratchDisk } from './entry-sorter';
+import { readEtcdState } from './etcd-state';
+
+t.setTimeout(280_000);
+
+const databaseOf = (bytes: Buffer): Bbolt =>
+  new Bbolt({ size: bytes.length, read: (from, length) => bytes.subarray(from, from + length) });
+
+async function bytesOf(pieces: AsyncIterable<SnapshotPiece>): Promise<Buffer> {
+  const blobs = [];
+  for await (const { blob } of pieces) blobs.push(blob);
+  return Buffer.concat(blobs);
+}
+
+/** A member's downloads, on a disk that counts its open files. */
+function memberOf(t: Test, store: StateStore) {
+  const [directory, clock] = [t.testdir(), new ManualClock()];
+  const real = new RealDisk(directory);
+  const seen = { openFiles: 0, freeBytes: Infinity, warning: '', onSpill: (): void => undefined };
+  const disk: ScratchDisk = {
+    remove: (path) => real.remove(path),
+    freeBytes: () => Promise.resolve(seen.freeBytes),
+    open: async (path, options) => {
+      const file = await real.open(path, options);
+      const close = file.close.bind(file);
+      seen.openFiles += 1;
+      seen.onSpill();
+      file.close = () => {
+        seen.openFiles -= 1;
+        return close();
+      };
+      return file;
+    },
+  };
+  const logger = { ...nullLogger, warn: (message: string) => void (seen.warning = message) };
+  const downloads = new Downloads({ disk, clock, logger });
+  const exportState = () => store.export('backup');
+  const readings = new SnapshotReadings({ clock, exportState, onDamage: () => undefined });
+  const download = (signal = new AbortController().signal) =>
+    downloads.file({ open: () => readings.open(), signal, mayBeStale: false });
+  const save = async () => {
+    const [path, bytes] = [join(directory, 'backup'), await bytesOf(download())];
+    writeFileSync(path, bytes);
+    return { path, bytes };
+  };
+  return { directory, clock, seen, download, save };
+}
+
+function restore(source: string): Promise<StateStore> {
+  const settings = { skipHashCheck: true, keepsHistory: true, tokenSeed: '' };
+  const options = { ...settings, scratch: `${source}.scratch`, onProgress: undefined };
+  return withKeelsonSnapshot(source, options, async ({ path }) => {
+    const [file, engine] = [await openSnapshotFile(path), new MemoryEngine()];
+    const { header } = file;
+    const { revision } = new SnapshotCheck(header).header.applied;
+    const members = [{ memberId: CLUSTER, name: 'a', address: 'a:1' }];
+    const target = new StateRestore({ engine, header, clusterId: CLUSTER, members, revision });
+    for await (const piece of readState(file)) await target.write(piece);
+    await target.finish();
+    return (await Bench.open(engine)).store;
+  });
+}
+
+/** All that clients can learn of a state. */
+async function contentOf(store: StateStore): Promise<unknown[]> {
+  await store.sweeper.finish();
+  const { isEnabled, revision: authRevision, users, roles } = store.auth();
+  const leases = [...store.leases()].map((each) =>
+    [each.leaseId, each.ttlSeconds, each.remainingSeconds].join(),
+  );
+  const content: unknown[] = [store.revision(), store.compactRevision(), leases.sort()];
+  content.push(isEnabled, authRevision, [...users], [...roles], await store.ranges.list(ALL));
+  for (let main = Math.max(2, store.compactRevision()); main <= store.revision(); main++) {
+    const revision = at(main);
+    content.push(await store.ranges.list(ALL, { revision }));
+    for (let fromSub: number | undefined = 0; fromSub !== undefined; ) {
+      const part = await store.events.readPart({ revision, fromSub, needs: () => 'previous' });
+      content.push(...part.events);
+      fromSub = part.nextSub;
+    }
+  }
+  return content;
+}
+
+t.test('a backup during sweeps and compactions restores the same state', async (t) => {
+  for (let seed = 0; seed < (isLongRun ? 60 : 6); seed++) {
+    await t.test(`seed ${seed}`, async (t) => {
+      const random = new SeededRandom(`backup ${seed}`);
+      const commands = new Commands(random);
+      const bench = await Bench.open(undefined, { batchLimits: { keysMax: 3, bytesMax: 400 } });
+      const { store } = bench;
+      const { save } = memberOf(t, store);
+      await bench.apply(...commands.setUp());
+      for (let step = 0; step <= 90; step++) {
+        commands.revision = (await bench.apply(commands.next(store.auth().revision))).revision;
+        if (random.below(3) === 0) await store.compactSlice(3);
+        if (step % 30 !== 0) continue;
+        const { path, bytes } = await save();
+        expectSame('the state', await contentOf(await restore(path)), await contentOf(store));
+        t.notOk(bytes.includes(store.auth().tokenSecret));
+      }
+    });
+  }
+});
+
+t.test('a full store that has dropped all history', async (t) => {
+  const bench = await seeded();
+  await bench.apply(
+    { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 900 },
+    { kind: 'leaseCheckpoint', term: 1, checkpoints: [{ leaseId: LEASE, remainingSeconds: 7 }] },
+    remove('a'),
+    { kind: 'alarm', alarm: { kind: 'noSpace', memberId: CLUSTER }, isRaised: true },
+    { kind: 'compact', revision: at(5) },
+  );
+  const { path, bytes } = await memberOf(t, bench.store).save();
+  expectSame('the state', await contentOf(await restore(path)), await contentOf(bench.store));
+  t.has(await inspectSnapshot(path), { revision: 5, compactRevision: 6, keys: 1, clusterId: CLUSTER });
+  t.same(readEtcdState(databaseOf(bytes), true, '').alarms, [`NOSPACE on member ${CLUSTER}`]);
+  const revisions = [...databaseOf(bytes).entries('key')].map(({ key }) => key.readUInt32BE(4));
+  t.same(revisions, [3, 6], 'etcdutl bumps from the last record');
+});
+
+t.test('a backup may be replaced, and a damaged one is rejected', async (t) => {
+  const { path, bytes } = await memberOf(t, (await seeded()).store).save();
+  for (const content of [bytes, gzipSync(bytes)]) {
+    writeFileSync(path, content);
+    t.equal(await prepareTarget(path, false), undefined);
+  }
+  writeFileSync(path, Buffer.from(bytes).fill(0, 512, 4096));
+  await t.rejects(prepareTarget(path, false), /--force/, "etcd's own database is not");
+  const changed = (offset: number) => Buffer.from(bytes).fill(1, offset, offset + 1);
+  for (const content of [changed(540), changed(20_000), bytes.subarray(0, 600)]) {
+    writeFileSync(path, content);
+    await t.rejects(inspectSnapshot(path), /is corrupt/);
+    await t.rejects(restore(path), /is corrupt/, 'also with --skip-hash-check');
+  }
+});
+
+t.test('trees of any height have their entries, and no branch with one child', async (t) => {
+  const value = Buffer.alloc(4000);
+  for (const length of [0, 1, 2, 118, 119, 120, 121, 237, 238, 118 * 119 + 2]) {
+    const keys = Array.from({ length }, (_, i) => String(100_000 + i));
+    const bucket = () => keys.map((key) => ({ key: Buffer.from(key), value }));
+    const file = await encodeBbolt({ bucket }, new Uint8Array(0));
+    const bytes = await buffer(file.pieces);
+    const found = [...databaseOf(bytes).entries('bucket')].map(({ key }) => key.toString());
+    t.ok(bytes.length === file.bytes && found.join() === keys.join(), `${length} leaves`);
+    for (let page = 0; page < bytes.length; page += 4096) {
+      if (bytes[page + 8] === BRANCH && bytes[page + 10]! < 2) t.fail(`a branch at ${page}`);
+    }
+  }
+});
+
+t.test('a store that is sorted on disk', async (t) => {
+  const [bench, random] = [await Bench.open(), new SeededRandom('large')];
+  const values = Array.from({ length: 480 }, (_, i) =>
+    String(i % 10).repeat(i % 20 === 0 ? 1_500_000 : random.below(9000)),
+  );
+  await bench.apply(...values.map((value) => put(String(random.below(300)), value)));
+
+  await t.test('has every version, in a dense file', async (t) => {
+    const { save, seen } = memberOf(t, bench.store);
+    const { bytes } = await save();
+    const found = [...readEtcdState(databaseOf(bytes), true, '').changes];
+    t.ok(values.every((value, i) => Buffer.from(value).equals(found[i]!.pair!.value)));
+    t.ok(bytes.length < 1.1 * values.join('').length);
+    t.equal(seen.openFiles, 0);
+  });
+
+  await t.test('frees the file of a client that leaves or stalls', async (t) => {
+    const { download, seen, clock, directory } = memberOf(t, bench.store);
+    const [leaving, ...stalling] = [download(), download(), download(), download()] as const;
+    for (const each of [leaving, ...stalling]) await each.next();
+    t.same([seen.openFiles, readdirSync(directory)], [4, []]);
+    await t.rejects(download().next(), { code: 'STORE_OVERLOADED' });
+    await leaving.return(undefined);
+    t.equal(seen.openFiles, 3);
+    clock.advance(30_000);
+    t.equal(seen.openFiles, 0);
+    for (const each of stalling) await t.rejects(each.next(), /idle/);
+    const abort = new AbortController();
+    seen.onSpill = () => abort.abort(new Error('left during the sort'));
+    await t.rejects(download(abort.signal).next(), /left during the sort/);
+    t.same([seen.openFiles, clock.pending], [0, 0]);
+  });
+
+  await t.test("is sent in keelson's format if the disk fills up", async (t) => {
+    const { save, seen } = memberOf(t, bench.store);
+    seen.onSpill = () => void (seen.freeBytes = 500_000_000);
+    const { path } = await save();
+    t.match(seen, { openFiles: 0, warning: /Not enough disk space.*snapshot convert/ });
+    t.equal(readFileSync(path).length % 512, 32);
+    t.has(await inspectSnapshot(path), { revision: 481 });
+  });
+});

@@ -1,0 +1,45 @@
+/** Who gets a snapshot from a member that no leader answers. */
+import { once } from 'node:events';
+import t from 'tap';
+import { RealClock } from '../../../base/node';
+import { SeededRandom } from '../../../base/ports/random';
+import { MemoryEngine } from '../../engine';
+import { storeError } from '../../errors';
+import { openLocalStore } from '../../replica';
+import { SERVED, withEtcd } from '../../test-support/etcd-member';
+import { double } from '../../test-support/wire-world';
+import { Auth, Maintenance } from '../proto';
+
+t.test('without a quorum, only root gets a snapshot, and only from a voter', async (t) => {
+  const [engine, random] = [new MemoryEngine(), new SeededRandom('survivor')];
+  const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
+  t.teardown(() => local.close());
+  const member = { hasQuorum: true, knowsLeader: true, isListed: true, appliedIndex: 9 };
+  const timeout = storeError('STORE_TIMEOUT', 'no leader answered');
+  const store = double(local.kv, {
+    currentRevision: () => (member.hasQuorum ? local.kv.currentRevision() : Promise.reject(timeout)),
+    status: async () => ({ ...(await local.kv.status()), appliedIndex: member.appliedIndex }),
+  });
+  const list = await store.membership.memberList();
+  const memberList = () => Promise.resolve(member.isListed ? list : { ...list, members: [] });
+  const membership = { ...store.membership, memberList };
+  const { caller } = await withEtcd(t, { store, membership, knowsLeader: () => member.knowsLeader });
+  for (const name of ['root', 'eve']) await caller.ask(Auth.userAdd, { name, password: name });
+  await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
+  await caller.ask(Auth.authEnable, {});
+  const logIn = (name: string) => caller.ask(Auth.authenticate, { name, password: name });
+  const [root, eve] = [await logIn('root'), await logIn('eve')];
+  const save = (token?: string) =>
+    once(caller.open(Maintenance.snapshot, token ? { token } : {}).end({}).resume(), 'data');
+
+  member.hasQuorum = false;
+  await t.rejects(save(root.token), /timed out/, 'a slow leader is no reason for stale data');
+  member.knowsLeader = false;
+  await t.resolves(save(root.token));
+  await t.rejects(save(eve.token), /permission denied/);
+  await t.rejects(save(), /user name is empty/);
+  member.isListed = false;
+  await t.rejects(save(root.token), /no leader/, 'a member that is joining');
+  Object.assign(member, { isListed: true, appliedIndex: 0 });
+  await t.rejects(save(root.token), /no leader/, 'a founder without data');
+});
