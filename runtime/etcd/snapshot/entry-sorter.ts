@@ -118,7 +118,9 @@ export class EntrySorter {
     }
     await this.#file.writeAt(start, run).catch((error: unknown) => {
       // The free space says nothing of a disk quota or a limit on file sizes.
-      throw new NoScratchSpace(`Cannot write a temporary file for etcd's format: ${String(error)}.`);
+      throw new NoScratchSpace(
+        `Cannot write a temporary file for etcd's format: ${String(error)}.`,
+      );
     });
     this.#runs.push({ start, end });
     this.#pending.length = 0;

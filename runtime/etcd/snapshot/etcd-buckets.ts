@@ -1,11 +1,12 @@
 /** Turns the records of a keelson snapshot into the buckets that `etcd-state.ts` describes. */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { hexIdToBytes } from '../../../base/encoding/hex-id';
+import { shownAlarms, type Alarm as StoreAlarm } from '../../../store/alarm';
 import type { EngineEntry } from '../../../store/engine';
 import { ALARM_TYPES, KeyValue } from '../../../store/etcd/proto';
 import { toMessage } from '../../../store/etcd/services/auth-calls';
 import { decodeAlarm, decodeAuth, decodeCurrent, decodeHistory } from '../../../store/mvcc';
-import { decodeLease, decodeRevisionLog, NAMESPACE } from '../../../store/mvcc';
+import { decodeLease, decodeMember, decodeRevisionLog, NAMESPACE } from '../../../store/mvcc';
 import type { BucketSource } from './bbolt-writer';
 import type { EntrySorter } from './entry-sorter';
 import { Alarm, Lease, Role, User } from './generated/records';
@@ -19,7 +20,8 @@ export class EtcdBuckets {
   readonly #sorter: EntrySorter;
   readonly #compactRevision: number;
   readonly #leases: Pair[] = [];
-  readonly #alarms: Pair[] = [];
+  readonly #members = new Map<string, unknown>();
+  readonly #alarms: StoreAlarm[] = [];
   readonly #auth: EngineEntry[] = [];
   #lastMain = 0;
 
@@ -51,12 +53,14 @@ export class EtcdBuckets {
         this.#leases.push([hexIdToBytes(id), Lease.encode({ id, ttl, elapsed })]);
         return;
       }
-      case NAMESPACE.alarm: {
-        const { kind, memberId } = decodeAlarm(LOCATION, key, value);
-        const type = kind === 'noSpace' ? ALARM_TYPES.NOSPACE : ALARM_TYPES.CORRUPT;
-        this.#alarms.push([Alarm.encode({ memberId, type }), EMPTY_BYTES]);
+      case NAMESPACE.member: {
+        const member = decodeMember(LOCATION, key, value);
+        this.#members.set(member.memberId, member);
         return;
       }
+      case NAMESPACE.alarm:
+        this.#alarms.push(decodeAlarm(LOCATION, key, value));
+        return;
       case NAMESPACE.auth:
       case NAMESPACE.user:
       case NAMESPACE.role:
@@ -74,7 +78,7 @@ export class EtcdBuckets {
       key: () => this.#sorter.entries(),
       meta: bucketOf(compactions.map((name) => [name, revisionKey(compacted, 0, '')])),
       lease: bucketOf(this.#leases),
-      alarm: bucketOf(this.#alarms),
+      alarm: bucketOf(shownAlarms(this.#alarms, this.#members).map(alarmPair)),
       ...authBuckets(this.#auth),
       cluster: bucketOf([]),
       members: bucketOf([]),
@@ -86,6 +90,11 @@ export class EtcdBuckets {
     this.#lastMain = Math.max(this.#lastMain, main);
     return this.#sorter.add(revisionKey(main, sub, mark), value);
   }
+}
+
+function alarmPair({ kind, memberId }: StoreAlarm): Pair {
+  const type = kind === 'noSpace' ? ALARM_TYPES.NOSPACE : ALARM_TYPES.CORRUPT;
+  return [Alarm.encode({ memberId, type }), EMPTY_BYTES];
 }
 
 /** Everything but the token secret. */

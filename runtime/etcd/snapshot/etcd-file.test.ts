@@ -9,13 +9,24 @@ import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { isLongRun } from '../../../base/test-support/run-size';
+import { complementOf } from '../../../store/alarm';
 import { openSnapshotFile, readState } from '../../../store/backup/snapshot-file';
 import { MemoryEngine } from '../../../store/engine';
 import type { SnapshotPiece } from '../../../store/etcd/served-member';
 import { SnapshotReadings } from '../../../store/replica/snapshots/snapshot-readings';
 import { SnapshotCheck, StateRestore, type StateStore } from '../../../store/state';
 import { Commands, expectSame } from '../../../store/state/sweep/test-support';
-import { ALL, at, Bench, CLUSTER, LEASE, put, remove, seeded } from '../../../store/state/test-support';
+import {
+  ALL,
+  at,
+  Bench,
+  CLUSTER,
+  CONF,
+  LEASE,
+  put,
+  remove,
+  seeded,
+} from '../../../store/state/test-support';
 import { inspectSnapshot } from '../../admin/snapshot';
 import { prepareTarget } from '../../admin/snapshot-target';
 import { Bbolt } from './bbolt';
@@ -98,7 +109,7 @@ async function contentOf(store: StateStore): Promise<unknown[]> {
   for (let main = Math.max(2, store.compactRevision()); main <= store.revision(); main++) {
     const revision = at(main);
     content.push(await store.ranges.list(ALL, { revision }));
-    for (let fromSub: number | undefined = 0; fromSub !== undefined; ) {
+    for (let fromSub: number | undefined = 0; fromSub !== undefined;) {
       const part = await store.events.readPart({ revision, fromSub, needs: () => 'previous' });
       content.push(...part.events);
       fromSub = part.nextSub;
@@ -129,18 +140,31 @@ t.test('a backup during sweeps and compactions restores the same state', async (
 });
 
 t.test('a full store that has dropped all history', async (t) => {
-  const bench = await seeded();
+  const memberId = CONF.voters[0]!;
+  const ids = [...CONF.voters, ...CONF.learners];
+  const initialMembers = ids.map((id) => ({ memberId: id, name: id, address: `${id}:1` }));
+  const bench = await Bench.open(undefined, { initialMembers });
+  await bench.apply(put('a', '1'), put('b', '2'), put('a', '3'));
   await bench.apply(
     { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 900 },
     { kind: 'leaseCheckpoint', term: 1, checkpoints: [{ leaseId: LEASE, remainingSeconds: 7 }] },
     remove('a'),
-    { kind: 'alarm', alarm: { kind: 'noSpace', memberId: CLUSTER }, isRaised: true },
+    { kind: 'alarm', alarm: { kind: 'noSpace', memberId }, isRaised: true },
     { kind: 'compact', revision: at(5) },
+    { kind: 'alarm', alarm: complementOf({ kind: 'corrupt', memberId }), isRaised: true },
   );
   const { path, bytes } = await memberOf(t, bench.store).save();
   expectSame('the state', await contentOf(await restore(path)), await contentOf(bench.store));
-  t.has(await inspectSnapshot(path), { revision: 5, compactRevision: 6, keys: 1, clusterId: CLUSTER });
-  t.same(readEtcdState(databaseOf(bytes), true, '').alarms, [`NOSPACE on member ${CLUSTER}`]);
+  t.has(await inspectSnapshot(path), {
+    revision: 5,
+    compactRevision: 6,
+    keys: 1,
+    clusterId: CLUSTER,
+  });
+  t.same(readEtcdState(databaseOf(bytes), true, '').alarms, [
+    `NOSPACE on member ${memberId}`,
+    `CORRUPT on member ${memberId}`,
+  ]);
   const revisions = [...databaseOf(bytes).entries('key')].map(({ key }) => key.readUInt32BE(4));
   t.same(revisions, [3, 6], 'etcdutl bumps from the last record');
 });

@@ -17,20 +17,31 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
   const member = { hasQuorum: true, knowsLeader: true, isListed: true, appliedIndex: 9 };
   const timeout = storeError('STORE_TIMEOUT', 'no leader answered');
   const store = double(local.kv, {
-    currentRevision: () => (member.hasQuorum ? local.kv.currentRevision() : Promise.reject(timeout)),
+    currentRevision: () =>
+      member.hasQuorum ? local.kv.currentRevision() : Promise.reject(timeout),
     status: async () => ({ ...(await local.kv.status()), appliedIndex: member.appliedIndex }),
   });
   const list = await store.membership.memberList();
   const memberList = () => Promise.resolve(member.isListed ? list : { ...list, members: [] });
   const membership = { ...store.membership, memberList };
-  const { caller } = await withEtcd(t, { store, membership, knowsLeader: () => member.knowsLeader });
+  const { caller } = await withEtcd(t, {
+    store,
+    membership,
+    knowsLeader: () => member.knowsLeader,
+  });
   for (const name of ['root', 'eve']) await caller.ask(Auth.userAdd, { name, password: name });
   await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
   await caller.ask(Auth.authEnable, {});
   const logIn = (name: string) => caller.ask(Auth.authenticate, { name, password: name });
   const [root, eve] = [await logIn('root'), await logIn('eve')];
   const save = (token?: string) =>
-    once(caller.open(Maintenance.snapshot, token ? { token } : {}).end({}).resume(), 'data');
+    once(
+      caller
+        .open(Maintenance.snapshot, token ? { token } : {})
+        .end({})
+        .resume(),
+      'data',
+    );
 
   member.hasQuorum = false;
   await t.rejects(save(root.token), /timed out/, 'a slow leader is no reason for stale data');
