@@ -11,6 +11,16 @@ export interface Credentials {
   /** Signs a text with the secret (a MAC). */
   sign(text: string, secret: string): string;
   isSigned(text: string, secret: string, signature: string): boolean;
+  /** A new key pair. */
+  makeSigner(): Signer;
+  /** False also for a malformed key or signature. */
+  isSignedBy(text: string, publicKey: string, signature: string): boolean;
+}
+
+/** Holds a private key, and never reveals it. The public key and signatures are in base64url. */
+export interface Signer {
+  readonly publicKey: string;
+  sign(text: string): string;
 }
 
 /** Signs and verifies JSON Web Tokens with one algorithm and key. */

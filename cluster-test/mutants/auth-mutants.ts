@@ -2,6 +2,7 @@
 import { test, type Mutant } from './mutant';
 
 const USERS = test('store/state/users');
+const EVERY_CALL = test('store/etcd/every-call');
 const FILE = 'store/command/rights-refusal.ts';
 
 /** Each skips a permission check that a command needs. */
@@ -59,12 +60,12 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     rule: 'S51',
     patches: [
       {
-        file: 'store/wire/server/connection-access.ts',
+        file: 'store/wire/server/peer-access.ts',
         old: `if (!mayBePeer) return false;`,
         new: ``,
       },
     ],
-    killers: [test('runtime/replica/permissions')],
+    killers: [EVERY_CALL],
   },
   {
     name: 'a native watch outlives its permission',
@@ -103,5 +104,53 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
       { file: 'store/state/apply/attached-keys.ts', old: `position = skipped.end;`, new: `` },
     ],
     killers: [test('store/wire/access/user-leases')],
+  },
+  {
+    name: 'a token needs no signature of a member',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/etcd/tokens.ts',
+        old: `signature === '' && this.#keys.hasKeylessPeer`,
+        new: `true`,
+      },
+    ],
+    killers: [test('runtime/replica/member-keys')],
+  },
+  {
+    name: 'whatever says that it is a member is one',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/server/peer-access.ts',
+        old: `return this.#isProven || keys.hasKeylessPeer;`,
+        new: `return true;`,
+      },
+    ],
+    killers: [EVERY_CALL],
+  },
+  {
+    name: 'an old password administers through a member that lags',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/access/user-store.ts',
+        old: `if (need === rootAlone) await this.#store.currentRevision();`,
+        new: ``,
+      },
+    ],
+    killers: [EVERY_CALL],
+  },
+  {
+    name: 'an old password keeps a watch on a member that lagged',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/access/lasting-reader.ts',
+        old: `if (hashOf() === hash) return false;`,
+        new: `if (hash !== '') return false;`,
+      },
+    ],
+    killers: [EVERY_CALL],
   },
 ];

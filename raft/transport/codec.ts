@@ -29,6 +29,7 @@ export interface Hello {
   readonly address: string;
   /** Where the sender serves clients; absent if it does so at its address. */
   readonly clientUrls?: readonly string[];
+  readonly publicKeys?: readonly string[];
   /** Describes the sender's state machine to the receiver's. */
   readonly stateTag?: number;
 }
@@ -64,9 +65,14 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 /** Decodes a hello. Unknown fields are skipped: later versions may add some. */
 export function decodeHello(frame: Uint8Array): Hello {
-  const { clientUrls, ...hello } = proto.Hello.decode(openFrame(frame));
+  const { clientUrls, publicKeys, ...hello } = proto.Hello.decode(openFrame(frame));
   const urls = clientUrls.length > 0 && { clientUrls: clientUrls.map((url) => plainText(url)) };
-  return { ...hello, address: plainText(hello.address), ...urls };
+  return {
+    ...hello,
+    address: plainText(hello.address),
+    ...urls,
+    ...(publicKeys.length > 0 && { publicKeys }),
+  };
 }
 
 /** An upper bound on the bytes that a message takes in a batch. */

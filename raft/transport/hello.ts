@@ -69,6 +69,13 @@ export interface ClientUrlExchange {
   readonly onClientUrls?: ((id: MemberId, urls: readonly string[]) => void) | undefined;
 }
 
+/** How members tell each other their public keys. Raft itself does not use it. */
+interface KeyExchange {
+  announce(): readonly string[];
+  /** Called for each accepted hello. */
+  learn(id: MemberId, publicKeys: readonly string[]): void;
+}
+
 /** Lets a state machine reject a peer that would compute other results from the same log. */
 export interface StateCheck {
   /** What this member announces as `stateTag`, if anything. */
@@ -83,6 +90,7 @@ export interface OwnSide extends ClientUrlExchange {
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly stateCheck?: StateCheck;
+  readonly keys?: KeyExchange | undefined;
   readonly isMutuallyAuthenticated: boolean;
   /** This member's advertised address; may be empty. */
   readonly address: string;
@@ -103,6 +111,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
     address: own.address,
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
+    ...(own.keys && { publicKeys: own.keys.announce() }),
     ...(stateTag !== undefined && { stateTag }),
   };
 }
@@ -167,6 +176,7 @@ export function checkHello(
   peer.incarnation = hello.incarnation;
   peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
   own.onClientUrls?.(peer.id, hello.clientUrls ?? []);
+  own.keys?.learn(peer.id, hello.publicKeys ?? []);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;
 }

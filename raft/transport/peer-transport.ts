@@ -30,7 +30,8 @@ import {
 import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './transport';
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
-export interface PeerTransportOptions extends ClientUrlExchange, Pick<OwnSide, 'stateCheck'> {
+export interface PeerTransportOptions
+  extends ClientUrlExchange, Pick<OwnSide, 'stateCheck' | 'keys'> {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;

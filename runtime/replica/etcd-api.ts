@@ -97,6 +97,7 @@ export class EtcdFace implements WebHandler {
       clock,
       random: random.fork('etcd'),
       credentials: realCredentials(options.login?.bcryptCost),
+      keys: replica.keys,
       tokenTtlMs: options.login?.tokenTtlMs,
       jwt: options.login?.jwt,
       holderOf: options.holderOf,

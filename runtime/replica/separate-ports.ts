@@ -47,12 +47,14 @@ export class SeparatePorts implements MemberNetwork {
   readonly #metrics: readonly PortUrl[];
   readonly #clientTls: ReloadedTls | undefined;
   readonly #advertised: readonly string[];
+  readonly #demandsPeerCertificate: boolean;
   readonly #origins = new WeakMap<Link, LinkOrigin>();
   #bound: readonly string[] = [];
 
   constructor({ peer, client, metricsUrls = [] }: ReplicaPorts, parts: Parts) {
     this.holderOf = clientPortRule(parts.clusterId ?? '', client.tls);
     const [peers, clients] = [peer.listenUrls.map(parseUrl), client.listenUrls.map(parseUrl)];
+    this.#demandsPeerCertificate = peer.tls?.ca !== undefined || peer.tls?.clientCertAuth === true;
     this.#metrics = metricsUrls.map(parseUrl);
     this.#advertised = (client.advertiseUrls ?? []).map(parseUrl).map(formatUrl);
     const source = peer.skipClientSanVerification === true ? {} : { checkSource: checkPeerSource };
@@ -107,9 +109,13 @@ export class SeparatePorts implements MemberNetwork {
     try {
       for (const { side, scheme, address, network } of this.#ports) {
         const origin = { mayBePeer: side === 'peer', mayBeClient: side === 'client', scheme };
+        const isCertifiedPeer = scheme === 'https' && this.#demandsPeerCertificate;
         const listener = await network.listen(address, (link, protocol) => {
           const holder = this.holderOf({ commonName: link.commonName, dnsNames: link.peerNames });
-          this.#origins.set(link, origin.mayBeClient ? { ...origin, holder } : origin);
+          this.#origins.set(
+            link,
+            origin.mayBeClient ? { ...origin, holder } : { ...origin, isCertifiedPeer },
+          );
           return accept(link, protocol);
         });
         listeners.push(listener);

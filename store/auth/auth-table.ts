@@ -35,7 +35,7 @@ export interface AuthTable {
   readonly isEnabled: boolean;
   /** Increases with each change. A command carries the revision it was authorized at (S51). */
   readonly revision: number;
-  /** The key that signs tokens: 64 hex digits, regenerated whenever authentication is enabled. */
+  /** Keys a token's MAC: 64 hex digits, regenerated whenever authentication is enabled. */
   readonly tokenSecret: string;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, Role>;

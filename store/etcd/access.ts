@@ -26,10 +26,10 @@ export class Access {
   readonly #holderOf: CertificateRule;
 
   constructor(member: ServedMember) {
-    const { store, clock, credentials, tokenTtlMs, jwt, holderOf = BY_COMMON_NAME } = member;
+    const { store, clock, jwt, holderOf = BY_COMMON_NAME } = member;
     this.#store = store;
     this.#holderOf = holderOf;
-    this.tokens = jwt ? new JwtTokens(clock, jwt) : new Tokens(clock, credentials, tokenTtlMs);
+    this.tokens = jwt ? new JwtTokens(clock, jwt) : new Tokens(member);
     this.#unnamed = store.as(ANONYMOUS);
   }
 

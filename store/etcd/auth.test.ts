@@ -10,8 +10,9 @@ import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
 import { EtcdCaller, SERVED, startEtcdMember, withEtcd } from '../test-support/etcd-member';
-import { double, lagging } from '../test-support/wire-world';
-import { Auth, Cluster, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from './proto';
+import { double } from '../test-support/wire-world';
+import { MemberKeys } from '../wire';
+import { Auth, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from './proto';
 
 type Events = AsyncIterator<Of<typeof Watch.watch.response>>;
 
@@ -90,6 +91,21 @@ t.test('a token expires 300 s after its last use, or when the password changes',
   await caller.ask(Auth.userChangePassword, { name: 'eve', password: 'fig' }, root);
   await t.rejects(caller.ask(KV.put, { key }, again), invalid, 'of the old password');
   await caller.ask(KV.put, { key }, await logIn(caller, 'eve', 'fig'));
+});
+
+t.test('a token without a signature is accepted while a member runs 0.4.0', async (t) => {
+  const known = { ...realCredentials(4), isSigned: () => true };
+  const keys = new MemberKeys(known, { ...SERVED, incarnation: 1 }, () => ['peer']);
+  const { caller } = await withEtcd(t, { keys, credentials: known });
+  await addUsers(caller);
+  const [start = ''] = (await logIn(caller, 'eve', 'apple')).token.split('~');
+  const put = (mac: string) => caller.ask(KV.put, { key }, { token: `${start}.${mac}` });
+  await t.rejects(put('a'), /invalid auth token/, 'a member that is down is not presumed old');
+  keys.learn('peer', []);
+  await put('a');
+  keys.learn('peer', ['peer 2 key']);
+  await t.resolves(put('a'), 'a token in use outlasts the upgrade');
+  await t.rejects(put('b'), /invalid auth token/);
 });
 
 t.test('a JWT expires although it is in use, and needs both claims', async (t) => {
@@ -183,27 +199,6 @@ t.test('lease and maintenance calls are authorized', async (t) => {
   await t.rejects(caller.ask(KV.compact, { revision: 2 as never }, eve), denied);
   t.match(await caller.ask(Maintenance.status, {}, eve), { errors: { length: 0 } });
   await caller.ask(Lease.revoke, { leaseId }, root);
-});
-
-t.test('a member that has yet to learn of authentication does not act for anyone', async (t) => {
-  const [engine, random] = [new MemoryEngine(), new SeededRandom('lagging')];
-  const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
-  t.teardown(() => local.close());
-  await addUsers((await withEtcd(t, { store: local.kv })).caller);
-  const { memberId } = SERVED;
-  const peerUrls = ['http://127.0.0.1:1'];
-  const calls: Record<string, (caller: EtcdCaller) => Promise<unknown>> = {
-    snapshot: (caller) => once(caller.open(Maintenance.snapshot).end({}), 'data'),
-    list: (caller) => caller.ask(Cluster.memberList, { linearizable: true }),
-    add: (caller) => caller.ask(Cluster.memberAdd, { peerUrls }),
-    remove: (caller) => caller.ask(Cluster.memberRemove, { memberId }),
-    update: (caller) => caller.ask(Cluster.memberUpdate, { memberId, peerUrls }),
-    promote: (caller) => caller.ask(Cluster.memberPromote, { memberId }),
-  };
-  for (const [name, call] of Object.entries(calls)) {
-    const { caller } = await withEtcd(t, { store: lagging(local.kv) });
-    await t.rejects(call(caller), /user name is empty/, name);
-  }
 });
 
 t.test(

@@ -3,19 +3,14 @@
  * them, be it a member, an etcd or another service.
  */
 import type { Clock } from '../../base/ports/clock';
-import type { JwtKey } from '../../base/ports/credentials';
 import type { AuthTable } from '../auth';
 import type { Identified } from '../wire';
 import { GrpcError } from './grpc';
+import type { JwtOptions } from './served-member';
 import type { TokenProvider } from './tokens';
 
 /** Beyond this, the oldest token is forgotten, and verified again at its next use. */
 const VERIFIED_MAX = 16_384;
-
-export interface JwtOptions {
-  readonly key: JwtKey;
-  readonly ttlMs: number;
-}
 
 interface Claims {
   readonly user: string;

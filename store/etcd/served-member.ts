@@ -1,13 +1,12 @@
 /** What the etcd services need from the replica that they serve. */
 import type { Clock } from '../../base/ports/clock';
-import type { Credentials } from '../../base/ports/credentials';
+import type { Credentials, JwtKey } from '../../base/ports/credentials';
 import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
 import type { Membership } from '../membership';
-import type { CertificateRule, LeaderHealth, ServedStore, SnapshotReading } from '../wire';
+import type { CertificateRule, LeaderHealth, MemberKeys, ServedStore, SnapshotReading } from '../wire';
 import type { WebPages } from './gateway/gateway';
 import type { MeterCall } from './grpc';
-import type { JwtOptions } from './jwt-tokens';
 import type { Of, ResponseHeader } from './proto';
 
 /** The etcd version to report. Clients check it to decide which features they can use. */
@@ -26,6 +25,12 @@ export interface SnapshotDownload {
 export interface SnapshotPiece {
   readonly blob: Uint8Array;
   readonly remainingBytes: number;
+}
+
+/** How a member issues JWTs. */
+export interface JwtOptions {
+  readonly key: JwtKey;
+  readonly ttlMs: number;
 }
 
 /** The replica, as it is assembled by its owner. */
@@ -50,6 +55,8 @@ export interface ServedMember {
   readonly clock: Clock;
   readonly random: Random;
   readonly credentials: Credentials;
+  /** Default: a key that no other member knows. */
+  readonly keys?: MemberKeys | undefined;
   /** How long an unused auth token stays valid. Default 300 s. */
   readonly tokenTtlMs?: number | undefined;
   /** Replaces the member's own tokens. */

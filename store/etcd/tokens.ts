@@ -1,9 +1,12 @@
 /**
- * Stateless auth tokens. A token names its user and creation time, and is signed with the
- * replicated secret and the user's password hash. Every member therefore accepts it at once, and
- * changing the password, deleting the user or disabling authentication revokes it everywhere.
+ * Stateless auth tokens, which every member accepts at once.
  *
- *   user (base64url) . milliseconds since 1970 (base 36) . signature
+ *   user (base64url) . milliseconds since 1970 (base 36) ~ the member's signature . MAC
+ *
+ * The MAC's key is the replicated secret and the user's password hash, so changing the password,
+ * deleting the user or disabling authentication revokes the token everywhere. A backup reveals that
+ * key, and only the signature prevents forgery. 0.4.0 reads the time up to the `~`, and makes tokens
+ * without a signature, which are accepted while such a member remains.
  *
  * A token is valid for 300 s by default. As in etcd, each use starts that time again on the member
  * that sees it.
@@ -11,7 +14,8 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials } from '../../base/ports/credentials';
 import type { AuthTable } from '../auth';
-import type { Identified } from '../wire';
+import { MemberKeys, type Identified } from '../wire';
+import type { ServedMember } from './served-member';
 
 const LIFETIME_MS = 300_000;
 
@@ -24,6 +28,8 @@ export interface TokenProvider {
   verify?(token: string): Promise<void>;
 }
 
+type Issuer = Pick<ServedMember, 'clock' | 'credentials' | 'keys' | 'memberId' | 'tokenTtlMs'>;
+
 interface UsedToken {
   readonly user: string;
   /** The secret that signed it. */
@@ -35,18 +41,21 @@ interface UsedToken {
 export class Tokens implements TokenProvider {
   readonly #clock: Clock;
   readonly #credentials: Credentials;
+  readonly #keys: MemberKeys;
   readonly #lifetimeMs: number;
   readonly #used = new Map<string, UsedToken>();
 
-  constructor(clock: Clock, credentials: Credentials, lifetimeMs: number = LIFETIME_MS) {
-    this.#lifetimeMs = lifetimeMs;
+  constructor({ clock, credentials, keys, memberId, tokenTtlMs = LIFETIME_MS }: Issuer) {
+    this.#keys = keys ?? new MemberKeys(credentials, { memberId, incarnation: 0 });
+    this.#lifetimeMs = tokenTtlMs;
     this.#clock = clock;
     this.#credentials = credentials;
   }
 
   make(auth: AuthTable, user: string): string {
     const text = `${Buffer.from(user).toString('base64url')}.${this.#clock.wallMs().toString(36)}`;
-    return `${text}.${this.#credentials.sign(text, secretOf(auth, user))}`;
+    const signed = `${text}~${this.#keys.sign(text)}`;
+    return `${signed}.${this.#credentials.sign(signed, secretOf(auth, user))}`;
   }
 
   identify(auth: AuthTable, token: string): Identified {
@@ -65,15 +74,18 @@ export class Tokens implements TokenProvider {
   }
 
   #firstUse(auth: AuthTable, token: string, nowMs: number): string | undefined {
-    const [name = '', madeAt = '', signature = '', ...more] = token.split('.');
+    const [name = '', middle = '', mac = '', ...more] = token.split('.');
+    const [madeAt = '', signature = ''] = middle.split('~');
     const user = Buffer.from(name, 'base64url').toString();
-    // A user without a password gets no token, and has no hash to keep a signature secret.
+    // A user without a password gets no token, and has no hash to keep a MAC secret.
     if (more.length > 0 || (auth.users.get(user)?.passwordHash ?? '') === '') return undefined;
     const ageMs = this.#clock.wallMs() - Number.parseInt(madeAt, 36);
     // Members' clocks differ, so the creation time may be in the future.
     if (!(Math.abs(ageMs) < this.#lifetimeMs)) return undefined;
     const secret = secretOf(auth, user);
-    if (!this.#credentials.isSigned(`${name}.${madeAt}`, secret, signature)) return undefined;
+    if (!this.#credentials.isSigned(`${name}.${middle}`, secret, mac)) return undefined;
+    const isExempt = signature === '' && this.#keys.hasKeylessPeer;
+    if (!isExempt && !this.#keys.isSigned(`${name}.${madeAt}`, signature)) return undefined;
     for (const [each, used] of this.#used) if (this.#isOver(used, nowMs)) this.#used.delete(each);
     this.#used.set(token, { user, secret, usedMs: nowMs });
     return user;

@@ -12,8 +12,8 @@ import {
   type Wal,
 } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
-import { SCHEMA_VERSION, SESSION_SCHEMA_VERSION } from '../mvcc';
-import { KvServer, type Elections } from '../wire';
+import { SCHEMA_VERSION } from '../mvcc';
+import { KvServer, type Elections, type MemberKeys } from '../wire';
 import { Applier } from './applier';
 import {
   assembleStore,
@@ -26,6 +26,7 @@ import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import type { ClientUrls } from './membership/client-urls';
+import { knownMembers } from './membership/known-members';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
@@ -51,6 +52,7 @@ export interface Parts {
   readonly link: LeaderLink;
   readonly memberPeers: MemberPeers;
   readonly clientUrls: ClientUrls;
+  readonly keys: MemberKeys | undefined;
   readonly figures: () => ReplicaFigures;
   readonly upkeep: Upkeep;
   readonly failed: Promise<never>;
@@ -66,6 +68,7 @@ export interface Opened {
   /** See `MemberStatus.rebuiltMs`. */
   readonly rebuiltMs: number;
   readonly clientUrls: ClientUrls;
+  readonly keys: MemberKeys | undefined;
 }
 
 /** Creates and connects the Raft node, transport, store, server and upkeep. */
@@ -132,7 +135,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const memberPeers = makeMemberPeers({ opened, transport, proposer, assembled, onChange }, config);
   const upkeep = makeUpkeep({ options, state, proposer, transport, assembled, fail });
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
-  const server = makeServer({ options, assembled, health, proposer, transport, electionTimeoutMs });
+  const served = { options, assembled, health, proposer, transport, electionTimeoutMs };
+  const server = makeServer(served, opened);
   const { memberId, quotaBytes = QUOTA_BYTES } = config;
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
   const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
@@ -164,20 +168,24 @@ function makeLeaderLink(
     clock,
     random: random.fork('leaderLink'),
     proposer: parts.proposer,
+    keys: parts.opened.keys,
     deadlineMs: requestDeadlineMs(parts.electionTimeoutMs),
     addressOf: (memberId) => parts.opened.state.members().members.get(memberId)?.address,
     atLeader: () => assembled().store,
   });
 }
 
-function makeServer(parts: {
-  readonly options: ReplicaOptions;
-  readonly assembled: AssembledStore;
-  readonly health: ProposerHealth;
-  readonly proposer: RaftProposer;
-  readonly transport: PeerTransport;
-  readonly electionTimeoutMs: number;
-}): KvServer {
+function makeServer(
+  parts: {
+    readonly options: ReplicaOptions;
+    readonly assembled: AssembledStore;
+    readonly health: ProposerHealth;
+    readonly proposer: RaftProposer;
+    readonly transport: PeerTransport;
+    readonly electionTimeoutMs: number;
+  },
+  { keys }: Opened,
+): KvServer {
   const { options, assembled, health, proposer, transport, electionTimeoutMs } = parts;
   const { config, credentials, logger = nullLogger } = options;
   const elections: Elections = {
@@ -193,13 +201,7 @@ function makeServer(parts: {
     health,
     elections,
     credentials,
-    hasOldMember: () =>
-      transport
-        .peers()
-        .some(
-          ({ id, isConnected }) =>
-            isConnected && (transport.storeSchemaMaxOf(id) ?? 0) <= SESSION_SCHEMA_VERSION,
-        ),
+    members: keys && knownMembers(options, transport, keys),
     logger,
   });
 }
@@ -316,6 +318,7 @@ function makeTransport(parts: {
     address: config.address,
     clientUrls: parts.options.clientUrls,
     onClientUrls: (id, urls) => parts.opened.clientUrls.announce(id, urls),
+    keys: parts.opened.keys,
     identity: wal.identity,
     peers: peersOf(state.members(), config.peers),
     isRemovedMember: (id) => state.members().removed.has(id),

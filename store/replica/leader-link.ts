@@ -7,7 +7,7 @@ import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { Proposer } from '../../raft/service';
 import { isStoreError, storeError } from '../errors';
-import { createKvClient, withLogin, type KvClient } from '../wire';
+import { createKvClient, MEMBER_LOGIN, withLogin, type KvClient, type MemberKeys } from '../wire';
 import type { LeaseClocks } from '../kv';
 import type { Membership } from '../membership';
 
@@ -16,6 +16,7 @@ export interface LeaderLinkOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly proposer: Proposer;
+  readonly keys: MemberKeys | undefined;
   readonly deadlineMs: number;
   /** Where a member listens; undefined for one that is not known. */
   readonly addressOf: (memberId: string) => string | undefined;
@@ -87,9 +88,9 @@ export class LeaderLink {
   #clientFor(address: string): KvClient {
     if (this.#client?.address === address) return this.#client.kv;
     this.#client?.kv.close();
-    const { network, clock, random } = this.#options;
+    const { network, clock, random, keys } = this.#options;
     const kv = createKvClient({
-      network: withLogin(network, { isMember: true }),
+      network: withLogin(network, { isMember: true, password: keys?.sign(MEMBER_LOGIN) ?? '' }),
       clock,
       random,
       endpoints: [address],

@@ -14,7 +14,7 @@ import { openWal, type Index, type SnapshotMeta, type Wal } from '../../raft';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
-import { ANY_ORIGIN, type LeaderHealth, type ServedStore } from '../wire';
+import { ANY_ORIGIN, MemberKeys, type LeaderHealth, type ServedStore } from '../wire';
 import { joinParts, type Parts } from './join-parts';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
@@ -51,7 +51,7 @@ export class Replica {
 
   /** Opens log and state, listens, joins its peers. */
   static async open(options: ReplicaOptions): Promise<Replica> {
-    const { config } = options;
+    const { config, credentials } = options;
     const opened: { parts?: Parts } = {};
     const { state, mayServe } = await openReplicaState(options, opened);
     let wal: Wal | undefined;
@@ -59,7 +59,9 @@ export class Replica {
       wal = await openLog(options, state);
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const clientUrls = await ClientUrls.open(options);
-      const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls });
+      const peerIds = (): string[] => opened.parts?.transport.peers().map(({ id }) => id) ?? [];
+      const keys = credentials && new MemberKeys(credentials, wal.identity, peerIds);
+      const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls, keys });
       opened.parts = parts;
       // Opening the log added the snapshot's mark, if that was missing (R44).
       await state.installed();
@@ -101,6 +103,11 @@ export class Replica {
   /** Whether it includes all that clients may have seen. A rebuilt state lags at first (R85). */
   get mayServe(): boolean {
     return this.#mayServe();
+  }
+
+  /** What signs this member's tokens. Absent without `credentials`. */
+  get keys(): MemberKeys | undefined {
+    return this.#parts.keys;
   }
 
   /** The term that this member is in. */

@@ -3,9 +3,7 @@ import { nullLogger } from '../../base/ports/logger';
 import type { Link, Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
-import { EMPTY_AUTH_TABLE } from '../auth';
 import { MemoryEngine } from '../engine';
-import type { Revision } from '../kv';
 import { openLocalStore, type LocalStore } from '../replica';
 import { createKvClient, KvServer, type AbortableKvClient, type ServedStore } from '../wire';
 
@@ -101,17 +99,4 @@ export function tap(own: Network, see: (frame: Uint8Array) => void): Network {
         onDrain: () => handler.onDrain?.(),
       }),
   };
-}
-
-/** `store` as on a member that has applied nothing, until it confirms a read. */
-export function lagging(store: ServedStore): ServedStore {
-  let isBehind = true;
-  return double(store, {
-    auth: () => (isBehind ? EMPTY_AUTH_TABLE : store.auth()),
-    localRevision: () => (isBehind ? (1 as Revision) : store.localRevision()),
-    currentRevision: () => {
-      isBehind = false;
-      return store.currentRevision();
-    },
-  });
 }

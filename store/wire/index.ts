@@ -5,6 +5,7 @@ export {
   type CertificateRule,
   type Identified,
 } from './access/identity';
+export { MEMBER_LOGIN, MemberKeys } from './access/member-keys';
 export { Passwords } from './access/passwords';
 export { UserStore } from './access/user-store';
 export { withLogin } from './client/with-login';
@@ -17,6 +18,7 @@ export {
 export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';
+export type { KnownMembers } from './server/peer-access';
 export { openRemoteSnapshot } from './client/remote-snapshot';
 export { RequestCounts, type RequestCount } from './server/request-counts';
 export type { SnapshotReading, SnapshotRequest } from './server/served-snapshot';

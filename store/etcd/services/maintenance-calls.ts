@@ -61,8 +61,7 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
       streamSnapshot(member, access.storeOf(call), call.signal),
     ),
     onUnary(Maintenance.moveLeader, async ({ targetId }, call) => {
-      await access.storeOf(call).requireRoot();
-      const { reason } = await store.transferLeadership(targetId);
+      const { reason } = await access.storeOf(call).transferLeadership(targetId);
       const refused = reason === undefined ? undefined : REFUSAL_OF_TRANSFER[reason];
       if (refused !== undefined) throw refusal(refused);
       return {};
@@ -106,7 +105,7 @@ async function changeAlarms(
   store: UserStore,
   { action, alarm: type, memberId }: AlarmRequest,
 ): Promise<AlarmResponse> {
-  if (action !== ALARM_ACTIONS.GET) await store.requireRoot();
+  if (action !== ALARM_ACTIONS.GET) await store.confirmRoot();
   if (action === ALARM_ACTIONS.ACTIVATE) {
     const kind = ALARM_KINDS.find((each) => TYPE_OF_ALARM[each] === type);
     if (kind === undefined) return { header: headerOf(member), alarms: [] };

@@ -6,16 +6,14 @@ import { realCredentials, RealClock, WsNetwork } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import type { Test } from 'tap';
-import { ANONYMOUS, type AuthChange } from '../../auth';
+import type { AuthChange } from '../../auth';
 import { MemoryEngine } from '../../engine';
 import { storeError } from '../../errors';
 import { openLocalStore } from '../../replica';
-import { idOf, SERVED } from '../../test-support/etcd-member';
-import { lagging } from '../../test-support/wire-world';
+import { SERVED } from '../../test-support/etcd-member';
 import type { WriteAttempt } from '../../write-id';
 import { ClientConnection } from '../client/client-connection';
 import { Passwords } from './passwords';
-import { UserStore } from './user-store';
 import { createKvClient, KvServer, withLogin, type ServedStore } from '..';
 import type { ClientBody, ServerBody } from '../messages';
 
@@ -28,7 +26,7 @@ const PUT = {
 } as const;
 
 /** Eve and Adam may use the key `a`. `overtaking` changes apply between authorization and proposal. */
-async function serve(t: Test, hasOldMember = false) {
+async function serve(t: Test) {
   const random = new SeededRandom('access');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random, ...SERVED });
   const { kv } = local;
@@ -61,7 +59,6 @@ async function serve(t: Test, hasOldMember = false) {
     ...SERVED,
     health,
     credentials,
-    hasOldMember: () => hasOldMember,
     logger: nullLogger,
   });
   const plain = new WsNetwork({ security: { kind: 'plaintext' } });
@@ -131,27 +128,6 @@ t.test('equal logins share a check, and only different ones fill the queue', asy
   const verdicts = await check((i) => (i === 50 ? 'guess' : 'pw'));
   t.same([verdicts.indexOf(false), verdicts.lastIndexOf(false)], [50, 50]);
   await t.rejects(check(String), { code: 'STORE_OVERLOADED' });
-});
-
-t.test('without TLS, a member of an older release forwards changes without a login', async (t) => {
-  const remove = { kind: 'memberRemove', memberId: idOf(99) } as const;
-  const isDenied = async (...given: Parameters<typeof send>): Promise<boolean> =>
-    JSON.stringify(await send(...given)).includes('STORE_AUTH_REFUSED');
-  const [mixed, upgraded] = [await serve(t, true), await serve(t)];
-  t.notOk(await isDenied(mixed, undefined, remove));
-  t.ok(await isDenied(mixed, '', remove), 'an anonymous client of this release');
-  t.ok(await isDenied(mixed, undefined, { kind: 'txn', txn: PUT }));
-  t.ok(await isDenied(upgraded, undefined, remove));
-});
-
-t.test('a member that lags shows no keys of a lease, and moves no member', async (t) => {
-  const { kv } = await serve(t);
-  const { leaseId } = await kv.grantLease(60);
-  await kv.txn({ ...PUT, success: [{ ...PUT.success[0], leaseId }] });
-  const anonymous = (): UserStore =>
-    new UserStore(lagging(kv), { unnamed: kv.as(ANONYMOUS), identify: () => ANONYMOUS });
-  await t.rejects(anonymous().leaseTimeToLive(leaseId, { withKeys: true }), /user name is empty/);
-  await t.rejects(anonymous().membership.memberMove(SERVED.memberId, 'a:1'), /user name is empty/);
 });
 
 t.test("a user's lease call for the leader is not forwarded", async (t) => {

@@ -7,7 +7,6 @@
  */
 import type { Alarm } from '../../alarm';
 import {
-  ANONYMOUS,
   authRefused,
   refusedAsAdmin,
   rightsOf,
@@ -50,6 +49,7 @@ import type {
   TxnAttempt,
 } from '../server/watch-source';
 import type { Identity } from './identity';
+import { lastingReader } from './lasting-reader';
 import { UserLeases } from './user-leases';
 
 /** Whether a user's permissions suffice for an operation. */
@@ -77,9 +77,9 @@ export class UserStore {
     const { membership } = this.#store;
     return {
       memberList: () => this.#read(anyUser, () => membership.memberList()),
-      memberAdd: (member) => this.requireRoot().then(() => membership.memberAdd(member)),
-      memberPromote: (id) => this.requireRoot().then(() => membership.memberPromote(id)),
-      memberRemove: (id) => this.requireRoot().then(() => membership.memberRemove(id)),
+      memberAdd: (member) => this.confirmRoot().then(() => membership.memberAdd(member)),
+      memberPromote: (id) => this.confirmRoot().then(() => membership.memberPromote(id)),
+      memberRemove: (id) => this.confirmRoot().then(() => membership.memberRemove(id)),
       memberMove: (id, to) => this.confirmRoot().then(() => membership.memberMove(id, to)),
     };
   }
@@ -147,7 +147,7 @@ export class UserStore {
 
   /** Proposed without its user, because apply would admit only root. */
   async openSession(): Promise<Session | undefined> {
-    await this.requireUser();
+    await this.auth(anyUser);
     return this.#store.openSession();
   }
 
@@ -190,7 +190,7 @@ export class UserStore {
   }
 
   async transferLeadership(targetId: string | undefined): Promise<TransferResult> {
-    await this.requireRoot();
+    await this.confirmRoot();
     return this.#store.transferLeadership(targetId);
   }
 
@@ -259,25 +259,9 @@ export class UserStore {
     return this.#admit(reading(range));
   }
 
-  /**
-   * For long-lived reads: returns a check that the caller may still read the range. An expired
-   * token does not fail it, but a revoked permission does.
-   */
+  /** For long-lived reads: returns a check that the caller may still read the range. */
   lastingReader(range: KeyRange): () => boolean {
-    let known = this.#store.auth();
-    let caller = known.isEnabled ? this.#identity.identify(known) : undefined;
-    return () => {
-      const auth = this.#store.auth();
-      if (auth === known || !auth.isEnabled) return true;
-      caller ??= this.#identity.identify(auth);
-      if (caller !== 'trusted') {
-        const { user } = typeof caller === 'string' ? ANONYMOUS : caller;
-        const rights = rightsOf(auth, { user, authRevision: auth.revision });
-        if (typeof rights === 'string' || !rights.mayRead(range)) return false;
-      }
-      known = auth;
-      return true;
-    };
+    return lastingReader(this.#store, this.#identity, range);
   }
 
   /** Fails with "permission denied" once the read permission is revoked. */
@@ -315,6 +299,8 @@ export class UserStore {
    * its first result, so its client must retry under another.
    */
   async #commandOfUser<T>(need: Need, give: Give<T>, attempt?: WriteAttempt): Promise<T> {
+    // Apply checks an administrator's roles, but not whether its password has changed.
+    if (need === rootAlone) await this.#store.currentRevision();
     for (;;) {
       // Nothing is awaited between the last check and naming the caller.
       while (this.#refusedTo(need) !== undefined) await this.#catchUp(need);

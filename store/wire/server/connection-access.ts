@@ -5,14 +5,16 @@
  */
 import type { Credentials } from '../../../base/ports/credentials';
 import { authRefused } from '../../auth';
-import type { StoreError } from '../../errors';
+import { storeError, type StoreError } from '../../errors';
 import type { WriteAttempt } from '../../write-id';
 import { byCertificate, type CertificateRule, type Identified } from '../access/identity';
 import { PasswordLogin } from '../access/password-login';
 import type { Passwords } from '../access/passwords';
 import { UserStore } from '../access/user-store';
 import type { ClientBody, Login, ServerBody } from '../messages';
-import { isPeerCall, type LinkOrigin } from './link-origin';
+import type { LinkOrigin } from './link-origin';
+import { PeerAccess, type KnownMembers } from './peer-access';
+import type { SnapshotSource } from './served-snapshot';
 import type { ServedStore } from './watch-source';
 
 /** What requests may call. */
@@ -29,27 +31,24 @@ export interface Authentication {
   readonly credentials: Credentials;
   readonly passwords: Passwords;
   readonly unnamed: ServedStore;
-  /** Whether a connected member may be of a release that sends no login. */
-  readonly hasOldMember: (() => boolean) | undefined;
+  readonly members: KnownMembers | undefined;
 }
 
 /** The identity of one connection. */
 export class ConnectionAccess {
   readonly #store: ServedStore;
-  readonly #origin: LinkOrigin;
+  readonly #peer: PeerAccess;
   readonly #authentication: Authentication | undefined;
   readonly #holder: ReturnType<CertificateRule>;
   readonly #user: UserStore | undefined;
   #login: PasswordLogin | undefined;
   #name: string | undefined;
-  /** Undefined without a login. */
-  #saysMember: boolean | undefined;
   #mask = { secret: '', bits: 0 };
 
   /** Without `authentication`, every client is trusted. */
   constructor(store: ServedStore, origin: LinkOrigin, authentication?: Authentication) {
     this.#store = store;
-    this.#origin = origin;
+    this.#peer = new PeerAccess(origin, authentication?.members);
     this.#authentication = authentication;
     this.#holder = origin.holder;
     this.#name = typeof origin.holder === 'object' ? origin.holder.user : undefined;
@@ -70,7 +69,7 @@ export class ConnectionAccess {
 
   /** Takes the first message of a connection. A password counts for more than a certificate. */
   logIn(login: Login): void {
-    this.#saysMember = login.isMember;
+    this.#peer.logIn(login);
     if (login.user === '' || this.#authentication === undefined) return;
     this.#login = new PasswordLogin(login, this.#authentication.passwords);
     this.#name = login.user;
@@ -78,7 +77,23 @@ export class ConnectionAccess {
 
   storeFor(body: ClientBody): RequestStore {
     const { user } = this;
-    return user === undefined || this.#isFromPeer(body) ? this.#store : user;
+    return user === undefined || this.#peer.admits(body) ? this.#store : user;
+  }
+
+  /** Like {@link storeFor}, but also admits a member that rebuilds its state. */
+  snapshotsFor(body: ClientBody): SnapshotSource {
+    const store = this.storeFor(body);
+    if (store === this.#store || !this.#store.auth().isEnabled) return store;
+    return {
+      openSnapshot: async (request) =>
+        ((await this.#peer.mayBeRebuilding()) ? this.#store : store).openSnapshot(request),
+    };
+  }
+
+  /** Makes a member retry that cannot be recognized yet. A denial would reach its client. */
+  postponement(body: ClientBody): StoreError | undefined {
+    if (!this.#peer.isUndecided(body) || !this.#store.auth().isEnabled) return undefined;
+    return storeError('RAFT_NO_LEADER', 'Request rejected: the caller is no connected member');
   }
 
   /** Turns the session token that a client sends into the stored one. */
@@ -112,21 +127,5 @@ export class ConnectionAccess {
       this.#mask = { secret, bits: Buffer.from(signature, 'base64url').readUInt32BE() };
     }
     return (token ^ this.#mask.bits) >>> 0;
-  }
-
-  /**
-   * On a shared plaintext port, members cannot prove what they are, to Raft either. Their calls are
-   * then told from those of ordinary clients by what the connection says of itself.
-   */
-  #isFromPeer(body: ClientBody): boolean {
-    const { mayBePeer, mayBeClient, scheme } = this.#origin;
-    if (!mayBePeer) return false;
-    // The rebuild of an older release may not ask for the sessions.
-    if (!isPeerCall(body) && body.kind !== 'openSnapshot') return false;
-    if (!mayBeClient || scheme === 'https') return true;
-    if (this.#saysMember !== undefined) return this.#saysMember;
-    // Older releases and rebuilding members send no login, but only members make these calls.
-    if (isPeerCall(body) && ('atLeader' in body || body.kind === 'openSnapshot')) return true;
-    return this.#authentication?.hasOldMember?.() === true;
   }
 }

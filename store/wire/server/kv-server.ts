@@ -36,7 +36,7 @@ export interface KvServerOptions {
   readonly elections?: Elections;
   /** Checks passwords. Absent for a store whose every client is trusted. */
   readonly credentials?: Credentials | undefined;
-  readonly hasOldMember?: Authentication['hasOldMember'];
+  readonly members?: Authentication['members'];
   readonly logger: Logger;
 }
 
@@ -53,10 +53,10 @@ export class KvServer {
 
   constructor(options: KvServerOptions) {
     this.#options = options;
-    const { store, credentials, hasOldMember } = options;
+    const { store, credentials, members } = options;
     this.#authentication = credentials && {
       credentials,
-      hasOldMember,
+      members,
       passwords: new Passwords(credentials),
       unnamed: store.as(ANONYMOUS),
     };

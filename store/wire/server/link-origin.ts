@@ -7,6 +7,8 @@ import type { ClientBody } from '../messages';
 /** A link on a plaintext port that peers and clients share may be either. */
 export interface LinkOrigin {
   readonly mayBePeer: boolean;
+  /** Its certificate proves that it is one. */
+  readonly isCertifiedPeer?: boolean;
   readonly mayBeClient: boolean;
   readonly scheme: 'http' | 'https';
   /** What its certificate stands for. */
@@ -23,7 +25,8 @@ export const ANY_ORIGIN: LinkOrigin = { mayBePeer: true, mayBeClient: true, sche
 export function sharedTlsOrigin(link: Link, peerName: string, rule: CertificateRule): LinkOrigin {
   const { commonName, peerNames: dnsNames } = link;
   const mayBePeer = dnsNames.some((name) => name.toLowerCase() === peerName);
-  return { holder: rule({ commonName, dnsNames }), mayBePeer, mayBeClient: true, scheme: 'https' };
+  const holder = rule({ commonName, dnsNames });
+  return { holder, mayBePeer, isCertifiedPeer: mayBePeer, mayBeClient: true, scheme: 'https' };
 }
 
 /** Puts the client URLs first that this client can dial: it uses TLS for all members or none. */

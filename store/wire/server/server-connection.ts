@@ -195,17 +195,16 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   #request(id: number, body: RequestBody, attempt: WriteAttempt): void {
-    if (this.#context.isStopping()) {
-      this.#answer(
-        id,
-        body.kind,
-        storeError('STORE_STOPPED', 'Request rejected: the member is shutting down'),
-      );
+    const { access } = this.#context;
+    const refusal = this.#context.isStopping()
+      ? storeError('STORE_STOPPED', 'Request rejected: the member is shutting down')
+      : access.postponement(body);
+    if (refusal !== undefined) {
+      this.#answer(id, body.kind, refusal);
       return;
     }
     this.#requests += 1;
     // A bug is rethrown as an unhandled rejection, which must end the process (R95).
-    const { access } = this.#context;
     void this.#call(id, body, access.unmasked(attempt)).then(
       (answer) => this.#settle(id, body.kind, access.response(answer)),
       (error: unknown) => this.#settle(id, body.kind, access.failure(expectStoreError(error))),
@@ -256,7 +255,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
           .transferLeadership(body.targetId)
           .then((result) => ({ kind: 'transfer', result }));
       case 'openSnapshot':
-        return this.#snapshot.open(store, body);
+        return this.#snapshot.open(this.#context.access.snapshotsFor(body), body);
       case 'readSnapshot':
         return this.#snapshot.read();
       case 'memberList':

@@ -1,0 +1,54 @@
+/** Authorizes a watch for as long as it lasts (S51). */
+import { ANONYMOUS, rightsOf } from '../../auth';
+import type { KeyRange } from '../../kv';
+import type { ServedStore } from '../server/watch-source';
+import type { Identity } from './identity';
+
+/**
+ * Returns a check that an admitted caller may still read the range. A revoked permission fails it.
+ * As in etcd, an expired token or a later change of password does not.
+ */
+export function lastingReader(
+  store: ServedStore,
+  identity: Identity,
+  range: KeyRange,
+): () => boolean {
+  let known = store.auth();
+  let caller = known.isEnabled ? identity.identify(known) : undefined;
+  const wasRevoked =
+    typeof caller === 'object' ? revokedAtStart(store, identity, caller.user) : undefined;
+  return () => {
+    const auth = store.auth();
+    if (auth === known || !auth.isEnabled) return true;
+    caller ??= identity.identify(auth);
+    if (caller !== 'trusted') {
+      const { user } = typeof caller === 'string' ? ANONYMOUS : caller;
+      const rights = rightsOf(auth, { user, authRevision: auth.revision });
+      if (typeof rights === 'string' || !rights.mayRead(range)) return false;
+      if (wasRevoked?.() === true) return false;
+    }
+    known = auth;
+    return true;
+  };
+}
+
+/**
+ * A member that lags admits a login whose password has already changed. Any change that it applies
+ * before it has caught up therefore counts as earlier than the watch, which need not wait for that.
+ */
+function revokedAtStart(store: ServedStore, identity: Identity, user: string): () => boolean {
+  const hashOf = (): string | undefined => store.auth().users.get(user)?.passwordHash;
+  const hash = hashOf();
+  const isRevoked = (): boolean => {
+    if (hashOf() === hash) return false;
+    const caller = identity.identify(store.auth());
+    return typeof caller === 'string' || caller.isOutdated === true;
+  };
+  let verdict: boolean | undefined;
+  store.currentRevision().then(
+    () => (verdict = isRevoked()),
+    // Without a leader, the doubt remains.
+    () => undefined,
+  );
+  return () => verdict ?? isRevoked();
+}
