@@ -18,48 +18,53 @@ async function post({ port }: EtcdMember, path: string, body: object, token?: st
 
 t.setTimeout(900_000);
 
-t.test('tokens and forwarded calls work in every mix', { skip: whyUnavailable('0.4.0') }, async (t) => {
-  const released = releasedCommand('0.4.0');
-  const workspace = new Workspace('access');
-  t.teardown(() => workspace.close());
-  const members = await planEtcdCluster(3);
-  const start = async (command: string, member: EtcdMember) => {
-    const { name, port, peerUrl } = member;
-    const program = workspace.run(process.execPath, [
-      ...[command, 'etcd', `--name=${name}`, `--data-dir=${name}`, '--auth-token-ttl=900'],
-      `--initial-cluster=${members.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
-      ...['listen', 'advertise'].map((verb) => `--${verb}-client-urls=http://127.0.0.1:${port}`),
-      ...['listen', 'initial-advertise'].map((verb) => `--${verb}-peer-urls=${peerUrl}`),
-    ]);
-    await program.ready(async () => void (await post(member, 'auth/status', {})));
-    return program;
-  };
-  const logIn = async (member: EtcdMember) => (await post(member, 'auth/authenticate', ROOT)).token;
-  const running = await Promise.all(members.map((member) => start(released, member)));
-  const first = members[0]!;
-  await post(first, 'lease/grant', { ID: 7, TTL: 900 });
-  await post(first, 'auth/user/add', ROOT);
-  await post(first, 'auth/user/grant', { user: 'root', role: 'root' });
-  await post(first, 'auth/enable', {});
-  const unsigned = await logIn(first);
+t.test(
+  'tokens and forwarded calls work in every mix',
+  { skip: whyUnavailable('0.4.0') },
+  async (t) => {
+    const released = releasedCommand('0.4.0');
+    const workspace = new Workspace('access');
+    t.teardown(() => workspace.close());
+    const members = await planEtcdCluster(3);
+    const start = async (command: string, member: EtcdMember) => {
+      const { name, port, peerUrl } = member;
+      const program = workspace.run(process.execPath, [
+        ...[command, 'etcd', `--name=${name}`, `--data-dir=${name}`, '--auth-token-ttl=900'],
+        `--initial-cluster=${members.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
+        ...['listen', 'advertise'].map((verb) => `--${verb}-client-urls=http://127.0.0.1:${port}`),
+        ...['listen', 'initial-advertise'].map((verb) => `--${verb}-peer-urls=${peerUrl}`),
+      ]);
+      await program.ready(async () => void (await post(member, 'auth/status', {})));
+      return program;
+    };
+    const logIn = async (member: EtcdMember) =>
+      (await post(member, 'auth/authenticate', ROOT)).token;
+    const running = await Promise.all(members.map((member) => start(released, member)));
+    const first = members[0]!;
+    await post(first, 'lease/grant', { ID: 7, TTL: 900 });
+    await post(first, 'auth/user/add', ROOT);
+    await post(first, 'auth/user/grant', { user: 'root', role: 'root' });
+    await post(first, 'auth/enable', {});
+    const unsigned = await logIn(first);
 
-  for (const [index, upgraded] of members.entries()) {
-    await running[index]!.kill('SIGTERM');
-    const program = await start(builtPath('bin/keelson.ts'), upgraded);
-    const tokens = await Promise.all(members.map(logIn));
-    for (const member of members) {
-      for (const token of tokens) {
-        // The handshake between two followers may still be under way.
-        await program.ready(async () => void (await post(member, 'kv/range', KEY, token)));
+    for (const [index, upgraded] of members.entries()) {
+      await running[index]!.kill('SIGTERM');
+      const program = await start(builtPath('bin/keelson.ts'), upgraded);
+      const tokens = await Promise.all(members.map(logIn));
+      for (const member of members) {
+        for (const token of tokens) {
+          // The handshake between two followers may still be under way.
+          await program.ready(async () => void (await post(member, 'kv/range', KEY, token)));
+        }
+        const renewal = await post(member, 'lease/keepalive', { ID: 7 }, tokens[0]);
+        t.match(renewal, { result: { TTL: '900' } }, `${member.name}, with ${index + 1} upgraded`);
+        const { header } = await post(member, 'kv/range', KEY, tokens[0]);
+        const update = { ID: header.member_id, peerURLs: [member.peerUrl] };
+        await post(member, 'cluster/member/update', update, tokens[0]);
       }
-      const renewal = await post(member, 'lease/keepalive', { ID: 7 }, tokens[0]);
-      t.match(renewal, { result: { TTL: '900' } }, `${member.name}, with ${index + 1} upgraded`);
-      const { header } = await post(member, 'kv/range', KEY, tokens[0]);
-      const update = { ID: header.member_id, peerURLs: [member.peerUrl] };
-      await post(member, 'cluster/member/update', update, tokens[0]);
     }
-  }
-  for (const member of members) {
-    await t.rejects(post(member, 'kv/range', KEY, unsigned), /invalid auth token/);
-  }
-});
+    for (const member of members) {
+      await t.rejects(post(member, 'kv/range', KEY, unsigned), /invalid auth token/);
+    }
+  },
+);

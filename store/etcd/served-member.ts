@@ -4,7 +4,13 @@ import type { Credentials, JwtKey } from '../../base/ports/credentials';
 import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
 import type { Membership } from '../membership';
-import type { CertificateRule, LeaderHealth, MemberKeys, ServedStore, SnapshotReading } from '../wire';
+import type {
+  CertificateRule,
+  LeaderHealth,
+  MemberKeys,
+  ServedStore,
+  SnapshotReading,
+} from '../wire';
 import type { WebPages } from './gateway/gateway';
 import type { MeterCall } from './grpc';
 import type { Of, ResponseHeader } from './proto';

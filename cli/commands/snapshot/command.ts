@@ -104,10 +104,7 @@ function registerRestore(snapshot: Command): void {
   const memberOptions = [
     new Option('--name <name>', 'name of the one member to restore (default: default)'),
     new Option('--initial-cluster <name=url,...>', 'peer URLs of all members of the new cluster'),
-    new Option(
-      '--initial-cluster-token <token>',
-      'any text, best a secret one; the same for all members',
-    ),
+    new Option('--initial-cluster-token <token>', 'any text; the same for all members'),
     new Option('--initial-advertise-peer-urls <urls>', "this member's peer URLs"),
   ];
   for (const option of memberOptions) {
