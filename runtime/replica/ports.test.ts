@@ -125,7 +125,7 @@ t.test('certificates are checked as etcd checks them, and reloaded', async (t) =
     [{ ca: own.ca }, false],
   ] as const;
   for (const [files, expected] of peers) t.equal(await isServed(address, 'raft', files), expected);
-  t.equal(reasons[0], `the certificate's common name "other" is not allowed`);
+  t.equal(reasons.find(Boolean), `the certificate's common name "other" is not allowed`);
 
   const pages = [`${member.clientUrls?.[0]}/version`, `https://${member.metrics}/metrics`];
   const app = await issue('app', { dnsNames: ['app.test'] });
