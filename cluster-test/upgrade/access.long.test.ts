@@ -1,4 +1,4 @@
-/** A rolling upgrade from 0.4.0 with authentication and plaintext peers, whose members sign nothing. */
+/** A rolling upgrade from 0.4.0 with authentication and plaintext peers. */
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { planEtcdCluster, type EtcdMember } from '../etcd/etcd-process';
@@ -34,7 +34,7 @@ t.test(
         ...['listen', 'advertise'].map((verb) => `--${verb}-client-urls=http://127.0.0.1:${port}`),
         ...['listen', 'initial-advertise'].map((verb) => `--${verb}-peer-urls=${peerUrl}`),
       ]);
-      await program.ready(async () => void (await post(member, 'auth/status', {})));
+      await program.ready(() => post(member, 'auth/status', {}));
       return program;
     };
     const logIn = async (member: EtcdMember) =>
@@ -53,8 +53,8 @@ t.test(
       const tokens = await Promise.all(members.map(logIn));
       for (const member of members) {
         for (const token of tokens) {
-          // The handshake between two followers may still be under way.
-          await program.ready(async () => void (await post(member, 'kv/range', KEY, token)));
+          // The handshake between two followers may still be in progress.
+          await program.ready(() => post(member, 'kv/range', KEY, token));
         }
         const renewal = await post(member, 'lease/keepalive', { ID: 7 }, tokens[0]);
         t.match(renewal, { result: { TTL: '900' } }, `${member.name}, with ${index + 1} upgraded`);

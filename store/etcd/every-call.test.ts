@@ -155,11 +155,11 @@ for (const [missed, changes] of Object.entries(MISSED)) {
     for (const change of changes) await kv.changeAuth(change);
     const before = [kv.auth(), kv.localRevision()];
     const check = async (name: string, decider: string, call: () => Promise<string>) => {
-      if (decider === 'nobody' && !isAnonymous) return;
+      if (decider === 'none' && !isAnonymous) return;
       delete lag.table;
       const isDenied = DENIED.test(await call());
       // A user without roles keeps some calls.
-      if (missed !== 'the loss of a role') t.equal(isDenied, decider !== 'nobody', name);
+      if (missed !== 'the loss of a role') t.equal(isDenied, decider !== 'none', name);
       lag.table = outdated;
       const answer = await call();
       t.equal(

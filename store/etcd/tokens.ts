@@ -5,8 +5,8 @@
  *
  * The MAC's key is the replicated secret and the user's password hash, so changing the password,
  * deleting the user or disabling authentication revokes the token everywhere. A backup reveals that
- * key, and only the signature prevents forgery. 0.4.0 reads the time up to the `~`, and makes tokens
- * without a signature, which are accepted while such a member remains.
+ * key, and only the signature prevents forgery. 0.4.0 reads the time up to the `~`, and makes
+ * tokens without a signature, which are accepted while such a member remains.
  *
  * A token is valid for 300 s by default. As in etcd, each use starts that time again on the member
  * that sees it.

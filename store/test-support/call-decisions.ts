@@ -1,10 +1,10 @@
 /**
- * Who decides whether each call is permitted (S51). A new call needs a row here.
+ * Which table decides whether each call is permitted (S51). A new call needs a row here.
  *
  * - `cluster`: the cluster's current users and roles, also on a member that lags.
  * - `member`: the member's own. The call works without a quorum, changes nothing, and shows only a
  *   state in which the caller was permitted.
- * - `nobody`: the call is open to all.
+ * - `none`: the call is open to all.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -13,7 +13,7 @@ import type { Revision } from '../kv';
 import type { ClientBody } from '../wire/messages';
 import { idOf } from './etcd-member';
 
-export type Decider = 'cluster' | 'member' | 'nobody';
+export type Decider = 'cluster' | 'member' | 'none';
 export type AnyMethod = etcd.Method<etcd.MethodKind, object, object>;
 
 /** A key that the test stores, and its lease. */
@@ -64,7 +64,7 @@ export const ETCD_CALLS: readonly (readonly [Decider, AnyMethod, object?])[] = [
   ['cluster', Maintenance.moveLeader, { targetId: memberId }],
   ['cluster', Auth.authEnable],
   ['cluster', Auth.authDisable],
-  ['nobody', Auth.authStatus],
+  ['none', Auth.authStatus],
   ['cluster', Auth.authenticate, { name: 'eve', password: 'old' }],
   ['cluster', Auth.userAdd, { name: 'adam', password: 'x' }],
   ['cluster', Auth.userGet, { name: 'root' }],
@@ -86,8 +86,8 @@ export const ETCD_CALLS: readonly (readonly [Decider, AnyMethod, object?])[] = [
   ['cluster', Election.leader, { name }],
   ['cluster', Election.observe, { name }],
   ['cluster', Election.resign, { leader }],
-  ['nobody', Health.check],
-  ['nobody', Health.watch],
+  ['none', Health.check],
+  ['none', Health.watch],
 ];
 
 const range = { start: key, end: undefined };
@@ -140,7 +140,7 @@ const NATIVE: {
     ['cluster', { serializable: false, withSessions }],
     ['member', { serializable: true, withSessions }],
   ]),
-  ping: [['nobody', {}]],
+  ping: [['none', {}]],
   // These act only on their own connection, or on what an authorized call has opened there.
   logIn: [],
   readSnapshot: [],

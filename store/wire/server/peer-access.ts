@@ -16,7 +16,7 @@ export interface KnownMembers {
   isAnyRebuilding(): Promise<boolean>;
 }
 
-/** What a member without data asks. etcd's peer port lists the members for anybody too. */
+/** What a member without data asks. etcd's peer port lists the members for any caller too. */
 const DISCOVERY: readonly ClientBody['kind'][] = ['status', 'memberList', 'currentRevision'];
 const MEMBER_CHANGES: readonly ClientBody['kind'][] = [
   'memberAdd',
