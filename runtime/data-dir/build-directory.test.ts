@@ -29,3 +29,21 @@ t.test("a user's directory of the same name is left alone", async (t) => {
   await t.rejects(restore(join(parent, 'data')), /holds other files/);
   t.same(readdirSync(join(parent, 'data.restoring')), ['backup.snapshot']);
 });
+
+t.test('an empty directory is filled in place, also through a link', async (t) => {
+  const parent = t.testdir({ volume: { 'lost+found': {} }, link: t.fixture('symlink', 'volume') });
+  await restore(join(parent, 'link'));
+  t.same(readdirSync(join(parent, 'volume')).sort(), ['cluster.json', 'lost+found']);
+  await t.rejects(restore(join(parent, 'link')), /is not empty/);
+});
+
+t.test('a build takes back what an interrupted one has moved, unless that was all', async (t) => {
+  const marker = () => ({ '.keelson-unfinished': { replica: {} } });
+  const parent = t.testdir({
+    half: { replica: {}, 'keelson.restoring': { ...marker(), 'cluster.json': '' } },
+    whole: { replica: {}, 'cluster.json': '', 'keelson.restoring': marker() },
+  });
+  await restore(join(parent, 'half'));
+  t.same(readdirSync(join(parent, 'half')), ['cluster.json']);
+  await t.rejects(restore(join(parent, 'whole')), /is not empty/);
+});

@@ -1,6 +1,10 @@
-/** Creates a data directory under a temporary name, so that it appears complete or not at all. */
-import { chmodSync, existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+/**
+ * Creates a data directory under a temporary name, so that it appears complete or not at all. One
+ * that exists may be a mount point or a link, which a rename cannot replace. It is built inside
+ * itself, and gets the file that identifies it last.
+ */
+import { chmodSync, existsSync, lstatSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { move, syncDirectory } from '../../base/files/durable';
 import { lockDirectory } from '../../base/node';
@@ -11,8 +15,9 @@ const SUFFIXES = { init: 'initializing', restore: 'restoring' } as const;
 /** Shows that a directory holds only an unfinished build, which the next one may delete. */
 const MARKER = '.keelson-unfinished';
 const LOCK = 'lock';
+const IDENTIFYING = ['cluster.json', 'member.json'];
 
-/** Where `operation` builds `root`. It remains if the process is killed. */
+/** Where `operation` builds a missing `root`. It remains if the process is killed. */
 export function buildingPath(root: string, operation: keyof typeof SUFFIXES): string {
   return `${root}.${SUFFIXES[operation]}`;
 }
@@ -23,8 +28,12 @@ export async function buildDirectory<T>(
   operation: keyof typeof SUFFIXES,
   fill: (paths: DataPaths) => Promise<T>,
 ): Promise<T> {
-  const building = dataPaths(buildingPath(root, operation));
-  if (existsSync(root) && readdirSync(root).length > 0) {
+  const isInPlace = existsSync(root) && !existsSync(buildingPath(root, operation));
+  const building = dataPaths(buildingPath(isInPlace ? join(root, 'keelson') : root, operation));
+  const ignored = isInPlace
+    ? ['lost+found', basename(building.root), ...movedUp(building.root)]
+    : [];
+  if (existsSync(root) && readdirSync(root).some((name) => !ignored.includes(name))) {
     throw new CommandError(
       `Data directory ${root} is not empty; nothing was changed. Choose a new --data-dir.`,
     );
@@ -41,7 +50,7 @@ export async function buildDirectory<T>(
     await clear(building.root);
     const result = await fill(building);
     await syncDirectory(building.root);
-    await move(building.root, root);
+    await (isInPlace ? moveUp(building.root, root) : move(building.root, root));
     for (const name of [MARKER, LOCK]) rmSync(join(root, name), { recursive: true, force: true });
     return result;
   } catch (error) {
@@ -52,6 +61,28 @@ export async function buildDirectory<T>(
   } finally {
     await lock.release();
   }
+}
+
+/** The marker records each name first, so that the next build can take it back. */
+async function moveUp(building: string, root: string): Promise<void> {
+  if (statSync(root).uid === process.geteuid?.()) chmodSync(root, 0o700);
+  const names = readdirSync(building).filter((name) => name !== MARKER && name !== LOCK);
+  for (const name of names.filter((each) => !IDENTIFYING.includes(each))) {
+    makePrivateDirectory(join(building, MARKER, name));
+    await move(join(building, name), join(root, name));
+  }
+  for (const name of names.filter((each) => IDENTIFYING.includes(each))) {
+    await move(join(building, name), join(root, name));
+  }
+  rmSync(building, { recursive: true });
+  await syncDirectory(root);
+}
+
+/** What an unfinished {@link moveUp} has put beside `building`. */
+function movedUp(building: string): readonly string[] {
+  const isUnfinished = IDENTIFYING.some((name) => existsSync(join(building, name)));
+  const marker = join(building, MARKER);
+  return isUnfinished && existsSync(marker) ? readdirSync(marker) : [];
 }
 
 /** Locks a directory that is new or was left by an interrupted build; undefined for any other. */
@@ -67,6 +98,11 @@ async function takeOver(directory: string): Promise<DirectoryLock | undefined> {
 }
 
 async function clear(directory: string): Promise<void> {
+  for (const name of movedUp(directory)) {
+    rmSync(join(dirname(directory), name), { recursive: true, force: true });
+    await syncDirectory(dirname(directory));
+    rmSync(join(directory, MARKER, name), { recursive: true });
+  }
   for (const name of readdirSync(directory)) {
     if (name !== MARKER && name !== LOCK) rmSync(join(directory, name), { recursive: true });
   }
