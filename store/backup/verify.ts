@@ -23,17 +23,24 @@ const STATE_REMEDY =
   'start the member to rebuild its state from a peer. In a single-member cluster, restore the ' +
   'latest backup (keelson snapshot restore)';
 
-/** Reads every record; throws a `CommandError` that names the corruption and its remedy. */
+/**
+ * Reads every record; throws a `CommandError` that names the corruption and its remedy. A `blank`
+ * member has neither a state nor a WAL, which a first start creates in this order.
+ */
 export async function verifyMember(
   member: OfflineMember,
   onProgress?: OnProgress,
-): Promise<VerifiedMember> {
+): Promise<VerifiedMember | 'blank'> {
   const log = await inspectLog(member.disk, 'wal');
   if (log.damage !== undefined) {
     const { name, at, what } = log.damage;
     throw new CommandError(`CORRUPT WAL, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
   }
   const state = await verifyState(member, onProgress);
+  if (typeof state === 'string') {
+    if (!(await member.disk.list('')).includes('wal')) return 'blank';
+    throw damagedState(`the database is ${state}`);
+  }
   if (!(await isLogDeferred(member.disk, state.index))) checkBothFit(log, state);
   return { revision: state.revision, keys: state.keys, lastIndex: log.log.lastIndex() };
 }
@@ -49,15 +56,12 @@ interface SoundState {
 async function verifyState(
   { disk, engines, clusterId }: OfflineMember,
   onProgress?: OnProgress,
-): Promise<SoundState> {
+): Promise<SoundState | 'missing' | 'empty'> {
   // Opening a missing database would create an empty one.
-  if (!(await disk.list('state')).some((name) => /^\d+$/.test(name))) {
-    throw damagedState('the database is missing');
-  }
+  if (!(await disk.list('state')).some((name) => /^\d+$/.test(name))) return 'missing';
   try {
     const engine = await engines.open();
-    if (engine.getSync(META_KEYS.applied) === undefined)
-      throw damagedState('the database is empty');
+    if (engine.getSync(META_KEYS.applied) === undefined) return 'empty';
     const store = await StateStore.open({ engine, clusterId });
     const { keys } = await readAll(store, onProgress);
     const installedIndex = store.installedSnapshot()?.index ?? 0;

@@ -1,8 +1,11 @@
 /** `keelson verify`: checks stopped members for corruption and prints a line for each. */
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { withStoppedMember } from '../../../runtime/admin/offline-member';
 import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
+import { readMemberFile } from '../../../runtime/data-dir/member-file';
+import { etcdPaths } from '../../../runtime/etcd/member/identity';
+import type { OfflineMember } from '../../../store/backup/offline-member';
 import { verifyMember } from '../../../store/backup/verify';
 import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
@@ -10,25 +13,39 @@ import { warningLogger } from '../../output/warning-logger';
 
 /** Checks one member's directory, or all members of a cluster. Exits with 1 if any check fails. */
 export async function runVerify(directory: string): Promise<void> {
-  const paths = dataPaths(directory);
-  const cluster = readClusterFile(paths);
-  const names =
-    cluster?.bundleOf === undefined ? cluster?.members.map(({ name }) => name) : [cluster.bundleOf];
-  const roots = names?.map((name) => paths.member(name)) ?? [paths.root];
-  for (const root of roots) {
+  for (const root of memberDirectories(directory)) {
     const name = basename(root);
     try {
-      const { revision, keys, lastIndex } = await withStoppedMember(
-        root,
-        'verify',
-        (member) => withProgress((show) => verifyMember(member, show)),
-        warningLogger(root),
-      );
-      print(`${name}: ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}`);
+      print(`${name}: ${await withStoppedMember(root, 'verify', verdictOf, warningLogger(root))}`);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       print(`${name}: ${error.message}`);
       process.exitCode = 1;
     }
   }
+}
+
+function memberDirectories(dataDir: string): readonly string[] {
+  const { directory } = etcdPaths({ dataDir });
+  const ofEtcd = readMemberFile(directory);
+  if (typeof ofEtcd === 'object' && ofEtcd.members !== undefined) return [directory];
+  const paths = dataPaths(dataDir);
+  const cluster = readClusterFile(paths);
+  const names =
+    cluster?.bundleOf === undefined ? cluster?.members.map(({ name }) => name) : [cluster.bundleOf];
+  return names?.map((name) => paths.member(name)) ?? [paths.root];
+}
+
+async function verdictOf(member: OfflineMember): Promise<string> {
+  const verified = await withProgress((show) => verifyMember(member, show));
+  if (verified !== 'blank') {
+    const { revision, keys, lastIndex } = verified;
+    return `ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}`;
+  }
+  const cluster = readClusterFile(dataPaths(dirname(member.location)));
+  const listed = cluster?.members.find(({ memberId }) => memberId === member.memberId);
+  if (listed?.hasStarted !== true) return 'no data, as after an interrupted first start';
+  throw new CommandError(
+    'CORRUPT STATE: the database is missing, and so is the WAL; replace the member.',
+  );
 }
