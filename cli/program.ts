@@ -98,7 +98,7 @@ export function buildProgram(): Command {
 
 /** Applies to all clients of the store, except a server, which waits for it, and `status`. */
 async function checkStoreIsRunning(command: Command): Promise<void> {
-  const isClient = command.options.some(({ long }) => long === '--endpoints');
+  const isClient = command.options.some(({ long, hidden }) => long === '--endpoints' && !hidden);
   if (!isClient || ['apiserver', 'status'].includes(command.name())) return;
   const { rejectStoppedCluster } =
     require('../runtime/data-dir/stopped') as typeof import('../runtime/data-dir/stopped');

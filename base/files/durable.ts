@@ -7,6 +7,7 @@
 import fs from 'node:fs';
 import { copyFile, link, mkdir, open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 
 const FILE_MODE = 0o600;
@@ -100,6 +101,18 @@ export async function linkOrCopy(from: string, to: string): Promise<void> {
   await link(from, to).catch(() => copyFile(from, to, fs.constants.COPYFILE_EXCL));
   await syncPath(to);
   await syncDirectory(dirname(to));
+}
+
+/** Copies a file or directory without any sync, for work that starts over after a crash. */
+export async function copyToScratch(from: string, to: string): Promise<void> {
+  if (fs.statSync(from).isDirectory()) {
+    for (const name of fs.readdirSync(from))
+      await copyToScratch(resolve(from, name), resolve(to, name));
+    return;
+  }
+  await mkdir(dirname(to), DIRECTORY_OPTIONS);
+  const source = fs.createReadStream(from, { highWaterMark: 1024 * 1024 });
+  await pipeline(source, fs.createWriteStream(to, { mode: FILE_MODE }));
 }
 
 /** `file.sync()`, which throws under Yarn Plug'n'Play because that replaces `FileHandle`. */

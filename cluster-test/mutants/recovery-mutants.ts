@@ -73,4 +73,52 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     ],
     killers: [test('store/replica/recovery/state-rebuild')],
   },
+  {
+    name: 'a recovery ignores the WAL',
+    rule: 'S62',
+    patches: [
+      {
+        file: 'raft/node/apply-whole-log.ts',
+        old: `appliedIndex === lastIndex`,
+        new: `appliedIndex <= lastIndex`,
+      },
+    ],
+    killers: [test('runtime/etcd/member/start-member')],
+  },
+  {
+    name: 'a forced start is not recorded',
+    rule: 'S62',
+    patches: [
+      {
+        file: 'runtime/etcd/member/new-cluster.ts',
+        old: `wasForced: true`,
+        new: `wasForced: false`,
+      },
+    ],
+    killers: [test('runtime/etcd/member/start-member')],
+  },
+  {
+    name: 'a start leaves the old data to etcd',
+    rule: 'S63',
+    patches: [
+      {
+        file: 'runtime/etcd/member/start-member.ts',
+        old: `retireEtcd(dataDir, context.logger);`,
+        new: `void retireEtcd;`,
+      },
+    ],
+    killers: [test('runtime/etcd/member/start-member')],
+  },
+  {
+    name: 'a restore takes the data from before the move',
+    rule: 'S63',
+    patches: [
+      {
+        file: 'runtime/admin/restore-source.ts',
+        old: `=== digest) return directory`,
+        new: `=== digest) return undefined`,
+      },
+    ],
+    killers: [test('runtime/etcd/member/start-member')],
+  },
 ];

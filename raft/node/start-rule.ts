@@ -14,7 +14,11 @@ const REMEDY =
  * `openWal` has already recorded any snapshot that the state was installed from (R44). Returns the
  * configuration to start with, and sets it on the log (R42, R59).
  */
-export function checkStart({ stateMachine, wal, initialVoters }: RaftNodeOptions): ConfState {
+export function checkStart({
+  stateMachine,
+  wal,
+  initialVoters,
+}: Pick<RaftNodeOptions, 'stateMachine' | 'wal' | 'initialVoters'>): ConfState {
   const { log } = wal;
   const { index, term, confState } = stateMachine.applied();
   const refuse = (condition: string): never => {

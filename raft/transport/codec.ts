@@ -30,6 +30,8 @@ export interface Hello {
   /** Where the sender serves clients; absent if it does so at its address. */
   readonly clientUrls?: readonly string[];
   readonly publicKeys?: readonly string[];
+  /** The name under which the sender wants to be listed. */
+  readonly announcedName?: string;
   /** Describes the sender's state machine to the receiver's. */
   readonly stateTag?: number;
 }

@@ -62,11 +62,13 @@ export interface KnownPeer {
   readonly onFirstContact?: (logId: string, incarnation: number) => void;
 }
 
-/** How members tell each other where they serve clients. Raft itself does not use it. */
+/** How members tell each other their names and client URLs. Raft itself does not use it. */
 export interface ClientUrlExchange {
   readonly clientUrls?: (() => readonly string[]) | undefined;
+  readonly announcedName?: string | undefined;
   /** Called for each accepted hello. No URLs: the peer serves clients at its address. */
-  readonly onClientUrls?: ((id: MemberId, urls: readonly string[]) => void) | undefined;
+  readonly onClientUrls?:
+    ((id: MemberId, urls: readonly string[], name?: string) => void) | undefined;
 }
 
 /** How members tell each other their public keys. Raft itself does not use it. */
@@ -87,6 +89,8 @@ export interface StateCheck {
 /** This member's side of a hello. */
 export interface OwnSide extends ClientUrlExchange {
   readonly identity: WalIdentity;
+  /** The cluster that this one has replaced. Its members must stop, or they could form a quorum. */
+  readonly formerClusterId?: string | undefined;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly stateCheck?: StateCheck;
@@ -110,6 +114,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     storeSchema: own.storeSchema,
     ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
     address: own.address,
+    ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
     ...(stateTag !== undefined && { stateTag }),
@@ -143,6 +148,9 @@ export function checkHello(
     const range = `${String(hello.versionMin)}..${String(hello.versionMax)}`;
     return refuse(CLOSE_CODES.version, 'no common protocol version', range);
   }
+  if (hello.clusterId === own.formerClusterId) {
+    return refuse(CLOSE_CODES.removedMember, 'its cluster was replaced', hello.clusterId);
+  }
   if (hello.clusterId !== own.identity.clusterId) {
     return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
   }
@@ -175,7 +183,7 @@ export function checkHello(
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
   peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
-  own.onClientUrls?.(peer.id, hello.clientUrls ?? []);
+  own.onClientUrls?.(peer.id, hello.clientUrls ?? [], hello.announcedName);
   own.keys?.learn(peer.id, hello.publicKeys ?? []);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;

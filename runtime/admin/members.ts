@@ -193,9 +193,11 @@ function removedId({ members }: MemberList, name: string, options: StoreOptions)
   return known?.memberId ?? memberOf({ members }, name).memberId;
 }
 
-/** Finds a member by name, or throws. */
+/** Finds a member by name, or by the `member-ID` that etcd's API added it as, or throws. */
 export function memberOf({ members }: Pick<MemberList, 'members'>, name: string): MemberInfo {
-  const member = members.find((each) => each.name === name);
+  const member =
+    members.find((each) => each.name === name) ??
+    members.find((each) => `member-${each.memberId}` === name);
   if (member !== undefined) return member;
   const names = members.map((each) => each.name).join(', ');
   throw new CommandError(`Member ${name} not found. Members: ${names}.`);

@@ -1,6 +1,7 @@
 /** Opens a member's directory for the offline operations of `store/backup`. */
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
+import { inspectLog } from '../../raft';
 import type { OfflineMember } from '../../store/backup/offline-member';
 import { LevelHome } from '../../store/engine/level-home';
 import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
@@ -39,4 +40,11 @@ export async function withMemberStorage<T>(
     await engines.close();
     await disk.close();
   }
+}
+
+/** False if the log in `root` is still as a restore wrote it, with only the first index. */
+export async function hasRun(root: string): Promise<boolean> {
+  const disk = new RealDisk(root);
+  const { log, damage } = await inspectLog(disk, 'wal').finally(() => disk.close());
+  return damage !== undefined || log.lastIndex() !== 1;
 }

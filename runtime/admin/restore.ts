@@ -43,7 +43,9 @@ import {
 } from '../etcd/snapshot/convert';
 import { bundleDirectory, createAdminDirectory } from '../cluster/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../cluster/machines/plan';
-import { withMemberStorage } from './offline-member';
+import { withMemberSnapshot } from './member-snapshot';
+import { withMemberStorage, withStoppedMember } from './offline-member';
+import { findMemberDirectory } from './restore-source';
 
 /** Options of every restore. */
 export interface RestoreSettings {
@@ -134,7 +136,7 @@ function restoreInto<T>(
     const scratch = join(building.root, '.converting');
     const keepsHistory = bumpRevision === 0;
     const settings = { scratch, skipHashCheck, keepsHistory, tokenSeed, onProgress };
-    return withKeelsonSnapshot(path, settings, async ({ path: file, ...source }) => {
+    return withSnapshot(path, settings, async ({ path: file, ...source }) => {
       const plan = await planRestore(file, bumpRevision, onProgress);
       const { keys, revision } = plan;
       return { ...(await fill(building, plan)), ...source, root, keys, revision };
@@ -142,7 +144,24 @@ function restoreInto<T>(
   });
 }
 
-async function writeMember(
+/** Runs `use` on a keelson snapshot of `source`, which may be a stopped member. */
+async function withSnapshot<T>(
+  source: string,
+  options: ConvertOptions,
+  use: (source: SnapshotSource) => Promise<T>,
+): Promise<T> {
+  const directory = await findMemberDirectory(source);
+  if (directory === undefined) return withKeelsonSnapshot(source, options, use);
+  const lag = `The data is that of ${directory}. It lacks any writes that did not reach this member.`;
+  return withStoppedMember(directory, 'restore', () =>
+    withMemberSnapshot(directory, options, ({ path, warnings }) =>
+      use({ path, isFromEtcd: false, warnings: [...warnings, lag] }),
+    ),
+  );
+}
+
+/** Fills a new member's directory from a verified snapshot. */
+export async function writeMember(
   { clusterId, memberId, name, members, directory }: Omit<EtcdIdentity, 'dataDir'>,
   plan: RestorePlan,
   log: 'now' | 'deferred',

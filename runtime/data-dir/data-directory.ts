@@ -11,7 +11,7 @@
  *   lock               who holds the directory
  */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isHexId, randomHexId } from '../../base/encoding/hex-id';
@@ -115,6 +115,13 @@ export function makePrivateDirectory(path: string): void {
 export function writePrivateFile(path: string, text: string): void {
   removeAbandonedFiles(dirname(path), basename(path));
   replaceFileSync(path, temporaryOf(path), text);
+}
+
+/** `path`, with a number appended if that name is taken. */
+export function unusedPath(path: string): string {
+  let unused = path;
+  for (let number = 2; existsSync(unused); number++) unused = `${path}-${number}`;
+  return unused;
 }
 
 /** Reads a file; undefined if it does not exist. An unreadable file is an error. */

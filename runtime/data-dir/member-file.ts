@@ -18,6 +18,10 @@ export interface MemberFile {
   readonly joins?: boolean | undefined;
   /** With `members`: identifies etcd's database beside the directory, as it was at the restore. */
   readonly etcdDigest?: string | undefined;
+  /** With `members`: the cluster that `--force-new-cluster` replaced with this one. */
+  readonly formerClusterId?: string | undefined;
+  /** With `members`: its last start had `--force-new-cluster`. */
+  readonly wasForced?: boolean | undefined;
 }
 
 /** Reads the file of a member's directory. */
@@ -30,10 +34,8 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
     throw error;
   }
   try {
-    const { clusterId, memberId, name, members, joins, etcdDigest } = JSON.parse(text) as Record<
-      string,
-      unknown
-    >;
+    const { clusterId, memberId, name, members, joins, etcdDigest, formerClusterId, wasForced } =
+      JSON.parse(text) as Record<string, unknown>;
     if (typeof clusterId !== 'string' || typeof memberId !== 'string') return 'damaged';
     const identity = { clusterId, memberId, name: String(name) };
     if (members === undefined) return identity;
@@ -43,6 +45,8 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
       members,
       joins: joins === true,
       ...(typeof etcdDigest === 'string' && { etcdDigest }),
+      ...(typeof formerClusterId === 'string' && { formerClusterId }),
+      ...(wasForced === true && { wasForced }),
     };
   } catch {
     // Not JSON: the caller says so with the path.
@@ -107,8 +111,8 @@ export function checkMemberFile(directory: string, member: MemberFile, mustExist
           `keelson member remove ${name}, then keelson member add with a new name.`,
       );
     }
-    const { members, joins } = member;
-    writeMemberFile(directory, { clusterId, memberId, name, members, joins });
+    const { members, joins, wasForced } = member;
+    writeMemberFile(directory, { clusterId, memberId, name, members, joins, wasForced });
     return;
   }
   if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;

@@ -54,7 +54,10 @@ export interface StartReplicaOptions
 }
 
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
-export interface ReplicaTuning extends Pick<ReplicaConfig, 'raft' | 'limits'> {
+export interface ReplicaTuning extends Pick<
+  ReplicaConfig,
+  'raft' | 'limits' | 'announcedName' | 'formerClusterId'
+> {
   readonly login?: LoginOptions;
 }
 

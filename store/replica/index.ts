@@ -1,4 +1,5 @@
 /** One replica of the store: the only folder that joins raft and store. */
+export { Applier } from './applier';
 export { openLocalStore, type LocalStore } from './local/local-store';
 export { requestLimitsOf } from './proposals/request-limits';
 export { Replica } from './replica';

@@ -25,6 +25,10 @@ export interface ReplicaConfig {
   readonly clusterId: string;
   readonly memberId: string;
   readonly name: string;
+  /** Member lists show this name instead. etcd's API adds a member before its name is known. */
+  readonly announcedName?: string | undefined;
+  /** The cluster that this one has replaced. Its members are told that they were removed (S62). */
+  readonly formerClusterId?: string | undefined;
   /** Where peers reach it, and clients too unless it has `clientUrls`. */
   readonly address: string;
   /**

@@ -50,6 +50,7 @@ export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): T
       initialClusterToken: flags.text('initial-cluster-token'),
       initialAdvertisePeerUrls: flags.text('initial-advertise-peer-urls'),
       isExisting: choiceOf(flags, 'initial-cluster-state', { new: false, existing: true }),
+      isForced: flags.bool('force-new-cluster'),
       discovery,
       walDir: flags.text('wal-dir'),
     },

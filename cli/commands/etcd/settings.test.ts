@@ -143,7 +143,6 @@ peer-transport-security:
 t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t) => {
   const cases = {
     '--peer-crl-file=f': /cannot honour --peer-crl-file,/,
-    '--force-new-cluster': /cannot honour --force-new-cluster/,
     '--listen-client-urls=http://127.0.0.1:1': /requires --advertise-client-urls/,
     '--listen-peer-urls=unix://socket:1': /--listen-peer-urls must have URLs/,
     '--listen-peer-urls=https://127.0.0.1:1': /requires --peer-cert-file and --peer-key-file/,

@@ -5,10 +5,13 @@ import type { RestoreOptions } from '../../../runtime/admin/restore';
 import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
 import { replicaCount, wholeNumber } from '../../flags/parsers';
+import { etcdutlOptions } from './etcdutl-flags';
 import type { SnapshotConvertFlags, SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
 /** More than any cluster writes between its last backup and its end. */
 const BUMP_REVISION = 1_000_000_000;
+/** The flags of a restore that only a whole cluster has. */
+const CLUSTER_FLAGS = ['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan'];
 
 interface RestoreFlags extends Omit<RestoreOptions, 'bumpRevision' | 'dataDir'> {
   readonly dataDir?: string;
@@ -66,12 +69,14 @@ function registerRestore(snapshot: Command): void {
     .command('restore <file>')
     .description(
       'Create a new cluster from a snapshot.\n\n' +
-        'A file from `etcdctl snapshot save` works too, with its leases, users and roles.\n\n' +
+        'A file from `etcdctl snapshot save` works too, with its leases, users and roles. So ' +
+        'does the directory of a stopped member.\n\n' +
         'Start it with `keelson up`; with --members, it writes bundles as `keelson init` does. ' +
         'The cluster gets new IDs and certificates and a higher revision, so ' +
         'clients of the old cluster relist instead of trusting stale caches.\n\n' +
-        'With --name or an --initial-* flag, it writes one member for `keelson etcd`, and keeps ' +
-        'the revision and the history as etcdutl does. Restore each member from the same file.',
+        'With --name or an --initial-* flag, or without --data-dir, it writes one member for ' +
+        '`keelson etcd`, and keeps the revision and the history as etcdutl does. ' +
+        'Restore each member from the same file.',
     )
     .option(
       '--data-dir <dir>',
@@ -89,7 +94,10 @@ function registerRestore(snapshot: Command): void {
     .option('--skip-hash-check', "accept a stopped etcd's data directory or db file")
     .action(async (file: string, flags: RestoreFlags) => {
       const run = require('./restore') as typeof import('./restore');
-      const isMember = memberOptions.some((option) => option.attributeName() in flags);
+      const isGiven = (name: string): boolean => restore.getOptionValueSource(name) === 'cli';
+      const isMember =
+        memberOptions.some((option) => isGiven(option.attributeName())) ||
+        !['dataDir', ...CLUSTER_FLAGS].some(isGiven);
       const { name = 'default', dataDir = isMember ? `${name}.etcd` : undefined } = flags;
       if (dataDir === undefined) throw new CommandError('--data-dir is required.');
       const keepsHistory = isMember && flags.markCompacted !== true;
@@ -97,10 +105,10 @@ function registerRestore(snapshot: Command): void {
       if (flags.markCompacted === true && bumpRevision === 0) {
         throw new CommandError('--mark-compacted requires a --bump-revision above 0.');
       }
-      const restore = isMember ? run.runMemberRestore : run.runSnapshotRestore;
-      await restore(file, { ...flags, dataDir, bumpRevision });
+      const action = isMember ? run.runMemberRestore : run.runSnapshotRestore;
+      await action(file, { ...flags, dataDir, bumpRevision });
     });
-  for (const option of machineApiOptions()) restore.addOption(option);
+  for (const option of [...machineApiOptions(), ...etcdutlOptions()]) restore.addOption(option);
   const memberOptions = [
     new Option('--name <name>', 'name of the one member to restore (default: default)'),
     new Option('--initial-cluster <name=url,...>', 'peer URLs of all members of the new cluster'),
@@ -108,8 +116,6 @@ function registerRestore(snapshot: Command): void {
     new Option('--initial-advertise-peer-urls <urls>', "this member's peer URLs"),
   ];
   for (const option of memberOptions) {
-    restore.addOption(
-      option.conflicts(['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan']),
-    );
+    restore.addOption(option.conflicts(CLUSTER_FLAGS));
   }
 }

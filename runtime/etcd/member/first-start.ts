@@ -2,20 +2,30 @@
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import type { Network } from '../../../base/ports/network';
+import { withStoppedMember } from '../../admin/offline-member';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
-import { checkMemberFile, readMemberFile, type MemberFile } from '../../data-dir/member-file';
+import {
+  checkMemberFile,
+  readMemberFile,
+  requireMemberFile,
+  writeMemberFile,
+  type MemberFile,
+} from '../../data-dir/member-file';
 import { CertificateReloader } from '../../pki/certificate-reloader';
 import type { ReplicaPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';
 import { etcdIdentityOf, etcdPaths, type BootstrapFlags } from './identity';
 import { foundingIdentity, joinedIdentity } from './join';
+import { adoptRestoredCluster, finishReplacement, forceNewCluster } from './new-cluster';
 import { rejectNewerData, rejectOtherData } from './other-data';
 
 /** The settings that count only at a member's first start, besides its directory. */
 export interface Bootstrap extends BootstrapFlags {
   /** `--initial-cluster-state=existing`. */
   readonly isExisting: boolean;
+  /** `--force-new-cluster`, which counts at any start. */
+  readonly isForced?: boolean | undefined;
   /** The discovery flags that are set. */
   readonly discovery: readonly string[];
   /** Only searched for etcd's WAL. */
@@ -29,6 +39,8 @@ export async function establishIdentity(
   context: ServiceContext,
 ): Promise<MemberFile> {
   const { directory } = etcdPaths(bootstrap);
+  finishReplacement(directory, context);
+  await adoptRestoredCluster(bootstrap, context);
   const stored = readMemberFile(directory);
   if (stored === 'damaged') {
     throw new CommandError(
@@ -38,7 +50,7 @@ export async function establishIdentity(
   if (stored !== 'missing') {
     await rejectNewerData(bootstrap, stored);
     context.logger.info('found data, so the initial-* settings are ignored', { directory });
-    return stored;
+    return stored.members === undefined ? stored : obeyForce(bootstrap, stored, ports, context);
   }
   // First, so that a trial start beside a running etcd also checks the certificates.
   const network = networkOf(ports, context);
@@ -50,12 +62,48 @@ export async function establishIdentity(
   }
   const listed = etcdIdentityOf(bootstrap);
   // A start that cannot listen must leave no data, which would override corrected settings.
-  await (await network.listen('', () => undefined)).close();
+  await tryListening(network);
   const identityOf = bootstrap.isExisting ? joinedIdentity : foundingIdentity;
   const identity = await identityOf(listed, network, context);
   makePrivateDirectory(directory);
-  checkMemberFile(directory, identity, false);
+  checkMemberFile(directory, { ...identity, wasForced: bootstrap.isForced }, false);
   return identity;
+}
+
+/**
+ * `--force-new-cluster` acts only if the previous start did not have it. Left in a unit file, it
+ * would otherwise split the cluster at each restart (S62).
+ */
+async function obeyForce(
+  bootstrap: Bootstrap,
+  stored: MemberFile,
+  ports: ReplicaPorts,
+  context: ServiceContext,
+): Promise<MemberFile> {
+  const { directory } = etcdPaths(bootstrap);
+  const { isForced = false } = bootstrap;
+  const { wasForced = false } = stored;
+  if (isForced && wasForced) {
+    context.logger.warn(
+      '--force-new-cluster is ignored, because the last start had it too. Remove it. To force ' +
+        'another new cluster, first start once without it',
+    );
+  }
+  if (isForced === wasForced) return stored;
+  // A start with wrong settings, or beside the running member, must change nothing.
+  await tryListening(networkOf(ports, context));
+  if (isForced) await forceNewCluster(bootstrap, context);
+  else {
+    await withStoppedMember(directory, 'start', () => {
+      writeMemberFile(directory, { ...stored, wasForced: false });
+      return Promise.resolve();
+    });
+  }
+  return requireMemberFile(directory);
+}
+
+async function tryListening(network: Network): Promise<void> {
+  await (await network.listen('', () => undefined)).close();
 }
 
 function networkOf(ports: ReplicaPorts, context: ServiceContext): Network {

@@ -76,6 +76,11 @@ export function etcdPaths(flags: BootstrapFlags): Pick<EtcdIdentity, 'dataDir' |
   return { dataDir, directory: join(dataDir, 'keelson') };
 }
 
+/** Where a member's directory is for a moment, while `--force-new-cluster` replaces it. */
+export function replacedPath(directory: string): string {
+  return `${directory}.replaced`;
+}
+
 /** Parses the comma-separated URLs of `--flag`. */
 export function parseUrls(flag: string, text: string): readonly EtcdUrl[] {
   return text.split(',').map((url) => {

@@ -11,6 +11,7 @@ import { systemCode } from '../../../base/node';
 import { buildingPath } from '../../data-dir/build-directory';
 import type { MemberFile } from '../../data-dir/member-file';
 import { DEFAULT_NAME, etcdPaths, type BootstrapFlags } from './identity';
+import { hasEtcdData, RETIRED } from './retire-etcd';
 
 /** Covers bbolt's two meta pages at the largest page size. Every commit rewrites one of them. */
 const DIGESTED_BYTES = 128 * 1024;
@@ -45,18 +46,24 @@ export async function rejectNewerData(flags: BootstrapFlags, stored: MemberFile)
 /** Throws unless a member may start empty. */
 export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefined): void {
   const { dataDir, directory } = etcdPaths(flags);
-  const restoring = buildingPath(directory, 'restore');
-  if (existsSync(restoring)) {
+  const restoring = [directory, dataDir].map((it) => buildingPath(it, 'restore')).find(existsSync);
+  if (restoring !== undefined) {
     throw new CommandError(
       `${restoring} exists, so a restore is running or was interrupted. Wait for it, or run the ` +
         'restore again.',
     );
   }
-  if (existsSync(join(dataDir, 'member'))) {
+  if (hasEtcdData(dataDir)) {
     throw new CommandError(
       `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +
         'cluster, restore all members from one snapshot file, as docs/replacing-etcd.md describes. ' +
         `To convert this directory, run \`${restoreCommand(dataDir, flags)}\`.`,
+    );
+  }
+  if (existsSync(join(dataDir, RETIRED))) {
+    throw new CommandError(
+      `${dataDir} was moved from etcd, but ${directory} has no data. Restore a snapshot there. To ` +
+        'start without data, empty the data directory.',
     );
   }
   if (walDir !== undefined && hasEtcdWal(walDir)) {
@@ -67,7 +74,8 @@ export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefine
   }
   if (['cluster.json', 'member.json'].some((file) => existsSync(join(dataDir, file)))) {
     throw new CommandError(
-      `${dataDir} belongs to keelson up, serve or replica. Use that command, or another --data-dir.`,
+      `${dataDir} belongs to keelson up, serve or replica. Use that command, or another ` +
+        '--data-dir. To restore a snapshot for keelson etcd, give the restore --name.',
     );
   }
 }

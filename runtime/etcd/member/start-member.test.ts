@@ -1,13 +1,29 @@
 /** Members that start from etcd's settings, in this process and on real ports. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { RAFT_PROFILES } from '../../../raft';
-import { Auth, Cluster } from '../../../store/etcd/proto';
+import type { Revision } from '../../../store';
+import { Auth, Cluster, KV } from '../../../store/etcd/proto';
+import { restoreCluster, restoreMember } from '../../admin/restore';
+import { findMemberDirectory } from '../../admin/restore-source';
+import { requireMemberFile, writeMemberFile } from '../../data-dir/member-file';
 import { etcdCaller, newAuthority, planMembers } from '../../replica/test-support/real-members';
 import type { Bootstrap } from './first-start';
+import { etcdDigestOf } from './other-data';
 import { startEtcdMember } from './start-member';
 
 const root = t.testdir();
@@ -22,7 +38,8 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
   let onServing = (): void => undefined;
   const serving = new Promise<void>((resolve) => (onServing = resolve));
   const info = (message: string) => (message === 'serving clients' ? onServing() : undefined);
-  const logger: Logger = { ...nullLogger, info };
+  const warnings: string[] = [];
+  const logger: Logger = { ...nullLogger, info, warn: (message) => void warnings.push(message) };
   const url = urls[index]!;
   const bootstrap = {
     name: `m${index}`,
@@ -47,7 +64,34 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
     const roleOf = (at: string) => members.find(({ peerUrls }) => peerUrls[0] === at)?.isLearner;
     return urls.map((at) => ({ true: 'learner', false: 'voter' })[`${roleOf(at)!}`]);
   };
-  return { member, etcd, serving, roles, dataDir: bootstrap.dataDir! };
+  const names = async (linearizable = true) => {
+    const { members } = await etcd.ask(Cluster.memberList, { linearizable });
+    return members.map(({ name }) => name).sort();
+  };
+  const put = (value: string) => etcd.ask(KV.put, { key: utf8('k'), value: utf8(value) });
+  const get = async (revision = 0) => {
+    await serving;
+    return fromUtf8(
+      (await etcd.ask(KV.range, { key: utf8('k'), revision: revision as Revision })).kvs[0]!.value,
+    );
+  };
+  return { member, etcd, serving, roles, names, put, get, warnings, dataDir: bootstrap.dataDir! };
+}
+
+function writeEtcdData(dataDir: string, content: string): void {
+  rmSync(join(dataDir, 'member'), { recursive: true, force: true });
+  mkdirSync(join(dataDir, 'member/snap'), { recursive: true });
+  writeFileSync(join(dataDir, 'member/snap/db'), content);
+}
+
+/** A sole member that has stored `value`. */
+async function stoppedMember(t: Test, value: string) {
+  const urls = await planUrls(1);
+  const { serving, put, member, dataDir } = await start(t, urls, 0);
+  await serving;
+  await put(value);
+  await member.close();
+  return { urls, dataDir, directory: join(dataDir, 'keelson') };
 }
 
 t.test('an added member ends as a voter, unless a learner was asked for', async (t) => {
@@ -62,6 +106,7 @@ t.test('an added member ends as a voter, unless a learner was asked for', async 
   await second.etcd.ask(Cluster.memberAdd, { peerUrls: [urls[2]!], isLearner: true });
   const third = await start(t, urls, 2, existing);
   t.same(await third.roles(), ['voter', 'voter', 'learner']);
+  for (const each of [first, third]) t.same(await each.names(), ['m0', 'm1', 'm2']);
 
   await third.member.close();
   const stale = { name: 'x', initialCluster: 'nonsense', discovery: ['--discovery-srv'] };
@@ -70,6 +115,10 @@ t.test('an added member ends as a voter, unless a learner was asked for', async 
   await again.member.close();
   rmSync(again.dataDir, { recursive: true });
   await t.rejects(start(t, urls, 2, existing), /has already started once/);
+
+  for (const { member } of [second, first]) await member.close();
+  const alone = await start(t, urls, 0, { name: 'm1' });
+  t.match(await alone.names(false), ['m0', /^member-/, 'x'], 'names are stored, and stay unique');
 });
 
 t.test('one of the first members may start late, in the state existing', async (t) => {
@@ -106,8 +155,7 @@ t.test('a member does not hide what etcd has written since its first start', asy
   const urls = await planUrls(1);
   const { member, dataDir } = await start(t, urls, 0);
   await member.close();
-  mkdirSync(join(dataDir, 'member/snap'), { recursive: true });
-  writeFileSync(join(dataDir, 'member/snap/db'), 'pages');
+  writeEtcdData(dataDir, 'pages');
   await t.rejects(start(t, urls, 0), /etcd has run in/);
   rmSync(join(dataDir, 'member'), { recursive: true });
   await t.resolves(start(t, urls, 0));
@@ -146,4 +194,105 @@ t.test('a member never starts empty after an interrupted restore', async (t) => 
   mkdirSync(join(dataDir, 'keelson.restoring'), { recursive: true });
   await t.rejects(start(t, await planUrls(1), 0, { dataDir }), /was interrupted/);
   t.notOk(existsSync(join(dataDir, 'keelson')));
+});
+
+t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) => {
+  const urls = await planUrls(3);
+  const forced = { isForced: true };
+  const old = await Promise.all([0, 1, 2].map((index) => start(t, urls, index)));
+  await Promise.all(old.map(({ serving }) => serving));
+  for (const value of ['first', 'last']) await old[0]!.put(value);
+  await t.rejects(start(t, urls, 0, forced), /in use/);
+  await Promise.all(old.map(({ member }) => member.close()));
+
+  const survivor = await start(t, urls, 0, forced);
+  t.same([await survivor.get(2), await survivor.get()], ['first', 'last']);
+  t.same(await survivor.names(), ['m0']);
+  t.same(readdirSync(survivor.dataDir).sort(), ['keelson', 'keelson.before-recovery', 'member']);
+  const returned = await start(t, urls, 1);
+  await t.rejects(returned.member.ended!, { code: 'STORE_MEMBER_REMOVED' });
+  await returned.member.close();
+
+  rmSync(returned.dataDir, { recursive: true });
+  await survivor.etcd.ask(Cluster.memberAdd, { peerUrls: [urls[1]!] });
+  const added = await start(t, urls, 1, { isExisting: true, ...forced });
+  t.equal(await added.get(), 'last');
+  await Promise.all([survivor, added].map(({ member }) => member.close()));
+  const again = await Promise.all([0, 1].map((index) => start(t, urls, index, forced)));
+  for (const { names, warnings } of again) {
+    t.same(await names(false), ['m0', 'm1'], 'a flag that was left drops no member');
+    t.match(warnings.join(), '--force-new-cluster is ignored');
+  }
+  await Promise.all(again.map(({ member }) => member.close()));
+
+  await (await start(t, urls, 0)).member.close();
+  const unnamed = { ...forced, name: undefined, initialAdvertisePeerUrls: undefined };
+  t.same(await (await start(t, urls, 0, unnamed)).roles(), ['voter', undefined, undefined]);
+});
+
+t.test('any start finishes a recovery that has begun to rename', async (t) => {
+  const { urls, dataDir, directory } = await stoppedMember(t, 'kept');
+  await restoreMember(dataDir, { dataDir: `${dataDir}-next`, bumpRevision: 0 });
+  renameSync(`${dataDir}-next/keelson`, `${directory}.next`);
+  renameSync(directory, `${directory}.replaced`);
+  t.equal(await findMemberDirectory(dataDir), `${directory}.replaced`);
+  t.equal(await (await start(t, urls, 0)).get(), 'kept');
+});
+
+t.test("a restore of a member's directory has the writes that are only in its WAL", async (t) => {
+  const { urls, dataDir, directory } = await stoppedMember(t, 'applied');
+  const [state, wal] = [join(directory, 'state'), join(directory, 'wal')];
+  cpSync(state, `${dataDir}-state`, { recursive: true });
+  const running = await start(t, urls, 0);
+  await running.serving;
+  await running.put('logged');
+  const restore = (name: string) =>
+    restoreMember(dataDir, { dataDir: dataDir + name, bumpRevision: 0 });
+  await t.rejects(restore('a'), /locked by a running replica/);
+  await running.member.close();
+  rmSync(state, { recursive: true });
+  renameSync(`${dataDir}-state`, state);
+
+  const files = readdirSync(directory, { recursive: true });
+  const [a, b] = [await restore('a'), await restore('b')];
+  t.equal(a.identity.clusterId, b.identity.clusterId);
+  t.same(readdirSync(directory, { recursive: true }), files);
+  t.equal(await (await start(t, urls, 0, { dataDir: a.identity.dataDir })).get(), 'logged');
+
+  for (const name of readdirSync(wal)) writeFileSync(join(wal, name), 'rot', { flag: 'r+' });
+  await t.rejects(restore('c'), /WAL .* is corrupt.*To accept the loss/);
+  rmSync(wal, { recursive: true });
+  t.match(await restore('c'), { revision: 2, warnings: [/has no WAL/] });
+});
+
+t.test("etcd's data from before the move is kept, but not used (S63)", async (t) => {
+  const { urls, dataDir, directory } = await stoppedMember(t, 'current');
+  writeEtcdData(dataDir, 'old');
+  await t.rejects(findMemberDirectory(dataDir), /Both etcd and keelson have run/);
+  t.equal(await findMemberDirectory(join(dataDir, 'member')), undefined);
+  // As 0.4.0 left it.
+  const etcdDigest = await etcdDigestOf(dataDir);
+  writeMemberFile(directory, { ...requireMemberFile(directory), etcdDigest });
+  const paths = ['', 'keelson', 'member', 'member/snap/db'].map((each) => join(dataDir, each));
+  for (const path of paths) t.equal(await findMemberDirectory(path), directory);
+
+  await (await start(t, urls, 0)).member.close();
+  for (const path of paths) t.equal(await findMemberDirectory(path), directory);
+  t.ok(statSync(join(dataDir, 'member')).isFile());
+  t.equal(readFileSync(join(dataDir, 'member.before-keelson/snap/db'), 'utf8'), 'old');
+  t.equal(await findMemberDirectory(join(dataDir, 'member.before-keelson')), undefined);
+  rmSync(directory, { recursive: true });
+  await t.rejects(start(t, urls, 0), /was moved from etcd/);
+});
+
+t.test('a member starts from a restore with --data-dir alone, unless that has run', async (t) => {
+  const { urls, dataDir: source, directory } = await stoppedMember(t, 'kept');
+  const [dataDir, used] = [join(root, 'alone'), join(root, 'used')];
+  await restoreCluster(source, { dataDir, replicas: 1, bumpRevision: 10 });
+  cpSync(directory, join(used, 'replica-1'), { recursive: true });
+  cpSync(join(dataDir, 'cluster.json'), join(used, 'cluster.json'));
+  await t.rejects(start(t, urls, 0, { dataDir: used }), /belongs to keelson up.*--name/);
+  const member = await start(t, urls, 0, { dataDir });
+  t.same([await member.get(), await member.roles()], ['kept', ['voter']]);
+  t.notOk(existsSync(join(dataDir, 'replica-1')));
 });

@@ -7,6 +7,7 @@ import type { RunningService, ServiceContext } from '../../service';
 import { establishIdentity, type Bootstrap } from './first-start';
 import { etcdPaths } from './identity';
 import { enterService } from './promotion';
+import { retireEtcd } from './retire-etcd';
 import { notifySystemd } from './systemd';
 
 export interface EtcdMemberOptions extends RetentionOptions {
@@ -22,12 +23,14 @@ export async function startEtcdMember(
 ): Promise<RunningService> {
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
   const identity = await establishIdentity(bootstrap, options.ports, context);
-  const { clusterId, name, members, joins: join = false } = identity;
+  const { clusterId, name, members, formerClusterId, joins: join = false } = identity;
   if (members === undefined) {
     throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);
   }
+  retireEtcd(dataDir, context.logger);
+  const tuning = { ...options.tuning, formerClusterId, announcedName: bootstrap.name };
   const { replica, ...service } = await startReplica(
-    { ...options, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
+    { ...options, tuning, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
     context,
   );
   const stop = new AbortController();

@@ -218,7 +218,15 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     mkdirSync(cwd);
     const command = (...flags: string[]) =>
       run(process.execPath, [KEELSON, 'snapshot', 'restore', empty, ...flags], { cwd });
-    t.match((await command()).stderr, /--data-dir is required/);
+    t.match((await command('--replicas=1')).stderr, /--data-dir is required/);
+    const etcdutl = [
+      '--skip-hash-check=false',
+      '--mark-compacted=true',
+      '--wal-dir=w',
+      '-w',
+      'json',
+    ];
+    t.match((await command(...etcdutl)).stdout, /default\.etcd.keelson .* revision 1000000001/);
     t.match((await command('--name=m1')).stdout, /keelson etcd --data-dir m1\.etcd\n/);
     t.same(readdirSync(join(cwd, 'm1.etcd')), ['keelson']);
   });

@@ -12,7 +12,7 @@ export function findDatabase(directory: string): string {
   const found = paths.find((path) => existsSync(path));
   if (found !== undefined) return found;
   throw new CommandError(
-    `${directory} is a directory without etcd's member/snap/db. Specify a snapshot file.`,
+    `${directory} is a directory without etcd's member/snap/db. Specify a snapshot file, or the directory of one member.`,
   );
 }
 
@@ -39,7 +39,7 @@ export function checkStopped(path: string): boolean {
 }
 
 /** Node.js cannot test a `flock`, but Linux lists them by device and inode. */
-function isLocked(path: string): boolean {
+export function isLocked(path: string): boolean {
   if (!existsSync('/proc/locks')) return false;
   const { dev, ino } = statSync(path, { bigint: true });
   const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];

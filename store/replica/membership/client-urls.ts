@@ -1,7 +1,8 @@
 /**
- * The URLs at which members with separate ports serve clients. Each member announces its own in the
- * peer handshake, so they are no part of the replicated state. `client-urls.json` keeps the last
- * announcements, so that the list is complete after a restart while a member is down.
+ * The names of members with separate ports, and the URLs at which they serve clients. Each member
+ * announces its own in the peer handshake, so they are no part of the replicated state.
+ * `client-urls.json` keeps the last announcements, so that the list is complete after a restart
+ * while a member is down. It has the URLs under a member's ID, and the name under `ID.name`.
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { ReplicaOptions } from '../replica-options';
@@ -15,6 +16,7 @@ export class ClientUrls {
   readonly #options: ReplicaOptions;
   /** By member ID. Empty for a member with one port. */
   readonly #announced = new Map<string, readonly string[]>();
+  readonly #names = new Map<string, string>();
   #saved: Promise<void> = Promise.resolve();
 
   private constructor(options: ReplicaOptions) {
@@ -25,8 +27,9 @@ export class ClientUrls {
   static async open(options: ReplicaOptions): Promise<ClientUrls> {
     const urls = new ClientUrls(options);
     const bytes = options.clientUrls && (await options.disk.readFile(FILE));
-    for (const [memberId, list] of entriesOf(bytes)) {
-      if (Array.isArray(list)) urls.#announced.set(memberId, list.map(String));
+    for (const [key, value] of entriesOf(bytes)) {
+      if (Array.isArray(value)) urls.#announced.set(key, value.map(String));
+      else if (typeof value === 'string') urls.#names.set(key, value);
     }
     return urls;
   }
@@ -40,15 +43,25 @@ export class ClientUrls {
     return urls.length > 0 ? urls : undefined;
   }
 
+  /** The last name that a member announced, or else the one that it had when this one joined. */
+  nameOf(memberId: string): string | undefined {
+    const { config, clientUrls } = this.#options;
+    if (memberId === config.memberId) return config.announcedName;
+    const seed = clientUrls && config.peers.find((each) => each.memberId === memberId);
+    return this.#names.get(`${memberId}.name`) ?? seed?.name;
+  }
+
   /** Records a peer's handshake. */
-  announce(memberId: string, urls: readonly string[]): void {
-    const before = this.of(memberId)?.join();
+  announce(memberId: string, urls: readonly string[], name?: string): void {
+    const known = (): string => JSON.stringify([this.of(memberId), this.nameOf(memberId)]);
+    const before = known();
     this.#announced.set(memberId, urls);
-    if (this.of(memberId)?.join() === before) return;
+    if (name !== undefined) this.#names.set(`${memberId}.name`, name);
+    if (known() === before) return;
     const { clientUrls, disk, logger } = this.#options;
     this.onChange();
     if (clientUrls === undefined) return;
-    const text = `${JSON.stringify(Object.fromEntries(this.#announced), undefined, 2)}\n`;
+    const text = `${JSON.stringify(Object.fromEntries<unknown>([...this.#announced, ...this.#names]), undefined, 2)}\n`;
     this.#saved = this.#saved
       .then(() => disk.replaceFile(FILE, utf8(text)))
       .catch((error: unknown) => logger?.warn(`failed to write ${FILE}`, { error: String(error) }));

@@ -34,6 +34,7 @@ export interface ReplicaMembershipOptions {
   readonly proposer: Pick<Proposer, 'leadership'>;
   readonly table: () => MemberTable;
   readonly clientUrlsOf: (memberId: string) => readonly string[] | undefined;
+  readonly announcedNameOf: (memberId: string) => string | undefined;
   /** The members' roles, applied in the same batch as the table (R59). */
   readonly configuration: () => Configuration;
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
@@ -97,7 +98,7 @@ export class ReplicaMembership implements Membership {
       const clientUrls = this.#options.clientUrlsOf(id);
       return {
         memberId: member.memberId,
-        name: member.name,
+        name: this.#listedName(member),
         address: member.address,
         ...(clientUrls && { clientUrls }),
         role: voters.includes(id) ? 'voter' : votersOutgoing.includes(id) ? 'leaving' : 'learner',
@@ -109,6 +110,18 @@ export class ReplicaMembership implements Membership {
     });
     members.sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
     return { memberId, leaderId, term, lastIndex, members };
+  }
+
+  /** Commands find a member by its name, so an announced name counts only if no other has it. */
+  #listedName({ memberId, name }: MemberAddress): string {
+    const { table, announcedNameOf } = this.#options;
+    const announced = announcedNameOf(memberId) ?? name;
+    const isTaken = [...table().members.values()].some(
+      (other) =>
+        other.memberId !== memberId &&
+        [other.name, announcedNameOf(other.memberId)].includes(announced),
+    );
+    return isTaken ? name : announced;
   }
 
   /** False if the change is in effect. Throws if this member or the table does not allow it. */

@@ -1,0 +1,51 @@
+/** Takes a snapshot of a stopped member's directory, which stays unchanged. */
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasCode } from '../../base/error';
+import { CommandError } from '../../base/failure';
+import { copyToScratch } from '../../base/files/durable';
+import type { OnProgress } from '../../store/backup/progress';
+import { salvageMember, type Salvaged } from '../../store/backup/salvage';
+import { requireMemberFile } from '../data-dir/member-file';
+import { withMemberStorage } from './offline-member';
+
+/** Runs `use` on a temporary file in the new directory `scratch`. The caller locks `directory`. */
+export async function withMemberSnapshot<T>(
+  directory: string,
+  {
+    scratch,
+    onProgress,
+  }: { readonly scratch: string; readonly onProgress?: OnProgress | undefined },
+  use: (snapshot: Salvaged & { readonly path: string }) => Promise<T>,
+): Promise<T> {
+  const [copy, path] = [join(scratch, 'copy'), join(scratch, 'snapshot')];
+  try {
+    // Not the lock file: closing any descriptor of it may release the lock.
+    for (const name of ['state', 'wal', 'never-started']) {
+      const source = join(directory, name);
+      if (existsSync(source)) await copyToScratch(source, join(copy, name));
+    }
+    const salvaged = await withMemberStorage(copy, requireMemberFile(directory), (member) =>
+      salvageMember({ ...member, location: directory }, path, onProgress),
+    ).catch((error: unknown) => {
+      throw explained(error, directory);
+    });
+    rmSync(copy, { recursive: true });
+    return await use({ ...salvaged, path });
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** The original errors name the copy, and remedies that need a quorum. */
+function explained(error: unknown, directory: string): unknown {
+  const remedy = 'keelson verify shows where. Use another member, or a backup';
+  if (hasCode(error, 'STORE_CORRUPT')) {
+    return new CommandError(`The state in ${directory} is corrupt; ${remedy}.`);
+  }
+  if (!hasCode(error, 'RAFT_LOG_DAMAGED')) return error;
+  return new CommandError(
+    `The WAL in ${directory} is corrupt; ${remedy}. To accept the loss of the last writes ` +
+      `instead, move ${join(directory, 'wal')} away.`,
+  );
+}

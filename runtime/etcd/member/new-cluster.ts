@@ -1,0 +1,111 @@
+/**
+ * Founds a cluster of one on the data that is in the data directory, by restoring it under new ids.
+ * `--force-new-cluster` replaces the member's directory in these steps (S62):
+ *
+ *   1. build keelson.next                    a crash leaves the old member as it was
+ *   2. keelson          -> keelson.replaced  from here on, any start finishes the steps
+ *   3. keelson.next     -> keelson
+ *   4. keelson.replaced -> keelson.before-recovery
+ */
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { randomHexId } from '../../../base/encoding/hex-id';
+import { moveSync } from '../../../base/files/durable';
+import { planRestore } from '../../../store/backup/restore';
+import type { MemberAddress } from '../../../store/membership';
+import { withMemberSnapshot } from '../../admin/member-snapshot';
+import { hasRun, withStoppedMember } from '../../admin/offline-member';
+import { writeMember } from '../../admin/restore';
+import { buildDirectory } from '../../data-dir/build-directory';
+import { dataPaths, readClusterFile, unusedPath } from '../../data-dir/data-directory';
+import { requireMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
+import type { ServiceContext } from '../../service';
+import { etcdIdentityOf, etcdPaths, replacedPath, type BootstrapFlags } from './identity';
+
+/** Replaces the member with the only member of a new cluster. */
+export async function forceNewCluster(
+  flags: BootstrapFlags,
+  context: ServiceContext,
+): Promise<void> {
+  const { directory } = etcdPaths(flags);
+  await withStoppedMember(directory, 'force a new cluster from', async () => {
+    const { clusterId, memberId, name, etcdDigest } = requireMemberFile(directory);
+    context.logger.warn('forcing a new cluster, which drops all other members', { directory });
+    rmSync(nextPath(directory), { recursive: true, force: true });
+    await foundCluster(directory, nextPath(directory), context, (members) => {
+      const address = members.find((each) => each.memberId === memberId)?.address;
+      const initialAdvertisePeerUrls =
+        flags.initialAdvertisePeerUrls ?? (address && `http://${address}`);
+      const identity = soleMember({ name: flags.name ?? name, initialAdvertisePeerUrls }, context);
+      return { ...identity, etcdDigest, formerClusterId: clusterId, wasForced: true };
+    });
+    moveSync(directory, replacedPath(directory));
+  });
+  finishReplacement(directory, context);
+}
+
+/** Does steps 3 and 4, if step 2 was done. */
+export function finishReplacement(directory: string, { logger }: ServiceContext): void {
+  if (!existsSync(replacedPath(directory))) return;
+  if (!existsSync(directory)) moveSync(nextPath(directory), directory);
+  const keptAt = unusedPath(`${directory}.before-recovery`);
+  moveSync(replacedPath(directory), keptAt);
+  logger.warn('forced a new cluster; remove --force-new-cluster, then add members', { keptAt });
+}
+
+/**
+ * A restore with `--data-dir` alone writes replicas for `keelson up`, where etcdutl writes a sole
+ * member. If they have never run, this makes that member of them. They are then renamed, so that
+ * `keelson up` fails instead of serving outdated data.
+ */
+export async function adoptRestoredCluster(
+  flags: BootstrapFlags,
+  context: ServiceContext,
+): Promise<void> {
+  const { dataDir, directory } = etcdPaths(flags);
+  const paths = dataPaths(dataDir);
+  const cluster = readClusterFile(paths);
+  if (cluster === undefined || (cluster.directory ?? cluster.machines) !== undefined) return;
+  if (!cluster.members.every(({ hasStarted }) => hasStarted)) return;
+  const replicas = cluster.members.map(({ name }) => paths.member(name)).filter(existsSync);
+  const [source] = replicas;
+  if (source === undefined || (await Promise.all(replicas.map(hasRun))).includes(true)) return;
+  if (!existsSync(join(directory, 'member.json'))) {
+    context.logger.warn('the restore had no --initial-cluster, so this is the only member');
+    const identity = soleMember(flags, context);
+    await withStoppedMember(source, 'read', () =>
+      foundCluster(source, directory, context, () => identity),
+    );
+  }
+  for (const replica of replicas) moveSync(replica, `${replica}.unused`);
+}
+
+function nextPath(directory: string): string {
+  return `${directory}.next`;
+}
+
+/** The token is random, so that two recoveries from the same data reject each other. */
+function soleMember(flags: BootstrapFlags, { random }: ServiceContext): MemberFile {
+  const alone = { ...flags, initialCluster: undefined, initialClusterToken: randomHexId(random) };
+  const { clusterId, memberId, name, members } = etcdIdentityOf(alone);
+  return { clusterId, memberId, name, members };
+}
+
+function foundCluster(
+  source: string,
+  target: string,
+  { logger }: ServiceContext,
+  identityOf: (formerMembers: readonly MemberAddress[]) => MemberFile,
+): Promise<void> {
+  return buildDirectory(target, 'restore', ({ root }) =>
+    withMemberSnapshot(source, { scratch: join(root, '.converting') }, async (snapshot) => {
+      const identity = identityOf(snapshot.members);
+      const { clusterId, members = [] } = identity;
+      const plan = await planRestore(snapshot.path, 0);
+      await writeMember({ ...identity, members, directory: root }, plan, 'now');
+      writeMemberFile(root, identity);
+      for (const warning of snapshot.warnings) logger.warn(warning);
+      logger.info('copied the data', { clusterId, keys: plan.keys, revision: plan.revision });
+    }),
+  );
+}

@@ -1,0 +1,70 @@
+/** Writes a snapshot of all that a stopped member has, in its state and in its WAL (S62). */
+import { CommandError } from '../../base/failure';
+import { applyWholeLog, openWal, type Index, type SnapshotMeta } from '../../raft';
+import type { MemberAddress } from '../membership';
+import { Applier, isLogDeferred } from '../replica';
+import { StateStore, type StateExport } from '../state';
+import { walOptions, type OfflineMember } from './offline-member';
+import type { OnProgress } from './progress';
+import { writeSnapshotFile } from './snapshot-file';
+
+/** What the snapshot does not tell. */
+export interface Salvaged {
+  /** The last members that the member knew. */
+  readonly members: readonly MemberAddress[];
+  readonly warnings: readonly string[];
+}
+
+const PIECE_BYTES = 1024 * 1024;
+
+/** `copy` must be disposable, because this applies entries that may never have been committed. */
+export async function salvageMember(
+  copy: OfflineMember,
+  target: string,
+  onProgress?: OnProgress,
+): Promise<Salvaged> {
+  const { clusterId, disk, location } = copy;
+  const state = await StateStore.open({ engine: await copy.engines.open(), clusterId });
+  try {
+    if (state.members().members.size === 0) {
+      throw new CommandError(`${location} has no state. Use another member, or a backup.`);
+    }
+    const warnings: string[] = [];
+    if ((await disk.list('wal')).length > 0) await applyLog(copy, state);
+    else if (!(await isLogDeferred(disk, state.applied().index))) {
+      warnings.push(`${location} has no WAL, so its last writes may be missing.`);
+    }
+    for (const { kind, memberId } of state.alarms()) {
+      warnings.push(`Member ${memberId} had the alarm ${kind}. Alarms are not restored.`);
+    }
+    const source = state.export('backup');
+    // Without a time, copies of a directory give equal files, and thus one cluster id.
+    const head = { madeMs: 0, header: (await source.meta()).header };
+    await writeSnapshotFile(target, head, piecesOf(source, onProgress));
+    return { members: [...state.members().members.values()], warnings };
+  } finally {
+    await state.close();
+  }
+}
+
+async function applyLog(copy: OfflineMember, state: StateStore): Promise<void> {
+  const installedSnapshot = state.installedSnapshot() as SnapshotMeta | undefined;
+  const wal = await openWal({
+    ...walOptions(copy),
+    durableAppliedIndex: state.durableAppliedIndex() as Index,
+    ...(installedSnapshot && { installedSnapshot }),
+  });
+  const stateMachine = new Applier(state, () => undefined);
+  // Compaction in the background would make the snapshot depend on timing.
+  stateMachine.stop();
+  await applyWholeLog({ stateMachine, wal, initialVoters: [] }).finally(() => wal.close());
+}
+
+async function* piecesOf(source: StateExport, onProgress?: OnProgress): AsyncGenerator<Uint8Array> {
+  for (let bytes = 0; ;) {
+    const piece = await source.next(PIECE_BYTES);
+    if (piece === undefined) return;
+    onProgress?.('reading', (bytes += piece.length));
+    yield piece;
+  }
+}
