@@ -1,4 +1,4 @@
-/** Follows docs/replacing-etcd.md, command by command, on a real etcd with TLS, users and Patroni. */
+/** Follows docs/replacing-etcd.md, command by command, on a real etcd with TLS and users. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -6,13 +6,17 @@ import { packageRoot } from '../../base/node/package-info';
 import { newAuthority } from '../../runtime/replica/test-support/real-members';
 import { freePorts, waitFor } from '../harness/processes';
 import { Workspace } from '../launch/workspace';
-import { missingPrograms } from '../upstream/programs';
+import { missingPrograms, startKubeApiserver } from '../upstream/programs';
+import { KubernetesWriter } from './kubernetes-writer';
 import { missingPatroni, startPatroni, type PatroniNode } from './patroni';
 import { SystemdHost } from './systemd-host';
 
 t.setTimeout(900_000);
 
 const PAGE = readFileSync(join(packageRoot(), 'docs/replacing-etcd.md'), 'utf8');
+const MOVE = 'Moving a cluster';
+const RECOVERY = 'Recovering from a lost quorum';
+const BACK = 'Going back to etcd';
 const USERS = [
   'user add root:secret',
   'user grant-role root root',
@@ -24,7 +28,7 @@ const USERS = [
 ];
 
 /** The hosts 10.0.0.1 to 10.0.0.4 of the page, which differ by their ports. The last is spare. */
-async function setUp(t: Test) {
+async function setUp(t: Test, settings: Record<string, string> = {}) {
   const workspace = new Workspace('replace');
   t.teardown(() => workspace.close());
   const peerOf = await newAuthority(workspace.directory, 'peers');
@@ -48,6 +52,7 @@ async function setUp(t: Test) {
       ...{ ETCD_PEER_CERT_FILE: peer.cert, ETCD_PEER_KEY_FILE: peer.key },
       ...{ ETCD_PEER_TRUSTED_CA_FILE: peer.ca, ETCD_PEER_CLIENT_CERT_AUTH: 'true' },
       DAEMON_ARGS: '--snapshot-count 10000 --election-timeout 2000 --max-txn-ops 200',
+      ...settings,
       ...initial,
     });
   };
@@ -92,29 +97,53 @@ async function setUp(t: Test) {
   const status = async () =>
     (await etcdctl('endpoint status')).split('\n').map((row) => row.split(', '));
   const store = { endpoints, tls, user: { name: 'patroni', password: 'apple' } };
-  return { members, admin, etcdctl, status, store, addHost, peerUrls, clientUrls };
+  /** As the page assumes. */
+  const makeFirstLeader = () =>
+    waitFor('10.0.0.1 leads', async () => {
+      const rows = await status();
+      const leaderUrl = rows.find((row) => row[4] === 'true')![0];
+      if (leaderUrl === clientUrls[0]) return;
+      await admin.run(`ETCDCTL_ENDPOINTS=${leaderUrl} etcdctl move-leader ${rows[0]![1]}`);
+    });
+  for (const host of members) await host.start();
+  await Promise.all(members.map(({ ready }) => ready));
+  for (const line of USERS) await admin.run(`unset ETCDCTL_USER; etcdctl ${line}`);
+  const hosts = { members, admin, addHost, peerUrls, clientUrls };
+  return { ...hosts, etcdctl, status, makeFirstLeader, store, clientOf };
 }
 
 type World = Awaited<ReturnType<typeof setUp>>;
 
+/** `prelude` precedes each command, and `added` is the host of that prompt. */
+interface Session {
+  readonly prelude?: string;
+  readonly added?: SystemdHost;
+}
+
 /** Runs a numbered step of the page, and returns the output of each host. */
-async function follow({ members, admin }: World, step: number): Promise<string[]> {
-  const text = PAGE.split(/^(?=\d\. |## )/m).find((each) => each.startsWith(`${step}. `)) ?? '';
+async function follow(
+  { members, admin }: World,
+  heading: string,
+  step: number,
+  { prelude = '', added }: Session = {},
+): Promise<string[]> {
+  const section = PAGE.split(/^## /m).find((each) => each.startsWith(heading))!;
+  const text = section.split(/^(?=\d\. )/m)[step]!;
   const execStart = /^ *ExecStart=(.+)$/m.exec(text)?.[1];
   if (execStart !== undefined) for (const host of members) host.execStart = execStart;
-  const hostOf = (name: string) => (name === 'admin' ? admin : members[Number(name.at(-1)) - 1]!);
+  const hostOf = (name: string) => ({ admin, added })[name] ?? members[Number(name.at(-1)) - 1]!;
   const outputs: string[] = [];
   // Each command gets a new shell, which has to read the variables again.
   let sourced = '';
   for (const [, prompt = '', line = ''] of text.matchAll(/^ *(\S+)\$ ((?:.*\\\n)*.+)$/gm)) {
     const [, source, target = '', path] = /^scp (.+) (\S+):(\S+)$/.exec(line) ?? [];
-    if (prompt === 'admin') await Promise.all(members.map(({ ready }) => ready));
+    const action = /^systemctl (.+) etcd$/.exec(line)?.[1];
+    if (line === 'etcdctl endpoint health') await Promise.all(members.map(({ ready }) => ready));
     for (const host of prompt === 'each' ? members : [hostOf(prompt)]) {
-      if (line === 'systemctl stop etcd') await host.stop();
-      else if (line === 'systemctl start --no-block etcd') await host.start();
+      if (action !== undefined) await host.systemctl(action);
       else if (line.startsWith('. ')) sourced = `${line}\n`;
       else if (source !== undefined) await host.run(`cp ${source} ${hostOf(target).home}/${path}`);
-      else outputs.push(await host.run(sourced + line));
+      else outputs.push(await host.run(`${prelude}\n${sourced}${line}`));
     }
   }
   return outputs;
@@ -132,14 +161,12 @@ async function changeSetting(primary: PatroniNode, replica: PatroniNode, size: s
   });
 }
 
-const skip = missingPatroni() || missingPrograms('etcd', 'etcdctl', 'python3', 'systemd-notify');
+const PROGRAMS = ['etcd', 'etcdctl', 'python3', 'systemd-notify'];
+const skip = missingPatroni() || missingPrograms(...PROGRAMS);
 
 t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, async (t) => {
   const world = await setUp(t);
   const { members, admin, etcdctl, status } = world;
-  for (const host of members) await host.start();
-  await Promise.all(members.map(({ ready }) => ready));
-  for (const line of USERS) await admin.run(`unset ETCDCTL_USER; etcdctl ${line}`);
   const primary = await startPatroni('first', world.store);
   t.teardown(() => primary.close());
   await primary.waitForRole('primary');
@@ -152,21 +179,19 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
     header: { revision: number };
   };
 
-  await t.rejects(follow(world, 1), {
+  await t.rejects(follow(world, MOVE, 1), {
     message: /without effect .*=--snapshot-count\n.*holds etcd's data.*keelson snapshot restore/s,
   });
-  await follow(world, 2);
-  const rows = await status();
-  const leaderUrl = rows.find((row) => row[4] === 'true')![0];
-  await admin.run(`ETCDCTL_ENDPOINTS=${leaderUrl} etcdctl move-leader ${rows[0]![1]}`);
+  await follow(world, MOVE, 2);
+  await world.makeFirstLeader();
   await etcdctl('put key last');
-  await follow(world, 3);
-  const ids = (await follow(world, 4)).flatMap(
+  await follow(world, MOVE, 3);
+  const ids = (await follow(world, MOVE, 4)).flatMap(
     (output) => /of cluster (\w+)/.exec(output)?.[1] ?? [],
   );
   t.same(ids, [ids[0], ids[0], ids[0]]);
-  await follow(world, 5);
-  await follow(world, 6);
+  await follow(world, MOVE, 5);
+  await follow(world, MOVE, 6);
 
   t.same(
     (await status()).map((row) => row[2]),
@@ -208,3 +233,104 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
   await added.ready;
   t.match(await etcdctl('member list'), `${world.peerUrls[3]}, ${world.clientUrls[3]}, false`);
 });
+
+/** All that one member has at `revision`, or now: keys with their metadata, users and roles. */
+async function contentOf({ admin }: World, url: string, revision = 0) {
+  const etcdctl = (line: string) => admin.run(`ETCDCTL_ENDPOINTS=${url} etcdctl ${line}`);
+  const { header, kvs } = JSON.parse(
+    await etcdctl(`get '' --prefix --rev ${revision} -w json`),
+  ) as {
+    header: { revision: number };
+    kvs: { key: string; mod_revision: number }[];
+  };
+  const access = await etcdctl('user get patroni --detail');
+  return { revision: revision === 0 ? header.revision : revision, kvs, access };
+}
+
+const ROUND_TRIP = { skip: missingPrograms(...PROGRAMS, 'kube-apiserver'), timeout: 900_000 };
+
+t.test(
+  'kube-apiserver writes through the move, a recovery and the way back',
+  ROUND_TRIP,
+  async (t) => {
+    const world = await setUp(t, { ETCD_CLIENT_CERT_AUTH: 'true' });
+    const { members, admin, etcdctl, peerUrls, makeFirstLeader } = world;
+    const urls = world.clientUrls.slice(0, 3);
+    const first = urls[0]!;
+    const lease = (await etcdctl('lease grant 3600')).split(' ')[1]!;
+    await etcdctl(`put /service/leased value --lease ${lease}`);
+    const { ca, cert, key } = await world.clientOf('root');
+    const server = await startKubeApiserver(t, [
+      ...[`--etcd-servers=${urls.join()}`, '--etcd-compaction-interval=0'],
+      ...[`--etcd-cafile=${ca}`, `--etcd-certfile=${cert}`, `--etcd-keyfile=${key}`],
+    ]);
+    const writer = new KubernetesWriter(server);
+    t.teardown(() => writer.stop());
+    await writer.check();
+
+    let before = await contentOf(world, first);
+    const checkData = async (step: string, running = urls) => {
+      await writer.check();
+      const acknowledged = [...writer.acknowledged];
+      const now = await contentOf(world, first);
+      const stored = new Set(
+        now.kvs.map((kv) => `${atob(kv.key).split('/').at(-1)}@${kv.mod_revision}`),
+      );
+      t.same(
+        acknowledged.filter((id) => !stored.has(id)),
+        [],
+        `${step}: all ${acknowledged.length} writes are stored`,
+      );
+      t.strictSame(await contentOf(world, first, before.revision), before, `${step}: same history`);
+      for (const url of running.slice(1)) {
+        t.strictSame(await contentOf(world, url, now.revision), now, `${step}: the members agree`);
+      }
+      const asUser = (line: string) =>
+        admin.run(`ETCDCTL_ENDPOINTS=${first} ETCDCTL_USER=patroni:apple etcdctl ${line}`);
+      t.match(await asUser(`lease timetolive ${lease} --keys`), /TTL\(3600s\).*service.leased/);
+      await t.rejects(asUser('get /registry --prefix'), /permission denied/);
+      before = now;
+    };
+
+    await t.rejects(follow(world, MOVE, 1), /holds etcd's data/);
+    await makeFirstLeader();
+    for (const step of [2, 3, 4, 5, 6])
+      await follow(world, MOVE, step, { prelude: 'patronictl() { :; }' });
+    await checkData('moved');
+
+    // Only the leader is sure to have every acknowledged write.
+    await makeFirstLeader();
+    await Promise.all(members.slice(1).map((host) => host.stop('SIGKILL')));
+    await members[0]!.stop('SIGKILL');
+    const runOnLost = (command: string) =>
+      members[2]!.run(`set -a; . /etc/default/etcd; exec ${command}`);
+    await t.rejects(
+      runOnLost('etcd'),
+      /member.*not a directory/,
+      'etcd does not serve its old data',
+    );
+    await follow(world, RECOVERY, 1);
+    await t.rejects(runOnLost('keelson etcd'), { code: 10 }, 'an old member is dismissed');
+    await checkData('recovered', [first]);
+    for (const index of [1, 2]) {
+      const prelude = `NAME=Host${index}.example PEER_URL=${peerUrls[index]}`;
+      await follow(world, RECOVERY, 2, { prelude, added: members[index]! });
+    }
+    const list = await etcdctl('member list');
+    urls.forEach((url, i) => t.match(list, `Host${i}.example, ${peerUrls[i]}, ${url}, false`));
+    await checkData('three members again');
+
+    await makeFirstLeader();
+    const prelude = [
+      `LEADER=${first}; unset ETCDCTL_USER; ETCDCTL_CERT=${cert} ETCDCTL_KEY=${key}`,
+      'command -v etcdutl || etcdutl() { etcdctl "$@"; }',
+    ].join('\n');
+    for (const step of [1, 2, 3]) await follow(world, BACK, step, { prelude });
+    await checkData('back on etcd');
+    const version = /Version: (\S+)/.exec(await admin.run('etcd --version'))![1];
+    t.same(
+      (await world.status()).map((row) => row[2]),
+      [version, version, version],
+    );
+  },
+);

@@ -20,16 +20,19 @@ try: server.recv(4096)
 except OSError: pass
 os.unlink(sys.argv[1])`;
 
+const PACKAGED_COMMAND = 'etcd $DAEMON_ARGS';
+
 /** One host. Absolute paths below `/etc` and `/var` are moved into its directory. */
 export class SystemdHost {
   readonly home: string;
   /** The unit's command. */
-  execStart = 'etcd $DAEMON_ARGS';
+  execStart = PACKAGED_COMMAND;
   /** Resolves when the unit that was started last has notified. */
   ready: Promise<void> = Promise.resolve();
   readonly #workspace: Workspace;
   readonly #environment: NodeJS.ProcessEnv;
   #unit: Program | undefined;
+  #starts = 0;
 
   /** `variables` are those of `/etc/default/etcd`, and `environment` those of every command. */
   constructor(
@@ -51,13 +54,28 @@ export class SystemdHost {
 
   /** Runs shell commands, which must all succeed, and returns their output. */
   async run(script: string): Promise<string> {
-    const options = { cwd: this.home, env: this.#environment, timeout: 120_000 };
+    const options = {
+      cwd: this.home,
+      env: this.#environment,
+      timeout: 120_000,
+      maxBuffer: Infinity,
+    };
     return (await promisify(execFile)('sh', ['-ec', this.#localize(script)], options)).stdout;
+  }
+
+  /** Runs `systemctl ACTION etcd`. */
+  async systemctl(action: string): Promise<void> {
+    if (action === 'revert') this.execStart = PACKAGED_COMMAND;
+    else if (action === 'stop') await this.stop();
+    else if (action === 'start --no-block') await this.start();
+    else if (action === 'start') await this.start().then(() => this.ready);
+    else if (action === 'restart') await this.stop().then(() => this.systemctl('start'));
+    else throw new Error(`Unknown action: ${action}`);
   }
 
   /** `systemctl start --no-block`. */
   async start(): Promise<void> {
-    const socket = join(this.home, 'notify');
+    const socket = join(this.home, `notify-${this.#starts++}`);
     const listener = spawn('python3', ['-c', AWAIT_READY, socket]);
     await once(listener.stdout, 'data');
     const script = this.#localize(`set -a; . /etc/default/etcd; exec ${this.execStart}`);
