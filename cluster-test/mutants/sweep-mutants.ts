@@ -50,17 +50,17 @@ const OF_STATE: readonly Row[] = [
   ],
   ['results do not end a batch', 'store/state/apply/evaluate.ts', `state.readBytes += `, `void `],
   ['every scrub is aborted', 'store/state/reclaimer.ts', `this.scrub?.isRetry === true`, `false`],
+];
+
+const LAG = 'store/state/apply/engine-lag.ts';
+
+const OF_BATCHES: readonly Row[] = [
   [
     'a sweep follows other changes in its batch',
     'store/state/apply/stage-changes.ts',
     `if (!this.fits) requireInEngine(state);`,
     ``,
   ],
-];
-
-const LAG = 'store/state/apply/engine-lag.ts';
-
-const OF_BATCHES: readonly Row[] = [
   ['a new pair of the batch is missed', LAG, `isRead(record.keyValue)`, `false`],
   ['a replaced pair of the batch is read', LAG, `isRead(previous.keyValue)`, `false`],
   [
@@ -83,13 +83,14 @@ const OF_BATCHES: readonly Row[] = [
   ],
 ];
 
+const OF_COMPARISON: Row = [
+  'new hashes displace all that wait',
+  'store/replica/maintenance/state-comparison.ts',
+  `const OLDEST_KEPT = 2;`,
+  `const OLDEST_KEPT = 0;`,
+];
+
 const OF_CONTINUOUS: readonly Row[] = [
-  [
-    'new hashes displace all that wait',
-    'store/replica/maintenance/state-comparison.ts',
-    `const OLDEST_KEPT = 2;`,
-    `const OLDEST_KEPT = 0;`,
-  ],
   [
     'space is reclaimed only without sweeps',
     'store/replica/maintenance/space-keeper.ts',
@@ -140,6 +141,7 @@ function mutantOf([name, file, old, changed]: Row, killer: Mutant['killers'][num
 export const SWEEP_MUTANTS: readonly Mutant[] = [
   ...OF_STATE.map((row) => mutantOf(row, SWEEP)),
   ...OF_BATCHES.map((row) => mutantOf(row, test('store/state/apply/engine-lag'))),
+  mutantOf(OF_COMPARISON, test('store/replica/maintenance/state-comparison')),
   ...OF_CLUSTER.map((row) => mutantOf(row, CLUSTER)),
   ...OF_CONTINUOUS.map((row) => mutantOf(row, test('store/replica/continuous-deletes'))),
 ];

@@ -7,10 +7,15 @@ import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
+import { nullLogger } from '../../../base/ports/logger';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { MemoryHome, readAll } from '../../engine';
 import type { Revision } from '../../kv';
 import { CurrentRecordMaker, decodeCurrent, currentKey } from '../../mvcc';
+import { CONF } from '../../state/test-support';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
+import type { AlarmKeeper } from './alarm-keeper';
+import { StateComparison } from './state-comparison';
 import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
 
 const HASH = '00112233445566778899aabbccddeeff';
@@ -134,5 +139,34 @@ t.test('state hash frames match the .proto, and malformed ones are rejected', (t
     /too many/,
   );
   t.throws(() => decodeSaidHashes(Buffer.from('0a021200', 'hex')), /received 0/);
+  t.end();
+});
+
+t.test('a member that is always a few hashes behind still compares one (S52)', (t) => {
+  let applied = 0;
+  const sent: unknown[] = [];
+  const comparison = new StateComparison({
+    memberId: CONF.voters[0]!,
+    state: {
+      applied: () => ({ index: applied, confState: CONF }),
+      hashes: {
+        at: (index) => (index > applied ? undefined : { index, hash: HASH }),
+        isAhead: (index) => index > applied,
+        newest: () => [],
+      },
+    },
+    clock: new ManualClock(),
+    logger: nullLogger,
+    alarms: {} as AlarmKeeper,
+    isLeader: () => false,
+    send: (data) => sent.push(decodeSaidHashes(data)),
+    onOutvoted: () => t.fail('one of two voters is no majority'),
+  });
+  for (; applied < 10; applied++) {
+    const points = [{ index: applied + 3, hash: 'f'.repeat(32) }];
+    comparison.receive(CONF.voters[1]!, encodeSaidHashes({ points, isQuestion: false }));
+    comparison.applied();
+  }
+  t.match(sent[0], { isQuestion: true, points: [{ index: 3, hash: HASH }] });
   t.end();
 });

@@ -7,6 +7,7 @@ import type { CommandBody } from '../../command';
 import { Commands, expectSame, keyOf, KEYS } from '../sweep/test-support';
 import { at, Bench, CONF, LEASE, put, remove } from '../test-support';
 
+const DELETE_A = { kind: 'deleteRange', range: { key: utf8('a') }, withPrevious: false } as const;
 const GRANT = { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 } as const;
 
 async function runSeed(seed: number): Promise<void> {
@@ -48,11 +49,10 @@ t.test('a past revision has a key that the batch has created and deleted', async
   const range = { start: utf8('a'), end: utf8('b') };
   const options = { revision: at(2), limit: 0, keysOnly: false, countOnly: true };
   const success = [{ kind: 'range', range, ...options } as const];
-  const deletion = { kind: 'deleteRange', range: { key: utf8('a') }, withPrevious: false } as const;
   const bench = await Bench.open();
   const { results } = await bench.apply(
     put('a', ''),
-    { kind: 'txn', txn: { compare: [], success: [deletion], failure: [] } },
+    { kind: 'txn', txn: { compare: [], success: [DELETE_A], failure: [] } },
     { kind: 'txn', txn: { compare: [], success, failure: [] } },
   );
   t.match(results[2], { result: { results: [{ count: 1 }] } });
@@ -65,5 +65,15 @@ t.test("a user's puts on a lease share a batch, until it has a forbidden key (S5
   const allowed = { ...put('', '', LEASE), key: keyOf(0), caller };
   const forbidden = { ...put('', '', LEASE), key: keyOf(KEYS - 1) };
   t.equal(await sizeOfLastBatch(bench, allowed, allowed, allowed), 3);
-  t.match((await bench.apply(forbidden, allowed)).results, [{ kind: 'put' }, { kind: 'failed' }]);
+  const { results } = await bench.apply(allowed, forbidden, allowed);
+  t.match(results, [{ kind: 'put' }, { kind: 'put' }, { kind: 'failed' }]);
+});
+
+t.test('a sweep deletes a key that an earlier command has just created (S9)', async (t) => {
+  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 1, bytesMax: 1e6 } });
+  await bench.apply(put('b1', ''), put('b2', ''));
+  const success = [DELETE_A, remove('b', 'c')];
+  await bench.apply(put('a', ''), { kind: 'txn', txn: { compare: [], success, failure: [] } });
+  while (await bench.store.compactSlice());
+  t.equal(await bench.keys(), '');
 });

@@ -24,7 +24,8 @@ export class Commands {
 
   /** Opens the session of {@link next} as entry 1, and lets a user write the lower keys. */
   setUp(): CommandBody[] {
-    const permission = { kind: 'readWrite', range: { ...ALL, end: keyOf(KEYS - 8) } } as const;
+    const range = { start: keyOf(0), end: keyOf(KEYS - 8) };
+    const permission = { kind: 'readWrite', range } as const;
     const changes = ['root', 'user'].flatMap((name): AuthChange[] => [
       { kind: 'userAdd', user: name, passwordHash: '' },
       { kind: 'roleAdd', role: name },
