@@ -72,8 +72,11 @@ async function historyOf(caller: EtcdCaller, compacted: number, last: number): P
 }
 
 t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async (t) => {
-  const command = newPath();
-  const script = `#!/bin/sh\nexec "${process.execPath}" "${KEELSON}" etcd "$@"\n`;
+  const [command, secret] = [newPath(), newPath()];
+  writeFileSync(secret, 'k'.repeat(32));
+  // A snapshot is the first use of etcdctl's token, at which a JWT has yet to be verified.
+  const tokens = `--auth-token=jwt,sign-method=HS256,priv-key=${secret}`;
+  const script = `#!/bin/sh\nexec "${process.execPath}" "${KEELSON}" etcd "${tokens}" "$@"\n`;
   writeFileSync(command, script, { mode: 0o755 });
   const [survivor, other] = (await startEtcdCluster(command, 2)) as [EtcdProcess, EtcdProcess];
   t.teardown(() => other.close());
@@ -164,7 +167,10 @@ t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async 
       const { errors } = await caller.ask(Maintenance.status, {});
       return errors.length > 0 || undefined;
     });
-    const etcd = await restoreInEtcd(t, save());
+    const file = save();
+    const back = await keelson(['snapshot', 'restore', file, '--name=a', '--data-dir', newPath()]);
+    t.match(back.stderr, 'saved without a leader');
+    const etcd = await restoreInEtcd(t, file);
     t.ok(history.equals(await historyOf(etcd.caller, 7, 12)));
   });
 });

@@ -1,5 +1,5 @@
 /** Saves, converts and inspects snapshot files. */
-import { statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
@@ -70,6 +70,9 @@ export async function convertSnapshot(
   if (await isEtcdSnapshot(source)) {
     throw new CommandError(`${source} is already in etcd's format.`);
   }
+  if (!force && existsSync(path) && realpathSync(path) === realpathSync(source)) {
+    throw new CommandError(`${path} is the source. Choose another name, or pass --force.`);
+  }
   const file = await openSnapshotFile(source);
   const check = await checkSnapshotFile(file, onProgress);
   const kept = await prepareTarget(path, force);
@@ -85,7 +88,7 @@ export async function inspectSnapshot(
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
-  const origin = await checkOrigin(path, onProgress);
+  const origin = await checkOrigin(path, { onProgress });
   if (origin !== undefined) {
     const { revision, compactRevision, keys, madeMs, clusterId } = origin;
     const [bytes, made] = [statSync(path).size, new Date(madeMs).toISOString()];

@@ -47,7 +47,7 @@ export async function withKeelsonSnapshot<T>(
   const path = isDirectory ? findDatabase(source) : source;
   if (!(await isEtcdSnapshot(path))) return use({ path, isFromEtcd: false, warnings: [] });
   const { mtimeMs } = statSync(path);
-  const origin = await checkOrigin(path, options.onProgress);
+  const origin = await checkOrigin(path, options);
   const doubt = origin === undefined ? await checkSource(path, options) : undefined;
   makePrivateDirectory(options.scratch);
   try {
@@ -62,6 +62,8 @@ export async function withKeelsonSnapshot<T>(
       throw new CommandError(`${path} changed while it was read. Stop etcd first.`);
     }
     if (doubt !== undefined) warnings.push(doubt);
+    if (origin?.mayBeStale === true)
+      warnings.push(`${path} was saved without a leader, so it may be stale.`);
     return await use({ path: converted, isFromEtcd: origin === undefined, warnings });
   } finally {
     rmSync(options.scratch, { recursive: true, force: true });

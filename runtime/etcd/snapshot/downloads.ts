@@ -41,7 +41,7 @@ export class Downloads {
     }
   }
 
-  async *#etcdFile({ open, signal }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
+  async *#etcdFile({ open, signal, mayBeStale }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
     const { disk, clock } = this.#parts;
     const { readingsMax, silenceMs, pieceBytes } = READING_LIMITS;
     if (this.#sorters.size >= readingsMax) {
@@ -53,7 +53,7 @@ export class Downloads {
     let cancelTimeout: Cancel | undefined;
     try {
       reading = await open();
-      const head = { madeMs: clock.wallMs(), header: reading.header };
+      const head = { madeMs: clock.wallMs(), header: reading.header, mayBeStale };
       const file = await encodeEtcdFile(head, piecesOf(reading, signal), sorter);
       let remainingBytes = file.bytes;
       for await (const piece of file.pieces) {

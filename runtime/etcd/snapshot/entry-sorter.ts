@@ -13,7 +13,7 @@ import type { BboltEntry } from './bbolt-format';
 /** Where the temporary file goes. */
 export type ScratchDisk = Pick<Disk, 'open' | 'remove' | 'freeBytes'>;
 
-/** The disk is too full for the temporary file. */
+/** The disk is too full for the temporary file, or cannot be written. */
 export class NoScratchSpace extends CommandError {}
 
 const HEAD_BYTES = 5;
@@ -104,11 +104,19 @@ export class EntrySorter {
     const run = this.#sortPending();
     const start = this.#runs.at(-1)?.end ?? 0;
     const end = start + run.length;
+    await this.#write(start, run).catch((error: unknown) => {
+      const reason = (error as Error).message;
+      throw new NoScratchSpace(`Cannot write a temporary file for etcd's format: ${reason}.`);
+    });
+    this.#runs.push({ start, end });
+    this.#pending.length = 0;
+  }
+
+  async #write(start: number, run: Buffer): Promise<void> {
+    const size = start + run.length;
     // The finished backup often goes to the same disk.
-    if ((await this.#disk.freeBytes('')) < end + RESERVE_BYTES) {
-      throw new NoScratchSpace(
-        "Not enough disk space for etcd's format: it needs twice the snapshot's size plus 512 MiB.",
-      );
+    if ((await this.#disk.freeBytes('')) < size + Math.min(RESERVE_BYTES, 8 * size)) {
+      throw new Error("it needs free space of twice the snapshot's size, plus up to 512 MiB");
     }
     if (this.#file === undefined) {
       const name = `.sorting-${randomUUID()}`;
@@ -116,14 +124,7 @@ export class EntrySorter {
       // Without a name, the data cannot outlive a killed process.
       await this.#disk.remove(name);
     }
-    await this.#file.writeAt(start, run).catch((error: unknown) => {
-      // The free space says nothing of a disk quota or a limit on file sizes.
-      throw new NoScratchSpace(
-        `Cannot write a temporary file for etcd's format: ${String(error)}.`,
-      );
-    });
-    this.#runs.push({ start, end });
-    this.#pending.length = 0;
+    await this.#file.writeAt(start, run);
   }
 }
 

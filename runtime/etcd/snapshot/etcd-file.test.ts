@@ -27,7 +27,7 @@ import {
   remove,
   seeded,
 } from '../../../store/state/test-support';
-import { inspectSnapshot } from '../../admin/snapshot';
+import { convertSnapshot, inspectSnapshot } from '../../admin/snapshot';
 import { prepareTarget } from '../../admin/snapshot-target';
 import { Bbolt } from './bbolt';
 import { BRANCH } from './bbolt-format';
@@ -57,10 +57,10 @@ function memberOf(t: Test, store: StateStore) {
     remove: (path) => real.remove(path),
     freeBytes: () => Promise.resolve(seen.freeBytes),
     open: async (path, options) => {
+      seen.onSpill();
       const file = await real.open(path, options);
       const close = file.close.bind(file);
       seen.openFiles += 1;
-      seen.onSpill();
       file.close = () => {
         seen.openFiles -= 1;
         return close();
@@ -82,8 +82,8 @@ function memberOf(t: Test, store: StateStore) {
   return { directory, clock, seen, download, save };
 }
 
-function restore(source: string): Promise<StateStore> {
-  const settings = { skipHashCheck: true, keepsHistory: true, tokenSeed: '' };
+function restore(source: string, skipHashCheck = false): Promise<StateStore> {
+  const settings = { skipHashCheck, keepsHistory: true, tokenSeed: '' };
   const options = { ...settings, scratch: `${source}.scratch`, onProgress: undefined };
   return withKeelsonSnapshot(source, options, async ({ path }) => {
     const [file, engine] = [await openSnapshotFile(path), new MemoryEngine()];
@@ -181,7 +181,11 @@ t.test('a backup may be replaced, and a damaged one is rejected', async (t) => {
   for (const content of [changed(540), changed(20_000), bytes.subarray(0, 600)]) {
     writeFileSync(path, content);
     await t.rejects(inspectSnapshot(path), /is corrupt/);
-    await t.rejects(restore(path), /is corrupt/, 'also with --skip-hash-check');
+    await t.rejects(restore(path), /is corrupt/);
+  }
+  for (const content of [changed(540), bytes.subarray(0, -32)]) {
+    writeFileSync(path, content);
+    t.equal((await restore(path, true)).revision(), 4, 'unless --skip-hash-check is given');
   }
 });
 
@@ -235,10 +239,16 @@ t.test('a store that is sorted on disk', async (t) => {
 
   await t.test("is sent in keelson's format if the disk fills up", async (t) => {
     const { save, seen } = memberOf(t, bench.store);
-    seen.onSpill = () => void (seen.freeBytes = 500_000_000);
+    seen.onSpill = () => void (seen.freeBytes = 100_000_000);
     const { path } = await save();
-    t.match(seen, { openFiles: 0, warning: /Not enough disk space.*snapshot convert/ });
+    t.match(seen, { openFiles: 0, warning: /needs free space.*snapshot convert/ });
     t.equal(readFileSync(path).length % 512, 32);
     t.has(await inspectSnapshot(path), { revision: 481 });
+    await t.rejects(convertSnapshot(path, path, {}), /is the source/);
+    seen.freeBytes = Infinity;
+    seen.onSpill = () => {
+      throw new Error('EROFS');
+    };
+    t.equal((await save()).bytes.toString('latin1', 0, 8), 'keelsnap', 'or is read-only');
   });
 });

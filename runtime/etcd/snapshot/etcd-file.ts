@@ -8,14 +8,14 @@ import { encodeBbolt, type SizedStream } from './bbolt-writer';
 import { EntrySorter } from './entry-sorter';
 import { EtcdBuckets } from './etcd-buckets';
 import { HASH_BYTES } from './etcd-file-check';
-import { encodeOrigin } from './origin';
+import { encodeOrigin, type Origin } from './origin';
 
 /**
  * Reads and verifies all of `state` first, because keelson orders versions by key and etcd by
  * revision. `sorter` must be empty, and stay open while the result is read.
  */
 export async function encodeEtcdFile(
-  { madeMs, header }: SnapshotFileHead,
+  { madeMs, header, mayBeStale = false }: SnapshotFileHead & Pick<Origin, 'mayBeStale'>,
   state: AsyncIterable<Uint8Array>,
   sorter: EntrySorter,
 ): Promise<SizedStream> {
@@ -27,7 +27,14 @@ export async function encodeEtcdFile(
     for (const record of check.take(piece)) await buckets.add(record);
   }
   check.finish();
-  const note = encodeOrigin({ clusterId, madeMs, revision, compactRevision, keys: check.keys });
+  const note = encodeOrigin({
+    clusterId,
+    madeMs,
+    revision,
+    compactRevision,
+    keys: check.keys,
+    mayBeStale,
+  });
   const { bytes, pieces } = await encodeBbolt(await buckets.finish(), note);
   return { bytes: bytes + HASH_BYTES, pieces: withChecksum(pieces) };
 }

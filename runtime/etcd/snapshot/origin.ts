@@ -11,6 +11,8 @@ export interface Origin {
   readonly revision: number;
   readonly compactRevision: number;
   readonly keys: number;
+  /** The member had no leader. */
+  readonly mayBeStale?: boolean;
 }
 
 /** The bytes at the start of a file that include the note. */

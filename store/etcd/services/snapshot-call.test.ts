@@ -14,12 +14,22 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
   const [engine, random] = [new MemoryEngine(), new SeededRandom('survivor')];
   const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
   t.teardown(() => local.close());
-  const member = { hasQuorum: true, knowsLeader: true, isListed: true, appliedIndex: 9 };
+  const member = {
+    hasQuorum: true,
+    knowsLeader: true,
+    isListed: true,
+    appliedIndex: 1,
+    commitIndex: 4,
+  };
   const timeout = storeError('STORE_TIMEOUT', 'no leader answered');
   const store = double(local.kv, {
     currentRevision: () =>
       member.hasQuorum ? local.kv.currentRevision() : Promise.reject(timeout),
-    status: async () => ({ ...(await local.kv.status()), appliedIndex: member.appliedIndex }),
+    status: async () => {
+      const { commitIndex } = member;
+      member.appliedIndex = Math.min(member.appliedIndex + 1, commitIndex);
+      return { ...(await local.kv.status()), appliedIndex: member.appliedIndex, commitIndex };
+    },
   });
   const list = await store.membership.memberList();
   const memberList = () => Promise.resolve(member.isListed ? list : { ...list, members: [] });
@@ -47,10 +57,11 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
   await t.rejects(save(root.token), /timed out/, 'a slow leader is no reason for stale data');
   member.knowsLeader = false;
   await t.resolves(save(root.token));
+  t.equal(member.appliedIndex, 4, 'after the replay of its log');
   await t.rejects(save(eve.token), /permission denied/);
   await t.rejects(save(), /user name is empty/);
   member.isListed = false;
   await t.rejects(save(root.token), /no leader/, 'a member that is joining');
-  Object.assign(member, { isListed: true, appliedIndex: 0 });
+  Object.assign(member, { isListed: true, commitIndex: 0 });
   await t.rejects(save(root.token), /no leader/, 'a founder without data');
 });

@@ -7,6 +7,7 @@ import { ETCD_VERSION, headerOf, type ServedMember } from '../served-member';
 
 /** A member that has just started has no leader either, and gets this long to find it. */
 const LEADER_WAIT_MS = 2_000;
+const REPLAY = { pollMs: 100, waitMsMax: 60_000 } as const;
 
 /** Streams a backup to root. */
 export async function* streamSnapshot(
@@ -15,9 +16,10 @@ export async function* streamSnapshot(
   signal: AbortSignal,
 ): AsyncGenerator<Of<typeof Maintenance.snapshot.response>> {
   const mayBeStale = !(await catchUp(member));
+  if (mayBeStale) await applyCommitted(member, signal);
   // A member that is still joining lacks data, and may not know that authentication is on.
   if (mayBeStale && !(await hasJoined(member))) throw refusal('noLeader');
-  store.requireRootNow();
+  await store.requireRootLocally();
   const header = headerOf(member);
   const open = () => store.openSnapshot({ serializable: true });
   for await (const piece of member.snapshotFile({ open, signal, mayBeStale })) {
@@ -41,6 +43,17 @@ async function catchUp({ store, clock, health, knowsLeader }: ServedMember): Pro
   } finally {
     cancel?.();
   }
+}
+
+/** A restarted member may still be replaying its log, with its changes to users. */
+async function applyCommitted({ store, clock }: ServedMember, signal: AbortSignal): Promise<void> {
+  for (let waitedMs = 0; waitedMs < REPLAY.waitMsMax; waitedMs += REPLAY.pollMs) {
+    const { appliedIndex, commitIndex } = await store.status();
+    if (appliedIndex >= commitIndex) return;
+    await new Promise<void>((resolve) => clock.after(REPLAY.pollMs, resolve));
+    signal.throwIfAborted();
+  }
+  throw refusal('timedOut');
 }
 
 async function hasJoined({ store, membership, memberId }: ServedMember): Promise<boolean> {

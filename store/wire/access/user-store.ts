@@ -234,7 +234,8 @@ export class UserStore {
   }
 
   /** Rejects every caller but root by this member's table, without asking a leader first. */
-  requireRootNow(): void {
+  async requireRootLocally(): Promise<void> {
+    if (this.#refusedTo(rootAlone) !== undefined) await this.#identity.verify?.();
     const refused = this.#refusedTo(rootAlone);
     if (refused !== undefined) throw this.#error(refused);
   }
