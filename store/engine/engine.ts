@@ -121,10 +121,11 @@ export async function readAll(
 export async function* chunksOf(
   iterator: EngineIterator,
   count = 1000,
+  firstCount = count,
 ): AsyncGenerator<readonly EngineEntry[]> {
   try {
-    for (;;) {
-      const chunk = await iterator.next(count);
+    for (let wanted = firstCount; ; wanted = count) {
+      const chunk = await iterator.next(wanted);
       if (chunk.length === 0) return;
       yield chunk;
     }

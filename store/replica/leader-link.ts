@@ -10,6 +10,7 @@ import { isStoreError, storeError } from '../errors';
 import { createKvClient, MEMBER_LOGIN, withLogin, type KvClient, type MemberKeys } from '../wire';
 import type { LeaseClocks } from '../kv';
 import type { Membership } from '../membership';
+import type { LeaseCall } from './leases/leader-leases';
 
 export interface LeaderLinkOptions {
   readonly network: Network;
@@ -44,8 +45,8 @@ export class LeaderLink {
   }
 
   /** Sends a lease call to the leader, and retries across leader changes. */
-  ask<T>(ask: (clocks: LeaseClocks) => Promise<T>): Promise<T> {
-    return this.#retry(({ atLeader }) => ask(atLeader));
+  ask<T>(ask: LeaseCall<T>): Promise<T> {
+    return this.#retry(({ atLeader }) => ask(atLeader, this.#options.keys?.hasKeylessPeer));
   }
 
   /** Has the leader change the membership. Repeating a change is safe. */

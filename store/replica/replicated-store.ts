@@ -58,7 +58,7 @@ import type {
 } from '../wire';
 import type { Session, WriteAttempt } from '../write-id';
 import type { FormatGate } from './format-gate';
-import { LeaderLeases, withLocalKeys } from './leases/leader-leases';
+import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
@@ -70,7 +70,7 @@ import { originalResult } from './proposals/original-result';
 import { isAlwaysBounded, requireBoundedTxn } from './proposals/txn-size';
 
 /** Runs a lease call on the leader. */
-export type AskLeader = <T>(ask: (clocks: ServedLeases) => Promise<T>) => Promise<T>;
+export type AskLeader = <T>(ask: LeaseCall<T>) => Promise<T>;
 
 export interface ReplicatedStoreOptions {
   readonly state: ServedState;
@@ -238,7 +238,7 @@ export class ReplicatedStore implements ServedStore {
 
   leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
     if (options?.firstOutside !== undefined) {
-      return this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId, options));
+      return this.#askLeader(firstKeyCall(this, leaseId, options));
     }
     return withLocalKeys(this, { ...options, leaseId }, () =>
       this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId)),
@@ -327,7 +327,7 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.feed.openWatch(...watch);
   }
 
-  #askLeader<T>(ask: (clocks: ServedLeases) => Promise<T>): Promise<T> {
+  #askLeader<T>(ask: LeaseCall<T>): Promise<T> {
     const { leases, askLeader } = this.#options;
     return leases.isRunning ? ask(this.atLeader) : askLeader(ask);
   }

@@ -4,6 +4,9 @@ import { listedBytes, type KeySelection } from '../../lease';
 import { decodeAttachment, leaseAttachmentBounds, type SweepQueue } from '../../mvcc';
 import { readCurrent } from '../read/current-column';
 
+/** A permission check usually needs no more, and runs at every renewal. */
+const FIRST_CHUNK_KEYS = 16;
+
 /** The keys attached to a lease, in key order and in chunks. Reads `snapshot`, if given. */
 export async function* attachedKeyChunks(
   engine: KvEngine,
@@ -13,7 +16,7 @@ export async function* attachedKeyChunks(
   from?: Uint8Array,
 ): AsyncGenerator<readonly Uint8Array[]> {
   const iterator = engine.iterate(leaseAttachmentBounds(leaseId, from), { snapshot });
-  for await (const chunk of chunksOf(iterator)) {
+  for await (const chunk of chunksOf(iterator, undefined, FIRST_CHUNK_KEYS)) {
     yield chunk
       .map(({ key, value }) => decodeAttachment(engine.location, key, value))
       .filter((key) => isAttached(engine, sweeps, leaseId, key, snapshot));
