@@ -24,6 +24,7 @@ const agreement = mutantsOf('agreement', 'R96', DIVERGENCE);
 const gate = mutantsOf('agreement-gate', 'R96', DIVERGENCE);
 const survey = mutantsOf('state-survey', 'R49', CODEC);
 const codec = mutantsOf('state-codec', 'R49', CODEC);
+const sharing = (module: string) => mutantsOf(module, 'R97', test('raft/embedded/initial-sharing'));
 
 /** `--only=embedded` selects them. */
 export const EMBEDDED_MUTANTS: readonly Mutant[] = [
@@ -152,18 +153,26 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `new CopyingDeserializer(`,
     `new DefaultDeserializer(`,
   ),
-  {
-    name: 'founders with different initial states connect',
-    rule: 'R97',
-    patches: [
-      {
-        file: 'raft/transport/hello.ts',
-        old: `own.stateCheck?.objection(hello);`,
-        new: `undefined as string | undefined;`,
-      },
-    ],
-    killers: [test('raft/embedded/initial-sharing')],
-  },
+  sharing('state-comparison')(
+    'shared references are no longer compared once the values were equal',
+    ` && report.objects === own.objects`,
+    ``,
+  ),
+  sharing('state-comparison')(
+    'states without shared references are compared',
+    `if (!this.#owner.table().sharedPart) return;`,
+    ``,
+  ),
+  sharing('state-digest')(
+    'the order counts where shared references are compared',
+    `parts.sort()`,
+    `parts`,
+  ),
+  sharing('program-machine')(
+    'shared references in an old snapshot are overlooked',
+    `formatOf(snapshot.state) === 2`,
+    `false`,
+  ),
   {
     name: 'a sole founder serves before its peers can dial it',
     rule: 'R66',

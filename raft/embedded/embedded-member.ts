@@ -118,7 +118,8 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   status(): RaftMemberStatus {
-    const { node, machine } = this.#parts;
+    const { node, machine, comparison } = this.#parts;
+    const differing = comparison.differing();
     const { term, isLeader, leaderId } = node.leadership();
     return {
       id: this.#options.name,
@@ -129,6 +130,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       snapshotIndex: machine.durableAppliedIndex(),
       snapshotFormat: machine.snapshots.durable.format,
       snapshotError: machine.snapshots.failure,
+      ...(differing.length > 0 && { stateDiffersFrom: differing }),
       holdFormat: this.#options.holdFormat,
       members: this.#members(),
     };
@@ -224,8 +226,8 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   async #close(): Promise<void> {
-    const { node, machine, proposals, reads, changes, peers, gate } = this.#parts;
-    for (const part of [peers, changes, proposals, reads, gate]) part.stop();
+    const { node, machine, proposals, reads, changes, peers, gate, comparison } = this.#parts;
+    for (const part of [peers, changes, proposals, reads, gate, comparison]) part.stop();
     this.#abort.abort();
     try {
       await node.close();

@@ -1,14 +1,40 @@
 /** Shared references in the initial state (R97). `sharing.long.test.ts` runs the releases. */
 import t from 'tap';
+import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
 import { decodeSnapshotFile, encodeSnapshotFile, SNAPSHOT_FILE } from './snapshot-file';
+import { digestState } from './state-digest';
 
+const shared = () => Array<unknown>(3).fill({ n: 0 });
+const copied = () => [{ n: 0 }, { n: 0 }, { n: 0 }];
+
+/** The command "add" raises the first counter. */
 function program(initial: unknown) {
-  const lines: string[] = [];
+  let state = initial;
+  const [lines, calls]: [string[], string[]] = [[], []];
   const log = (...line: unknown[]) => lines.push(JSON.stringify(line));
-  const machine = { snapshot: () => initial, restore: () => undefined };
-  return { lines, machine, logger: { ...nullLogger, warn: log, error: log } };
+  const machine = {
+    apply: (command: unknown) => command === 'add' && ++(state as [{ n: number }])[0].n,
+    snapshot: () => {
+      calls.push('snapshot');
+      return state;
+    },
+    restore: (saved: unknown) => {
+      calls.push('restore');
+      state = saved;
+    },
+  };
+  const logger = { ...nullLogger, warn: log, error: log };
+  return { lines, calls, machine, logger, snapshotEveryEntries: 1_000 };
+}
+
+/** With whom each member disagrees, several election timeouts after a command. */
+async function differencesAfter(cluster: Cluster, command: string): Promise<string[]> {
+  await cluster.run(cluster.at('a').propose(command));
+  await cluster.run(delay(cluster.life('a').process.clock, 1_500));
+  const names = [...cluster.lives.keys()].sort();
+  return names.map((name) => cluster.at(name).status().stateDiffersFrom?.join('') ?? '');
 }
 
 t.test('a founder warns with the path, if 0.3.0 would have made copies', async (t) => {
@@ -26,52 +52,85 @@ t.test('a founder warns with the path, if 0.3.0 would have made copies', async (
   t.match(await warningsFor(tree), 'shared reference', 'with 2^100 paths');
 });
 
-t.test(
-  'a founder that has made copies serves nothing beside those that have not (R97)',
-  async (t) => {
-    const kept = program(Array(3).fill({ n: 0 }));
-    const cluster = await Cluster.start('apart', {
-      a: kept,
-      b: kept,
-      c: program([{ n: 0 }, { n: 0 }, { n: 0 }]),
-    });
-    await t.rejects(cluster.items('c'), /shared reference on one member, and copies on the other/);
-    t.match(kept.lines.join(), /rejected a peer.*snapshot\(\)\[1\]/);
+t.test('founders of both kinds work together, and report when their values differ', async (t) => {
+  const members = { a: program(shared()), b: program(shared()), c: program(copied()) };
+  const cluster = await Cluster.start('mixed', members);
+  t.strictSame(await differencesAfter(cluster, 'other'), ['', '', '']);
+  await t.resolves(cluster.items('c'));
+  t.strictSame(members.c.lines, []);
 
-    for (const name of ['a', 'b']) await cluster.run(cluster.at(name).snapshot());
-    for (const name of cluster.founders) cluster.powerCut(name);
-    for (const name of cluster.founders) await cluster.start(name, kept);
-    await t.rejects(cluster.items('c'), /shared reference/, 'also after snapshots and restarts');
+  t.strictSame(await differencesAfter(cluster, 'add'), ['c', 'c', 'ab']);
+  for (const { lines } of Object.values(members)) {
+    t.match(lines.at(-1), /members disagree.*snapshot\(\)\[1\]/);
+  }
+  const { appliedIndex } = cluster.at('a').status();
+  await differencesAfter(cluster, 'other');
+  t.equal(cluster.at('a').status().appliedIndex, appliedIndex + 2, 'an idle log does not grow');
 
-    await cluster.run(cluster.at('a').removeMember('c'));
-    await cluster.start('d', kept);
-    await cluster.run(cluster.at('a').addMember('d', 'd:1'));
-    t.strictSame(await cluster.items('d'), await cluster.items('a'));
-  },
-);
-
-t.test('founders may differ on a shared object that is frozen', async (t) => {
-  const a = program(Array(3).fill(Object.freeze({ n: 0 })));
-  const cluster = await Cluster.start('frozen', { a, b: { ...a, holdFormat: true } });
-  t.strictSame(await cluster.items('b'), ['first']);
-  t.match(a.lines.join(), 'snapshot()[1] is a shared reference');
+  await cluster.run(cluster.at('a').removeMember('c'));
+  cluster.powerCut('c');
+  await cluster.start('d', program(shared()));
+  await cluster.run(cluster.at('a').addMember('d', 'd:1'));
+  t.strictSame(await differencesAfter(cluster, 'add'), ['', '', '']);
 });
 
-t.test('a member warns if its snapshot does not record the kind', async (t) => {
-  const a = program(Array(3).fill({ n: 0 }));
-  const cluster = await Cluster.start('unknown', { a });
-  await cluster.run(cluster.at('a').snapshot());
-  const warningsAtStart = async () => {
-    cluster.powerCut('a');
-    a.lines.length = 0;
-    await cluster.start('a', a);
-    return a.lines.join();
-  };
-  t.notMatch(await warningsAtStart(), 'shared reference');
-  const disk = cluster.disks.get('a')!;
-  const saved = decodeSnapshotFile(disk.snapshot().get(SNAPSHOT_FILE)!)!;
-  Reflect.deleteProperty(saved.table, 'sharing');
-  const bytes = encodeSnapshotFile(saved);
-  await cluster.run(disk.of(cluster.life('a').process).replaceFile(SNAPSHOT_FILE, bytes));
-  t.match(await warningsAtStart(), /compare the members' states.*snapshot\(\)\[1\]/);
+t.test('a frozen object is compared too, since its restored copy can change', async (t) => {
+  const frozen = () => program(Array(3).fill(Object.freeze({ n: 0 })));
+  const b = { ...frozen(), holdFormat: true };
+  const cluster = await Cluster.start('frozen', { a: frozen(), b });
+  t.strictSame(await differencesAfter(cluster, 'other'), ['', '']);
+  t.strictSame(await differencesAfter(cluster, 'add'), ['b', 'a']);
+});
+
+t.test('members are compared under continuous writes', async (t) => {
+  const cluster = await Cluster.start('busy', { a: program(shared()), b: program(copied()) });
+  const { clock } = cluster.life('a').process;
+  for (let i = 0; i < 50; i++) {
+    await cluster.run(Promise.all([cluster.at('a').propose('add'), delay(clock, 10)]));
+  }
+  t.strictSame(cluster.at('b').status().stateDiffersFrom, ['a']);
+});
+
+t.test('snapshots of older releases are compared, and a restart begins with restore', async (t) => {
+  const cluster = await Cluster.start('old', { a: program(shared()), b: program(copied()) });
+  await differencesAfter(cluster, 'add');
+  for (const [name, disk] of cluster.disks) {
+    await cluster.run(cluster.at(name).snapshot());
+    const saved = decodeSnapshotFile(disk.snapshot().get(SNAPSHOT_FILE)!)!;
+    Reflect.deleteProperty(saved.table, 'sharedPart');
+    const bytes = encodeSnapshotFile(saved);
+    await cluster.run(disk.of(cluster.life(name).process).replaceFile(SNAPSHOT_FILE, bytes));
+  }
+  for (const name of cluster.founders) cluster.powerCut(name);
+  for (const name of cluster.founders) {
+    const restarted = program(shared());
+    await cluster.start(name, restarted);
+    t.strictSame(restarted.calls, ['restore']);
+  }
+  t.strictSame(await differencesAfter(cluster, 'other'), ['b', 'a']);
+});
+
+t.test('members of one kind are compared once, and never without sharing', async (t) => {
+  for (const initial of [shared, copied]) {
+    const a = program(initial());
+    const cluster = await Cluster.start('cost', { a, b: program(initial()) });
+    for (let i = 0; i < 3; i++) await differencesAfter(cluster, 'add');
+    t.strictSame(a.calls.slice(2), initial === shared ? ['snapshot'] : []);
+  }
+});
+
+t.test('a member whose state cannot be digested serves, and both sides warn', async (t) => {
+  const [a, b] = [program(shared()), program(new Map())];
+  const cluster = await Cluster.start('map', { a, b });
+  t.strictSame(await differencesAfter(cluster, 'other'), ['', '']);
+  t.match(a.lines.join(), 'a peer does not report');
+  t.match(b.lines.join(), /cannot compare.*no longer a JSON value/);
+});
+
+t.test('a digest ignores order, and what JSON drops', (t) => {
+  const digest = digestState({ x: [1, { y: 0 }], z: 'é' });
+  t.strictSame(digestState({ z: 'é', x: [{ y: -0, gone: undefined }, 1] }), digest);
+  const states = [[], {}, [1], ['1'], [1, 1], [[1]], { x: 1, y: 2 }, { x: 2, y: 1 }, null];
+  t.equal(new Set(states.map((state) => digestState(state).hash)).size, states.length);
+  t.end();
 });

@@ -20,13 +20,13 @@ import {
 } from '../service';
 import { PeerTransport, type PeerOptions } from '../transport';
 import { describeDispute } from './dispute-text';
-import { SharingCheck } from './initial-sharing';
 import { joinState, type StateParts } from './join-state';
 import { MemberChanges } from './member-changes';
 import { configuredMembers, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { isOutcomeReport } from './outcomes';
 import type { ProgramMachine } from './program-machine';
+import { isDigestReport } from './state-comparison';
 import { submit } from './submit';
 import { decodeValue, encodeValue } from './value-codec';
 import { ownVersion, SCHEMA } from './versions';
@@ -63,6 +63,7 @@ export function joinParts(
     kind === 'stopped' ? stoppedError(message) : raftError(CODES[kind], explain(message));
   const state: StateParts = joinState(options, opened, {
     transport: () => transport,
+    isLeader: () => node.leadership().isLeader,
     proposals: () => proposals,
     onApplied: (index) => {
       reads.applied(index);
@@ -120,7 +121,7 @@ export function joinParts(
 
 /** A malformed message must not end the process (R93); its sender times out. */
 function route(
-  { agreement, gate, changes }: StateParts & Pick<Parts, 'changes'>,
+  { agreement, gate, comparison, changes }: StateParts & Pick<Parts, 'changes'>,
   from: MemberId,
   data: Uint8Array,
 ): void {
@@ -133,6 +134,8 @@ function route(
   if (isOutcomeReport(message)) {
     agreement.receive(from, message);
     gate.update();
+  } else if (isDigestReport(message)) {
+    comparison.receive(from, message);
   } else {
     changes.receive(from, message);
   }
@@ -164,7 +167,6 @@ function createTransport(
     isMutuallyAuthenticated,
     storeSchema: SCHEMA,
     storeSchemaMax: ownVersion(options),
-    stateCheck: new SharingCheck(machine, options),
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,
     random: random.fork('transport'),

@@ -1,5 +1,6 @@
 /** Walks a state that `isJsonLike` accepts, as `JSON.stringify` would see it. */
 import { describePart } from './state-survey';
+import { isJsonLike } from './value-codec';
 
 /** An object that a state reaches twice, and that JSON would turn into two. */
 export interface Sharing {
@@ -32,6 +33,11 @@ export function findSharing(state: unknown): Sharing | undefined {
   };
   visit(state);
   return found;
+}
+
+/** Describes a shared reference that 0.3.0 would copy; empty if none. It rejects all but JSON. */
+export function sharedPartOf(state: unknown): string {
+  return isJsonLike(state) ? (findSharing(state)?.description ?? '') : '';
 }
 
 /** Plain objects and arrays with the same enumerable values, shared as in `value`. */

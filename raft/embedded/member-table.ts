@@ -9,21 +9,15 @@ import {
   type PeerAddress,
 } from '../service';
 
-/** What became of shared references in the initial state that a member's state stems from (R97). */
-export interface InitialSharing {
-  readonly isKept: boolean;
-  /** All are deeply frozen, so that copies would stay equal. */
-  readonly isConstant?: boolean | undefined;
-  /** Describes the first one; absent if the state had none. */
-  readonly part?: string | undefined;
-}
-
 /** Immutable. */
 export interface FoundedTable extends MemberTable {
   /** The sorted names of the first voters. */
   readonly founders: readonly string[];
-  /** Unknown after a snapshot of 0.3.0 or 0.4.0, which drop it. */
-  readonly sharing?: InitialSharing | undefined;
+  /**
+   * Describes a shared reference of which some members may have copies (R97). Empty if none is
+   * known, and absent from the snapshots of 0.3.0 and 0.4.0.
+   */
+  readonly sharedPart?: string | undefined;
 }
 
 /** The table as JSON. */
@@ -31,12 +25,14 @@ export interface StoredTable {
   readonly members: readonly MemberRecord[];
   readonly removed: readonly string[];
   readonly founders: readonly string[];
-  readonly sharing?: InitialSharing | undefined;
+  readonly sharedPart?: string | undefined;
 }
 
 /** The value of an entry of kind `logId`. Every first leader writes one. */
 export interface LogIdEntry extends LogIdRecord {
   readonly founders: readonly string[];
+  /** Asks the members to compare their states here. A new kind would stop older releases. */
+  readonly sharedPart?: string | undefined;
 }
 
 /** The table of a new cluster; without founders, that of a member that waits for a snapshot. */
@@ -46,15 +42,15 @@ export function foundingTable(founders: readonly PeerAddress[]): StoredTable {
 }
 
 /** For a snapshot. */
-export function storeTable({ members, removed, founders, sharing }: FoundedTable): StoredTable {
-  return { members: [...members.values()], removed: [...removed.keys()], founders, sharing };
+export function storeTable({ members, removed, founders, sharedPart }: FoundedTable): StoredTable {
+  return { members: [...members.values()], removed: [...removed.keys()], founders, sharedPart };
 }
 
 /** From a snapshot, which does not keep the names of removed members. */
-export function loadTable({ members, removed, founders, sharing }: StoredTable): FoundedTable {
+export function loadTable({ members, removed, founders, sharedPart }: StoredTable): FoundedTable {
   const byId = new Map(members.map((member) => [member.memberId, member]));
   const gone = new Map(removed.map((memberId) => [memberId, { memberId, name: memberId }]));
-  return { members: byId, removed: gone, founders, sharing };
+  return { members: byId, removed: gone, founders, sharedPart };
 }
 
 /**
@@ -62,7 +58,7 @@ export function loadTable({ members, removed, founders, sharing }: StoredTable):
  * the two would count different quorums.
  */
 export function afterLogId(table: FoundedTable, entry: LogIdEntry): FoundedTable {
-  const { founders } = entry;
+  const { founders, sharedPart = table.sharedPart } = entry;
   if (founders.join() !== table.founders.join()) {
     throw raftError(
       'RAFT_CONFIG_INVALID',
@@ -71,5 +67,5 @@ export function afterLogId(table: FoundedTable, entry: LogIdEntry): FoundedTable
         'with "join: true", a new id and an empty directory',
     );
   }
-  return afterContact(table, entry);
+  return afterContact(sharedPart === table.sharedPart ? table : { ...table, sharedPart }, entry);
 }

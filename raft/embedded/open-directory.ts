@@ -9,7 +9,7 @@ import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
 import { openWal, type Wal } from '../wal';
-import { initialSharing, warnOfUnknownSharing } from './initial-sharing';
+import { sharedPartOf } from './json-like';
 import { foundingTable } from './member-table';
 import type { EmbeddedOptions } from './options';
 import {
@@ -53,18 +53,7 @@ export async function openDirectory(options: EmbeddedOptions): Promise<OpenDirec
   if (snapshot.name !== options.name) {
     throw unusable(options, `it belongs to the member "${snapshot.name}"`);
   }
-  const examined = withSharing(snapshot, () => options.machine.snapshot());
-  if (snapshot.meta.index > 0 && snapshot.table.sharing === undefined) {
-    warnOfUnknownSharing(options);
-  }
-  return { wal: await openLog(options, snapshot), snapshot: examined };
-}
-
-/** Completes a founder's first snapshot, which may come from an earlier release. */
-function withSharing(snapshot: StoredSnapshot, programState: () => unknown): StoredSnapshot {
-  const { meta, table, state } = snapshot;
-  if (meta.index > 0 || table.founders.length === 0 || table.sharing !== undefined) return snapshot;
-  return { ...snapshot, table: { ...table, sharing: initialSharing(state, programState) } };
+  return { wal: await openLog(options, snapshot), snapshot };
 }
 
 async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
@@ -98,7 +87,8 @@ function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
   const meta = { index: 0 as Index, term: 0 as Term, confState };
   const initial = options.machine.snapshot();
   const state = firstState(initial, options);
-  return withSharing({ clusterId, name, meta, isInstalled: false, table, state }, () => initial);
+  const sharedPart = isJoining ? '' : sharedPartOf(initial);
+  return { clusterId, name, meta, isInstalled: false, table: { ...table, sharedPart }, state };
 }
 
 /** A joining member gets the leader's state, so its own may be inexact. */

@@ -24,6 +24,7 @@ import type { WalIdentity } from '../wal';
 import type { Agreement } from './agreement';
 import type { AgreementGate } from './agreement-gate';
 import { decodeEntry, type ProposalEntry } from './entry-codec';
+import { sharedPartOf } from './json-like';
 import {
   afterLogId,
   loadTable,
@@ -35,7 +36,8 @@ import type { EmbeddedOptions } from './options';
 import { lastOutcomes } from './outcomes';
 import type { StoredSnapshot } from './snapshot-file';
 import { SnapshotKeeper } from './snapshot-keeper';
-import { decodeState, encodeState } from './state-codec';
+import { decodeState, encodeState, formatOf } from './state-codec';
+import type { StateComparison } from './state-comparison';
 import { decodeValue } from './value-codec';
 
 /**
@@ -49,6 +51,7 @@ export interface MachineOwner {
   readonly identity: WalIdentity;
   readonly agreement: Agreement;
   readonly gate: AgreementGate;
+  readonly comparison: StateComparison;
   readonly proposals: () => ProposalTracker<unknown>;
   /** The applied index has risen, and the member table may have changed. */
   readonly onApplied: (index: number) => void;
@@ -71,7 +74,14 @@ export class ProgramMachine implements StateMachine {
     this.#options = options;
     this.#owner = owner;
     this.#applied = snapshot.meta;
-    this.#table = loadTable(snapshot.table);
+    const state = decodeState(snapshot.state);
+    this.#table = tableOf(snapshot, state);
+    if (snapshot.meta.index === 0 && this.#table.sharedPart) {
+      options.logger.warn(
+        'the initial state has a shared reference, which 0.3.0 copies and later releases keep',
+        { part: this.#table.sharedPart },
+      );
+    }
     this.snapshots = new SnapshotKeeper(options, snapshot, {
       capture: () => this.#capture(),
       whenAgreed: (query, deadlineMs) => owner.gate.whenAgreed(query, deadlineMs),
@@ -80,7 +90,7 @@ export class ProgramMachine implements StateMachine {
       takesFormat2: owner.takesFormat2,
       isFormatHeld: () => owner.formatHeldBy() !== undefined,
     });
-    this.#restore(snapshot, decodeState(snapshot.state));
+    this.#restore(snapshot, state);
   }
 
   get table(): FoundedTable {
@@ -132,9 +142,11 @@ export class ProgramMachine implements StateMachine {
     // First, so that a state which this Node.js cannot read does not replace the file.
     const state = decodeState(snapshot.state);
     await this.snapshots.install(snapshot);
+    const table = tableOf(snapshot, state);
     this.#restore(snapshot, state);
     this.#applied = meta;
-    this.#table = loadTable(snapshot.table);
+    this.#table = table;
+    this.#owner.comparison.reset();
     gate.discardResults();
     gate.update();
     proposals().installed(meta.term);
@@ -159,7 +171,9 @@ export class ProgramMachine implements StateMachine {
     if (fence !== term) {
       waiting?.fencedOut(counter, fence);
     } else if (proposal.kind === 'logId') {
-      this.#table = afterLogId(this.#table, decodeValue(proposal.value) as LogIdEntry);
+      const record = decodeValue(proposal.value) as LogIdEntry;
+      this.#table = afterLogId(this.#table, record);
+      if (record.sharedPart !== undefined) this.#owner.comparison.compareAt(index);
       waiting?.resolve(counter, undefined);
     } else {
       const outcome = this.#applyCommand(decodeValue(proposal.value), index);
@@ -234,6 +248,13 @@ export class ProgramMachine implements StateMachine {
     this.#hasWarnedOfLoss = true;
     this.#options.logger.warn('a snapshot keeps only the JSON values of the state', { reason });
   };
+}
+
+/** For a snapshot of an older release, only its state tells of sharing. JSON has none. */
+function tableOf(snapshot: StoredSnapshot, state: unknown): FoundedTable {
+  const sharedPart =
+    snapshot.table.sharedPart ?? (formatOf(snapshot.state) === 2 ? sharedPartOf(state) : '');
+  return loadTable({ ...snapshot.table, sharedPart });
 }
 
 function applyFailed(cause: unknown): RaftError {

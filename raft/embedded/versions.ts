@@ -6,7 +6,7 @@ import type { MemberTable } from '../service';
 /** The format of entries. It differs from the store's, so that the two never talk. */
 export const SCHEMA = 1001;
 /** The member also reports its outcomes (R96). 0.3.0 does not. */
-export const REPORTS_OUTCOMES = 1002;
+const REPORTS_OUTCOMES = 1002;
 /** The member also takes snapshots of format 2. One with `holdFormat` does not. */
 const TAKES_FORMAT_2 = 1003;
 

@@ -32,8 +32,6 @@ export interface Hello {
   readonly publicKeys?: readonly string[];
   /** The name under which the sender wants to be listed. */
   readonly announcedName?: string;
-  /** Describes the sender's state machine to the receiver's. */
-  readonly stateTag?: number;
 }
 
 /** Messages of one sender to one receiver. */

@@ -28,7 +28,7 @@ export const CLOSE_CODES = {
   oldIncarnation: 4007,
   /** The certificate does not name the member. */
   certificate: 4008,
-  /** The store schema versions differ, or the state machine objects. */
+  /** The store schema versions differ. */
   storeSchema: 4009,
   /** A newer link of the same member took its place. */
   replaced: 4010,
@@ -78,14 +78,6 @@ interface KeyExchange {
   learn(id: MemberId, publicKeys: readonly string[]): void;
 }
 
-/** Lets a state machine reject a peer that would compute other results from the same log. */
-export interface StateCheck {
-  /** What this member announces as `stateTag`, if anything. */
-  tag(): number | undefined;
-  /** Why the sender is rejected, if it is. */
-  objection(hello: Hello): string | undefined;
-}
-
 /** This member's side of a hello. */
 export interface OwnSide extends ClientUrlExchange {
   readonly identity: WalIdentity;
@@ -93,7 +85,6 @@ export interface OwnSide extends ClientUrlExchange {
   readonly formerClusterId?: string | undefined;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
-  readonly stateCheck?: StateCheck;
   readonly keys?: KeyExchange | undefined;
   readonly isMutuallyAuthenticated: boolean;
   /** This member's advertised address; may be empty. */
@@ -102,7 +93,6 @@ export interface OwnSide extends ClientUrlExchange {
 
 /** The hello for the member `peerId`. */
 export function helloTo(peerId: string, own: OwnSide): Hello {
-  const stateTag = own.stateCheck?.tag();
   return {
     versionMin: PROTOCOL_VERSIONS.min,
     versionMax: PROTOCOL_VERSIONS.max,
@@ -117,7 +107,6 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
-    ...(stateTag !== undefined && { stateTag }),
   };
 }
 
@@ -177,8 +166,6 @@ export function checkHello(
     const condition = `stale incarnation: the member has already started ${String(peer.incarnation)} times`;
     return refuse(CLOSE_CODES.oldIncarnation, condition, String(hello.incarnation));
   }
-  const objection = own.stateCheck?.objection(hello);
-  if (objection !== undefined) return { code: CLOSE_CODES.storeSchema, message: objection };
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;

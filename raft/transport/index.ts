@@ -1,6 +1,4 @@
 /** The transport between members. */
-export type { Hello } from './codec';
-export type { StateCheck } from './hello';
 export { PeerTransport, type PeerTransportOptions } from './peer-transport';
 export {
   DEFAULT_SNAPSHOT_STREAM,
