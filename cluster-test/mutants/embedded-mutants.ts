@@ -18,6 +18,15 @@ function mutantsOf(module: string, rule: string, killer: Killer) {
   });
 }
 
+function verdict(name: string, old: string, next: string): Mutant {
+  return {
+    name: `lost directory: ${name}`,
+    rule: 'R66',
+    patches: [{ file: 'runtime/library/raft/peer-verdict.ts', old, new: next }],
+    killers: [test('runtime/library/lost-directory')],
+  };
+}
+
 const proposals = mutantsOf('program-machine', 'S26', BASICS);
 const outcomes = mutantsOf('program-machine', 'R96', DIVERGENCE);
 const agreement = mutantsOf('agreement', 'R96', DIVERGENCE);
@@ -173,18 +182,15 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `formatOf(snapshot.state) === 2`,
     `false`,
   ),
-  {
-    name: 'a sole founder serves before its peers can dial it',
-    rule: 'R66',
-    patches: [
-      {
-        file: 'runtime/library/raft/watched-network.ts',
-        old: `await wait(isSoleVoter ?`,
-        new: `await wait(isSoleVoter && false ?`,
-      },
-    ],
-    killers: [test('runtime/library/lost-directory')],
-  },
+  verdict(
+    'a sole founder serves before its peers can dial it',
+    `wait(mayHaveForgotten ?`,
+    `wait(false ?`,
+  ),
+  verdict('several founders do not listen', ` || (isNew && voterCount() > 0)`, ``),
+  verdict('a rejection is forgotten', `if (saved !== undefined) throw`, `if (saved === '') throw`),
+  verdict('one stale peer stops a member', `Math.max(1, voters / 2)`, `0`),
+  verdict('a caller of another cluster is ignored', `!hasData()`, `false`),
   {
     name: 'an empty directory founds a cluster without bootstrap',
     rule: 'R66',

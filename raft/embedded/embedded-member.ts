@@ -9,13 +9,14 @@ import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
 import { describeThrown } from '../../base/thrown';
+import type { Index } from '../core';
 import { raftError } from '../errors';
 import type { WalIdentity } from '../wal';
 import type { MemberStatus, ProposeOptions, RaftMember, RaftMemberStatus } from './contract';
-import { VALUE_BYTES_MAX } from './entry-codec';
+import { decodeEntry, VALUE_BYTES_MAX } from './entry-codec';
 import { joinParts, stoppedError, type Parts } from './join-parts';
 import { transferAtLeader } from './leader-changes';
-import { openDirectory, REMEDY, unusable, type OpenDirectory } from './open-directory';
+import { openDirectory, REMEDY, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { submit } from './submit';
 import { encodeValue } from './value-codec';
@@ -149,30 +150,22 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     await Promise.allSettled([this.ended]);
   }
 
-  /**
-   * Holds requests until `heard`, and fails the member on `rejected` (R66). That has the message
-   * of a peer that knows this member by another log. That peer may be the one with the wrong
-   * directory, so a member that has a log and other voters leaves the decision to their quorum.
-   */
-  obeyPeers(heard: Promise<unknown>, rejected: Promise<string>): void {
-    const errorOf = (message: string): Error =>
-      unusable(
-        this.#options,
-        `the cluster rejects it as empty or an old copy. ${REMEDY}. ${message}`,
+  /** Holds requests until `heard`, which may deny them, and fails the member on `refused` (R66). */
+  obeyPeers(heard: Promise<Error | undefined>, refused: Promise<Error>): void {
+    void refused.then(this.#fail);
+    this.#verdict = heard.finally(() => (this.#verdict = undefined));
+  }
+
+  /** Whether its state may have changed since the cluster was founded. */
+  hasData(): boolean {
+    if (this.#parts.machine.durableAppliedIndex() > 0) return true;
+    const log = this.#log;
+    return log
+      .entries(log.firstIndex(), (log.lastIndex() + 1) as Index, Infinity)
+      .some(
+        ({ kind, data }) =>
+          kind === 'normal' && data.length > 0 && decodeEntry(data).kind === 'command',
       );
-    const isAlone = (): boolean => this.#parts.machine.applied().confState.voters.length === 1;
-    const isEmpty = (): boolean => this.#log.lastIndex() === 0;
-    const wasEmpty = isEmpty();
-    let error: Error | undefined;
-    void rejected.then((message) => {
-      if (!isAlone() && !(this.#verdict === undefined ? isEmpty() : wasEmpty)) return;
-      error = errorOf(message);
-      this.#fail(error);
-    });
-    this.#verdict = heard.then(() => {
-      this.#verdict = undefined;
-      return error;
-    });
   }
 
   /** The request's timeout begins after the wait, which may be longer. */

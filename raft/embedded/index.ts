@@ -8,3 +8,4 @@ export type {
 } from './contract';
 export { EmbeddedMember } from './embedded-member';
 export type { EmbeddedOptions } from './options';
+export { REMEDY } from './open-directory';

@@ -2,9 +2,14 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
+import { EmbeddedCluster, SimNetwork, Simulator } from '../../cluster-test/sim';
+import { RAFT_PROFILES } from '../../raft';
 import { startRaftNode } from '../raft-entry';
 import { openStore } from '../store-entry';
+import { hearPeers } from './raft/peer-verdict';
+import { WatchedNetwork } from './raft/watched-network';
 import { freeMembers, memberOptions } from './store/test-support';
 
 const unusable = (message: RegExp) => ({ code: 'RAFT_DIRECTORY_UNUSABLE', message });
@@ -47,10 +52,24 @@ t.test('startRaftNode: a sole founder serves nothing if a peer dials it', async 
   lose('a');
   await t.rejects(start('a', 'a', { bootstrap: false }), NO_BOOTSTRAP);
   for (const attempt of ['first', 'second']) {
-    await using empty = await start('a', 'a');
-    const calls: Promise<unknown>[] = [empty.propose(1), empty.read(() => 0), empty.ended];
-    await Promise.all(calls.map((call) => t.rejects(call, REJECTED, attempt)));
+    await using foreign = await start('a', 'a', { cluster: 'other' });
+    await t.rejects(foreign.propose(1), unusable(/different clusters/), attempt);
   }
+  lose('a');
+  await using empty = await start('a', 'a');
+  const calls: Promise<unknown>[] = [empty.propose(1), empty.read(() => 0), empty.ended];
+  await Promise.all(calls.map((call) => t.rejects(call, REJECTED)));
+  await b.stop();
+  await t.rejects(start('a', 'a', { bootstrap: false }), REJECTED, 'also while the peer is down');
+  lose('a/rejected');
+  await using overridden = await start('a', 'a', { profile: 'up' });
+  t.equal(await overridden.propose(1), 1);
+  await overridden.stop();
+
+  await using caller = await start('c', 'ac', { ...JOINER, cluster: 'other' });
+  await using withData = await start('a', 'a');
+  t.equal(await withData.propose(1), 2, 'with data, it ignores a caller of another cluster');
+  await caller.stop();
 });
 
 t.test('startRaftNode: two empty founders of three form no quorum', async (t) => {
@@ -71,20 +90,6 @@ t.test('startRaftNode: two empty founders of three form no quorum', async (t) =>
   t.equal(await c.ended, 'stopped', 'the member that rejects them keeps running');
 });
 
-t.test(
-  'startRaftNode: a request that waits for the peers can be aborted, or finish in stop',
-  async (t) => {
-    await using node = await (await setUp(t)).start('a', 'a');
-    const controller = new AbortController();
-    const aborted = node.propose(9, { signal: controller.signal });
-    const pending = node.propose(1).catch((error: unknown) => (error as { code: string }).code);
-    controller.abort();
-    await t.rejects(aborted, { name: 'AbortError' });
-    await node.stop();
-    t.match(String(await pending), /^(1|RAFT_OUTCOME_UNKNOWN)$/, 'unknown if the disk is slow');
-  },
-);
-
 t.test('openStore: a sole founder does not open if a peer dials it', async (t) => {
   const { root, open, lose } = await setUp(t);
   await using a = await open('a', 'a');
@@ -98,9 +103,11 @@ t.test('openStore: a sole founder does not open if a peer dials it', async (t) =
   await t.rejects(open('a', 'a', { bootstrap: false }), NO_BOOTSTRAP);
   await t.rejects(openStore({ directory: join(root, 'a'), bootstrap: false }), NO_BOOTSTRAP);
   t.notOk(existsSync(join(root, 'a')));
-  await t.rejects(open('a', 'a'), REJECTED);
-  lose('a');
   await t.rejects(open('a', 'a', { cluster: 'other' }), unusable(/different clusters/));
+  lose('a');
+  await t.rejects(open('a', 'a'), REJECTED);
+  await b.close();
+  await t.rejects(open('a', 'a', { bootstrap: false }), REJECTED, 'also while the peer is down');
 });
 
 t.test('startRaftNode: a directory of an earlier cluster does not stop the majority', async (t) => {
@@ -119,6 +126,91 @@ t.test('startRaftNode: a directory of an earlier cluster does not stop the major
   await using stale = await start('c', 'abc');
   await using restarted = await start('a', 'abc', { requestTimeoutMs: 100 });
   await t.rejects(restarted.propose(1), { code: 'RAFT_NO_LEADER', message: /log ID mismatch/ });
+  await using second = await start('b', 'abc');
+  t.equal(await second.propose(1), 2);
   await Promise.all([stale.stop(), restarted.stop()]);
   t.equal(await restarted.ended, 'stopped');
+});
+
+t.test('openStore: a directory of another cluster does not stop the majority', async (t) => {
+  const { open, lose } = await setUp(t);
+  const write = async (...ids: string[]) => {
+    const stores = await Promise.all(ids.map((id) => open(id, 'abc', { profile: 'up' })));
+    for (const store of stores) await store.put('key', '');
+    await Promise.all(stores.map((store) => store.close()));
+  };
+  await write('a', 'c');
+  lose('a');
+  await write('a', 'b');
+  await using stale = await open('c', 'abc');
+  await t.resolves(write('a', 'b'), 'an earlier one with the same id');
+  await stale.close();
+  lose('c');
+  await using foreign = await open('c', 'c', { profile: 'up' });
+  await t.resolves(write('a', 'b'), 'one with another id');
+  await foreign.close();
+});
+
+/** A member on simulated time, whose known peers answer at once. */
+function judged(t: Test, facts: { term: number; voters: number }) {
+  const simulator = new Simulator('verdict');
+  const process = simulator.process('a');
+  const network = new WatchedNetwork(new SimNetwork(simulator).of(process));
+  const { refused } = hearPeers({
+    directory: t.testdir(),
+    network,
+    clock: process.clock,
+    settings: RAFT_PROFILES.default,
+    ended: new Promise(() => undefined),
+    term: () => facts.term,
+    voterCount: () => facts.voters,
+    hasData: () => true,
+    rejectedText: '',
+  });
+  const pass = (ms: number) =>
+    simulator.runUntilSettled(Promise.race([refused, delay(process.clock, ms)]));
+  const reject = (address: string) => {
+    network.rejection = 'log ID mismatch';
+    network.rejecters.add(address);
+    network.onRejection();
+  };
+  return { reject, stopsWithin: async (ms: number) => (await pass(ms)) instanceof Error };
+}
+
+t.test('new founders that have elected a leader still listen for a later member', async (t) => {
+  const facts = { term: 0, voters: 2 };
+  const { reject, stopsWithin } = judged(t, facts);
+  facts.term = 1;
+  t.notOk(await stopsWithin(500));
+  reject('c');
+  t.ok(await stopsWithin(1));
+});
+
+t.test('a member with a log stops only if a majority rejects it', async (t) => {
+  const facts = { term: 1, voters: 1 };
+  const { reject, stopsWithin } = judged(t, facts);
+  reject('b');
+  // It has replayed its log.
+  facts.voters = 3;
+  t.notOk(await stopsWithin(5_000));
+  reject('c');
+  t.ok(await stopsWithin(1));
+});
+
+t.test('a request that waits for the peers can be aborted, or finish in stop', async (t) => {
+  const cluster = await EmbeddedCluster.start('held', { a: {} });
+  const { member, process, state } = cluster.life('a');
+  member.obeyPeers(
+    delay(process.clock, 750).then(() => undefined),
+    new Promise(() => undefined),
+  );
+  const controller = new AbortController();
+  const aborted = member.propose('aborted', { signal: controller.signal });
+  const pending = member.propose('held');
+  controller.abort();
+  await t.rejects(aborted, { name: 'AbortError' });
+  await cluster.run(delay(process.clock, 700));
+  t.strictSame(state.items, ['first']);
+  await cluster.run(member.stop());
+  t.equal(await pending, 2);
 });

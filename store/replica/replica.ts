@@ -115,6 +115,11 @@ export class Replica {
     return this.#parts.node.leadership().term;
   }
 
+  /** The voters that this member knows of. */
+  get voterCount(): number {
+    return this.#parts.node.status().confState.voters.length;
+  }
+
   /** Whether it follows a leader, or is one. */
   get knowsLeader(): boolean {
     return this.#parts.node.leadership().leaderId !== undefined;

@@ -11,11 +11,17 @@ import {
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { libraryLogger } from '../../../base/node/library-logger';
 import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../../raft';
-import { EmbeddedMember, type EmbeddedOptions, type RaftMember } from '../../../raft/embedded';
+import {
+  EmbeddedMember,
+  REMEDY,
+  type EmbeddedOptions,
+  type RaftMember,
+} from '../../../raft/embedded';
 import { memberIdOf } from '../../data-dir/data-directory';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
 import { checkOptions, type IndexedRaftNodeOptions, type StartRaftNodeOptions } from './options';
+import { hearPeers, requireNotRejected } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -50,10 +56,21 @@ async function openMember(
   options: EmbeddedOptions,
   network: WatchedNetwork,
 ): Promise<EmbeddedMember> {
+  const { directory, clock, settings } = options;
+  requireNotRejected(directory);
   const member = await EmbeddedMember.open(options);
-  const voters = member.status().members.filter(({ role }) => role === 'voter');
-  const heard = network.hearPeers(options.clock, options.settings, voters.length === 1);
-  member.obeyPeers(heard, network.rejected);
+  const { heard, refused } = hearPeers({
+    directory,
+    network,
+    clock,
+    settings,
+    ended: member.ended,
+    term: () => member.status().term,
+    voterCount: () => member.status().members.filter(({ role }) => role === 'voter').length,
+    hasData: () => member.hasData(),
+    rejectedText: `The cluster rejects ${directory} as empty or an old copy. ${REMEDY}.`,
+  });
+  member.obeyPeers(heard, refused);
   return member;
 }
 

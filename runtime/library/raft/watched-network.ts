@@ -1,10 +1,4 @@
-/**
- * Watches a member's handshakes for signs that it has lost its directory (R66).
- *
- * Peers reject such a member, but that stops nothing if it is a quorum by itself, as a sole founder
- * is. So after a start it serves nothing until it has heard the peers, and a rejection ends it.
- */
-import { delay, type Clock } from '../../../base/ports/clock';
+/** Collects what the handshakes say about a member's directory, for `peer-verdict.ts` (R66). */
 import type {
   Acceptor,
   CloseReason,
@@ -14,19 +8,17 @@ import type {
   Network,
   Protocol,
 } from '../../../base/ports/network';
-import type { RaftSettings } from '../../../raft';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
 
 const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, CLOSE_CODES.oldIncarnation];
-/** How long a start waits for a peer that neither answers nor refuses the connection. */
-const CONTACT_MS = 2_000;
-/** Time for a peer to connect, once it dials. */
-const CONNECT_MS = 250;
 
 /** A network for one member. */
 export class WatchedNetwork implements Network {
-  /** Resolves with the message of a peer that has rejected this member's log. */
-  readonly rejected: Promise<string>;
+  /** The message of the last peer that has rejected this member's log. */
+  rejection: string | undefined;
+  /** The addresses whose last answer was such a rejection. */
+  readonly rejecters = new Set<string>();
+  onRejection: () => void = () => undefined;
   /** The address of a peer that has answered as a member of another cluster. */
   stranger: string | undefined;
   /** Where a member of another cluster has connected from. */
@@ -34,12 +26,9 @@ export class WatchedNetwork implements Network {
   readonly #network: Network;
   /** By address. Each resolves once the first dial was answered or has failed. */
   readonly #contacts = new Map<string, Promise<void>>();
-  #rejection: string | undefined;
-  #reject: (message: string) => void = () => undefined;
 
   constructor(network: Network) {
     this.#network = network;
-    this.rejected = new Promise((resolve) => (this.#reject = resolve));
   }
 
   listen(address: string, accept: Acceptor): Promise<Listener> {
@@ -65,11 +54,12 @@ export class WatchedNetwork implements Network {
     const link = this.#network.dial(address, protocol, {
       ...handler,
       onFrame: (frame) => {
+        this.rejecters.delete(address);
         contacted();
         handler.onFrame(frame);
       },
       onClose: (reason) => {
-        this.#closed(link, reason);
+        this.#closed(link, reason, address);
         if (reason.code === CLOSE_CODES.cluster) this.stranger = address;
         contacted();
         handler.onClose(reason);
@@ -78,30 +68,16 @@ export class WatchedNetwork implements Network {
     return link;
   }
 
-  /**
-   * Waits until each known peer has answered or could not be reached, and resolves with the
-   * rejection, if there is one. A sole voter first listens for peers that it may have forgotten,
-   * which dial at least once per election timeout (N8). It does so at every start, because a
-   * rejected start leaves a directory behind.
-   */
-  async hearPeers(
-    clock: Clock,
-    settings: RaftSettings,
-    isSoleVoter: boolean,
-  ): Promise<string | undefined> {
-    const done = new AbortController();
-    const wait = (ms: number): Promise<unknown> =>
-      Promise.race([this.rejected, delay(clock, ms, done.signal)]);
-    await wait(isSoleVoter ? settings.electionTimeoutTicks * settings.tickMs + CONNECT_MS : 0);
-    await Promise.race([wait(CONTACT_MS), Promise.all(this.#contacts.values())]);
-    done.abort();
-    return this.#rejection;
+  /** Resolves once each peer that was dialled has answered or could not be reached. */
+  contacted(): Promise<unknown> {
+    return Promise.all(this.#contacts.values());
   }
 
   /** If this end closed the link, the same codes are its own verdict on the peer. */
-  #closed(link: Link, { code, message }: CloseReason): void {
+  #closed(link: Link, { code, message }: CloseReason, dialled?: string): void {
     if (link.isClosedHere === true || !LOG_REJECTED.includes(code)) return;
-    this.#rejection = message;
-    this.#reject(message);
+    this.rejection = message;
+    if (dialled !== undefined) this.rejecters.add(dialled);
+    this.onRejection();
   }
 }

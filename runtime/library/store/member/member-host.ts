@@ -23,6 +23,12 @@ import { probeLevel } from '../../../replica/probe-level';
 import { ClusterLog } from '../../../replica/cluster-log';
 import { observeCluster } from '../../../replica/observe-cluster';
 import { startService, type Defer, type RunningService } from '../../../service';
+import {
+  hearPeers,
+  otherClusterError,
+  requireNotRejected,
+  type PeerVerdict,
+} from '../../raft/peer-verdict';
 import { MemberNetwork } from './member-network';
 import type { MemberPlan } from './plan';
 
@@ -86,34 +92,50 @@ export class MemberHost {
     await this.#checkMembers(plan, replica);
     const log = new ClusterLog(logger, config.peers);
     defer(observeCluster(replica, clock, (view) => log.observe(view)));
-    const rejected = network.peers.rejected.then((reason) => {
+    const running = replica.run();
+    const { heard, refused } = this.#hearPeers(plan, replica, network, running);
+    const failed = refused.then((error) => {
       network.rejectsClients = true;
-      throw rejectedError(plan, reason);
+      throw error;
     });
-    const ended = Promise.race([replica.run(), rejected]);
-    await Promise.race([ended, this.#hearPeers(plan, replica, network)]);
+    const ended = Promise.race([running, failed]);
+    const refusal = await Promise.race([ended, heard]);
+    if (refusal instanceof Error) throw refusal;
+    network.rejectsClients = false;
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
   }
 
-  /** Admits clients unless the peers show that this member would serve a second cluster. */
-  async #hearPeers(plan: MemberPlan, replica: Replica, network: MemberNetwork): Promise<void> {
-    if (plan.network === undefined) return;
-    const { peers } = network;
-    const { members } = await replica.kv.membership.memberList();
-    const isSoleVoter = members.filter(({ role }) => role !== 'learner').length === 1;
-    const rejection = await peers.hearPeers(this.#clock, plan.config.raft, isSoleVoter);
-    if (rejection !== undefined) throw rejectedError(plan, rejection);
-    // A store with data must still open while a misconfigured process dials it.
-    const isNew = isSoleVoter && replica.kv.localRevision() === 1;
-    const stranger = peers.stranger ?? (isNew ? peers.foreignCaller : undefined);
-    if (stranger !== undefined) {
-      throw new CommandError(
-        `${plan.directory} and the member at ${stranger} belong to different clusters. All ` +
-          'founders need the same "members" and "cluster". A member that is added later needs ' +
-          'an empty directory and "join: true".',
-      );
+  #hearPeers(
+    plan: MemberPlan,
+    replica: Replica,
+    { peers }: MemberNetwork,
+    ended: Promise<void>,
+  ): PeerVerdict {
+    if (plan.network === undefined) {
+      return { heard: Promise.resolve(undefined), refused: new Promise(() => undefined) };
     }
-    network.rejectsClients = false;
+    const { directory, config } = plan;
+    const { heard, refused } = hearPeers({
+      directory,
+      network: peers,
+      clock: this.#clock,
+      settings: config.raft,
+      ended,
+      term: () => replica.term,
+      voterCount: () => replica.voterCount,
+      hasData: () => replica.kv.localRevision() > 1,
+      rejectedText:
+        `The cluster rejects ${config.name}, because ${directory} is empty or an old copy, and ` +
+        'the member could vote twice. Remove it with memberRemove, then open an empty directory ' +
+        'with a new "id" and "join: true".',
+    });
+    // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
+    const isNew = replica.term === 0;
+    const strangerError = (): Error | undefined =>
+      peers.stranger !== undefined && (isNew || replica.voterCount === 1)
+        ? otherClusterError(directory, peers.stranger)
+        : undefined;
+    return { heard: heard.then((error) => error ?? strangerError()), refused };
   }
 
   async #checkMembers({ directory, config, network }: MemberPlan, replica: Replica): Promise<void> {
@@ -136,14 +158,6 @@ export class MemberHost {
   }
 }
 
-function rejectedError({ directory, config }: MemberPlan, reason: string): CommandError {
-  return new CommandError(
-    `The cluster rejects ${config.name}, because ${directory} is empty or an old copy, and the ` +
-      'member could vote twice. Remove it with memberRemove, then open an empty directory ' +
-      `with a new "id" and "join: true". ${reason}`,
-  );
-}
-
 async function takeDirectory({ directory, config }: MemberPlan, defer: Defer): Promise<RealDisk> {
   const disk = new RealDisk(directory);
   await disk.makeDirectory('');
@@ -153,6 +167,7 @@ async function takeDirectory({ directory, config }: MemberPlan, defer: Defer): P
   defer(() => lock.release());
   defer(() => disk.close());
   checkMemberFile(directory, config, false);
+  requireNotRejected(directory);
   return disk;
 }
 

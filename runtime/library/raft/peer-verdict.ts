@@ -1,0 +1,124 @@
+/**
+ * Decides from its peers' answers whether a member of either library has lost its directory (R66).
+ *
+ * Peers reject such a member, but that stops nothing if emptied founders are a quorum by themselves.
+ * So after a start a member serves nothing until it has heard the peers. The peer that rejects may
+ * be the one with the wrong directory, so a single one stops only a new member or a sole voter.
+ * The verdict is saved, because the peers may be down at the next start.
+ */
+import { join } from 'node:path';
+import { delay, type Clock } from '../../../base/ports/clock';
+import { describeThrown } from '../../../base/thrown';
+import { raftError, type RaftSettings } from '../../../raft';
+import { readOptionalFile, writePrivateFile } from '../../data-dir/data-directory';
+import type { WatchedNetwork } from './watched-network';
+
+/** In the member's directory. It holds the message of the error. */
+const REJECTED_FILE = 'rejected';
+/** How long a start waits for a peer that neither answers nor refuses the connection. */
+const CONTACT_MS = 2_000;
+/** Time for a peer to connect, once it dials. */
+const CONNECT_MS = 250;
+
+/** A member that has just started. */
+export interface JudgedMember {
+  readonly directory: string;
+  readonly network: WatchedNetwork;
+  readonly clock: Clock;
+  readonly settings: RaftSettings;
+  /** Settles when it has stopped. Its directory may then belong to another start. */
+  readonly ended: Promise<unknown>;
+  readonly term: () => number;
+  /** Zero while it waits to be added. */
+  readonly voterCount: () => number;
+  /** Whether its program has ever written to it. */
+  readonly hasData: () => boolean;
+  /** Says that the cluster rejects it, and how to replace it. */
+  readonly rejectedText: string;
+}
+
+/** Neither promise rejects. */
+export interface PeerVerdict {
+  /** Resolves once the peers have had their chance, with an error if the member must not serve. */
+  readonly heard: Promise<Error | undefined>;
+  /** Resolves when the member must stop, which may be at any time. */
+  readonly refused: Promise<Error>;
+}
+
+/** Throws if the peers have rejected the directory at an earlier start. */
+export function requireNotRejected(directory: string): void {
+  const saved = readOptionalFile(join(directory, REJECTED_FILE));
+  if (saved !== undefined) throw raftError('RAFT_DIRECTORY_UNUSABLE', saved.trim());
+}
+
+/** The error for a member whose peer has another cluster id. */
+export function otherClusterError(directory: string, address: string): Error {
+  return raftError(
+    'RAFT_DIRECTORY_UNUSABLE',
+    `${directory} and the member at ${address} belong to different clusters. All founders need ` +
+      'the same "members" and "cluster". A member that is added later needs an empty directory ' +
+      'and "join: true".',
+  );
+}
+
+/** Begins to listen to the peers. */
+export function hearPeers(member: JudgedMember): PeerVerdict {
+  const { directory, network, term, voterCount, hasData } = member;
+  const isNew = term() === 0;
+  let isHearing = true;
+  let error: Error | undefined;
+  let refuse: (error: Error) => void = () => undefined;
+  const refused = new Promise<Error>((resolve) => (refuse = resolve));
+  let hasEnded = false;
+  const ended = Promise.allSettled([member.ended]).then(() => (hasEnded = true));
+  const isOverruled = (): boolean => {
+    // A member with a log is judged afterwards, since it may still be replaying its membership.
+    if (isHearing) return isNew;
+    const voters = voterCount();
+    return term() === 0 || voters === 1 || network.rejecters.size > Math.max(1, voters / 2);
+  };
+  const judge = (): void => {
+    if (hasEnded || error !== undefined) return;
+    if (network.rejection === undefined || !isOverruled()) return;
+    refuse((error = saveRejection(member, network.rejection)));
+  };
+  network.onRejection = judge;
+  judge();
+  const mayHaveForgotten = voterCount() === 1 || (isNew && voterCount() > 0);
+  const heard = waitForPeers(member, mayHaveForgotten, Promise.race([refused, ended])).then(() => {
+    if (hasEnded) return error;
+    isHearing = false;
+    judge();
+    // A member with data must still serve while a misconfigured process dials it.
+    if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
+      refuse((error ??= otherClusterError(directory, network.foreignCaller)));
+    }
+    return error;
+  });
+  return { heard, refused };
+}
+
+/** Peers that the member has forgotten dial it at least once per election timeout (N8). */
+async function waitForPeers(
+  { clock, network, settings }: JudgedMember,
+  mayHaveForgotten: boolean,
+  interrupted: Promise<unknown>,
+): Promise<void> {
+  const done = new AbortController();
+  const wait = (ms: number): Promise<unknown> =>
+    Promise.race([interrupted, delay(clock, ms, done.signal)]);
+  await wait(mayHaveForgotten ? settings.electionTimeoutTicks * settings.tickMs + CONNECT_MS : 0);
+  await Promise.race([wait(CONTACT_MS), network.contacted()]);
+  done.abort();
+}
+
+function saveRejection({ directory, rejectedText }: JudgedMember, reason: string): Error {
+  const path = join(directory, REJECTED_FILE);
+  let message = `${rejectedText} If the peer has the wrong directory, stop it and delete ${path}. ${reason}`;
+  try {
+    writePrivateFile(path, `${message}\n`);
+  } catch (error) {
+    message += `. That file could not be written: ${describeThrown(error)}`;
+  }
+  return raftError('RAFT_DIRECTORY_UNUSABLE', message);
+}
