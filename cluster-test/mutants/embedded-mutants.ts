@@ -20,10 +20,10 @@ function mutantsOf(module: string, rule: string, killer: Killer) {
 
 function verdict(name: string, old: string, next: string): Mutant {
   return {
-    name: `lost directory: ${name}`,
+    name: `peer verdict: ${name}`,
     rule: 'R66',
     patches: [{ file: 'runtime/library/raft/peer-verdict.ts', old, new: next }],
-    killers: [test('runtime/library/lost-directory')],
+    killers: [test('runtime/library/raft/peer-verdict')],
   };
 }
 

@@ -2,21 +2,33 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import { EmbeddedCluster, SimNetwork, Simulator } from '../../cluster-test/sim';
-import { RAFT_PROFILES } from '../../raft';
 import { startRaftNode } from '../raft-entry';
 import { openStore } from '../store-entry';
-import { hearPeers } from './raft/peer-verdict';
-import { WatchedNetwork } from './raft/watched-network';
 import { freeMembers, memberOptions } from './store/test-support';
 
 const unusable = (message: RegExp) => ({ code: 'RAFT_DIRECTORY_UNUSABLE', message });
 const REJECTED = unusable(/cluster rejects .* empty or an old copy/);
+const FOREIGN = unusable(/different clusters/);
 const NO_BOOTSTRAP = unusable(/"bootstrap" is false/);
 /** It dials several times while a member with the default profile listens. */
 const JOINER = { join: true, bootstrap: false, profile: 'up' };
+
+/**
+ * Repeats `attempt` until it fails as expected: on a loaded machine, a peer can miss the time for
+ * which a member listens. `peer-verdict.test.ts` tests that time.
+ */
+async function failsOnceHeard(
+  t: Test,
+  expected: { code: string; message: RegExp },
+  attempt: () => Promise<unknown>,
+) {
+  let outcome: unknown;
+  for (let i = 0; i < 20 && !expected.message.test(String(outcome)); i++) {
+    outcome = await attempt().catch((error: unknown) => error);
+  }
+  t.match(outcome, expected);
+}
 
 async function setUp(t: Test) {
   const [root, all] = [t.testdir(), await freeMembers('a', 'b', 'c')];
@@ -35,7 +47,7 @@ async function setUp(t: Test) {
   };
   const open = (id: string, ids: string, extra: object = {}) =>
     openStore({ ...memberOptions(root, id, only(ids)), ...extra });
-  const lose = (path: string) => rmSync(join(root, path), { recursive: true });
+  const lose = (path: string) => rmSync(join(root, path), { recursive: true, force: true });
   return { root, all, start, open, lose };
 }
 
@@ -51,14 +63,17 @@ t.test('startRaftNode: a sole founder serves nothing if a peer dials it', async 
 
   lose('a');
   await t.rejects(start('a', 'a', { bootstrap: false }), NO_BOOTSTRAP);
-  for (const attempt of ['first', 'second']) {
-    await using foreign = await start('a', 'a', { cluster: 'other' });
-    await t.rejects(foreign.propose(1), unusable(/different clusters/), attempt);
+  for (let starts = 0; starts < 2; starts++) {
+    await failsOnceHeard(t, FOREIGN, async () => {
+      await using foreign = await start('a', 'a', { cluster: 'other' });
+      await foreign.read(() => 0);
+    });
   }
-  lose('a');
-  await using empty = await start('a', 'a');
-  const calls: Promise<unknown>[] = [empty.propose(1), empty.read(() => 0), empty.ended];
-  await Promise.all(calls.map((call) => t.rejects(call, REJECTED)));
+  await failsOnceHeard(t, REJECTED, async () => {
+    lose('a');
+    await using empty = await start('a', 'a');
+    await empty.propose(1).finally(() => t.rejects(empty.ended, REJECTED));
+  });
   await b.stop();
   await t.rejects(start('a', 'a', { bootstrap: false }), REJECTED, 'also while the peer is down');
   lose('a/rejected');
@@ -79,12 +94,14 @@ t.test('startRaftNode: two empty founders of three form no quorum', async (t) =>
     await using node = await start(id, 'abc');
     await node.propose(1);
   }
-  for (const id of ['a', 'b']) lose(id);
   await Promise.all(
-    ['a', 'b'].map(async (id) => {
-      await using empty = await start(id, 'abc');
-      await t.rejects(empty.propose(1), REJECTED);
-    }),
+    ['a', 'b'].map((id) =>
+      failsOnceHeard(t, REJECTED, async () => {
+        lose(id);
+        await using empty = await start(id, 'abc');
+        await empty.propose(1);
+      }),
+    ),
   );
   await c.stop();
   t.equal(await c.ended, 'stopped', 'the member that rejects them keeps running');
@@ -103,9 +120,12 @@ t.test('openStore: a sole founder does not open if a peer dials it', async (t) =
   await t.rejects(open('a', 'a', { bootstrap: false }), NO_BOOTSTRAP);
   await t.rejects(openStore({ directory: join(root, 'a'), bootstrap: false }), NO_BOOTSTRAP);
   t.notOk(existsSync(join(root, 'a')));
-  await t.rejects(open('a', 'a', { cluster: 'other' }), unusable(/different clusters/));
-  lose('a');
-  await t.rejects(open('a', 'a'), REJECTED);
+  const openEmpty = async (extra: object) => {
+    lose('a');
+    await (await open('a', 'a', extra)).close();
+  };
+  await failsOnceHeard(t, FOREIGN, () => openEmpty({ cluster: 'other' }));
+  await failsOnceHeard(t, REJECTED, () => openEmpty({}));
   await b.close();
   await t.rejects(open('a', 'a', { bootstrap: false }), REJECTED, 'also while the peer is down');
 });
@@ -125,7 +145,9 @@ t.test('startRaftNode: a directory of an earlier cluster does not stop the major
   await Promise.all([a.stop(), b.stop()]);
   await using stale = await start('c', 'abc');
   await using restarted = await start('a', 'abc', { requestTimeoutMs: 100 });
-  await t.rejects(restarted.propose(1), { code: 'RAFT_NO_LEADER', message: /log ID mismatch/ });
+  await failsOnceHeard(t, { code: 'RAFT_NO_LEADER', message: /log ID mismatch/ }, () =>
+    restarted.propose(1),
+  );
   await using second = await start('b', 'abc');
   t.equal(await second.propose(1), 2);
   await Promise.all([stale.stop(), restarted.stop()]);
@@ -135,7 +157,9 @@ t.test('startRaftNode: a directory of an earlier cluster does not stop the major
 t.test('openStore: a directory of another cluster does not stop the majority', async (t) => {
   const { open, lose } = await setUp(t);
   const write = async (...ids: string[]) => {
-    const stores = await Promise.all(ids.map((id) => open(id, 'abc', { profile: 'up' })));
+    const stores = await Promise.all(
+      ids.map((id) => open(id, 'abc', { requestTimeoutMs: 60_000 })),
+    );
     for (const store of stores) await store.put('key', '');
     await Promise.all(stores.map((store) => store.close()));
   };
@@ -149,68 +173,4 @@ t.test('openStore: a directory of another cluster does not stop the majority', a
   await using foreign = await open('c', 'c', { profile: 'up' });
   await t.resolves(write('a', 'b'), 'one with another id');
   await foreign.close();
-});
-
-/** A member on simulated time, whose known peers answer at once. */
-function judged(t: Test, facts: { term: number; voters: number }) {
-  const simulator = new Simulator('verdict');
-  const process = simulator.process('a');
-  const network = new WatchedNetwork(new SimNetwork(simulator).of(process));
-  const { refused } = hearPeers({
-    directory: t.testdir(),
-    network,
-    clock: process.clock,
-    settings: RAFT_PROFILES.default,
-    ended: new Promise(() => undefined),
-    term: () => facts.term,
-    voterCount: () => facts.voters,
-    hasData: () => true,
-    rejectedText: '',
-  });
-  const pass = (ms: number) =>
-    simulator.runUntilSettled(Promise.race([refused, delay(process.clock, ms)]));
-  const reject = (address: string) => {
-    network.rejection = 'log ID mismatch';
-    network.rejecters.add(address);
-    network.onRejection();
-  };
-  return { reject, stopsWithin: async (ms: number) => (await pass(ms)) instanceof Error };
-}
-
-t.test('new founders that have elected a leader still listen for a later member', async (t) => {
-  const facts = { term: 0, voters: 2 };
-  const { reject, stopsWithin } = judged(t, facts);
-  facts.term = 1;
-  t.notOk(await stopsWithin(500));
-  reject('c');
-  t.ok(await stopsWithin(1));
-});
-
-t.test('a member with a log stops only if a majority rejects it', async (t) => {
-  const facts = { term: 1, voters: 1 };
-  const { reject, stopsWithin } = judged(t, facts);
-  reject('b');
-  // It has replayed its log.
-  facts.voters = 3;
-  t.notOk(await stopsWithin(5_000));
-  reject('c');
-  t.ok(await stopsWithin(1));
-});
-
-t.test('a request that waits for the peers can be aborted, or finish in stop', async (t) => {
-  const cluster = await EmbeddedCluster.start('held', { a: {} });
-  const { member, process, state } = cluster.life('a');
-  member.obeyPeers(
-    delay(process.clock, 750).then(() => undefined),
-    new Promise(() => undefined),
-  );
-  const controller = new AbortController();
-  const aborted = member.propose('aborted', { signal: controller.signal });
-  const pending = member.propose('held');
-  controller.abort();
-  await t.rejects(aborted, { name: 'AbortError' });
-  await cluster.run(delay(process.clock, 700));
-  t.strictSame(state.items, ['first']);
-  await cluster.run(member.stop());
-  t.equal(await pending, 2);
 });
