@@ -64,8 +64,8 @@ t.test('founders of both kinds work together, and report when their values diffe
     t.match(lines.at(-1), /members disagree.*snapshot\(\)\[1\]/);
   }
   const { appliedIndex } = cluster.at('a').status();
-  await differencesAfter(cluster, 'other');
-  t.equal(cluster.at('a').status().appliedIndex, appliedIndex + 2, 'an idle log does not grow');
+  await cluster.run(delay(cluster.life('a').process.clock, 1_500));
+  t.equal(cluster.at('a').status().appliedIndex, appliedIndex, 'an idle log does not grow');
 
   await cluster.run(cluster.at('a').removeMember('c'));
   cluster.powerCut('c');
