@@ -43,7 +43,7 @@ export interface RaftMemberStatus {
   readonly snapshotFormat: 1 | 2;
   /** Why the last snapshot failed; undefined if it succeeded. The log grows meanwhile. */
   readonly snapshotError: string | undefined;
-  /** Set once members are found to have other values. Only a shared reference starts a comparison. */
+  /** The members with other values, if any. Only a shared reference starts a comparison. */
   readonly stateDiffersFrom?: readonly string[];
   /** Whether this member was started with `holdFormat`. */
   readonly holdFormat: boolean;

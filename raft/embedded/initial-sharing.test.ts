@@ -29,7 +29,7 @@ function program(initial: unknown) {
   return { lines, calls, machine, logger, snapshotEveryEntries: 1_000 };
 }
 
-/** With whom each member disagrees, several election timeouts after a command. */
+/** The peers that differ from each member, several election timeouts after a command. */
 async function differencesAfter(cluster: Cluster, command: string): Promise<string[]> {
   await cluster.run(cluster.at('a').propose(command));
   await cluster.run(delay(cluster.life('a').process.clock, 1_500));
@@ -82,7 +82,7 @@ t.test('a frozen object is compared too, since its restored copy can change', as
   t.strictSame(await differencesAfter(cluster, 'add'), ['b', 'a']);
 });
 
-t.test('members are compared under continuous writes', async (t) => {
+t.test('members are compared under continuous writes (R97)', async (t) => {
   const cluster = await Cluster.start('busy', { a: program(shared()), b: program(copied()) });
   const { clock } = cluster.life('a').process;
   for (let i = 0; i < 50; i++) {

@@ -1,7 +1,7 @@
 /**
  * Decides from its peers' answers whether a member of either library has lost its directory (R66).
  *
- * Peers reject such a member, but that stops nothing if emptied founders are a quorum by themselves.
+ * Peers reject such a member, but that stops nothing if emptied founders are a quorum.
  * So after a start a member serves nothing until it has heard the peers. The peer that rejects may
  * be the one with the wrong directory, so a single one stops only a new member or a sole voter.
  * The verdict is saved, because the peers may be down at the next start.
