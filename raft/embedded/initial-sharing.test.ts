@@ -57,11 +57,12 @@ t.test('founders of both kinds work together, and report when their values diffe
   const cluster = await Cluster.start('mixed', members);
   t.strictSame(await differencesAfter(cluster, 'other'), ['', '', '']);
   await t.resolves(cluster.items('c'));
-  t.strictSame(members.c.lines, []);
+  t.equal(members.c.lines.length, 2, 'one warning for each peer');
+  for (const line of members.c.lines) t.match(line, /shares other objects.*snapshot\(\)\[1\]/);
 
   t.strictSame(await differencesAfter(cluster, 'add'), ['c', 'c', 'ab']);
   for (const { lines } of Object.values(members)) {
-    t.match(lines.at(-1), /members disagree.*snapshot\(\)\[1\]/);
+    t.match(lines.at(-1), /members disagree.*snapshot\(\)\[1\].*harmlessIf.*timestamp/);
   }
   const { appliedIndex } = cluster.at('a').status();
   await cluster.run(delay(cluster.life('a').process.clock, 1_500));
@@ -123,13 +124,25 @@ t.test('a member whose state cannot be digested serves, and both sides warn', as
   const [a, b] = [program(shared()), program(new Map())];
   const cluster = await Cluster.start('map', { a, b });
   t.strictSame(await differencesAfter(cluster, 'other'), ['', '']);
+  await cluster.run(delay(cluster.life('a').process.clock, 5_000));
   t.match(a.lines.join(), 'a peer does not report');
   t.match(b.lines.join(), /cannot compare.*no longer a JSON value/);
 });
 
-t.test('a digest ignores order, and what JSON drops', (t) => {
+t.test('a restart among members of one kind warns of no peer', async (t) => {
+  const members = { a: program(shared()), b: program(shared()), c: program(shared()) };
+  const cluster = await Cluster.start('restart', members);
+  for (let i = 0; i < 2; i++) await differencesAfter(cluster, 'add');
+  cluster.powerCut('c');
+  await cluster.start('c', members.c);
+  await cluster.run(delay(cluster.life('a').process.clock, 5_000));
+  for (const { lines } of Object.values(members)) t.notMatch(lines.join(), 'a peer');
+});
+
+t.test('a digest ignores the order of keys, and what JSON drops', (t) => {
   const digest = digestState({ x: [1, { y: 0 }], z: 'é' });
-  t.strictSame(digestState({ z: 'é', x: [{ y: -0, gone: undefined }, 1] }), digest);
+  t.strictSame(digestState({ z: 'é', x: [1, { y: -0, gone: undefined }] }), digest);
+  t.not(digestState([1, 2]).hash, digestState([2, 1]).hash);
   const states = [[], {}, [1], ['1'], [1, 1], [[1]], { x: 1, y: 2 }, { x: 2, y: 1 }, null];
   t.equal(new Set(states.map((state) => digestState(state).hash)).size, states.length);
   t.end();

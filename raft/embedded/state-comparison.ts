@@ -23,6 +23,8 @@ import { digestState, type StateDigest } from './state-digest';
 const PAUSE_FACTOR = 100;
 /** For this many times as long, a member also ignores the entries of others. */
 const REST_FACTOR = 10;
+/** A peer has this many rounds to answer, before a warning names it. */
+const SILENT_ROUNDS_MAX = 3;
 
 interface IndexedDigest extends StateDigest {
   readonly index: number;
@@ -56,6 +58,7 @@ export class StateComparison {
   readonly #owner: ComparisonOwner;
   readonly #reports = new Map<MemberId, IndexedDigest>();
   readonly #differing = new Set<string>();
+  readonly #silentRounds = new Map<MemberId, number>();
   readonly #warned = new Set<string>();
   #own: IndexedDigest | undefined;
   /** The last entry that asked for a comparison, and whether others have followed it. */
@@ -161,6 +164,9 @@ export class StateComparison {
     if (own === undefined || report?.index === own.index) return;
     this.#send(id, true);
     if (report !== undefined || !this.#owner.hasApplied(id, own.index)) return;
+    const rounds = this.#silentRounds.get(id) ?? 0;
+    this.#silentRounds.set(id, rounds + 1);
+    if (rounds < SILENT_ROUNDS_MAX) return;
     const message = 'a peer does not report its state, which may differ if it runs 0.3.0 or 0.4.0';
     this.#warnOnce(id, message, { peer: id });
   }
@@ -176,13 +182,19 @@ export class StateComparison {
     if (own === undefined || report?.index !== own.index) return;
     if (report.hash === own.hash) {
       this.#differing.delete(id);
+      if (report.objects === own.objects) return;
+      // No digest shows a change that was undone before it.
+      const message = 'a peer shares other objects, so a command that changes one has two results';
+      this.#warnOnce(`sharing ${id}`, message, { peer: id });
     } else if (!this.#differing.has(id)) {
       this.#differing.add(id);
       this.#options.logger.error('members disagree: snapshot() has other values on a peer', {
         peer: id,
         index: own.index,
         part: this.#owner.table().sharedPart,
-        remedy: 'remove the members with the unwanted state, and add new ones with "join: true"',
+        harmlessIf: 'snapshot() has a timestamp or unordered array, or the programs differ',
+        remedy:
+          'otherwise remove the members with the unwanted state, and add new ones with "join: true"',
       });
     }
   }

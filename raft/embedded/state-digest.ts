@@ -4,7 +4,7 @@ import { crc32 } from '../../base/encoding/crc32';
 import { isJsonLike } from './value-codec';
 
 export interface StateDigest {
-  /** Of the JSON values, in any order: a restored member may list the same items differently. */
+  /** Of the JSON values, with keys in any order: `restore` may build objects differently. */
   readonly hash: number;
   /** A state with copies has more objects than an equal one with shared references. */
   readonly objects: number;
@@ -22,8 +22,9 @@ export function digestState(state: unknown): StateDigest {
         ? value.map(textOf)
         : Object.entries(value)
             .filter(([, child]) => child !== undefined)
-            .map(([key, child]) => `${textOf(key)}:${textOf(child)}`);
-      text = `${Array.isArray(value) ? '[' : '{'}${crc32(utf8(parts.sort().join()))}`;
+            .map(([key, child]) => `${textOf(key)}:${textOf(child)}`)
+            .sort();
+      text = `${Array.isArray(value) ? '[' : '{'}${crc32(utf8(parts.join()))}`;
       seen.set(value, text);
     }
     return text;
