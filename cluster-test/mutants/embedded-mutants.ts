@@ -173,9 +173,9 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     ``,
   ),
   sharing('state-digest')(
-    'the order counts where shared references are compared',
-    `parts.sort()`,
-    `parts`,
+    'the order of items is ignored where shared references are compared',
+    `parts.join()`,
+    `parts.sort().join()`,
   ),
   sharing('program-machine')(
     'shared references in an old snapshot are overlooked',
@@ -187,10 +187,13 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `wait(mayHaveForgotten ?`,
     `wait(false ?`,
   ),
-  verdict('several founders do not listen', ` || (isNew && voterCount() > 0)`, ``),
+  verdict('several founders do not listen', `voterCount() > 0 &&`, `false &&`),
+  verdict('an election makes empty founders safe', `!isHearing && !hasData()`, `false`),
+  verdict('an old copy needs a majority', `if (network.isOldCopy) return true;`, ``),
+  verdict('learners count as voters', `.filter(isVoterAt)`, ``),
   verdict('a rejection is forgotten', `if (saved !== undefined) throw`, `if (saved === '') throw`),
   verdict('one stale peer stops a member', `Math.max(1, voters / 2)`, `0`),
-  verdict('a caller of another cluster is ignored', `!hasData()`, `false`),
+  verdict('a caller of another cluster is ignored', `network.foreignCaller !== undefined`, `false`),
   {
     name: 'an empty directory founds a cluster without bootstrap',
     rule: 'R66',

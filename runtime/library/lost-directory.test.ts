@@ -1,5 +1,5 @@
 /** A founder of either library that restarts without its directory (R66). */
-import { existsSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { nullLogger } from '../../base/ports/logger';
@@ -173,4 +173,33 @@ t.test('openStore: a directory of another cluster does not stop the majority', a
   await using foreign = await open('c', 'c', { profile: 'up' });
   await t.resolves(write('a', 'b'), 'one with another id');
   await foreign.close();
+});
+
+t.test('openStore: founders of a second cluster fail even after an election', async (t) => {
+  const { open } = await setUp(t);
+  {
+    await using b = await open('b', 'abc', { requestTimeoutMs: 60_000 });
+    await using c = await open('c', 'abc', { requestTimeoutMs: 60_000 });
+    await Promise.all([b.ready(), c.ready()]);
+  }
+  await using a = await open('a', 'a');
+  await a.put('key', '');
+  await failsOnceHeard(t, FOREIGN, async () => (await open('b', 'abc')).close());
+});
+
+t.test('openStore: restarts do not get an old copy past its only peer', async (t) => {
+  const { root, open, lose } = await setUp(t);
+  await using a = await open('a', 'ab');
+  for (let starts = 0; starts < 3; starts++) {
+    if (starts === 1) cpSync(join(root, 'b'), join(root, 'copy'), { recursive: true });
+    await using b = await open('b', 'ab', { requestTimeoutMs: 60_000 });
+    await b.put('key', '');
+  }
+  await failsOnceHeard(t, REJECTED, async () => {
+    lose('b');
+    cpSync(join(root, 'copy'), join(root, 'b'), { recursive: true });
+    await (await open('b', 'ab')).close();
+  });
+  await t.rejects(open('b', 'ab'), REJECTED);
+  await a.close();
 });

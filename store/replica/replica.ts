@@ -115,9 +115,9 @@ export class Replica {
     return this.#parts.node.leadership().term;
   }
 
-  /** The voters that this member knows of. */
-  get voterCount(): number {
-    return this.#parts.node.status().confState.voters.length;
+  /** The ids of the voters that this member knows of. */
+  get voters(): readonly string[] {
+    return this.#parts.node.status().confState.voters;
   }
 
   /** Whether it follows a leader, or is one. */

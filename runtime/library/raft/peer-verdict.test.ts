@@ -1,16 +1,25 @@
 /** When peers stop a member (R66). `lost-directory.test.ts` has the cases on real sockets. */
 import t, { type Test } from 'tap';
 import { delay } from '../../../base/ports/clock';
-import { EmbeddedCluster, SimNetwork, Simulator } from '../../../cluster-test/sim';
+import type { Link, LinkHandler } from '../../../base/ports/network';
+import { EmbeddedCluster, Simulator } from '../../../cluster-test/sim';
 import { RAFT_PROFILES } from '../../../raft';
+import { CLOSE_CODES } from '../../../raft/transport/hello';
 import { hearPeers, requireNotRejected } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
 /** A member on simulated time, whose known peers answer at once. */
-function judged(t: Test, facts: { term: number; voters: number }) {
+function judged(t: Test, facts: { term: number; voters: number; hasData?: boolean }) {
   const simulator = new Simulator('verdict');
   const process = simulator.process('a');
-  const network = new WatchedNetwork(new SimNetwork(simulator).of(process));
+  let dialled: LinkHandler | undefined;
+  const network = new WatchedNetwork({
+    listen: () => Promise.reject(new Error('unused')),
+    dial: (_address, _protocol, handler) => {
+      dialled = handler;
+      return {} as Link;
+    },
+  });
   const directory = t.testdir();
   const { refused } = hearPeers({
     directory,
@@ -20,15 +29,16 @@ function judged(t: Test, facts: { term: number; voters: number }) {
     ended: new Promise(() => undefined),
     term: () => facts.term,
     voterCount: () => facts.voters,
-    hasData: () => false,
+    isVoterAt: (address) => address !== 'learner',
+    hasData: () => facts.hasData ?? false,
     rejectedText: '',
   });
   const pass = (ms: number) =>
     simulator.runUntilSettled(Promise.race([refused, delay(process.clock, ms)]));
-  const reject = (address: string) => {
-    network.rejection = 'log ID mismatch';
-    network.rejecters.add(address);
-    network.onRejection();
+  const reject = (address: string, code: number = CLOSE_CODES.otherLog) => {
+    const ignore = () => undefined;
+    network.dial(address, 'raft', { onFrame: ignore, onClose: ignore, onDrain: ignore });
+    dialled?.onClose({ code, message: 'log ID mismatch' });
   };
   return {
     directory,
@@ -57,7 +67,7 @@ t.test('a caller of another cluster stops an empty sole voter, for this start', 
 });
 
 t.test('a member with a log stops only if a majority rejects it', async (t) => {
-  const facts = { term: 1, voters: 1 };
+  const facts = { term: 1, voters: 1, hasData: true };
   const { reject, stopsWithin } = judged(t, facts);
   reject('b');
   // It has replayed its log.
@@ -65,6 +75,32 @@ t.test('a member with a log stops only if a majority rejects it', async (t) => {
   t.notOk(await stopsWithin(5_000));
   reject('c');
   t.ok(await stopsWithin(1));
+});
+
+t.test('founders without data listen at a later start too, and save nothing', async (t) => {
+  const facts = { term: 1, voters: 3, hasData: false };
+  const { directory, reject, stopsWithin } = judged(t, facts);
+  reject('c');
+  t.notOk(await stopsWithin(500), 'its log may have data');
+  t.ok(await stopsWithin(500));
+  t.doesNotThrow(() => requireNotRejected(directory));
+});
+
+t.test('one peer stops an old copy for good', async (t) => {
+  const { directory, reject, stopsWithin } = judged(t, { term: 1, voters: 3, hasData: true });
+  reject('b', CLOSE_CODES.oldIncarnation);
+  t.ok(await stopsWithin(1));
+  t.throws(() => requireNotRejected(directory));
+});
+
+t.test('only voters that still reject a member count against it', async (t) => {
+  const { reject, stopsWithin } = judged(t, { term: 1, voters: 3, hasData: true });
+  await stopsWithin(1);
+  reject('b');
+  reject('learner');
+  reject('b', CLOSE_CODES.helloTimeout);
+  reject('c');
+  t.notOk(await stopsWithin(5_000));
 });
 
 t.test('a request that waits for the peers can be aborted, or finish in stop', async (t) => {

@@ -3,8 +3,8 @@
  *
  * Peers reject such a member, but that stops nothing if emptied founders are a quorum.
  * So after a start a member serves nothing until it has heard the peers. The peer that rejects may
- * be the one with the wrong directory, so a single one stops only a new member or a sole voter.
- * The verdict is saved, because the peers may be down at the next start.
+ * be the one with the wrong directory, so a single one stops only an empty member, a sole voter or
+ * an old copy. The verdict is saved, because the peers may be down at the next start.
  */
 import { join } from 'node:path';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -31,7 +31,8 @@ export interface JudgedMember {
   readonly term: () => number;
   /** Zero while it waits to be added. */
   readonly voterCount: () => number;
-  /** Whether its program has ever written to it. */
+  readonly isVoterAt: (address: string) => boolean;
+  /** Whether its program has ever written to it. May be false until its log is replayed. */
   readonly hasData: () => boolean;
   /** Says that the cluster rejects it, and how to replace it. */
   readonly rejectedText: string;
@@ -63,7 +64,7 @@ export function otherClusterError(directory: string, address: string): Error {
 
 /** Begins to listen to the peers. */
 export function hearPeers(member: JudgedMember): PeerVerdict {
-  const { directory, network, term, voterCount, hasData } = member;
+  const { directory, network, term, voterCount, isVoterAt, hasData } = member;
   const isNew = term() === 0;
   let isHearing = true;
   let error: Error | undefined;
@@ -72,19 +73,27 @@ export function hearPeers(member: JudgedMember): PeerVerdict {
   let hasEnded = false;
   const ended = Promise.allSettled([member.ended]).then(() => (hasEnded = true));
   const isOverruled = (): boolean => {
+    if (network.isOldCopy) return true;
     // A member with a log is judged afterwards, since it may still be replaying its membership.
     if (isHearing) return isNew;
     const voters = voterCount();
-    return term() === 0 || voters === 1 || network.rejecters.size > Math.max(1, voters / 2);
+    const against = [...network.rejecters].filter(isVoterAt).length;
+    return term() === 0 || voters === 1 || against > Math.max(1, voters / 2);
   };
   const judge = (): void => {
-    if (hasEnded || error !== undefined) return;
-    if (network.rejection === undefined || !isOverruled()) return;
-    refuse((error = saveRejection(member, network.rejection)));
+    const { rejection } = network;
+    if (hasEnded || error !== undefined || rejection === undefined) return;
+    if (isOverruled()) {
+      refuse((error = saveRejection(member, rejection)));
+    } else if (!isHearing && !hasData()) {
+      // Emptied founders may have raised their term. Not saved: a healthy log may be unapplied.
+      error = raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText} ${rejection}`);
+      refuse(error);
+    }
   };
   network.onRejection = judge;
   judge();
-  const mayHaveForgotten = voterCount() === 1 || (isNew && voterCount() > 0);
+  const mayHaveForgotten = voterCount() === 1 || (voterCount() > 0 && (isNew || !hasData()));
   const heard = waitForPeers(member, mayHaveForgotten, Promise.race([refused, ended])).then(() => {
     if (hasEnded) return error;
     isHearing = false;
@@ -112,13 +121,16 @@ async function waitForPeers(
   done.abort();
 }
 
-function saveRejection({ directory, rejectedText }: JudgedMember, reason: string): Error {
+function saveRejection({ directory, network, rejectedText }: JudgedMember, reason: string): Error {
   const path = join(directory, REJECTED_FILE);
-  let message = `${rejectedText} If the peer has the wrong directory, stop it and delete ${path}. ${reason}`;
+  const doubt = network.isOldCopy
+    ? ''
+    : `If the peer has the wrong directory, stop it and delete ${path}. `;
+  let message = `${rejectedText} ${doubt}${reason}`;
   try {
     writePrivateFile(path, `${message}\n`);
   } catch (error) {
-    message += `. That file could not be written: ${describeThrown(error)}`;
+    message += `. ${path} could not be written: ${describeThrown(error)}`;
   }
   return raftError('RAFT_DIRECTORY_UNUSABLE', message);
 }

@@ -59,6 +59,7 @@ async function openMember(
   const { directory, clock, settings } = options;
   requireNotRejected(directory);
   const member = await EmbeddedMember.open(options);
+  const voters = () => member.status().members.filter(({ role }) => role === 'voter');
   const { heard, refused } = hearPeers({
     directory,
     network,
@@ -66,7 +67,8 @@ async function openMember(
     settings,
     ended: member.ended,
     term: () => member.status().term,
-    voterCount: () => member.status().members.filter(({ role }) => role === 'voter').length,
+    voterCount: () => voters().length,
+    isVoterAt: (address) => voters().some((voter) => voter.address === address),
     hasData: () => member.hasData(),
     rejectedText: `The cluster rejects ${directory} as empty or an old copy. ${REMEDY}.`,
   });

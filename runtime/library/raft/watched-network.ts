@@ -16,7 +16,9 @@ const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, CLOSE_CODES.oldIn
 export class WatchedNetwork implements Network {
   /** The message of the last peer that has rejected this member's log. */
   rejection: string | undefined;
-  /** The addresses whose last answer was such a rejection. */
+  /** A peer has seen a later start of this very log, so the fault cannot be the peer's. */
+  isOldCopy = false;
+  /** The addresses whose last dial ended in a rejection. */
   readonly rejecters = new Set<string>();
   onRejection: () => void = () => undefined;
   /** The address of a peer that has answered as a member of another cluster. */
@@ -59,6 +61,7 @@ export class WatchedNetwork implements Network {
         handler.onFrame(frame);
       },
       onClose: (reason) => {
+        this.rejecters.delete(address);
         this.#closed(link, reason, address);
         if (reason.code === CLOSE_CODES.cluster) this.stranger = address;
         contacted();
@@ -77,6 +80,7 @@ export class WatchedNetwork implements Network {
   #closed(link: Link, { code, message }: CloseReason, dialled?: string): void {
     if (link.isClosedHere === true || !LOG_REJECTED.includes(code)) return;
     this.rejection = message;
+    this.isOldCopy ||= code === CLOSE_CODES.oldIncarnation;
     if (dialled !== undefined) this.rejecters.add(dialled);
     this.onRejection();
   }

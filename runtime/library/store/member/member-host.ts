@@ -115,6 +115,7 @@ export class MemberHost {
       return { heard: Promise.resolve(undefined), refused: new Promise(() => undefined) };
     }
     const { directory, config } = plan;
+    const hasData = (): boolean => replica.kv.localRevision() > 1;
     const { heard, refused } = hearPeers({
       directory,
       network: peers,
@@ -122,8 +123,12 @@ export class MemberHost {
       settings: config.raft,
       ended,
       term: () => replica.term,
-      voterCount: () => replica.voterCount,
-      hasData: () => replica.kv.localRevision() > 1,
+      voterCount: () => replica.voters.length,
+      isVoterAt: (address) =>
+        replica
+          .peers()
+          .some((peer) => peer.address === address && replica.voters.includes(peer.id)),
+      hasData,
       rejectedText:
         `The cluster rejects ${config.name}, because ${directory} is empty or an old copy, and ` +
         'the member could vote twice. Remove it with memberRemove, then open an empty directory ' +
@@ -132,7 +137,7 @@ export class MemberHost {
     // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
     const isNew = replica.term === 0;
     const strangerError = (): Error | undefined =>
-      peers.stranger !== undefined && (isNew || replica.voterCount === 1)
+      peers.stranger !== undefined && (isNew || !hasData() || replica.voters.length === 1)
         ? otherClusterError(directory, peers.stranger)
         : undefined;
     return { heard: heard.then((error) => error ?? strangerError()), refused };
