@@ -1,5 +1,5 @@
 /** A founder of either library that restarts without its directory (R66). */
-import { cpSync, existsSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { nullLogger } from '../../base/ports/logger';
@@ -131,7 +131,7 @@ t.test('openStore: a sole founder does not open if a peer dials it', async (t) =
 });
 
 t.test('startRaftNode: a directory of an earlier cluster does not stop the majority', async (t) => {
-  const { start, lose } = await setUp(t);
+  const { root, start, lose } = await setUp(t);
   {
     await using old = await start('c', 'abc');
     await using peer = await start('a', 'abc');
@@ -141,8 +141,11 @@ t.test('startRaftNode: a directory of an earlier cluster does not stop the major
   lose('a');
   await using a = await start('a', 'abc');
   await using b = await start('b', 'abc');
-  await a.propose(1);
-  await Promise.all([a.stop(), b.stop()]);
+  // A member that has never met c would accept the stale one, and might elect it.
+  await using c = await start('c', 'abc', { directory: join(root, 'current') });
+  await c.propose(1);
+  for (const node of [a, b]) await node.propose(0);
+  await Promise.all([a.stop(), b.stop(), c.stop()]);
   await using stale = await start('c', 'abc');
   await using restarted = await start('a', 'abc', { requestTimeoutMs: 100 });
   await failsOnceHeard(t, { code: 'RAFT_NO_LEADER', message: /log ID mismatch/ }, () =>
@@ -155,7 +158,7 @@ t.test('startRaftNode: a directory of an earlier cluster does not stop the major
 });
 
 t.test('openStore: a directory of another cluster does not stop the majority', async (t) => {
-  const { open, lose } = await setUp(t);
+  const { root, open, lose } = await setUp(t);
   const write = async (...ids: string[]) => {
     const stores = await Promise.all(
       ids.map((id) => open(id, 'abc', { requestTimeoutMs: 60_000 })),
@@ -165,8 +168,12 @@ t.test('openStore: a directory of another cluster does not stop the majority', a
   };
   await write('a', 'c');
   lose('a');
-  await write('a', 'b');
-  await using stale = await open('c', 'abc');
+  renameSync(join(root, 'c'), join(root, 'stale'));
+  await write('c', 'a', 'b');
+  await using stale = await open('c', 'abc', { directory: join(root, 'stale') });
+  stale.ended.catch(() => undefined);
+  // Alone first, since the two together stop the stale member.
+  await (await open('a', 'abc')).close();
   await t.resolves(write('a', 'b'), 'an earlier one with the same id');
   await stale.close();
   lose('c');
