@@ -194,7 +194,7 @@ export class StateComparison {
         part: this.#owner.table().sharedPart,
         harmlessIf: 'snapshot() has a timestamp or unordered array, or the programs differ',
         remedy:
-          'otherwise remove the members with the unwanted state, and add new ones with "join: true"',
+          'otherwise replace the members with the unwanted state by new ones with "join: true"',
       });
     }
   }
