@@ -1,0 +1,32 @@
+# An image that takes the place of etcd's: see docs/replacing-etcd.md.
+# BASE is Debian or Ubuntu with Node.js and npm.
+ARG BASE=docker.io/library/node:24-trixie-slim
+
+FROM ${BASE} AS build
+WORKDIR /source
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts --no-audit
+COPY . .
+# The published files, with the dependencies of the lock file.
+RUN npm pack --silent \
+ && tar -xzf keelson-*.tgz \
+ && cp package-lock.json package/ \
+ && cd package \
+ && npm ci --omit=dev --ignore-scripts --no-audit --prefer-offline
+
+FROM ${BASE}
+# Health checks and backup jobs run etcdctl inside etcd's container.
+RUN apt-get update \
+ && apt-get install -y --no-install-recommends ca-certificates etcd-client \
+ && rm -rf /var/lib/apt/lists/*
+COPY --from=build /source/package /opt/keelson
+RUN cd /usr/local/bin \
+ && ln -s /opt/keelson/dist/bin/keelson.js keelson \
+ && ln -s /usr/bin/etcdctl etcdctl \
+ && printf '#!/bin/sh\nexec /usr/local/bin/keelson etcd "$@"\n' > etcd \
+ && chmod 755 etcd keelson \
+ && etcd --version
+WORKDIR /var/lib/etcd
+EXPOSE 2379 2380
+ENTRYPOINT []
+CMD ["/usr/local/bin/etcd"]
