@@ -23,6 +23,11 @@ export function formatAddress(address: HostPort): string {
     : `${address.host}:${address.port}`;
 }
 
+/** A socket's remote address, without the prefix that IPv4 has on a dual-stack listener. */
+export function plainIp(ip = '?'): string {
+  return ip.replace(/^::ffff:(?=.*\.)/, '');
+}
+
 /** Whether `host:port` can be reached only from this machine. */
 export function isLoopback(address: string): boolean {
   return /^(127\.[\d.]+|::1|localhost)$/.test(parseAddress(address)?.host ?? '');

@@ -93,6 +93,12 @@ export function signer(): typeof import('./certificate-signer') {
   return require('./certificate-signer') as typeof import('./certificate-signer');
 }
 
+/** Loads the library that reads extensions and revocation lists. */
+export function certificateDetails(): typeof import('./certificate-details') {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- most processes read none
+  return require('./certificate-details') as typeof import('./certificate-details');
+}
+
 function generateKeys(): Promise<KeyPairKeyObjectResult> {
   return promisify(generateKeyPair)('ec', { namedCurve: 'P-256' });
 }

@@ -4,6 +4,8 @@ import type { RequestListener, Server } from 'node:http';
 import * as https from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import { ClientTrust, peerChainOf, trustAnchors } from '../tls';
+import { plainIp } from './address';
+import { onHandshakeFailure } from './handshake-failure';
 
 /** A process's certificate, key and trusted CAs; all PEM. */
 export interface TlsIdentity {
@@ -16,13 +18,22 @@ export interface TlsIdentity {
 /** Departures from the default, which is TLS 1.3 and any certificate from a trusted CA. */
 export interface TlsRules {
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
+  /** In OpenSSL's syntax. */
+  readonly ciphers?: string;
+  /** Dials accept any certificate, so links are encrypted but not authenticated. */
+  readonly isServerUnverified?: boolean;
+  /** Resumes no sessions, which lack the issuers that a client sent. */
+  readonly needsWholeChain?: boolean;
   /** Admits clients without a certificate. One that is presented must still be valid. */
   readonly isCertificateOptional?: boolean | undefined;
   /** Why the other end's verified certificate is not allowed, if so. Applies to dials too. */
-  readonly checkCertificate?: (certificate: X509Certificate) => string | undefined;
+  readonly checkCertificate?: (
+    certificate: X509Certificate,
+    issuers: readonly X509Certificate[],
+  ) => string | undefined;
   /** Why a verified certificate may not connect from an IP address, if so. Never rejects. */
   readonly checkSource?: (certificate: X509Certificate, ip: string) => Promise<string | undefined>;
-  /** Called when one of these rules rejects a client. */
+  /** Called when a client's handshake fails, or one of these rules rejects it. */
   readonly onRejected?: (ip: string, reason: string) => void;
 }
 
@@ -48,6 +59,7 @@ export function createTlsServer(
 ): Server {
   const server = https.createServer({ ...secureOptions(identity, rules), ...options }, answer);
   route?.(server);
+  if (rules?.onRejected) onHandshakeFailure(server, rules.onRejected);
   const { authority } = identity;
   if (authority !== undefined && rules !== undefined) admitBy(server, rules);
   const trust = authority === undefined ? undefined : new ClientTrust(server, authority);
@@ -65,7 +77,7 @@ export function replaceServerTls(server: Server, identity: Partial<TlsIdentity>)
 
 function secureOptions(
   { certificate, key, authority }: Partial<TlsIdentity>,
-  { minVersion = 'TLSv1.3', isCertificateOptional }: TlsRules = {},
+  { minVersion = 'TLSv1.3', ciphers, isCertificateOptional, needsWholeChain }: TlsRules = {},
 ): https.ServerOptions {
   return {
     cert: certificate,
@@ -74,8 +86,10 @@ function secureOptions(
     requestCert: authority !== undefined,
     rejectUnauthorized: isCertificateOptional !== true,
     minVersion,
+    ciphers,
     // Node verifies only the first handshake, and TLS 1.2 could bring another certificate later.
-    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+    secureOptions:
+      constants.SSL_OP_NO_RENEGOTIATION | (needsWholeChain ? constants.SSL_OP_NO_TICKET : 0),
   };
 }
 
@@ -83,7 +97,7 @@ function admitBy(server: Server, rules: TlsRules): void {
   const serve = server.listeners('secureConnection') as ((socket: TLSSocket) => void)[];
   server.removeAllListeners('secureConnection');
   server.on('secureConnection', (socket: TLSSocket) => {
-    const ip = socket.remoteAddress ?? '';
+    const ip = plainIp(socket.remoteAddress);
     socket.on('error', () => socket.destroy());
     void rejectionOf(socket, ip, rules).then((reason) => {
       if (reason !== undefined) {
@@ -100,9 +114,8 @@ async function rejectionOf(
   ip: string,
   rules: TlsRules,
 ): Promise<string | undefined> {
-  const [leaf] = peerChainOf(socket);
+  const [leaf, ...issuers] = peerChainOf(socket).map((der) => new X509Certificate(der));
   if (leaf === undefined) return rules.isCertificateOptional ? undefined : 'no certificate';
   if (!socket.authorized) return String(socket.authorizationError);
-  const certificate = new X509Certificate(leaf);
-  return rules.checkCertificate?.(certificate) ?? (await rules.checkSource?.(certificate, ip));
+  return rules.checkCertificate?.(leaf, issuers) ?? (await rules.checkSource?.(leaf, ip));
 }

@@ -28,7 +28,8 @@ import type {
   Network,
   Protocol,
 } from '../ports/network';
-import { trustAnchors } from '../tls';
+import { chainOf, trustAnchors } from '../tls';
+import { plainIp } from './address';
 import { DialledLinks } from './dialled-links';
 import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
 import { replaceServerTls, type ServerTls } from './https-server';
@@ -188,14 +189,20 @@ export class WsNetwork implements Network {
       key,
       ...(authority !== undefined && { ca: trustAnchors(authority, Date.now()) }),
       minVersion: 'TLSv1.3',
+      ciphers: rules?.ciphers,
     });
     return {
       secureContext: this.#secureContext,
       // Node checks the certificate's names against `servername`, whatever address was dialled.
       ...(peerName !== undefined && { servername: peerName }),
-      rejectUnauthorized: true,
+      rejectUnauthorized: rules?.isServerUnverified !== true,
       checkServerIdentity: (host, shown) => {
-        const reason = rules?.checkCertificate?.(new X509Certificate(shown.raw));
+        const reason = rules?.checkCertificate?.(
+          new X509Certificate(shown.raw),
+          chainOf(shown)
+            .slice(1)
+            .map((der) => new X509Certificate(der)),
+        );
         return reason === undefined ? checkServerIdentity(host, shown) : new Error(reason);
       },
     };
@@ -210,7 +217,7 @@ export class WsNetwork implements Network {
 
   #accept(webSocket: WebSocket, socket: Socket, accept: Acceptor): WsLink | undefined {
     const protocol = PROTOCOLS.get(webSocket.protocol);
-    const address = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
+    const address = `${plainIp(socket.remoteAddress)}:${socket.remotePort ?? 0}`;
     const link = this.#link(webSocket, address, protocol ?? 'kv');
     link.open(socket, undefined);
     const handler = protocol === undefined ? undefined : accept(link, protocol);

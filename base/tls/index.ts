@@ -1,5 +1,6 @@
 /** Which certificates a TLS endpoint trusts, on new and on open connections. */
 export { certifiedNamesOf, type CertifiedNames } from './certified-names';
+export { openSslSuitesOf } from './cipher-suites';
 export { ClientTrust } from './client-trust';
-export { leadsTo, peerChainOf, type PeerChain } from './peer-chain';
+export { chainOf, leadsTo, peerChainOf, type PeerChain } from './peer-chain';
 export { certificatesIn, trustAnchors } from './trust-anchors';

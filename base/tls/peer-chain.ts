@@ -7,9 +7,13 @@ export type PeerChain = readonly Buffer[];
 
 /** On a client's socket, call this before `getPeerX509Certificate`, which consumes the chain. */
 export function peerChainOf(socket: TLSSocket): PeerChain {
+  return chainOf(socket.getPeerCertificate(true));
+}
+
+/** `shown` is null once the socket is destroyed, and empty without a certificate. */
+export function chainOf(shown: Partial<DetailedPeerCertificate> | null | undefined): PeerChain {
   const chain: Buffer[] = [];
-  // Null once the socket is destroyed, and empty without a certificate.
-  let link = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | null | undefined;
+  let link = shown;
   // A root is its own issuer.
   while (link?.raw !== undefined && !chain.includes(link.raw)) {
     chain.push(link.raw);

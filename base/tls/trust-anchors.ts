@@ -18,7 +18,10 @@ const USAGES = [
 export function trustAnchors(pem: string, nowMs: number): string {
   return pem.replace(CERTIFICATE_BLOCK, (block) => {
     const certificate = parse(block);
-    if (certificate === undefined || isSelfSigned(certificate)) return block;
+    if (certificate === undefined) return block;
+    // Unlike Go, OpenSSL does not take "any usage" to include TLS, so such a root is marked too.
+    const usages = certificate.keyUsage as readonly string[] | undefined;
+    if (usages?.includes(ANY_USAGE) !== true && isSelfSigned(certificate)) return block;
     // OpenSSL does not check the validity period of an intermediate that is marked as trusted.
     // eslint-disable-next-line no-restricted-globals -- parses a date, reads no clock
     if (Date.parse(certificate.validTo) < nowMs) return block;

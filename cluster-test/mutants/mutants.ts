@@ -17,6 +17,7 @@ import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
 import { SWEEP_MUTANTS } from './sweep-mutants';
+import { TLS_MUTANTS } from './tls-mutants';
 
 /** What `npm run mutants` runs, unless `--only` narrows it. */
 export const MUTANTS: readonly Mutant[] = [
@@ -37,6 +38,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROGRESS_MUTANTS,
   ...SESSION_MUTANTS,
   ...FORMAT_MUTANTS,
+  ...TLS_MUTANTS,
   ...JUDGE_MUTANTS,
 ];
 

@@ -120,7 +120,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/node\/ciphers\.ts$/],
   [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],
-  [/^@peculiar\//, /^base\/node\/certificate-(signer|reader)\.ts$/],
+  [/^@peculiar\//, /^base\/node\/certificate-(signer|reader|details)\.ts$/],
   [/^fs-native-extensions$/, /^base\/node\/file-lock\.ts$/],
   [/^bytes-iec$/, /^cli\//],
   [/^commander$/, /^cli\//],

@@ -20,6 +20,10 @@ export interface TlsSource<Files extends TlsSet = TlsSet> {
   readonly names?: readonly string[];
   /** Both sides trust `authority`, so it must have issued the certificate. */
   readonly hasSharedCa?: boolean;
+  /** OpenSSL's list, which may also lower the size that a key must have. */
+  readonly ciphers?: string;
+  /** Finds more problems in the certificate and those of its issuers that are not trusted CAs. */
+  readonly check?: (chain: readonly X509Certificate[]) => Iterable<string>;
 }
 
 /** The extended key usages. */
@@ -33,7 +37,7 @@ export function readTlsFiles<Files extends TlsSet>(files: Files): Files {
 
 /** Throws if TLS cannot load `pem`. Otherwise returns why the other side would reject it. */
 export function validateTls(source: TlsSource, pem: TlsSet, nowMs: number): readonly string[] {
-  const { files } = source;
+  const { files, ciphers } = source;
   const authorities = parseCertificates(files.authority, pem.authority);
   const chain = parseCertificates(files.certificate, pem.certificate);
   const [leaf] = chain;
@@ -42,8 +46,14 @@ export function validateTls(source: TlsSource, pem: TlsSet, nowMs: number): read
   if (!leaf.checkPrivateKey(key)) {
     throw new CommandError(`The key ${files.key} does not match ${files.certificate}`);
   }
-  parseFile(files.certificate, () => createSecureContext({ cert: pem.certificate, key: pem.key }));
-  const problems = [...leafProblems(leaf, source, nowMs)];
+  parseFile(files.certificate, () =>
+    createSecureContext({ cert: pem.certificate, key: pem.key, ciphers }),
+  );
+  const issuers = chain.slice(1).filter(({ raw }) => !authorities.some((ca) => ca.raw.equals(raw)));
+  const problems = [
+    ...leafProblems(leaf, source, nowMs),
+    ...(source.check?.([leaf, ...issuers]) ?? []),
+  ];
   const isIssued = chain.some((link) => authorities.some((ca) => link.verify(ca.publicKey)));
   if (source.hasSharedCa === true && !isIssued) {
     problems.push(`was not issued by ${files.authority}`);

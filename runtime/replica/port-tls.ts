@@ -2,51 +2,98 @@
 import type { X509Certificate } from 'node:crypto';
 import { lookup, reverse } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import type { PeerCertificate } from 'node:tls';
+import { DEFAULT_CIPHERS, type PeerCertificate } from 'node:tls';
 import { CommandError } from '../../base/failure';
 import type { ServerTls, TlsIdentity, TlsRules } from '../../base/node';
 import type { CertificateLoader } from '../pki/certificate-reloader';
-import { USAGE_OIDS } from '../pki/tls-files';
+import { openSslProblems } from '../pki/openssl-problems';
+import { RevocationFile } from '../pki/revocation-file';
+import { systemAuthorities } from '../pki/system-authorities';
+import { USAGE_OIDS, type TlsSource } from '../pki/tls-files';
 import type { PortTls } from './ports';
 
 /** As in Go, a host name is never matched against the common name. */
 const HOST_RULES = { subject: 'never', partialWildcards: false } as const;
 
+type Side = 'peer' | 'client';
+
 /** One side's certificates as they are now, for any number of servers. */
 export class ReloadedTls implements ServerTls {
-  identity: Partial<TlsIdentity>;
   readonly rules: TlsRules;
-  readonly #users: ((identity: Partial<TlsIdentity>) => void)[] = [];
+  /** In the order of {@link tlsSourcesOf}. */
+  readonly #loaded: Partial<TlsIdentity>[];
+  readonly #system: Partial<TlsIdentity>;
+  readonly #isMutual: boolean;
+  readonly #users: (() => void)[] = [];
 
-  constructor(side: 'peer' | 'client', tls: PortTls, loader: CertificateLoader, rules: TlsRules) {
-    const { cert, key, ca, minVersion = 'TLSv1.2' } = tls;
-    const { allowedCommonNames = [], allowedHostnames = [] } = tls;
-    const isChecking = allowedCommonNames.length + allowedHostnames.length > 0;
-    if (ca === undefined && (isChecking || tls.clientCertAuth === true)) {
-      throw new CommandError(`Checking ${side} certificates requires a trusted ${side} CA file.`);
-    }
-    const isMutual = side === 'peer' && ca !== undefined;
-    const checkCertificate = (certificate: X509Certificate): string | undefined =>
-      checkAllowed(certificate, allowedCommonNames, allowedHostnames) ??
-      (isMutual ? checkCanServe(certificate) : undefined);
-    this.rules = { ...rules, minVersion, checkCertificate };
-    this.identity = loader.load(
-      {
-        files: { certificate: cert, key, ...(ca !== undefined && { authority: ca }) },
-        usages: isMutual ? ['server', 'client'] : ['server'],
-        hasSharedCa: isMutual,
-      },
-      (renewed) => {
-        this.identity = renewed;
-        for (const user of this.#users) user(renewed);
-      },
+  constructor(side: Side, tls: PortTls, loader: CertificateLoader, rules: TlsRules) {
+    this.rules = { ...rules, ...rulesOf(side, tls) };
+    this.#isMutual = isMutual(side, tls);
+    const usesSystem = side === 'peer' && tls.ca === undefined && tls.selfSignedDays === undefined;
+    this.#system = usesSystem ? { authority: systemAuthorities(process.env) } : {};
+    this.#loaded = tlsSourcesOf(side, tls).map((source, index) =>
+      loader.load(source, (renewed) => {
+        this.#loaded[index] = renewed;
+        for (const user of this.#users) user();
+      }),
     );
   }
 
-  /** Calls `user` with each new set of files. */
-  onReload(user: (identity: Partial<TlsIdentity>) => void): void {
+  get identity(): Partial<TlsIdentity> {
+    return { ...(this.#isMutual && this.#system), ...this.#loaded[0] };
+  }
+
+  get dialIdentity(): Partial<TlsIdentity> {
+    return { ...this.#system, ...this.#loaded.at(-1) };
+  }
+
+  /** Calls `user` after each new set of files. */
+  onReload(user: () => void): void {
     this.#users.push(user);
   }
+}
+
+/** The files that a side serves with, then those that it dials with, if they differ. */
+export function tlsSourcesOf(side: Side, tls: PortTls): readonly TlsSource[] {
+  const { ca, dialWith } = tls;
+  const sourceOf = ({ cert, key }: PortTls, usages: TlsSource['usages']): TlsSource => ({
+    files: { certificate: cert, key, ...(ca !== undefined && { authority: ca }) },
+    usages,
+    hasSharedCa: side === 'peer' && ca !== undefined,
+    ciphers: ciphersOf(tls),
+    ...(side === 'peer' && { check: (chain) => openSslProblems(chain, usages) }),
+  });
+  if (dialWith !== undefined) return [sourceOf(tls, ['server']), sourceOf(dialWith, ['client'])];
+  return [sourceOf(tls, isMutual(side, tls) ? ['server', 'client'] : ['server'])];
+}
+
+function isMutual(side: Side, { ca, clientCertAuth }: PortTls): boolean {
+  return side === 'peer' && (ca !== undefined || clientCertAuth === true);
+}
+
+/** Level 1 admits RSA keys from 1,024 bits, as Go and Node.js 20 do. Node.js 24 has level 2. */
+function ciphersOf({ cipherSuites = [DEFAULT_CIPHERS] }: PortTls): string {
+  return [...cipherSuites, '@SECLEVEL=1'].join(':');
+}
+
+function rulesOf(side: Side, tls: PortTls): TlsRules {
+  const { ca, crl, allowedCommonNames = [], allowedHostnames = [], minVersion = 'TLSv1.2' } = tls;
+  const isChecking = allowedCommonNames.length + allowedHostnames.length > 0 || crl !== undefined;
+  if (ca === undefined && !isMutual(side, tls) && (isChecking || tls.clientCertAuth === true)) {
+    throw new CommandError(`Checking ${side} certificates requires a trusted ${side} CA file.`);
+  }
+  const revoked = crl === undefined ? undefined : new RevocationFile(crl);
+  const mustServe = isMutual(side, tls) && tls.dialWith === undefined;
+  return {
+    minVersion,
+    ciphers: ciphersOf(tls),
+    isServerUnverified: tls.selfSignedDays !== undefined,
+    needsWholeChain: revoked !== undefined,
+    checkCertificate: (certificate, issuers) =>
+      revoked?.check([certificate, ...issuers]) ??
+      checkAllowed(certificate, allowedCommonNames, allowedHostnames) ??
+      (mustServe ? checkCanServe(certificate) : undefined),
+  };
 }
 
 function checkAllowed(
@@ -66,26 +113,27 @@ function checkAllowed(
 }
 
 /** Keeps out clients of the same CA: a member serves with the certificate that it dials with. */
-function checkCanServe({ keyUsage, subjectAltName = '' }: X509Certificate): string | undefined {
+function checkCanServe(certificate: X509Certificate): string | undefined {
+  const { keyUsage } = certificate;
   // Undefined without the extension, which permits every usage.
   if ((keyUsage as readonly string[] | undefined)?.includes(USAGE_OIDS.server) === false) {
     return "the certificate is not a member's: it does not permit server use";
   }
-  if (/(^|, )(DNS|IP Address):/.test(subjectAltName)) return undefined;
+  if (namesHost(certificate)) return undefined;
   return "the certificate is not a member's: it names no host";
 }
 
 /**
  * A peer must connect from an address that its certificate names: as an IP address, or as a DNS
- * name that resolves to it.
+ * name that resolves to it. As in etcd, a certificate that names no host may come from anywhere.
  */
 export async function checkPeerSource(
   certificate: X509Certificate,
   source: string,
 ): Promise<string | undefined> {
-  const ip = source.replace(/^::ffff:(?=.*\.)|%.*$/g, '');
+  const ip = source.replace(/%.*$/, '');
   const names = (certificate.subjectAltName ?? '').split(', ');
-  if (isValidFor(certificate, ip)) return undefined;
+  if (!namesHost(certificate) || isValidFor(certificate, ip)) return undefined;
   const hosts = names.filter((name) => name.startsWith('DNS:')).map((name) => name.slice(4));
   for (const host of hosts.filter((each) => !each.startsWith('*.'))) {
     const found = await lookup(host, { all: true }).catch(() => []);
@@ -95,6 +143,10 @@ export async function checkPeerSource(
   const found = hosts.length === 0 ? [] : await reverse(ip).catch(() => []);
   if (found.some((host) => isValidFor(certificate, host))) return undefined;
   return `the certificate is not valid for ${ip}, only for ${names.join(', ')}`;
+}
+
+function namesHost({ subjectAltName = '' }: X509Certificate): boolean {
+  return /(^|, )(DNS|IP Address):/.test(subjectAltName);
 }
 
 function isValidFor(certificate: X509Certificate, host: string): boolean {

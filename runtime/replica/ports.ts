@@ -10,14 +10,25 @@
 export interface PortTls {
   readonly cert: string;
   readonly key: string;
+  /** What a member shows to the peers that it dials. Default: `cert` and `key`. */
+  readonly dialWith?: { readonly cert: string; readonly key: string } | undefined;
+  /** Set if `cert` is self-signed: the validity of a new one. Dialled peers are not verified. */
+  readonly selfSignedDays?: number | undefined;
   /** The trusted CAs. As in etcd, setting them demands a certificate from whatever connects. */
   readonly ca?: string | undefined;
-  /** Requires `ca`. On client ports, the certificate's common name is then the user. */
+  /** A revocation list. Requires `ca`. */
+  readonly crl?: string | undefined;
+  /**
+   * On client ports it requires `ca`, and makes the certificate's common name the user. On peer
+   * ports, the system's CAs then stand in for a missing `ca`.
+   */
   readonly clientCertAuth?: boolean | undefined;
   /** Admits only certificates with one of these common names. Requires `ca`. */
   readonly allowedCommonNames?: readonly string[] | undefined;
   /** Admits only certificates that are valid for one of these hosts. Requires `ca`. */
   readonly allowedHostnames?: readonly string[] | undefined;
+  /** OpenSSL's names of the only suites for TLS 1.2. */
+  readonly cipherSuites?: readonly string[] | undefined;
   /** Default `TLSv1.2`, as in etcd. */
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3' | undefined;
 }
@@ -25,7 +36,7 @@ export interface PortTls {
 /** The ports for other members. */
 export interface PeerPorts {
   readonly listenUrls: readonly string[];
-  /** Required by an `https` URL. The certificate is also shown to the peers that it dials. */
+  /** Required by an `https` URL. Without `ca`, dialled peers are verified by the system's CAs. */
   readonly tls?: PortTls | undefined;
   /** Admits a peer from an address that its certificate does not name. */
   readonly skipClientSanVerification?: boolean | undefined;

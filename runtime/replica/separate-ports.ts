@@ -17,8 +17,7 @@ import { clientPortRule } from './certificate-rule';
 import type { MemberNetwork, StartListener } from './member-network';
 import { checkPeerSource, ReloadedTls } from './port-tls';
 import type { PortTls, ReplicaPorts } from './ports';
-
-const REJECTION_LOG_INTERVAL_MS = 10_000;
+import { rejectionLog } from './rejection-log';
 
 interface PortUrl {
   readonly scheme: 'http' | 'https';
@@ -44,6 +43,7 @@ export class SeparatePorts implements MemberNetwork {
   readonly holderOf: CertificateRule;
   /** Clients' first: a peer's handshake is answered with their URLs. */
   readonly #ports: readonly Port[];
+  readonly #dialler: WsNetwork;
   readonly #metrics: readonly PortUrl[];
   readonly #clientTls: ReloadedTls | undefined;
   readonly #advertised: readonly string[];
@@ -61,23 +61,23 @@ export class SeparatePorts implements MemberNetwork {
     const peerTls = loadTls('peer', peers, peer.tls, { ...parts, rules: source });
     this.#clientTls = loadTls('client', [...clients, ...this.#metrics], client.tls, parts);
     // Only for a member that serves, so that a join does not say it twice.
-    if (parts.web && admitsClients(peer.tls, peerTls, this.#clientTls)) {
+    const intruder = parts.web && intruderOf(peer.tls, peerTls, this.#clientTls);
+    if (intruder !== undefined) {
       parts.logger.warn(
-        'peers and clients have the same CA, so a client whose certificate permits server use ' +
-          'can act as a member: set --peer-cert-allowed-cn or --peer-cert-allowed-hostname',
+        `${intruder} can act as a member: set --peer-cert-allowed-cn or --peer-cert-allowed-hostname`,
       );
     }
     const peerPorts = peers.map((url) => portOf('peer', url, peerTls));
-    const dialler = peerPorts.find(({ scheme }) => scheme === 'https') ?? peerPorts[0];
-    if (dialler === undefined || clients.length === 0) {
+    if (peers.length === 0 || clients.length === 0) {
       throw new CommandError('A member needs at least one peer URL and one client URL.');
     }
     const clientPorts = clients.map((url) => portOf('client', url, this.#clientTls, parts.web));
     this.#ports = [...clientPorts, ...peerPorts];
-    this.scheme = dialler.scheme;
+    this.#dialler = networkOf(peerTls, 'dialIdentity');
+    this.scheme = peerTls ? 'https' : 'http';
     this.network = {
       listen: (_address, accept) => this.#listen(accept),
-      dial: (address, protocol, handler) => dialler.network.dial(address, protocol, handler),
+      dial: (address, protocol, handler) => this.#dialler.dial(address, protocol, handler),
     };
   }
 
@@ -86,18 +86,33 @@ export class SeparatePorts implements MemberNetwork {
   readonly clientUrls = (): readonly string[] =>
     this.#advertised.length > 0 ? this.#advertised : this.#bound;
 
-  readonly traffic = (): readonly Traffic[] =>
-    this.#ports.flatMap(({ network }) => network.traffic);
+  readonly traffic = (): readonly Traffic[] => [
+    ...this.#dialler.traffic,
+    ...this.#ports.flatMap(({ network }) => network.traffic),
+  ];
 
   async serveMetrics(start: StartListener): Promise<readonly string[]> {
     const addresses: string[] = [];
     for (const { scheme, address } of this.#metrics) {
       const tls = scheme === 'https' ? this.#clientTls : undefined;
-      const listener = await start(address, tls).catch(rejectUnusable);
-      tls?.onReload((identity) => listener.replaceIdentity(identity));
+      const listener = await this.#bind(address, (at) => start(at, tls)).catch(rejectUnusable);
+      tls?.onReload(() => listener.replaceIdentity(tls.identity));
       addresses.push(listener.address);
     }
     return addresses;
+  }
+
+  /** As in Go, either wildcard covers IPv4 and IPv6, or IPv4 alone on a host without IPv6. */
+  #bind<T>(address: string, listen: (address: string) => Promise<T>): Promise<T> {
+    const [, host, port] = /^(0\.0\.0\.0|\[::]):(\d+)$/.exec(address) ?? [];
+    const isListed = (url: PortUrl): boolean => url.address.endsWith(`]:${port}`);
+    // An IPv6 address that is listed with the same port could not be bound too.
+    const isIpv4 = host === '0.0.0.0' && [...this.#ports, ...this.#metrics].some(isListed);
+    if (host === undefined || isIpv4) return listen(address);
+    return listen(`[::]:${port}`).catch((error: unknown) => {
+      if (host === '[::]' && hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;
+      return listen(`0.0.0.0:${port}`);
+    });
   }
 
   async #listen(accept: Acceptor): Promise<Listener> {
@@ -110,14 +125,15 @@ export class SeparatePorts implements MemberNetwork {
       for (const { side, scheme, address, network } of this.#ports) {
         const origin = { mayBePeer: side === 'peer', mayBeClient: side === 'client', scheme };
         const isCertifiedPeer = scheme === 'https' && this.#demandsPeerCertificate;
-        const listener = await network.listen(address, (link, protocol) => {
+        const acceptHere: Acceptor = (link, protocol) => {
           const holder = this.holderOf({ commonName: link.commonName, dnsNames: link.peerNames });
           this.#origins.set(
             link,
             origin.mayBeClient ? { ...origin, holder } : { ...origin, isCertifiedPeer },
           );
           return accept(link, protocol);
-        });
+        };
+        const listener = await this.#bind(address, (at) => network.listen(at, acceptHere));
         listeners.push(listener);
         bound[side].push({ scheme, address: listener.address });
         this.#bound = bound.client.map(formatUrl);
@@ -130,15 +146,18 @@ export class SeparatePorts implements MemberNetwork {
   }
 }
 
-/** Whether the peer side trusts a CA of the client side, and does not list its members' names. */
-function admitsClients(given?: PortTls, peer?: ReloadedTls, client?: ReloadedTls): boolean {
-  if ((given?.allowedCommonNames?.length ?? 0) + (given?.allowedHostnames?.length ?? 0) > 0) {
-    return false;
-  }
+/** Who passes the peer side's check of certificates, unless it lists its members' names. */
+function intruderOf(given?: PortTls, peer?: ReloadedTls, client?: ReloadedTls): string | undefined {
+  if (given === undefined || peer?.identity.authority === undefined) return undefined;
+  const { ca, dialWith, allowedCommonNames = [], allowedHostnames = [] } = given;
+  if (allowedCommonNames.length + allowedHostnames.length > 0) return undefined;
+  if (ca === undefined) return "peers are verified by the system's CAs, so any of their customers";
   const [peers = [], clients = []] = [peer, client].map((tls) =>
     certificatesIn(tls?.identity.authority ?? '').map(({ fingerprint256 }) => fingerprint256),
   );
-  return peers.some((each) => clients.includes(each));
+  if (!peers.some((each) => clients.includes(each))) return undefined;
+  const who = dialWith ? 'any client' : 'a client whose certificate permits server use';
+  return `peers and clients have the same CA, so ${who}`;
 }
 
 function portOf(
@@ -147,15 +166,21 @@ function portOf(
   tls: ReloadedTls | undefined,
   web?: WebHandler,
 ): Port {
-  const isSecure = url.scheme === 'https' && tls !== undefined;
+  const network = networkOf(url.scheme === 'https' ? tls : undefined, 'identity', web);
+  return { ...url, side, network };
+}
+
+function networkOf(
+  tls: ReloadedTls | undefined,
+  use: 'identity' | 'dialIdentity',
+  web?: WebHandler,
+): WsNetwork {
   const network = new WsNetwork({
     ...(web && { web }),
-    security: isSecure
-      ? { kind: 'tls', identity: tls.identity, rules: tls.rules }
-      : { kind: 'plaintext' },
+    security: tls ? { kind: 'tls', identity: tls[use], rules: tls.rules } : { kind: 'plaintext' },
   });
-  if (isSecure) tls.onReload((identity) => network.replaceIdentity(identity));
-  return { ...url, side, network };
+  tls?.onReload(() => network.replaceIdentity(tls[use]));
+  return network;
 }
 
 function loadTls(
@@ -169,12 +194,7 @@ function loadTls(
   if (tls === undefined) {
     throw new CommandError(`${formatUrl(secure)} requires a ${side} certificate and key.`);
   }
-  let quietUntilMs = Number.NEGATIVE_INFINITY;
-  const onRejected = (address: string, reason: string): void => {
-    if (clock.monotonicMs() < quietUntilMs) return;
-    quietUntilMs = clock.monotonicMs() + REJECTION_LOG_INTERVAL_MS;
-    logger.warn(`rejected a connection to a ${side} port`, { address, reason });
-  };
+  const onRejected = rejectionLog(side, { clock, logger });
   return new ReloadedTls(side, tls, certificates, { ...rules, onRejected });
 }
 

@@ -1,10 +1,11 @@
 /** Reads etcd's `--config-file`: YAML whose keys are the flags' names, except for TLS. */
+import { parseDocument } from 'yaml';
 import { parseYaml } from '../../../apiserver/machinery/yaml';
 import { utf8 } from '../../../base/encoding/bytes';
 import { loadConfigFile } from '../../../runtime/apiserver/config-file';
 import { typeOfFlag } from '../../flags/go/flag-table';
 import { GoFlags } from '../../flags/go/go-flags';
-import { MEMBER_FLAGS } from './settings';
+import { CLIENT_ALLOWED_CN, MEMBER_FLAGS } from './settings';
 
 /** The keys of the two TLS sections, with their flags for clients and for peers. */
 const TLS_KEYS = [
@@ -21,11 +22,22 @@ const TLS_KEYS = [
 const CLIENT = 'client-transport-security';
 const PEER = 'peer-transport-security';
 const DISCOVERY = 'discovery-config';
-const SECTIONS = [CLIENT, PEER, DISCOVERY];
+/** etcd also decodes Go's field names, which are a file's only way to some security settings. */
+const FLAG_OF_GO_FIELD: ReadonlyMap<string, string> = new Map([
+  ['clienttlsinfo.crlfile', 'client-crl-file'],
+  ['peertlsinfo.crlfile', 'peer-crl-file'],
+  ['peertlsinfo.skipclientsanverify', 'peer-skip-client-san-verification'],
+]);
+const SECTIONS = [CLIENT, PEER, DISCOVERY, 'clienttlsinfo', 'peertlsinfo'];
+/** Fields that restrict access in etcd, and that the TLS sections do not overwrite. */
+const RESTRICTING_GO_FIELD = /tlsinfo\.(allowedcn|allowedhostname|ciphersuites|servername)$/;
+/** Texts that decide which member and data this is. */
+const IDENTIFYING = ['name', 'data-dir', 'initial-cluster-token'];
 
 const FLAG_OF_TLS_KEY: ReadonlyMap<string, string> = new Map<string, string>([
   ...TLS_KEYS.map(([key, client]) => [`${CLIENT}.${key}`, client] as const),
   ...TLS_KEYS.map(([key, , peer]) => [`${PEER}.${key}`, peer] as const),
+  [CLIENT_ALLOWED_CN, CLIENT_ALLOWED_CN],
   [`${PEER}.allowed-cn`, 'peer-cert-allowed-cn'],
   [`${PEER}.skip-client-san-verification`, 'peer-skip-client-san-verification'],
 ]);
@@ -43,11 +55,18 @@ export function readConfigFile(file: string): ConfigFile {
     if (parsed.kind !== 'parsed') throw new Error(parsed.message);
     const flags = new GoFlags(MEMBER_FLAGS, []);
     const unknownKeys: string[] = [];
-    for (const [key, value] of settingsOf(parsed.value)) {
+    for (const [key, value] of new Map(settingsOf(parsed.value))) {
       const name = flagOf(key);
-      if (name !== undefined) flags.add(name, textOf(key, name, value), key);
-      else if (key === `${CLIENT}.allowed-cn`) throw new Error(`${key} is not supported.`);
-      else unknownKeys.push(key);
+      if (RESTRICTING_GO_FIELD.test(key)) throw new Error(`${key} is not supported.`);
+      if (IDENTIFYING.includes(key)) checkSpelling(text, key, value);
+      // In a file, zero selects the default.
+      if (key === 'self-signed-cert-validity' && value === 0) continue;
+      if (name === undefined) unknownKeys.push(key);
+      else if (!Array.isArray(value)) flags.add(name, textOf(key, name, value), key);
+      else {
+        const items = value.map((item) => textOf(key, name, item));
+        flags.addList(name, items, key);
+      }
     }
     return { flags, unknownKeys };
   });
@@ -59,7 +78,9 @@ function settingsOf(section: unknown, parent?: string): readonly (readonly [stri
   if (typeof section !== 'object' || Array.isArray(section)) {
     throw new Error(`${parent ?? 'it'} must consist of lines "key: value".`);
   }
-  return Object.entries(section).flatMap(([spelling, value]: [string, unknown]) => {
+  // Of keys that differ only in case, etcd takes the one that sorts last.
+  const entries = Object.entries(section).sort(([a], [b]) => (a < b ? -1 : 1));
+  return entries.flatMap(([spelling, value]: [string, unknown]) => {
     // Go matches keys in any case.
     const key = spelling.toLowerCase();
     if (parent === undefined && SECTIONS.includes(key)) return settingsOf(value, key);
@@ -73,18 +94,26 @@ function flagOf(key: string): string | undefined {
   if (key.startsWith(`${DISCOVERY}.discovery-`)) return flagOf(key.slice(DISCOVERY.length + 1));
   const isExcluded = [...FLAG_OF_TLS_KEY.values(), 'config-file', 'help', 'version'].includes(key);
   const isFlag = !isExcluded && typeOfFlag(MEMBER_FLAGS, key) !== undefined;
-  return isFlag ? key : FLAG_OF_TLS_KEY.get(key);
+  return isFlag ? key : (FLAG_OF_TLS_KEY.get(key) ?? FLAG_OF_GO_FIELD.get(key));
+}
+
+/** YAML reads `007` as 7 and `1.10` as 1.1. etcd rejects any number in place of a text. */
+function checkSpelling(text: string, key: string, value: unknown): void {
+  if (typeof value !== 'number' && typeof value !== 'bigint') return;
+  const written = parseDocument(text, { schema: 'failsafe' }).get(key);
+  if (typeof written !== 'string' || written === String(value)) return;
+  throw new Error(`${key}: ${written} is the number ${value} in YAML: put it in quotes.`);
 }
 
 function textOf(key: string, name: string, value: unknown): string {
+  const type = typeOfFlag(MEMBER_FLAGS, name);
   // Go decodes a duration from a number of nanoseconds.
-  const unit = typeOfFlag(MEMBER_FLAGS, name) === 'duration' ? 'ns' : '';
-  const texts = [value].flat().map((each) => {
-    if (typeof each === 'number' || typeof each === 'bigint') return `${each}${unit}`;
-    if (typeof each === 'string') return each;
-    // YAML reads `off` and `n` as false.
-    if (typeof each === 'boolean' && typeOfFlag(MEMBER_FLAGS, name) === 'bool') return String(each);
-    throw new Error(`${key} must be a text or a number: put its value in quotes.`);
-  });
-  return texts.join(',');
+  const unit = type === 'duration' ? 'ns' : '';
+  if (typeof value === 'number' || typeof value === 'bigint') return `${value}${unit}`;
+  if (typeof value === 'string') return value;
+  // YAML reads `off` and `n` as false.
+  if (typeof value === 'boolean' && type === 'bool') return String(value);
+  // Releases of etcd that lack a setting accept any value for it.
+  if (Object.hasOwn(MEMBER_FLAGS.ignored, name)) return JSON.stringify(value);
+  throw new Error(`${key} must be a text or a number: put its value in quotes.`);
 }

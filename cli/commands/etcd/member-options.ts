@@ -9,11 +9,14 @@ import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { loginOf } from './auth-options';
-import { choiceOf, portsOf, unusedTlsFlags } from './port-options';
+import { portsOf } from './port-options';
 import type { GivenSettings } from './sources';
+import { tlsWarnings, unusedTlsFlags } from './tls-options';
+import { choiceOf, positive } from './values';
 
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
+const REVISIONS_KEPT_MAX = 1e15 - 1;
 const WATCH_PROGRESS_MS = 600_000;
 const WATCH_PROGRESS_MS_MIN = 100;
 
@@ -59,7 +62,21 @@ export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): T
     ...retentionOf(flags),
   };
   const unused = [...flags.unmet('ignored'), ...unusedTlsFlags(flags, ports), ...unread];
-  return { options, unused, warnings: [...warnings, ...auth.warnings] };
+  const others = [...tlsWarnings(flags, ports), ...surprisesOf(flags, isFromFile)];
+  return { options, unused, warnings: [...warnings, ...auth.warnings, ...others] };
+}
+
+function* surprisesOf(flags: GoFlags, isFromFile: boolean): Generator<string> {
+  if (flags.bool('enable-v2') === true || flags.text('experimental-enable-v2v3') !== undefined) {
+    yield 'keelson has no v2 API: requests to /v2 fail, so clients must use v3';
+  }
+  const retention = flags.text('auto-compaction-retention');
+  if (isFromFile && retention !== '0' && !flags.has('auto-compaction-mode')) {
+    yield 'auto-compaction-mode is not set: keelson compacts periodically, which etcd 3.5 may not have done';
+  }
+  if (retentionTextOf(flags) !== retention) {
+    yield `in the mode revision, --auto-compaction-retention=${retention} keeps ${retentionTextOf(flags)} revisions`;
+  }
 }
 
 /** Reads `--log-level`, `--debug` and `--log-format`. */
@@ -67,6 +84,7 @@ export function logOptionsOf(flags: GoFlags): LogOptions {
   const levels = { debug: 'debug', info: 'info', warn: 'warn', error: 'error' } as const;
   const level = choiceOf(flags, 'log-level', {
     ...levels,
+    dpanic: 'error',
     panic: 'error',
     fatal: 'error',
   } as const);
@@ -128,7 +146,7 @@ function retentionOf(flags: GoFlags): RetentionOptions {
   const retention = {
     ...(quota !== 0 && { quotaBytes: quota < 0 ? Number.MAX_SAFE_INTEGER : quota }),
     autoCompactionMode: choiceOf(flags, 'auto-compaction-mode', modes),
-    autoCompactionRetention: flags.text('auto-compaction-retention') ?? '0',
+    autoCompactionRetention: retentionTextOf(flags),
     watchProgressNotifyInterval:
       progressMs > 0 ? Math.max(progressMs, WATCH_PROGRESS_MS_MIN) : WATCH_PROGRESS_MS,
   };
@@ -137,13 +155,15 @@ function retentionOf(flags: GoFlags): RetentionOptions {
   return retention;
 }
 
+/** In the mode `revision`, etcd takes the nanoseconds of a time as the number of revisions. */
+function retentionTextOf(flags: GoFlags): string {
+  const text = flags.text('auto-compaction-retention') ?? '0';
+  const nanos = parseDurationNanos(text);
+  if (nanos === undefined || flags.text('auto-compaction-mode') !== 'revision') return text;
+  return String(Math.min(Number(nanos), REVISIONS_KEPT_MAX));
+}
+
 /** The name under which a flag was given that etcd 3.6 no longer calls experimental. */
 function spellingOf(flags: GoFlags, name: string): string {
   return flags.has(name) ? name : `experimental-${name}`;
-}
-
-function positive(flags: GoFlags, name: string): number {
-  const value = flags.count(name) ?? 0;
-  if (value === 0) throw new CommandError(`--${name} must be above 0.`);
-  return value;
 }

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { getCiphers } from 'node:tls';
 import t from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
 import { logOptionsOf, memberOptionsOf } from './member-options';
@@ -68,6 +69,7 @@ t.test('every honoured setting changes the options', (t) => {
     'auth-token': `jwt,sign-method=HS256,priv-key=${fileWith('secret')}`,
     'bcrypt-cost': '12',
     'tls-min-version': 'TLS1.3',
+    'cipher-suites': 'TLS_RSA_WITH_AES_128_CBC_SHA',
     'log-level': 'fatal',
     'log-format': 'json',
     'election-timeout': '2000',
@@ -77,10 +79,13 @@ t.test('every honoured setting changes the options', (t) => {
   };
   const values = { bool: 'true', int: '70', duration: '7s', string: '7', strings: '7' };
   const of = (line: string) => [translate(line).options, logOptionsOf(read(line).flags)];
+  const base = `${KUBEADM} --peer-client-cert-file=c --peer-client-key-file=k`;
   for (const [name, type] of Object.entries(MEMBER_FLAGS.honoured)) {
+    // These count only without files.
+    if (/auto-tls|self-signed/.test(name)) continue;
     if (['help', 'version', 'config-file'].includes(name)) continue;
     const value = special[name] ?? (name.endsWith('-urls') ? 'https://h:7' : values[type]);
-    t.notSame(of(`${KUBEADM} --${name}=${value}`), of(KUBEADM), name);
+    t.notSame(of(`${base} --${name}=${value}`), of(base), name);
   }
   t.end();
 });
@@ -92,7 +97,7 @@ t.test('a variable stands for a flag, and may not repeat one', (t) => {
   t.strictSame([options.bootstrap.dataDir, unused], [undefined, ['--max-wals', 'ETCD_VERSION']]);
   t.throws(() => read('--name b', variables), /ETCD_NAME conflicts with --name/);
   t.throws(() => read('', { ETCD_DEBUG: 'yes' }), /invalid argument "yes" for ETCD_DEBUG/);
-  t.throws(() => translate('', { ETCD_AUTO_TLS: '1' }), /cannot honour --auto-tls/);
+  t.throws(() => translate('', { ETCD_PROXY: 'on' }), /cannot honour --proxy/);
   t.end();
 });
 
@@ -130,9 +135,8 @@ peer-transport-security:
     'name: [': /Cannot load the configuration file/,
     'name: y': /name must be a text or a number/,
     'election-timeout: soon': /invalid argument "soon" for election-timeout/,
-    'client-transport-security: {allowed-cn: [a]}': /allowed-cn is not supported/,
-    'peer-transport-security: {auto-tls: true}': /cannot honour --peer-auto-tls/,
-    'Peer-Transport-Security: {Auto-TLS: true}': /cannot honour --peer-auto-tls/,
+    'name: 007': /name: 007 is the number 7 in YAML/,
+    'PeerTLSInfo: {AllowedCN: a}': /peertlsinfo.allowedcn is not supported/,
   };
   for (const [text, error] of Object.entries(cases)) {
     t.throws(() => translate(`--config-file ${fileWith(text)}`), error, text);
@@ -142,7 +146,7 @@ peer-transport-security:
 
 t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t) => {
   const cases = {
-    '--peer-crl-file=f': /cannot honour --peer-crl-file,/,
+    '--proxy=on --host-whitelist=a': /cannot honour --host-whitelist, --proxy,/,
     '--listen-client-urls=http://127.0.0.1:1': /requires --advertise-client-urls/,
     '--listen-peer-urls=unix://socket:1': /--listen-peer-urls must have URLs/,
     '--listen-peer-urls=https://127.0.0.1:1': /requires --peer-cert-file and --peer-key-file/,
@@ -160,6 +164,69 @@ t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t
   t.match(translate('--max-request-bytes=10485760 --max-txn-ops=5000').warnings, [
     /--max-request-bytes is lowered from 10485760 to 1572864/,
     /--max-txn-ops is lowered from 5000 to 1024/,
+  ]);
+  t.end();
+});
+
+t.test("a file's values mean what they do in etcd", (t) => {
+  const file = fileWith(`
+name: 12
+Name: other
+log-level: WARN
+quota-backend-bytes: 8e9
+auto-compaction-mode: revision
+auto-compaction-retention: 5m
+feature-gates: {a: true}
+self-signed-cert-validity: 0
+listen-client-urls: HTTPS://10.0.0.1:2379
+listen-peer-urls: https://10.0.0.1:2380
+Peer-Transport-Security: {Auto-TLS: true}
+client-transport-security: {cert-file: c, key-file: k, trusted-ca-file: a, allowed-cn: ['A, Inc.']}
+ClientTLSInfo: {CRLFile: revoked}
+`);
+  const { options, warnings } = translate(`--config-file ${file}`);
+  t.has(options, {
+    bootstrap: { name: '12' },
+    ports: {
+      client: { tls: { allowedCommonNames: ['A, Inc.'], crl: 'revoked' } },
+      peer: { tls: { selfSignedDays: 365 } },
+    },
+    quotaBytes: 8e9,
+  });
+  t.match(warnings, [/=5m keeps 300000000000 revisions/]);
+  t.equal(logOptionsOf(read(`--config-file ${file}`).flags).logLevel, 'warn');
+  const modeless = fileWith('auto-compaction-retention: "1"');
+  t.match(translate(`--config-file ${modeless}`).warnings, [/auto-compaction-mode is not set/]);
+  t.end();
+});
+
+t.test('a TLS setting is applied, rejected or named in a warning', (t) => {
+  const auto = '--listen-peer-urls=https://127.0.0.1:1 --peer-auto-tls';
+  const tlsOf = (line: string) => translate(`${auto} ${line}`).options.ports.peer.tls;
+  const cases = {
+    '--peer-client-cert-auth': /--peer-client-cert-auth would have no effect/,
+    '--peer-cert-file=c --peer-key-file=k --peer-crl-file=f': /requires --peer-trusted-ca-file/,
+    '--peer-cert-file=c --peer-key-file=k --peer-client-key-file=f': /Set both/,
+    '--cipher-suites=AES128-SHA': /unknown suite "AES128-SHA"/,
+  };
+  for (const [line, error] of Object.entries(cases)) t.throws(() => tlsOf(line), error);
+  t.has(tlsOf('--self-signed-cert-validity=2'), { selfSignedDays: 730 });
+  t.has(tlsOf('--cipher-suites=TLS_AES_128_GCM_SHA256,TLS_RSA_WITH_RC4_128_SHA'), {
+    minVersion: 'TLSv1.3',
+  });
+  for (const exchange of ['RSA', 'ECDHE_RSA', 'ECDHE_ECDSA']) {
+    for (const cipher of ['128_CBC_SHA', '256_CBC_SHA', '128_CBC_SHA256', '256_GCM_SHA384']) {
+      const [suite] = tlsOf(`--cipher-suites=TLS_${exchange}_WITH_AES_${cipher}`)!.cipherSuites!;
+      t.ok(getCiphers().includes(suite!.toLowerCase()));
+    }
+  }
+  t.same(translate('--cipher-suites=a --peer-crl-file=f').unused, [
+    '--peer-crl-file',
+    '--cipher-suites',
+  ]);
+  t.match(translate(`${KUBEADM} --listen-client-http-urls=http://h:1 --enable-v2`).warnings, [
+    'http://h:1 has no TLS, so --client-cert-auth does not protect it',
+    /no v2 API/,
   ]);
   t.end();
 });

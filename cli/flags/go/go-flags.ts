@@ -20,6 +20,7 @@ const SYNTAX: Readonly<Partial<Record<FlagType, Pick<RegExp, 'test'>>>> = {
 export class GoFlags {
   readonly #table: FlagTable;
   readonly #values = new Map<string, readonly string[]>();
+  readonly #lists = new Map<string, readonly string[]>();
 
   /** Throws a {@link UsageError} for an unknown flag, a malformed value or a positional. */
   constructor(table: FlagTable, args: readonly string[]) {
@@ -43,6 +44,17 @@ export class GoFlags {
     const before = this.all(name);
     if (type === 'bool') this.#values.set(name, [String(/^[1t]/i.test(value))]);
     else this.#values.set(name, type === 'strings' ? commaList(value, before) : [...before, value]);
+  }
+
+  /** Like {@link add}, for the list of a configuration file, whose items may contain commas. */
+  addList(name: string, items: readonly string[], source: string): void {
+    this.add(name, items.join(','), source);
+    this.#lists.set(name, items);
+  }
+
+  /** The items of the last value. */
+  list(name: string): readonly string[] {
+    return this.#lists.get(name) ?? commaList(this.text(name) ?? '');
   }
 
   /** Whether the flag was given, even if empty. */

@@ -84,13 +84,13 @@ export function replacedPath(directory: string): string {
 /** Parses the comma-separated URLs of `--flag`. */
 export function parseUrls(flag: string, text: string): readonly EtcdUrl[] {
   return text.split(',').map((url) => {
-    const [, scheme, address = ''] = /^(https?):\/\/([^/?#@]+)$/.exec(url.trim()) ?? [];
+    const [, scheme = '', address = ''] = /^(https?):\/\/([^/?#@]+)$/i.exec(url.trim()) ?? [];
     if (parseAddress(address) === undefined) {
       throw new CommandError(
         `--${flag} must have URLs of the form http://host:port or https://host:port, got "${url}".`,
       );
     }
-    return { scheme: scheme === 'https' ? 'https' : 'http', address };
+    return { scheme: scheme.toLowerCase() === 'https' ? 'https' : 'http', address };
   });
 }
 

@@ -4,6 +4,7 @@ import type { RetentionOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
+import { prepareCertificates } from './certificates';
 import { establishIdentity, type Bootstrap } from './first-start';
 import { etcdPaths } from './identity';
 import { enterService } from './promotion';
@@ -21,6 +22,7 @@ export async function startEtcdMember(
   { bootstrap, ...options }: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
+  await prepareCertificates(bootstrap, options.ports, context.clock.wallMs());
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
   const identity = await establishIdentity(bootstrap, options.ports, context);
   const { clusterId, name, members, formerClusterId, joins: join = false } = identity;

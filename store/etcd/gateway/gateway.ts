@@ -24,6 +24,8 @@ export interface GatewayOptions extends GatewayCallOptions, BodyLimits {
   readonly pages: WebPages;
 }
 
+const NO_V2 = "keelson does not serve etcd's v2 API, even with --enable-v2: use the v3 API";
+
 const NOT_FOUND: WebPage = {
   status: 404,
   contentType: 'text/plain; charset=utf-8',
@@ -58,6 +60,8 @@ export class Gateway {
     exchange.body.resume();
     if (implementation !== undefined) {
       respondError(exchange, new GrpcError('unimplemented', 'Method Not Allowed'));
+    } else if (/^\/v2(\/|$)/.test(path)) {
+      respondError(exchange, new GrpcError('notFound', NO_V2));
     } else if (path.startsWith('/v3/')) {
       respondError(exchange, new GrpcError('notFound', 'Not Found'));
     } else {

@@ -1,0 +1,20 @@
+/** Reads single settings. Each function throws a `CommandError` that names the flag. */
+import { CommandError } from '../../../base/failure';
+import type { GoFlags } from '../../flags/go/go-flags';
+
+/** What the value of a flag with a default stands for. */
+export function choiceOf<T>(flags: GoFlags, name: string, choices: Readonly<Record<string, T>>): T {
+  const text = flags.text(name) ?? '';
+  const choice = [text, text.toLowerCase()].find((each) => Object.hasOwn(choices, each));
+  if (choice !== undefined) return choices[choice] as T;
+  throw new CommandError(
+    `--${name} must be one of ${Object.keys(choices).join(', ')}, got "${text}".`,
+  );
+}
+
+/** A count above zero. */
+export function positive(flags: GoFlags, name: string): number {
+  const value = flags.count(name) ?? 0;
+  if (value === 0) throw new CommandError(`--${name} must be above 0.`);
+  return value;
+}

@@ -1,0 +1,64 @@
+/** Creates a member's self-signed certificates, and checks its others before a move. */
+import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { dirname, join } from 'node:path';
+import { CommandError } from '../../../base/failure';
+import { certificateIssuer } from '../../../base/node';
+import { makePrivateDirectory, writePrivateFile } from '../../data-dir/data-directory';
+import { readTlsFiles, USAGE_OIDS, validateTls } from '../../pki/tls-files';
+import { tlsSourcesOf } from '../../replica/port-tls';
+import type { ClientPorts, PortTls, ReplicaPorts } from '../../replica/ports';
+import { etcdPaths, type BootstrapFlags } from './identity';
+
+const ORGANIZATION = '2.5.4.10';
+
+/** Call this before the files are loaded. Throws a `CommandError`. */
+export async function prepareCertificates(
+  flags: BootstrapFlags,
+  { client, peer }: ReplicaPorts,
+  nowMs: number,
+): Promise<void> {
+  for (const side of [client, peer]) await maybeSelfSign(side, nowMs);
+  const { dataDir, directory } = etcdPaths(flags);
+  // Such a start fails anyway. Others only warn, since a lone member needs no peer certificate.
+  const isTrial = existsSync(join(dataDir, 'member')) && !existsSync(directory);
+  if (isTrial && peer.tls !== undefined) rejectUnusable(peer.tls, nowMs);
+}
+
+/** Keeps existing files, also etcd's: clients may have pinned them. */
+async function maybeSelfSign(ports: ClientPorts, nowMs: number): Promise<void> {
+  const { tls, listenUrls, advertiseUrls = [] } = ports;
+  if (tls?.selfSignedDays === undefined || [tls.cert, tls.key].every(existsSync)) return;
+  const urls = [...listenUrls, ...advertiseUrls];
+  const hosts = [...new Set(urls.map((url) => url.replace(/^.*\/\/\[?|]?:\d+$/g, '')))];
+  if (hosts.includes('127.0.0.1') && !hosts.includes('localhost')) hosts.push('localhost');
+  const spec = {
+    subject: [{ type: ORGANIZATION, text: 'keelson' }],
+    dnsNames: hosts.filter((host) => isIP(host) === 0),
+    ipAddresses: hosts.filter((host) => isIP(host) !== 0),
+    uris: [],
+    emailAddresses: [],
+    purposes: [USAGE_OIDS.server],
+    isCa: false,
+    key: { algorithm: 'ECDSA', size: 256, isPkcs8: false },
+    validDays: tls.selfSignedDays,
+    nowMs,
+  } as const;
+  const { certificate, key } = await certificateIssuer.issue(spec, undefined);
+  makePrivateDirectory(dirname(tls.cert));
+  // A missing file goes last, so that a crash cannot leave a complete pair that does not match.
+  const files = Object.entries({ [tls.key]: key, [tls.cert]: certificate });
+  if (existsSync(tls.cert)) files.reverse();
+  for (const [path, text] of files) writePrivateFile(path, text);
+}
+
+function rejectUnusable(tls: PortTls, nowMs: number): void {
+  if (tls.selfSignedDays !== undefined) return;
+  const problems = tlsSourcesOf('peer', tls).flatMap((source) =>
+    validateTls(source, readTlsFiles(source.files), nowMs),
+  );
+  if (problems.length === 0) return;
+  throw new CommandError(
+    `Keep etcd running: members of keelson could not connect to each other. ${problems.join('. ')}.`,
+  );
+}
