@@ -4,13 +4,13 @@ ARG BASE=docker.io/library/node:24-trixie-slim
 
 FROM ${BASE} AS build
 WORKDIR /source
-COPY package.json package-lock.json ./
+COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit
 COPY . .
 # The published files, with the dependencies of the lock file.
 RUN npm pack --silent \
  && tar -xzf keelson-*.tgz \
- && cp package-lock.json package/ \
+ && cp package-lock.json .npmrc package/ \
  && cd package \
  && npm ci --omit=dev --ignore-scripts --no-audit --prefer-offline
 
