@@ -1,4 +1,4 @@
-/** Says why a client's TLS handshake failed, and where the client was. */
+/** Says why a TLS handshake failed, at either end. */
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
 import { plainIp } from './address';
@@ -39,4 +39,11 @@ export function onHandshakeFailure(
     const ip = ips.get(socket._parent ?? socket) ?? '?';
     report(ip, known ?? unverified ?? error.reason ?? error.message);
   });
+}
+
+/** Reports the failure of a dial that has reached its server, until the handshake ends. */
+export function onDialFailure(socket: Socket, report: (reason: string) => void): void {
+  const onError = (error: TlsError): void => report(error.reason ?? error.message);
+  socket.once('connect', () => socket.once('error', onError));
+  socket.once('secureConnect', () => socket.off('error', onError));
 }

@@ -35,6 +35,8 @@ export interface TlsRules {
   readonly checkSource?: (certificate: X509Certificate, ip: string) => Promise<string | undefined>;
   /** Called when a client's handshake fails, or one of these rules rejects it. */
   readonly onRejected?: (ip: string, reason: string) => void;
+  /** Called when the handshake with a dialled server fails. */
+  readonly onDialFailed?: (address: string, reason: string) => void;
 }
 
 /** A server without `authority` asks for no client certificate. */

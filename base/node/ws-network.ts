@@ -31,6 +31,7 @@ import type {
 import { chainOf, trustAnchors } from '../tls';
 import { plainIp } from './address';
 import { DialledLinks } from './dialled-links';
+import { onDialFailure } from './handshake-failure';
 import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
 import { replaceServerTls, type ServerTls } from './https-server';
 import { TrafficTable, type Traffic } from './traffic';
@@ -168,6 +169,8 @@ export class WsNetwork implements Network {
       handshakeTimeout: this.#limits.handshakeTimeoutMs,
       finishRequest: (request) => {
         endUnlessConnected(request, this.#limits.connectTimeoutMs);
+        const report = this.#tls()?.rules?.onDialFailed?.bind(undefined, address);
+        if (report) request.once('socket', (socket) => onDialFailure(socket, report));
         request.end();
       },
       followRedirects: false,

@@ -7,7 +7,7 @@ const REASONS_MAX = 20;
 
 /** Logs an address and reason once per window. A line counts those dropped since the last. */
 export function rejectionLog(
-  side: 'peer' | 'client',
+  message: string,
   { clock, logger }: Pick<ServiceContext, 'clock' | 'logger'>,
 ): (address: string, reason: string) => void {
   const logged = new Map<string, readonly string[]>();
@@ -26,7 +26,7 @@ export function rejectionLog(
     }
     logged.set(reason, [...addresses, address]);
     const fields = { address, reason, ...(suppressed > 0 && { suppressed }) };
-    logger.warn(`rejected a connection to a ${side} port`, fields);
+    logger.warn(message, fields);
     suppressed = 0;
   };
 }

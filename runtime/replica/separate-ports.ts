@@ -194,8 +194,9 @@ function loadTls(
   if (tls === undefined) {
     throw new CommandError(`${formatUrl(secure)} requires a ${side} certificate and key.`);
   }
-  const onRejected = rejectionLog(side, { clock, logger });
-  return new ReloadedTls(side, tls, certificates, { ...rules, onRejected });
+  const onRejected = rejectionLog(`rejected a connection to a ${side} port`, { clock, logger });
+  const onDialFailed = rejectionLog('the TLS handshake with a peer failed', { clock, logger });
+  return new ReloadedTls(side, tls, certificates, { ...rules, onRejected, onDialFailed });
 }
 
 function parseUrl(url: string): PortUrl {

@@ -117,7 +117,7 @@ t.test('a revoked member is neither admitted nor dialled', needsOpenssl, async (
   const strict = { ...filesOf('peer-', kept, ca), 'peer-crl-file': pki.revoke(ca, [lost.serial]) };
   const [first, second] = await startAll(t, strict, filesOf('peer-', lost, ca));
   await t.resolves(first!.logged(/peer port .* revokes the certificate/));
-  await t.resolves(first!.logged(/^(?!rejected).* revokes the certificate/));
+  await t.resolves(first!.logged(/handshake with a peer failed .* revokes the certificate/));
   await second!.close();
 });
 
@@ -211,7 +211,7 @@ t.test('repeated failures are counted, and hide no other reason', (t) => {
   const clock = new ManualClock();
   const lines: string[] = [];
   const warn = (_: string, fields: LogFields = {}) => lines.push(Object.values(fields).join());
-  const log = rejectionLog('peer', { clock, logger: { ...nullLogger, warn } });
+  const log = rejectionLog('rejected', { clock, logger: { ...nullLogger, warn } });
   for (const address of 'aabcde') log(address, 'closed');
   log('a', 'expired');
   clock.advance(10_000);

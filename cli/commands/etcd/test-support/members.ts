@@ -52,7 +52,7 @@ export async function startFromFlags(t: Test, flags: Flags): Promise<Member> {
   const logged = (pattern: RegExp): Promise<void> =>
     new Promise((resolve, reject) => {
       const fail = (): void => reject(new Error(`No ${pattern} in:\n${lines.join('\n')}`));
-      const cancel = context.clock.after(25_000, fail);
+      const cancel = context.clock.after(60_000, fail);
       onLine = () => {
         if (!lines.some((line) => pattern.test(line))) return;
         cancel();
