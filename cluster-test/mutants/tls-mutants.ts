@@ -18,7 +18,7 @@ export const TLS_MUTANTS: readonly Mutant[] = [
     killers: [TLS],
   },
   {
-    name: 'TLS dials verify nobody without a CA file',
+    name: 'TLS dials verify no server without a CA file',
     rule: 'N1',
     patches: [
       {

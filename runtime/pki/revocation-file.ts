@@ -1,5 +1,5 @@
 /**
- * A file of revoked certificates. As in etcd, it is read at each handshake, nobody is admitted
+ * A file of revoked certificates. As in etcd, it is read at each handshake, handshakes fail
  * while it is unreadable, and its signature and dates are not checked.
  */
 import type { X509Certificate } from 'node:crypto';
