@@ -22,6 +22,8 @@ export interface TlsRules {
   readonly ciphers?: string;
   /** Dials accept any certificate, so links are encrypted but not authenticated. */
   readonly isServerUnverified?: boolean;
+  /** As in Go, a dialled host must be among the certificate's alternative names. */
+  readonly ignoresCommonName?: boolean;
   /** Resumes no sessions, which lack the issuers that a client sent. */
   readonly needsWholeChain?: boolean;
   /** Admits clients without a certificate. One that is presented must still be valid. */

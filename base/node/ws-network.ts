@@ -206,7 +206,9 @@ export class WsNetwork implements Network {
             .slice(1)
             .map((der) => new X509Certificate(der)),
         );
-        return reason === undefined ? checkServerIdentity(host, shown) : new Error(reason);
+        if (reason !== undefined) return new Error(reason);
+        const subject = { ...shown.subject, CN: '' };
+        return checkServerIdentity(host, rules?.ignoresCommonName ? { ...shown, subject } : shown);
       },
     };
   }

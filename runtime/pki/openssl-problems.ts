@@ -3,6 +3,7 @@
  * reports only a chain's last error, so a wrong purpose can hide an unknown CA.
  */
 import type { X509Certificate } from 'node:crypto';
+import type { CertificateDetails } from '../../base/node/certificate-details';
 import { certificateDetails } from '../../base/node/certificates';
 import { USAGE_OIDS, type TlsSource } from './tls-files';
 
@@ -20,8 +21,9 @@ export function* openSslProblems(
   [leaf, ...issuers]: readonly X509Certificate[],
   usages: Usages,
 ): Generator<string> {
-  if (leaf === undefined) return;
-  const { keyUsages, netscapeType, identifiesIssuer } = certificateDetails().detailsOf(leaf.raw);
+  const details = leaf && maybeDetailsOf(leaf);
+  if (leaf === undefined || details === undefined) return;
+  const { keyUsages, netscapeType, identifiesIssuer } = details;
   const named = `with extendedKeyUsage=${usages.map((usage) => `${usage}Auth`).join()}`;
   if (keyUsages && usages.some((use) => !KEY_USAGES[use].some((it) => keyUsages.includes(it)))) {
     yield problem('has a keyUsage without digitalSignature', 'it with digitalSignature added');
@@ -35,6 +37,15 @@ export function* openSslProblems(
   }
   if (leaf.subject === leaf.issuer && !identifiesIssuer && !leaf.verify(leaf.publicKey)) {
     yield problem("has its CA's subject and no key identifiers", 'it with another subject');
+  }
+}
+
+function maybeDetailsOf({ raw }: X509Certificate): CertificateDetails | undefined {
+  try {
+    return certificateDetails().detailsOf(raw);
+  } catch {
+    // OpenSSL has loaded it, and a failed diagnosis must not stop the member.
+    return undefined;
   }
 }
 

@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { CommandError } from '../../base/failure';
 import type { RevocationList } from '../../base/node/certificate-details';
 import { certificateDetails } from '../../base/node/certificates';
+import { certificatesIn, leadsTo } from '../../base/tls';
 
 /** The constructor throws a `CommandError` if the file is unusable. */
 export class RevocationFile {
@@ -37,6 +38,28 @@ export class RevocationFile {
     }
     return this.#parsed.lists;
   }
+}
+
+/**
+ * Node links a chain by names, so it need not be the one that OpenSSL verified: an expired or
+ * forged twin of an issuer would hide the revoked one. Returns why it cannot be relied on, if so.
+ */
+export function checkShownChain(
+  chain: readonly X509Certificate[],
+  authority: string,
+  nowMs: number,
+): string | undefined {
+  const current = chain.filter(
+    ({ validFrom, validTo }) => Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo),
+  );
+  if (
+    leadsTo(
+      current.map(({ raw }) => raw),
+      certificatesIn(authority),
+    )
+  )
+    return undefined;
+  return 'revocation cannot be checked: the certificate came with an expired or invalid issuer';
 }
 
 /**

@@ -5,9 +5,10 @@ import { isIP } from 'node:net';
 import { DEFAULT_CIPHERS, type PeerCertificate } from 'node:tls';
 import { CommandError } from '../../base/failure';
 import type { ServerTls, TlsIdentity, TlsRules } from '../../base/node';
+import type { Clock } from '../../base/ports/clock';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import { openSslProblems } from '../pki/openssl-problems';
-import { RevocationFile } from '../pki/revocation-file';
+import { checkShownChain, RevocationFile } from '../pki/revocation-file';
 import { systemAuthorities } from '../pki/system-authorities';
 import { USAGE_OIDS, type TlsSource } from '../pki/tls-files';
 import type { PortTls } from './ports';
@@ -16,6 +17,12 @@ import type { PortTls } from './ports';
 const HOST_RULES = { subject: 'never', partialWildcards: false } as const;
 
 type Side = 'peer' | 'client';
+type ChainCheck = (chain: readonly X509Certificate[]) => string | undefined;
+
+interface Parts {
+  readonly certificates: CertificateLoader;
+  readonly clock: Clock;
+}
 
 /** One side's certificates as they are now, for any number of servers. */
 export class ReloadedTls implements ServerTls {
@@ -26,13 +33,15 @@ export class ReloadedTls implements ServerTls {
   readonly #isMutual: boolean;
   readonly #users: (() => void)[] = [];
 
-  constructor(side: Side, tls: PortTls, loader: CertificateLoader, rules: TlsRules) {
-    this.rules = { ...rules, ...rulesOf(side, tls) };
+  constructor(side: Side, tls: PortTls, { certificates, clock }: Parts, rules: TlsRules) {
+    const checkChain: ChainCheck = (chain) =>
+      checkShownChain(chain, this.identity.authority ?? '', clock.wallMs());
+    this.rules = { ...rules, ...rulesOf(side, tls, checkChain) };
     this.#isMutual = isMutual(side, tls);
     const usesSystem = side === 'peer' && tls.ca === undefined && tls.selfSignedDays === undefined;
     this.#system = usesSystem ? { authority: systemAuthorities(process.env) } : {};
     this.#loaded = tlsSourcesOf(side, tls).map((source, index) =>
-      loader.load(source, (renewed) => {
+      certificates.load(source, (renewed) => {
         this.#loaded[index] = renewed;
         for (const user of this.#users) user();
       }),
@@ -76,7 +85,7 @@ function ciphersOf({ cipherSuites = [DEFAULT_CIPHERS] }: PortTls): string {
   return [...cipherSuites, '@SECLEVEL=1'].join(':');
 }
 
-function rulesOf(side: Side, tls: PortTls): TlsRules {
+function rulesOf(side: Side, tls: PortTls, checkChain: ChainCheck): TlsRules {
   const { ca, crl, allowedCommonNames = [], allowedHostnames = [], minVersion = 'TLSv1.2' } = tls;
   const isChecking = allowedCommonNames.length + allowedHostnames.length > 0 || crl !== undefined;
   if (ca === undefined && !isMutual(side, tls) && (isChecking || tls.clientCertAuth === true)) {
@@ -88,9 +97,12 @@ function rulesOf(side: Side, tls: PortTls): TlsRules {
     minVersion,
     ciphers: ciphersOf(tls),
     isServerUnverified: tls.selfSignedDays !== undefined,
+    // With other settings, released members have accepted a host in the common name.
+    ignoresCommonName: tls.dialWith !== undefined || (ca === undefined && isMutual(side, tls)),
     needsWholeChain: revoked !== undefined,
     checkCertificate: (certificate, issuers) =>
       revoked?.check([certificate, ...issuers]) ??
+      (revoked && checkChain([certificate, ...issuers])) ??
       checkAllowed(certificate, allowedCommonNames, allowedHostnames) ??
       (mustServe ? checkCanServe(certificate) : undefined),
   };

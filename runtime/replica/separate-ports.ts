@@ -196,7 +196,12 @@ function loadTls(
   }
   const onRejected = rejectionLog(`rejected a connection to a ${side} port`, { clock, logger });
   const onDialFailed = rejectionLog('the TLS handshake with a peer failed', { clock, logger });
-  return new ReloadedTls(side, tls, certificates, { ...rules, onRejected, onDialFailed });
+  return new ReloadedTls(
+    side,
+    tls,
+    { certificates, clock },
+    { ...rules, onRejected, onDialFailed },
+  );
 }
 
 function parseUrl(url: string): PortUrl {

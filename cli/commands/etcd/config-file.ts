@@ -5,6 +5,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { loadConfigFile } from '../../../runtime/apiserver/config-file';
 import { typeOfFlag } from '../../flags/go/flag-table';
 import { GoFlags } from '../../flags/go/go-flags';
+import { commaList } from '../../flags/parsers';
 import { CLIENT_ALLOWED_CN, MEMBER_FLAGS } from './settings';
 
 /** The keys of the two TLS sections, with their flags for clients and for peers. */
@@ -21,6 +22,7 @@ const TLS_KEYS = [
 
 const CLIENT = 'client-transport-security';
 const PEER = 'peer-transport-security';
+const PEER_ALLOWED_CN = 'peer-cert-allowed-cn';
 const DISCOVERY = 'discovery-config';
 /** etcd also decodes Go's field names, which are a file's only way to some security settings. */
 const FLAG_OF_GO_FIELD: ReadonlyMap<string, string> = new Map([
@@ -38,7 +40,7 @@ const FLAG_OF_TLS_KEY: ReadonlyMap<string, string> = new Map<string, string>([
   ...TLS_KEYS.map(([key, client]) => [`${CLIENT}.${key}`, client] as const),
   ...TLS_KEYS.map(([key, , peer]) => [`${PEER}.${key}`, peer] as const),
   [CLIENT_ALLOWED_CN, CLIENT_ALLOWED_CN],
-  [`${PEER}.allowed-cn`, 'peer-cert-allowed-cn'],
+  [`${PEER}.allowed-cn`, PEER_ALLOWED_CN],
   [`${PEER}.skip-client-san-verification`, 'peer-skip-client-san-verification'],
 ]);
 
@@ -46,6 +48,8 @@ export interface ConfigFile {
   readonly flags: GoFlags;
   /** etcd ignores them silently. */
   readonly unknownKeys: readonly string[];
+  /** Of values that etcd reads differently, and on whose reading running members may rely. */
+  readonly warnings: readonly string[];
 }
 
 /** Throws a `CommandError` that names the file. */
@@ -55,20 +59,28 @@ export function readConfigFile(file: string): ConfigFile {
     if (parsed.kind !== 'parsed') throw new Error(parsed.message);
     const flags = new GoFlags(MEMBER_FLAGS, []);
     const unknownKeys: string[] = [];
+    const warnings: string[] = [];
     for (const [key, value] of new Map(settingsOf(parsed.value))) {
       const name = flagOf(key);
       if (RESTRICTING_GO_FIELD.test(key)) throw new Error(`${key} is not supported.`);
-      if (IDENTIFYING.includes(key)) checkSpelling(text, key, value);
+      if (IDENTIFYING.includes(key)) warnings.push(...misreadNumber(text, key, value));
       // In a file, zero selects the default.
       if (key === 'self-signed-cert-validity' && value === 0) continue;
       if (name === undefined) unknownKeys.push(key);
       else if (!Array.isArray(value)) flags.add(name, textOf(key, name, value), key);
       else {
         const items = value.map((item) => textOf(key, name, item));
-        flags.addList(name, items, key);
+        flags.addList(
+          name,
+          items.flatMap((item) => itemsOf(name, item)),
+          key,
+        );
+        if (name === PEER_ALLOWED_CN && items.some((item) => item.includes(','))) {
+          warnings.push(`${key} has a name with commas: unlike in etcd, each part is allowed too`);
+        }
       }
     }
-    return { flags, unknownKeys };
+    return { flags, unknownKeys, warnings };
   });
 }
 
@@ -98,11 +110,17 @@ function flagOf(key: string): string | undefined {
 }
 
 /** YAML reads `007` as 7 and `1.10` as 1.1. etcd rejects any number in place of a text. */
-function checkSpelling(text: string, key: string, value: unknown): void {
-  if (typeof value !== 'number' && typeof value !== 'bigint') return;
+function misreadNumber(text: string, key: string, value: unknown): readonly string[] {
+  if (typeof value !== 'number' && typeof value !== 'bigint') return [];
   const written = parseDocument(text, { schema: 'failsafe' }).get(key);
-  if (typeof written !== 'string' || written === String(value)) return;
-  throw new Error(`${key}: ${written} is the number ${value} in YAML: put it in quotes.`);
+  if (typeof written !== 'string' || written === String(value)) return [];
+  return [`${key}: ${written} is a number in YAML, and is read as "${value}"`];
+}
+
+/** Only a common name can contain a comma. */
+function itemsOf(name: string, item: string): readonly string[] {
+  if (name === CLIENT_ALLOWED_CN && item !== '') return [item];
+  return commaList(item, name === PEER_ALLOWED_CN && item.includes(',') ? [item] : []);
 }
 
 function textOf(key: string, name: string, value: unknown): string {

@@ -28,7 +28,8 @@ export interface TranslatedSettings {
 }
 
 /** Throws a `CommandError` that names a rejected or invalid setting. */
-export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): TranslatedSettings {
+export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
+  const { flags, isFromFile, unread, fileWarnings = [] } = given;
   const unmet = flags.unmet('rejected');
   // Discovery matters only at the first start.
   const discovery = unmet.filter((flag) => flag.startsWith('--discovery'));
@@ -62,7 +63,7 @@ export function memberOptionsOf({ flags, isFromFile, unread }: GivenSettings): T
     ...retentionOf(flags),
   };
   const unused = [...flags.unmet('ignored'), ...unusedTlsFlags(flags, ports), ...unread];
-  const others = [...tlsWarnings(flags, ports), ...surprisesOf(flags, isFromFile)];
+  const others = [...fileWarnings, ...tlsWarnings(flags, ports), ...surprisesOf(flags, isFromFile)];
   return { options, unused, warnings: [...warnings, ...auth.warnings, ...others] };
 }
 

@@ -135,7 +135,6 @@ peer-transport-security:
     'name: [': /Cannot load the configuration file/,
     'name: y': /name must be a text or a number/,
     'election-timeout: soon': /invalid argument "soon" for election-timeout/,
-    'name: 007': /name: 007 is the number 7 in YAML/,
     'PeerTLSInfo: {AllowedCN: a}': /peertlsinfo.allowedcn is not supported/,
   };
   for (const [text, error] of Object.entries(cases)) {
@@ -195,6 +194,19 @@ ClientTLSInfo: {CRLFile: revoked}
   });
   t.match(warnings, [/=5m keeps 300000000000 revisions/]);
   t.equal(logOptionsOf(read(`--config-file ${file}`).flags).logLevel, 'warn');
+  const released = fileWith(`
+name: 007
+listen-peer-urls: https://10.0.0.1:2380
+peer-transport-security:
+  {cert-file: c, key-file: k, trusted-ca-file: a, allowed-cn: ['a,b'], allowed-hostname: ['']}
+`);
+  const kept = translate(`--config-file ${released}`);
+  const { allowedCommonNames, allowedHostnames } = kept.options.ports.peer.tls!;
+  t.same(
+    [kept.options.bootstrap.name, allowedCommonNames, allowedHostnames],
+    ['7', ['a,b', 'a', 'b'], []],
+  );
+  t.match(kept.warnings, [/007 .* is read as "7"/, /each part is allowed too/]);
   const modeless = fileWith('auto-compaction-retention: "1"');
   t.match(translate(`--config-file ${modeless}`).warnings, [/auto-compaction-mode is not set/]);
   t.end();

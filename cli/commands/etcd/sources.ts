@@ -11,6 +11,7 @@ export interface GivenSettings {
   readonly isFromFile: boolean;
   /** Flags, variables and keys that etcd would ignore too. */
   readonly unread: readonly string[];
+  readonly fileWarnings?: readonly string[];
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -29,10 +30,10 @@ export function readSettings(args: readonly string[], environment: Environment):
   if (file !== '') {
     // The YAML parser is large.
     const { readConfigFile } = require('./config-file') as typeof import('./config-file');
-    const { flags: fromFile, unknownKeys } = readConfigFile(file);
+    const { flags: fromFile, unknownKeys, warnings: fileWarnings } = readConfigFile(file);
     const replaced = [...NAMES.filter((name) => flags.has(name)).map(flagOf), ...variables];
     const unread = replaced.filter((each) => !['--config-file', 'ETCD_CONFIG_FILE'].includes(each));
-    return { flags: fromFile, isFromFile: true, unread: [...unread, ...unknownKeys] };
+    return { flags: fromFile, isFromFile: true, unread: [...unread, ...unknownKeys], fileWarnings };
   }
   const unread: string[] = [];
   for (const key of variables) {

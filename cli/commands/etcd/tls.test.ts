@@ -99,6 +99,11 @@ t.test('a revocation list applies from the next handshake', needsOpenssl, async 
   pki.revoke(ca, [lost.serial, middle.serial, ca.serial]);
   t.same(await admitted(), [true, false, false]);
   await member.logged(/\.crl revokes the certificate F001/);
+  const masked = pki.issue(middle);
+  const twin = pki.expiredTwin(middle, ca);
+  writeFileSync(masked.cert, readFileSync(masked.cert, 'utf8').replace(/-END.*\n/, `$&${twin}`));
+  t.notOk(await isAdmitted(member.url, masked), 'an earlier issue does not hide the revoked one');
+  await member.logged(/revocation cannot be checked/);
   const many = Array.from({ length: 4_000 }, (_, index) => String(100_000 + index));
   pki.revoke(ca, [...many, lost.serial], 'DER');
   t.same(await admitted(), [true, false, true]);
@@ -139,6 +144,17 @@ t.test('members dial with a separate certificate, and reload it', needsOpenssl, 
   for (const member of members) await t.resolves(member.logged(SERVING));
 });
 
+t.test('a common name does not stand for a dialled host', needsOpenssl, async (t) => {
+  const ca = newRoot();
+  const named = pki.issue(ca, { name: 'localhost' });
+  const files = { ...filesOf('peer-', named, ca), ...filesOf('peer-client-', named) };
+  const other = (await startOne(t, files)).peerUrl.replace('127.0.0.1', 'localhost');
+  const [flags] = await planCluster(directory, 1);
+  const cluster = `${flags!['initial-cluster']},m1=${other}`;
+  const member = await startFromFlags(t, { ...flags, ...files, 'initial-cluster': cluster });
+  await t.resolves(member.logged(/handshake with a peer failed .*(DNS name|altnames)/));
+});
+
 t.test("peers without a CA file use the system's", needsOpenssl, async (t) => {
   const ca = newRoot();
   const before = process.env;
@@ -172,11 +188,12 @@ t.test('a trial start names exactly the certificates that fail', needsOpenssl, a
     [leaf(`${any},serverAuth,clientAuth`)],
     [pki.issue(ca, { key: 'rsa:1024' })],
   ];
+  const two = { 'initial-cluster': 'm0=https://127.0.0.1:1,m1=https://127.0.0.1:2' };
   const dataDir = join(directory, 'etcd');
   mkdirSync(join(dataDir, 'member'), { recursive: true });
   for (const [pair, remedy] of cases) {
     t.equal(await isAdmitted(member.peerUrl, pair), remedy === undefined, pair.cert);
-    const trial = startOne(t, { ...filesOf('peer-', pair, ca), 'data-dir': dataDir });
+    const trial = startOne(t, { ...filesOf('peer-', pair, ca), 'data-dir': dataDir, ...two });
     const problem = new RegExp(`Keep etcd running.*${pair.serial}\\.crt .*${remedy}`);
     await t.rejects(trial, remedy === undefined ? /holds etcd's data/ : problem);
   }
@@ -185,6 +202,8 @@ t.test('a trial start names exactly the certificates that fail', needsOpenssl, a
   for (const file of ['cert', 'key'] as const) copyFileSync(cases[0]![0][file], own[file]);
   member.renewCertificates();
   await member.logged(/keeping the previous ones .* without digitalSignature/);
+  const loneTrial = startOne(t, { ...filesOf('peer-', own, ca), 'data-dir': dataDir });
+  await t.rejects(loneTrial, /keelson snapshot restore/);
   const alone = await startOne(t, filesOf('peer-', own, ca));
   for (const line of [/without digitalSignature/, SERVING]) await alone.logged(line);
 });

@@ -20,9 +20,10 @@ export async function prepareCertificates(
 ): Promise<void> {
   for (const side of [client, peer]) await maybeSelfSign(side, nowMs);
   const { dataDir, directory } = etcdPaths(flags);
-  // Such a start fails anyway. Others only warn, since a lone member needs no peer certificate.
+  // Other starts only warn, and a lone member needs no peer certificate.
+  const names = new Set(flags.initialCluster?.match(/[^,=\s]+(?==)/g));
   const isTrial = existsSync(join(dataDir, 'member')) && !existsSync(directory);
-  if (isTrial && peer.tls !== undefined) rejectUnusable(peer.tls, nowMs);
+  if (isTrial && names.size > 1 && peer.tls !== undefined) rejectUnusable(peer.tls, nowMs);
 }
 
 /** Keeps existing files, also etcd's: clients may have pinned them. */

@@ -48,6 +48,15 @@ export class OpenSslPki {
     return { cert, key: this.#path(`${id}.key`), serial, isRoot: ca === undefined };
   }
 
+  /** An expired certificate with the name and key of `pair`, as PEM. */
+  expiredTwin(pair: Pair, ca: Pair): string {
+    writeFileSync(this.#path('extensions'), CA);
+    this.#run('x509 -x509toreq -out csr', ['-in', pair.cert, '-signkey', pair.key]);
+    const signer = ['-CA', ca.cert, '-CAkey', ca.key];
+    this.#run('x509 -req -in csr -days 0 -set_serial 1 -extfile extensions -out twin', signer);
+    return readFileSync(this.#path('twin'), 'utf8');
+  }
+
   /** Replaces the CA's revocation list, and returns its path. */
   revoke(ca: Pair, serials: readonly string[], form: 'PEM' | 'DER' = 'PEM'): string {
     const rows = serials.map((each) => `R\t490101000000Z\t200101000000Z\t${each}\t-\t/CN=x\n`);
