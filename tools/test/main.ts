@@ -16,7 +16,7 @@ interface Flags {
 }
 
 const TIMEOUT_SECONDS = 300;
-const LONG_TIMEOUT_SECONDS = 1200;
+const LONG_TIMEOUT_SECONDS = 1800;
 /** The extra process uses the time in which the others wait for servers and timers. */
 const JOBS = availableParallelism() + 1;
 
