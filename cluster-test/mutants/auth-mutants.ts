@@ -123,11 +123,47 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/wire/server/peer-access.ts',
-        old: `return this.#isProven || keys.hasKeylessPeer;`,
+        old: `return (this.#isSigned && keys.isCurrent(password)) || keys.hasKeylessPeer;`,
         new: `return true;`,
       },
     ],
     killers: [EVERY_CALL],
+  },
+  {
+    name: 'a removed member is still one',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/server/peer-access.ts',
+        old: ` && keys.isCurrent(password)`,
+        new: ``,
+      },
+    ],
+    killers: [EVERY_CALL],
+  },
+  {
+    name: 'a token without a signature outlasts the upgrade',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/etcd/tokens.ts',
+        old: `used.isExempt && !this.#keys.hasKeylessPeer`,
+        new: `false`,
+      },
+    ],
+    killers: [test('store/etcd/auth')],
+  },
+  {
+    name: 'a rebuild opens the state to every caller',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/server/status-only.ts',
+        old: `!isOwnPassword(body.password)`,
+        new: `false`,
+      },
+    ],
+    killers: [test('store/replica/membership/known-members')],
   },
   {
     name: 'an old password administers through a member that lags',

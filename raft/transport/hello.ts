@@ -75,7 +75,7 @@ export interface ClientUrlExchange {
 interface KeyExchange {
   announce(): readonly string[];
   /** Called for each accepted hello. */
-  learn(id: MemberId, publicKeys: readonly string[]): void;
+  learn(id: MemberId, publicKeys: readonly string[], incarnation: number): void;
 }
 
 /** This member's side of a hello. */
@@ -171,7 +171,7 @@ export function checkHello(
   peer.incarnation = hello.incarnation;
   peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
   own.onClientUrls?.(peer.id, hello.clientUrls ?? [], hello.announcedName);
-  own.keys?.learn(peer.id, hello.publicKeys ?? []);
+  own.keys?.learn(peer.id, hello.publicKeys ?? [], hello.incarnation);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;
 }

@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { realCredentials } from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
 import { Auth, Cluster, KV, Lease } from '../../store/etcd/proto';
 import type { EtcdCaller } from '../../store/test-support/etcd-member';
 import type { NamedMember } from '../options';
-import { connectStore } from '../store-entry';
+import { connectStore, openStore } from '../store-entry';
 import { etcdCaller, planMembers, startMember } from './test-support/real-members';
 
 const directory = t.testdir();
@@ -102,4 +103,21 @@ t.test('three members with plaintext peer ports', async (t) => {
   }
   const { replica } = await start(t, 'three', members, 0);
   t.ok((await replica.status()).rebuiltMs > 0, 'a member still rebuilds its state from a peer');
+});
+
+t.test('the program of a member changes members without a password', async (t) => {
+  const [first, second, third] = (await planMembers(3)) as [NamedMember, NamedMember, NamedMember];
+  const dataDir = join(directory, 'shared');
+  await startMember(t, { name: first.name, dataDir, members: [first], insecurePlaintext: true });
+  await enable(etcdCaller(t, first.address));
+  await using store = await openStore({
+    directory: join(directory, 'program'),
+    id: second.name,
+    members: { [first.name]: first.address, [second.name]: second.address },
+    join: true,
+    logger: nullLogger,
+  });
+  const memberId = '00000000000000ff';
+  await store.memberAdd({ ...third, memberId });
+  t.equal((await store.memberRemove(memberId)).members.length, 2);
 });

@@ -46,7 +46,7 @@ export class Access {
     return new UserStore(this.#store, {
       unnamed,
       identify: (auth) => this.tokens.identify(auth, token),
-      verify: async () => this.tokens.verify?.(token),
+      verify: () => this.tokens.verify?.(token),
     });
   }
 }

@@ -101,10 +101,10 @@ t.test('a token without a signature is accepted while a member runs 0.4.0', asyn
   const [start = ''] = (await logIn(caller, 'eve', 'apple')).token.split('~');
   const put = (mac: string) => caller.ask(KV.put, { key }, { token: `${start}.${mac}` });
   await t.rejects(put('a'), /invalid auth token/, 'a member that is down is not presumed old');
-  keys.learn('peer', []);
+  keys.learn('peer', [], 1);
   await put('a');
-  keys.learn('peer', ['peer 2 key']);
-  await t.resolves(put('a'), 'a token in use outlasts the upgrade');
+  keys.learn('peer', ['peer 2 key'], 2);
+  await t.rejects(put('a'), /invalid auth token/, 'even one in use ends with the upgrade');
   await t.rejects(put('b'), /invalid auth token/);
 });
 

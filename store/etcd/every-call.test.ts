@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import t, { type Test } from 'tap';
 import { realCredentials, RealClock, WsNetwork } from '../../base/node';
+import { jwtKey } from '../../base/node/jwt-key';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import type { AuthChange, AuthTable } from '../auth';
@@ -16,6 +17,7 @@ import {
   KvServer,
   MEMBER_LOGIN,
   MemberKeys,
+  UserStore,
   withLogin,
   type LinkOrigin,
   type ServedStore,
@@ -23,6 +25,7 @@ import {
 import { ClientConnection } from '../wire/client/client-connection';
 import type { ClientBody, Login } from '../wire/messages';
 import * as proto from './proto';
+import type { ServedMember } from './served-member';
 
 const { key, leaseId } = STORED;
 const credentials = realCredentials(4);
@@ -55,7 +58,11 @@ function lagging(store: ServedStore, lag: { table?: AuthTable }): ServedStore {
 }
 
 /** Eve has the root role, and the password `old`. */
-async function serve(t: Test, origin: LinkOrigin = ANY_ORIGIN) {
+async function serve(
+  t: Test,
+  origin: LinkOrigin = ANY_ORIGIN,
+  tokens: Pick<ServedMember, 'jwt'> = {},
+) {
   const [engine, random] = [new MemoryEngine(), new SeededRandom('calls')];
   const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
   const { kv } = local;
@@ -68,10 +75,11 @@ async function serve(t: Test, origin: LinkOrigin = ANY_ORIGIN) {
   await kv.optimisticPut(key, key, 0 as Revision, { leaseId });
   const lag: { table?: AuthTable } = {};
   const store = lagging(kv, lag);
+  const peerIds = [idOf(2)];
   const members = {
-    keys: new MemberKeys(credentials, { ...SERVED, incarnation: 1 }, () => [idOf(2)]),
+    keys: new MemberKeys(credentials, { ...SERVED, incarnation: 1 }, () => peerIds),
     hasOldMember: (): boolean => false,
-    isAnyRebuilding: () => Promise.resolve(false),
+    isRebuilder: () => Promise.resolve(false),
   };
   const health = { hasLeader: () => true, onChange: () => nothing };
   const server = new KvServer({
@@ -83,7 +91,7 @@ async function serve(t: Test, origin: LinkOrigin = ANY_ORIGIN) {
     logger: nullLogger,
   });
   const listener = await network.listen('127.0.0.1:0', (link) => server.accept(link, origin));
-  const etcd = await withEtcd(t, { store });
+  const etcd = await withEtcd(t, { store, ...tokens });
   t.teardown(async () => {
     server.close();
     await listener.close();
@@ -100,7 +108,7 @@ async function serve(t: Test, origin: LinkOrigin = ANY_ORIGIN) {
         ...{ onGone: nothing, onHealth: nothing, onGoodbye: nothing, beforeFlush: nothing },
       });
     });
-  return { kv, lag, members, native, ...etcd };
+  return { kv, lag, members, peerIds, native, ...etcd };
 }
 
 type Served = Awaited<ReturnType<typeof serve>>;
@@ -202,8 +210,53 @@ t.test('a watch ends if the password had changed before it, and not if after', a
   t.match(await late.next, [{ canceled: true, events: { length: 0 } }]);
 });
 
+const jwt = {
+  key: jwtKey('HS256', { privateKey: Buffer.from('secret'), publicKey: undefined }),
+  ttlMs: 600_000,
+};
+
+for (const isValid of [true, false]) {
+  t.test(
+    `${isValid ? 'a valid' : 'an old'} JWT's watch on a member that has missed auth enable`,
+    async (t) => {
+      const served = await serve(t, ANY_ORIGIN, { jwt });
+      const { kv, lag, caller } = served;
+      const disabled = kv.auth();
+      const headers = await logIn(served);
+      if (!isValid) await kv.changeAuth(NEW_PASSWORD);
+      lag.table = disabled;
+      const stream = caller.open(proto.Watch.watch, headers);
+      stream.on('error', nothing).write({ createRequest: { key } });
+      await once(stream, 'data');
+      delete lag.table;
+      const next = once(stream, 'data').finally(() => stream.cancel());
+      await kv.revokeLease(leaseId);
+      t.match(await next, [{ canceled: !isValid }]);
+    },
+  );
+}
+
+t.test('a watch that began without a leader survives a later change of password', async (t) => {
+  const { kv } = await serve(t);
+  await kv.changeAuth(ENABLE);
+  const before = kv.auth();
+  let read: Promise<Revision> = Promise.reject(new Error('no leader'));
+  const mayRead = new UserStore(double(kv, { currentRevision: () => read }), {
+    unnamed: kv,
+    identify: (auth) =>
+      auth === before ? { user: 'eve', authRevision: auth.revision } : 'invalidAuthToken',
+  }).lastingReader({ start: key, end: undefined });
+  await t.rejects(read);
+  read = kv.currentRevision();
+  t.ok(mayRead());
+  await read;
+  await kv.changeAuth(NEW_PASSWORD);
+  t.ok(mayRead());
+});
+
 const DISCOVERY = ['currentRevision', 'memberList', 'ping', 'status'];
-const CHANGES = [...DISCOVERY, 'memberAdd', 'memberMove', 'memberPromote', 'memberRemove'];
+const JOINING = [...DISCOVERY, 'memberAdd', 'memberPromote'];
+const CHANGES = [...JOINING, 'memberMove', 'memberRemove'];
 const PEER_CALLS = [...CHANGES, 'keepAliveLease', 'leaseList', 'leaseTimeToLive', 'openSnapshot'];
 
 /** The calls of a client, of a program that says it is a member, and of a member. */
@@ -215,34 +268,43 @@ const PORTS: Record<string, readonly [LinkOrigin, string[], string[], string[]]>
     DISCOVERY,
     PEER_CALLS,
   ],
-  'a shared port': [ANY_ORIGIN, ['ping'], CHANGES, PEER_CALLS],
+  'a shared port': [ANY_ORIGIN, ['ping'], JOINING, PEER_CALLS],
   'a client port': [{ ...ANY_ORIGIN, mayBePeer: false }, ['ping'], ['ping'], ['ping']],
 };
 
 for (const [port, [origin, ofClient, ofClaim, ofMember]] of Object.entries(PORTS)) {
   t.test(`without a user, ${port} serves only these calls`, async (t) => {
-    const { kv, members, native } = await serve(t, origin);
+    const { kv, members, peerIds, native } = await serve(t, origin);
     await kv.changeAuth(ENABLE);
     const expect = async (who: string, login: Partial<Login> | undefined, kinds: string[]) => {
       const served = new Set<string>();
       for (const [, body] of NATIVE_CALLS) {
-        if (!/AUTH_REFUSED|is a peer port/.test(await native(body, login))) served.add(body.kind);
+        if (!/AUTH_REFUSED|is a peer port|no connected member/.test(await native(body, login)))
+          served.add(body.kind);
       }
       t.strictSame([...served].sort(), [...kinds].sort(), who);
     };
-    const newKeys = () => new MemberKeys(credentials, { memberId: idOf(2), incarnation: 1 });
+    const newKeys = (incarnation = 1) =>
+      new MemberKeys(credentials, { memberId: idOf(2), incarnation });
     const loginOf = (keys: MemberKeys) => ({ isMember: true, password: keys.sign(MEMBER_LOGIN) });
     const peer = newKeys();
     const early = await native({ kind: 'leaseList', atLeader: true }, loginOf(peer));
     t.match(early, origin.mayBePeer ? /RAFT_NO_LEADER/ : DENIED, 'before its handshake');
-    members.keys.learn(idOf(2), peer.announce());
+    members.keys.learn(idOf(2), peer.announce(), 1);
     await expect('a member', loginOf(peer), ofMember);
     await expect('a member of another cluster', loginOf(newKeys()), ofClaim);
     await expect('no signature', { isMember: true }, ofClaim);
     await expect('no login', undefined, ofClient);
+    peerIds.pop();
+    await expect('a removed member', loginOf(peer), ofClaim);
+    peerIds.push(idOf(2));
+    members.keys.learn(idOf(2), newKeys(2).announce(), 2);
+    await expect('an earlier process of a member', loginOf(peer), ofClaim);
 
-    members.isAnyRebuilding = () => Promise.resolve(true);
-    members.keys.learn(idOf(2), []);
+    members.isRebuilder = () => Promise.resolve(true);
+    members.keys.learn(idOf(2), [], 3);
+    const backup = await native({ kind: 'openSnapshot', serializable: true, withSessions: false });
+    t.match(backup, /AUTH_REFUSED|is a peer port/, 'a backup is no rebuild');
     await expect(
       'a rebuild',
       undefined,

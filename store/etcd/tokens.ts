@@ -34,6 +34,8 @@ interface UsedToken {
   readonly user: string;
   /** The secret that signed it. */
   readonly secret: string;
+  /** It has no signature. */
+  readonly isExempt: boolean;
   usedMs: number;
 }
 
@@ -69,6 +71,7 @@ export class Tokens implements TokenProvider {
     const used = this.#used.get(token);
     if (used === undefined || this.#isOver(used, nowMs)) return this.#firstUse(auth, token, nowMs);
     if (used.secret !== secretOf(auth, used.user)) return undefined;
+    if (used.isExempt && !this.#keys.hasKeylessPeer) return undefined;
     used.usedMs = nowMs;
     return used.user;
   }
@@ -87,7 +90,7 @@ export class Tokens implements TokenProvider {
     const isExempt = signature === '' && this.#keys.hasKeylessPeer;
     if (!isExempt && !this.#keys.isSigned(`${name}.${madeAt}`, signature)) return undefined;
     for (const [each, used] of this.#used) if (this.#isOver(used, nowMs)) this.#used.delete(each);
-    this.#used.set(token, { user, secret, usedMs: nowMs });
+    this.#used.set(token, { user, secret, isExempt, usedMs: nowMs });
     return user;
   }
 

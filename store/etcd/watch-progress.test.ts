@@ -46,7 +46,11 @@ async function openStream(t: Test) {
   };
   const health = { hasLeader: () => true, onChange: () => () => undefined };
   const member = { store: kv, ...SERVED, health, term: () => 1 } as unknown as ServedMember;
-  const user = { mayRead: () => true, lastingReader: () => () => rights.mayRead };
+  const user = {
+    verify: () => undefined,
+    mayRead: () => true,
+    lastingReader: () => () => rights.mayRead,
+  };
   const [service] = watchCalls(member, { storeOf: () => user } as unknown as Access);
   const receiver = service!.open(call as unknown as Call<object>);
   const { request } = Watch.watch;

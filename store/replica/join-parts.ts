@@ -26,6 +26,7 @@ import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import type { ClientUrls } from './membership/client-urls';
+import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';
@@ -310,9 +311,9 @@ function makeTransport(parts: {
   readonly onUnreachable: (id: MemberId) => void;
 }): PeerTransport {
   const { config, network, clock, random, logger = nullLogger } = parts.options;
-  const { state, wal } = parts.opened;
+  const { state, wal, keys } = parts.opened;
   const { settings, leave, onApplication, onUnreachable } = parts;
-  return new PeerTransport({
+  const transport = new PeerTransport({
     network,
     // The replica listens, since it takes clients' links too.
     listenAddress: undefined,
@@ -321,12 +322,16 @@ function makeTransport(parts: {
     onClientUrls: (id, urls, name) => parts.opened.clientUrls.announce(id, urls, name),
     announcedName: config.announcedName,
     formerClusterId: config.formerClusterId,
-    keys: parts.opened.keys,
+    keys,
     identity: wal.identity,
     peers: peersOf(state.members(), config.peers),
     isRemovedMember: (id) => state.members().removed.has(id),
     onDismissed: leave,
-    onApplication,
+    onApplication: (from, data) => {
+      const announced = keysIn(data);
+      if (announced === undefined) onApplication(from, data);
+      else keys?.merge(announced);
+    },
     onUnreachable,
     isMutuallyAuthenticated: config.isMutuallyAuthenticated ?? false,
     storeSchema: SCHEMA_VERSION,
@@ -337,6 +342,8 @@ function makeTransport(parts: {
     logger,
     ...(config.snapshotStream !== undefined && { snapshotStream: config.snapshotStream }),
   });
+  if (keys !== undefined) keys.onLearned = () => sendKeys(keys, transport);
+  return transport;
 }
 
 function makeNode(parts: {

@@ -11,6 +11,7 @@ import type { Disk } from '../../base/ports/disk';
 import { nullLogger } from '../../base/ports/logger';
 import type { Listener } from '../../base/ports/network';
 import { openWal, type Index, type SnapshotMeta, type Wal } from '../../raft';
+import { peersOf } from '../../raft/service';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
@@ -59,7 +60,10 @@ export class Replica {
       wal = await openLog(options, state);
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const clientUrls = await ClientUrls.open(options);
-      const peerIds = (): string[] => opened.parts?.transport.peers().map(({ id }) => id) ?? [];
+      const peerIds = (): string[] =>
+        peersOf(state.members(), config.peers).flatMap(({ id }) =>
+          id === config.memberId ? [] : id,
+        );
       const keys = credentials && new MemberKeys(credentials, wal.identity, peerIds);
       const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls, keys });
       opened.parts = parts;

@@ -2,6 +2,7 @@
  * Real replicas and clients on simulated edges, in one process on virtual time. The engine of a
  * replica that dies keeps what a crash leaves of it, its disk what a power cut leaves.
  */
+import type { Credentials } from '../../base/ports/credentials';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import {
   FaultyProcess,
@@ -42,6 +43,8 @@ export class SimReplicas {
   hasDirectClients = true;
   /** True if the test damages a state. Otherwise a start that needs a rebuild fails (S3). */
   mayRebuild = false;
+  /** Without them, every client is trusted. */
+  credentials: Credentials | undefined;
   readonly #config: Partial<ReplicaConfig>;
   readonly #initial: number;
   #clients = 0;
@@ -100,6 +103,7 @@ export class SimReplicas {
       disk: member.disk.of(process),
       network: network.of(process),
       engines: member.engines,
+      ...(this.credentials && { credentials: this.credentials }),
       faults: (step) => member.faults?.(step),
       hasDirectClients: () => this.hasDirectClients,
       logger: observeRebuilds((damage) => {

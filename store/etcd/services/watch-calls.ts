@@ -47,7 +47,12 @@ class WatchStream implements Receiver<WatchRequest> {
 
   receive(request: WatchRequest): Promise<void> | undefined {
     const { createRequest, cancelRequest, progressRequest } = request;
-    if (createRequest !== undefined) return this.#admit(createRequest);
+    if (createRequest !== undefined) {
+      // A member that lags needs the caller later, when it applies `auth enable`.
+      const verifying = this.#store.verify();
+      if (verifying === undefined) return this.#admit(createRequest);
+      return verifying.then(() => (this.#isOver ? undefined : this.#admit(createRequest)));
+    }
     if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else if (progressRequest !== undefined) this.#progress.ask();
     return undefined;

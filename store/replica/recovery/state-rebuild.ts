@@ -19,7 +19,13 @@ import type { KvEngine } from '../../engine';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { MemberStatus } from '../../kv';
 import { StateImport } from '../../state';
-import { openRemoteSnapshot, serveStatusOnly, type SnapshotReading } from '../../wire';
+import {
+  MEMBER_LOGIN,
+  openRemoteSnapshot,
+  serveStatusOnly,
+  withLogin,
+  type SnapshotReading,
+} from '../../wire';
 import { noteRebuilt } from './rebuild-note';
 import type { ReplicaConfig, ReplicaOptions, ReplicaPeer } from '../replica-options';
 
@@ -58,18 +64,23 @@ export async function rebuildState(
   options: ReplicaOptions,
   damage: StoreError,
 ): Promise<RebuiltState> {
-  const { config, clock, network, disk, engines, logger = nullLogger } = options;
+  const { config, clock, network, disk, engines, credentials, logger = nullLogger } = options;
   const log = await logOf(options);
   // Its votes are gone with its log (R66).
   if (log === undefined) throw damage;
   mark('state rebuilt from a peer');
   logger.warn(REBUILD_WARNING, { damage: damage.message });
   const status = statusOf(config, log);
+  const secret = credentials?.makeSecret() ?? '';
+  const login = { isMember: true, password: credentials?.sign(MEMBER_LOGIN, secret) ?? '' };
+  const isOwn = (password: string): boolean =>
+    credentials?.isSigned(MEMBER_LOGIN, secret, password) ?? true;
   const listener = await network.listen(config.address, (link, protocol) =>
-    protocol === 'kv' ? serveStatusOnly(link, clock, status) : undefined,
+    protocol === 'kv' ? serveStatusOnly(link, clock, status, isOwn) : undefined,
   );
   try {
-    const engine = await receiveFromAny(options, log, logger);
+    const loggedIn = { ...options, network: withLogin(network, login) };
+    const engine = await receiveFromAny(loggedIn, log, logger);
     await engines.switchTo(engine);
     await options.faults?.('rebuildAfterSwitch');
     await engines.putAside();

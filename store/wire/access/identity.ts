@@ -18,7 +18,7 @@ export interface Identity {
   /** Identifies the caller by the current table. Credentials that were valid may no longer be. */
   identify(auth: AuthTable): Identified;
   /** Does the slow work, if any, after which `identify` may accept the caller. */
-  verify?(): Promise<void>;
+  verify?(): Promise<void> | undefined;
 }
 
 /** What a verified client certificate stands for: a user, full access, or nothing. */

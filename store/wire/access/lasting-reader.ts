@@ -2,7 +2,7 @@
 import { ANONYMOUS, rightsOf } from '../../auth';
 import type { KeyRange } from '../../kv';
 import type { ServedStore } from '../server/watch-source';
-import type { Identity } from './identity';
+import type { Identified, Identity } from './identity';
 
 /**
  * Returns a check that an admitted caller may still read the range. A revoked permission fails it.
@@ -14,18 +14,25 @@ export function lastingReader(
   range: KeyRange,
 ): () => boolean {
   let known = store.auth();
-  let caller = known.isEnabled ? identity.identify(known) : undefined;
-  const wasRevoked =
-    typeof caller === 'object' ? revokedAtStart(store, identity, caller.user) : undefined;
+  let wasRevoked: (() => boolean) | undefined;
+  const identify = (): Identified => {
+    const found = identity.identify(store.auth());
+    if (typeof found === 'string') return found;
+    if (found.isOutdated === true) return 'invalidAuthToken';
+    wasRevoked = revokedAtStart(store, identity, found.user);
+    return found;
+  };
+  let caller = known.isEnabled ? identify() : undefined;
   return () => {
     const auth = store.auth();
-    if (auth === known || !auth.isEnabled) return true;
-    caller ??= identity.identify(auth);
+    if (!auth.isEnabled) return true;
+    if (wasRevoked?.() === true) return false;
+    if (auth === known) return true;
+    caller ??= identify();
     if (caller !== 'trusted') {
       const { user } = typeof caller === 'string' ? ANONYMOUS : caller;
       const rights = rightsOf(auth, { user, authRevision: auth.revision });
       if (typeof rights === 'string' || !rights.mayRead(range)) return false;
-      if (wasRevoked?.() === true) return false;
     }
     known = auth;
     return true;
@@ -45,10 +52,15 @@ function revokedAtStart(store: ServedStore, identity: Identity, user: string): (
     return typeof caller === 'string' || caller.isOutdated === true;
   };
   let verdict: boolean | undefined;
-  store.currentRevision().then(
-    () => (verdict = isRevoked()),
-    // Without a leader, the doubt remains.
-    () => undefined,
-  );
-  return () => verdict ?? isRevoked();
+  let asking: Promise<unknown> | undefined;
+  const check = (): boolean => {
+    asking ??= store.currentRevision().then(
+      () => (verdict = isRevoked()),
+      // Without a leader, the doubt remains until the next check.
+      () => (asking = undefined),
+    );
+    return verdict ?? isRevoked();
+  };
+  check();
+  return check;
 }

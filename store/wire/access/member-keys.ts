@@ -2,8 +2,8 @@
  * Proves that a running member issued a token or forwarded a call (S51).
  *
  * Each process makes a key pair that it never stores, so no backup or copied directory can sign.
- * Members exchange the public keys that they know in the peer handshake. A token thus outlives the
- * member that issued it, and a restarted member learns its own earlier keys from its peers.
+ * Members exchange the public keys that they know in the peer handshake, and pass them on. A token
+ * thus outlives its issuer, and a restarted member learns its own earlier keys from its peers.
  *
  *   announced   member ID · space · incarnation · space · public key
  *   signature   the first characters of the public key · the signature proper
@@ -12,7 +12,11 @@ import type { Credentials, Signer } from '../../../base/ports/credentials';
 
 /** Per member: tokens stay valid through three of its restarts. */
 const KEYS_KEPT = 4;
+/** Of members that were removed, or that this one does not list yet. */
+const UNLISTED_KEPT = 16;
 const KEY_ID_LENGTH = 8;
+/** Stands for the key of a process of 0.4.0 or older. */
+const NO_KEY = '-';
 /** What a member signs to log in to another. A token's text always has a dot. */
 export const MEMBER_LOGIN = 'member';
 
@@ -23,14 +27,14 @@ interface MemberKey {
 
 /** This process's key, and the public keys of all members. */
 export class MemberKeys {
+  /** Called after each handshake. */
+  onLearned: (() => void) | undefined;
   readonly #credentials: Credentials;
   readonly #signer: Signer;
   readonly #memberId: string;
   readonly #peerIds: () => readonly string[];
   /** By member ID, the newest first. */
   readonly #keys = new Map<string, readonly MemberKey[]>();
-  /** Whether a peer's last handshake had keys. */
-  readonly #signs = new Map<string, boolean>();
 
   constructor(
     credentials: Credentials,
@@ -46,28 +50,36 @@ export class MemberKeys {
 
   /** Whether a peer runs 0.4.0 or older, so that a signature cannot be demanded yet. */
   get hasKeylessPeer(): boolean {
-    return this.#peerIds().some((id) => this.#signs.get(id) === false);
+    return this.#peerIds().some((id) => this.#newest(id) === NO_KEY);
   }
 
-  /** Whether a peer has made no handshake with this process. */
-  get hasUnknownPeer(): boolean {
-    return this.#peerIds().some((id) => !this.#signs.has(id));
+  /** The peers that are known to have a key. */
+  get signingPeers(): readonly string[] {
+    return this.#peerIds().filter((id) => (this.#newest(id) ?? NO_KEY) !== NO_KEY);
   }
 
   /** The keys for a handshake. */
   announce(): readonly string[] {
-    return [this.#memberId, ...this.#peerIds()].flatMap((id) =>
+    return this.#memberIds().flatMap((id) =>
       (this.#keys.get(id) ?? []).map((key) => `${id} ${key.incarnation} ${key.publicKey}`),
     );
   }
 
   /** Takes the keys of a peer's handshake. */
-  learn(peerId: string, announced: readonly string[]): void {
-    this.#signs.set(peerId, announced.length > 0);
+  learn(peerId: string, announced: readonly string[], incarnation: number): void {
+    this.merge(announced.length > 0 ? announced : [`${peerId} ${incarnation} ${NO_KEY}`]);
+    this.onLearned?.();
+  }
+
+  /** Takes the keys that a peer knows. */
+  merge(announced: readonly string[]): void {
     for (const text of announced) {
       const [, id, incarnation, publicKey = ''] = /^(\w+) (\d+) (\S+)$/.exec(text) ?? [];
       if (id !== undefined) this.#add(id, { incarnation: Number(incarnation), publicKey });
     }
+    const listed = this.#memberIds();
+    const unlisted = [...this.#keys.keys()].filter((id) => !listed.includes(id));
+    for (const id of unlisted.slice(0, -UNLISTED_KEPT)) this.#keys.delete(id);
   }
 
   sign(text: string): string {
@@ -80,9 +92,25 @@ export class MemberKeys {
     return key !== undefined && this.#credentials.isSignedBy(text, key.publicKey, proper);
   }
 
+  /** Whether a signature names the key of a present member's latest process. It may be forged. */
+  isCurrent(signature: string): boolean {
+    const keyId = signature.slice(0, KEY_ID_LENGTH);
+    return this.#memberIds().some((id) => this.#newest(id)?.slice(0, KEY_ID_LENGTH) === keyId);
+  }
+
+  #memberIds(): readonly string[] {
+    return [this.#memberId, ...this.#peerIds()];
+  }
+
+  #newest(memberId: string): string | undefined {
+    return this.#keys.get(memberId)?.[0]?.publicKey;
+  }
+
   #add(memberId: string, key: MemberKey): void {
     const known = this.#keys.get(memberId) ?? [];
-    if (known.some(({ publicKey }) => publicKey === key.publicKey)) return;
+    const isSame = ({ publicKey, incarnation }: MemberKey): boolean =>
+      publicKey === key.publicKey && incarnation === key.incarnation;
+    if (known.some(isSame)) return;
     const all = [key, ...known].sort((a, b) => b.incarnation - a.incarnation);
     this.#keys.set(memberId, all.slice(0, KEYS_KEPT));
   }

@@ -37,7 +37,7 @@ import type {
   WatchBatch,
   WatchOptions,
 } from '../../kv';
-import type { Membership } from '../../membership';
+import type { MemberList, Membership } from '../../membership';
 import { isReadOnly, type OnPart } from '../../mvcc';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { SnapshotReading, SnapshotRequest } from '../server/served-snapshot';
@@ -77,9 +77,9 @@ export class UserStore {
     const { membership } = this.#store;
     return {
       memberList: () => this.#read(anyUser, () => membership.memberList()),
-      memberAdd: (member) => this.confirmRoot().then(() => membership.memberAdd(member)),
-      memberPromote: (id) => this.confirmRoot().then(() => membership.memberPromote(id)),
-      memberRemove: (id) => this.confirmRoot().then(() => membership.memberRemove(id)),
+      memberAdd: (member) => this.#confirmRootIfLeader().then(() => membership.memberAdd(member)),
+      memberPromote: (id) => this.#confirmRootIfLeader().then(() => membership.memberPromote(id)),
+      memberRemove: (id) => this.#confirmRootIfLeader().then(() => membership.memberRemove(id)),
       memberMove: (id, to) => this.confirmRoot().then(() => membership.memberMove(id, to)),
     };
   }
@@ -190,7 +190,8 @@ export class UserStore {
   }
 
   async transferLeadership(targetId: string | undefined): Promise<TransferResult> {
-    await this.confirmRoot();
+    const { memberId, leaderId, term } = await this.#confirmRootIfLeader();
+    if (leaderId !== memberId) return { reason: 'notLeader', leaderId, term };
     return this.#store.transferLeadership(targetId);
   }
 
@@ -260,6 +261,11 @@ export class UserStore {
     return this.#admit(reading(range));
   }
 
+  /** Checks the credentials before they are needed; undefined if that takes no time. */
+  verify(): Promise<void> | undefined {
+    return this.#identity.verify?.();
+  }
+
   /** For long-lived reads: returns a check that the caller may still read the range. */
   lastingReader(range: KeyRange): () => boolean {
     return lastingReader(this.#store, this.#identity, range);
@@ -273,6 +279,14 @@ export class UserStore {
       if (!mayRead()) throw this.#error('permissionDenied');
       yield batch;
     }
+  }
+
+  /** For what only a leader does. Any other member says so at once, also without a quorum. */
+  async #confirmRootIfLeader(): Promise<MemberList> {
+    await this.requireRoot();
+    const list = await this.#store.membership.memberList();
+    if (list.leaderId === list.memberId) await this.confirmRoot();
+    return list;
   }
 
   #leases(clocks: ServedLeases = this.#store): UserLeases {

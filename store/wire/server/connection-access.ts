@@ -86,7 +86,7 @@ export class ConnectionAccess {
     if (store === this.#store || !this.#store.auth().isEnabled) return store;
     return {
       openSnapshot: async (request) =>
-        ((await this.#peer.mayBeRebuilding()) ? this.#store : store).openSnapshot(request),
+        ((await this.#peer.isRebuilder(body)) ? this.#store : store).openSnapshot(request),
     };
   }
 

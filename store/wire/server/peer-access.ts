@@ -12,30 +12,27 @@ export interface KnownMembers {
   readonly keys: MemberKeys;
   /** Whether a connected member may be of a release that sends no login. */
   hasOldMember(): boolean;
-  /** Asks the members themselves, at their addresses. */
-  isAnyRebuilding(): Promise<boolean>;
+  /**
+   * Asks the members, at their addresses, whether one rebuilds its state and logs in with this
+   * password. One of 0.4.0 or older has none, and confirms any.
+   */
+  isRebuilder(password: string): Promise<boolean>;
 }
 
 /** What a member without data asks. etcd's peer port lists the members for any caller too. */
 const DISCOVERY: readonly ClientBody['kind'][] = ['status', 'memberList', 'currentRevision'];
-const MEMBER_CHANGES: readonly ClientBody['kind'][] = [
-  'memberAdd',
-  'memberPromote',
-  'memberRemove',
-  'memberMove',
-];
+const JOINING: readonly ClientBody['kind'][] = [...DISCOVERY, 'memberAdd', 'memberPromote'];
 
 /** What one connection may do as a member. */
 export class PeerAccess {
   readonly #origin: LinkOrigin;
   readonly #members: KnownMembers | undefined;
   #login: Login | undefined;
-  #isProven: boolean;
+  #isSigned = false;
 
   constructor(origin: LinkOrigin, members: KnownMembers | undefined) {
     this.#origin = origin;
     this.#members = members;
-    this.#isProven = origin.isCertifiedPeer === true;
   }
 
   logIn(login: Login): void {
@@ -50,29 +47,33 @@ export class PeerAccess {
     if (!isPeerCall(body) && body.kind !== 'openSnapshot') return false;
     if (this.#isMember()) return true;
     if (!mayBeClient) return DISCOVERY.includes(body.kind);
-    // The program around a member of `openStore` joins and changes members, and has no password.
-    return this.#login?.isMember === true && [...DISCOVERY, ...MEMBER_CHANGES].includes(body.kind);
+    // A member of `openStore` adds itself, and has no password.
+    return this.#login?.isMember === true && JOINING.includes(body.kind);
   }
 
   /** Whether a request may be a member's whose handshake is still to come, as after a restart. */
   isUndecided(body: ClientBody): boolean {
-    if (!this.#origin.mayBePeer || this.#login?.isMember !== true || !isPeerCall(body))
-      return false;
-    return !this.admits(body) && this.#members?.keys.hasUnknownPeer === true;
+    if (!this.#origin.mayBePeer || this.#login?.isMember !== true) return false;
+    // A rebuild has no handshake to wait for.
+    if (body.kind === 'openSnapshot' || body.kind === 'readSnapshot') return false;
+    return isPeerCall(body) && !this.admits(body);
   }
 
-  /** A member that rebuilds its state sends no login, and has made no handshake. */
-  async mayBeRebuilding(): Promise<boolean> {
-    if (!this.#origin.mayBePeer || this.#login !== undefined) return false;
-    return (await this.#members?.isAnyRebuilding()) === true;
+  /** A member that rebuilds its state has made no handshake, so it is called back. */
+  async isRebuilder(body: ClientBody): Promise<boolean> {
+    if (!this.#origin.mayBePeer || !isPeerCall(body) || this.#login?.isMember === false)
+      return false;
+    return (await this.#members?.isRebuilder(this.#login?.password ?? '')) === true;
   }
 
   #isMember(): boolean {
-    if (this.#isProven || this.#members === undefined) return this.#isProven;
+    if (this.#origin.isCertifiedPeer === true) return true;
+    if (this.#members === undefined) return false;
     const { keys } = this.#members;
     if (this.#login === undefined) return keys.hasKeylessPeer && this.#members.hasOldMember();
-    if (!this.#login.isMember) return false;
-    this.#isProven = keys.isSigned(MEMBER_LOGIN, this.#login.password);
-    return this.#isProven || keys.hasKeylessPeer;
+    const { isMember, password } = this.#login;
+    if (!isMember) return false;
+    this.#isSigned ||= keys.isSigned(MEMBER_LOGIN, password);
+    return (this.#isSigned && keys.isCurrent(password)) || keys.hasKeylessPeer;
   }
 }

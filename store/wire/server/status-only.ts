@@ -15,8 +15,16 @@ import { toWireFailure } from '../wire-failure';
 /** Keeps a client that knows no other member from retrying in a tight loop. */
 const REFUSAL_DELAY_MS = 200;
 
-/** Takes over an accepted link of the protocol `kv`. */
-export function serveStatusOnly(link: Link, clock: Clock, status: MemberStatus): LinkHandler {
+/**
+ * Takes over an accepted link of the protocol `kv`. A peer that is asked for its state calls back
+ * with its caller's login, and gets the status only if that login is this member's (S51).
+ */
+export function serveStatusOnly(
+  link: Link,
+  clock: Clock,
+  status: MemberStatus,
+  isOwnPassword: (password: string) => boolean,
+): LinkHandler {
   const cork = new FrameCork(() => link);
   const write = (id: number, body: ServerBody): void => {
     writeServerMessage(cork.writer, id, body);
@@ -33,12 +41,14 @@ export function serveStatusOnly(link: Link, clock: Clock, status: MemberStatus):
   const protocolVersion = PROTOCOL_VERSION;
   // It applies nothing, so a repeated write is safe here, and is sent on like any other.
   const hello = { protocolVersion, clusterId, memberId, hasLeader: false, hasSessions: true };
-  write(0, { kind: 'hello', ...hello });
+  write(0, { kind: 'hello', ...hello, takesLogin: true });
+  let isForeign = false;
   return {
     onFrame: (frame) => {
       for (const message of readFrame(link, frame)) {
         const { id, body } = message;
-        if (body.kind === 'status') write(id, { kind: 'status', status });
+        if (body.kind === 'logIn') isForeign = body.isMember && !isOwnPassword(body.password);
+        else if (body.kind === 'status' && !isForeign) write(id, { kind: 'status', status });
         else if (body.kind === 'ping') write(id, { kind: 'pong' });
         else clock.after(REFUSAL_DELAY_MS, () => refuse(message));
       }

@@ -14,6 +14,7 @@ import type { Logger } from '../../../../base/ports/logger';
 import { raftError } from '../../../../raft';
 import { LevelHome } from '../../../../store/engine/level-home';
 import { Replica } from '../../../../store/replica';
+import { MEMBER_LOGIN } from '../../../../store/wire';
 import {
   checkMemberFile,
   lockMemberDirectory,
@@ -46,6 +47,7 @@ export class MemberHost {
   readonly #clock = new RealClock();
   #network: MemberNetwork | undefined;
   #service: RunningService | undefined;
+  #password = '';
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -56,6 +58,11 @@ export class MemberHost {
     return failureOf(async () => {
       this.#service = await startService(this.#logger, (defer) => this.#start(plan, defer));
     });
+  }
+
+  /** With it, the other members take the program's calls for this member's. */
+  password(): string {
+    return this.#password;
   }
 
   connect(port: MessagePort): void {
@@ -89,6 +96,7 @@ export class MemberHost {
     const replica = await Replica.open({ config, clock, random, disk, engines, logger, ...access });
     network.rejectsClients = true;
     defer(() => replica.close());
+    this.#password = replica.keys?.sign(MEMBER_LOGIN) ?? '';
     await this.#checkMembers(plan, replica);
     const log = new ClusterLog(logger, config.peers);
     defer(observeCluster(replica, clock, (view) => log.observe(view)));

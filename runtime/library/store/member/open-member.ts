@@ -24,12 +24,13 @@ import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 export async function openMember(options: DurableOptions): Promise<OpenedStore> {
   checkOptions(options);
   const { signal, requestTimeoutMs } = options;
-  const peers = withLogin(peerNetworkOf(peerOptionsOf(options)), { isMember: true });
+  const peers = peerNetworkOf(peerOptionsOf(options));
   signal?.throwIfAborted();
   const clock = new RealClock();
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
-  const common = { network: peers, clock, random: systemRandom().random, requestTimeoutMs };
-  const plan = await planMember(options, () => askClusterId(options, common, sink));
+  const common = { clock, random: systemRandom().random, requestTimeoutMs };
+  const joining = { ...common, network: withLogin(peers, { isMember: true }) };
+  const plan = await planMember(options, () => askClusterId(options, joining, sink));
   const { config } = plan;
   // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
   require('level');
@@ -50,13 +51,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
     throw refusal;
   }
 
-  const network: Network = {
-    listen: () => Promise.reject(new Error('A client does not listen')),
-    dial: (address, protocol, handler) =>
-      address === config.address
-        ? dialPort((port) => void thread.call('connect', port).catch(() => port.close()), handler)
-        : peers.dial(address, protocol, handler),
-  };
+  const network = await programNetwork(thread, config.address, peers);
   const endpoints = config.peers.map(({ address }) => address);
   let hasEnded = false;
   const failed = new Promise((resolve) => {
@@ -88,6 +83,22 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
     await store.close();
     throw error;
   }
+}
+
+/** Reaches the program's own member over a message port, and the others with its login. */
+async function programNetwork(
+  thread: CallThread<MemberHost>,
+  ownAddress: string,
+  peers: Network,
+): Promise<Network> {
+  const signed = withLogin(peers, { isMember: true, password: await thread.call('password') });
+  return {
+    listen: () => Promise.reject(new Error('A client does not listen')),
+    dial: (address, protocol, handler) =>
+      address === ownAddress
+        ? dialPort((port) => void thread.call('connect', port).catch(() => port.close()), handler)
+        : signed.dial(address, protocol, handler),
+  };
 }
 
 /** The failure that a call reports, or that of the thread itself. */

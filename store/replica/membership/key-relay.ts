@@ -1,0 +1,22 @@
+/**
+ * Passes the keys of each handshake on to the other peers. A member catches up before it rejects a
+ * token, and the leader's response follows the keys, so it needs no link to the token's issuer.
+ */
+import type { MemberId, PeerTransport } from '../../../raft';
+import type { MemberKeys } from '../../wire';
+
+/** The other application data is protobuf, which never begins with this byte. */
+const MARK = 0;
+
+/** Older releases get nothing, since they would log it as malformed. */
+export function sendKeys(keys: MemberKeys, transport: PeerTransport): void {
+  const data = Buffer.concat([Buffer.of(MARK), Buffer.from(keys.announce().join('\n'))]);
+  for (const id of keys.signingPeers) {
+    transport.sendApplication(data, id as MemberId, { isUrgent: true });
+  }
+}
+
+/** The keys in a peer's application data; undefined if it holds something else. */
+export function keysIn(data: Uint8Array): readonly string[] | undefined {
+  return data[0] === MARK ? Buffer.from(data).toString('utf8', 1).split('\n') : undefined;
+}
