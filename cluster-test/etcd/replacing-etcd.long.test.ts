@@ -247,13 +247,25 @@ async function contentOf({ admin }: World, url: string, revision = 0) {
   return { revision: revision === 0 ? header.revision : revision, kvs, access };
 }
 
+/** Runs the command that a start on a copy of etcd's directory prints. Returns the cluster id. */
+async function convertCopy(host: SystemdHost): Promise<string> {
+  const refusal = await host.run(
+    'set -a; . /etc/default/etcd; cp -r $ETCD_DATA_DIR copy; ! ETCD_DATA_DIR=copy keelson etcd 2>&1',
+  );
+  const command = /`(keelson snapshot restore .+)`/.exec(refusal)![1]!;
+  const output = await host.run(`${command} --debug --password x --dial-timeout 1s`);
+  return /of cluster (\w+)/.exec(output)![1]!;
+}
+
 const ROUND_TRIP = { skip: missingPrograms(...PROGRAMS, 'kube-apiserver'), timeout: 900_000 };
 
 t.test(
   'kube-apiserver writes through the move, a recovery and the way back',
   ROUND_TRIP,
   async (t) => {
-    const world = await setUp(t, { ETCD_CLIENT_CERT_AUTH: 'true' });
+    // The page stops the leader last, so a stall must not cause an election.
+    const DAEMON_ARGS = '--election-timeout 5000';
+    const world = await setUp(t, { ETCD_CLIENT_CERT_AUTH: 'true', DAEMON_ARGS });
     const { members, admin, etcdctl, peerUrls, makeFirstLeader } = world;
     const urls = world.clientUrls.slice(0, 3);
     const first = urls[0]!;
@@ -298,9 +310,10 @@ t.test(
       await follow(world, MOVE, step, { prelude: 'patronictl() { :; }' });
     await checkData('moved');
 
-    // Only the leader is sure to have every acknowledged write.
-    await makeFirstLeader();
-    await Promise.all(members.slice(1).map((host) => host.stop('SIGKILL')));
+    // Once two members have committed a write, both have all that is acknowledged.
+    await members[1]!.stop('SIGKILL');
+    await writer.check();
+    await members[2]!.stop('SIGKILL');
     await members[0]!.stop('SIGKILL');
     const runOnLost = (command: string) =>
       members[2]!.run(`set -a; . /etc/default/etcd; exec ${command}`);
@@ -316,8 +329,11 @@ t.test(
       const prelude = `NAME=Host${index}.example PEER_URL=${peerUrls[index]}`;
       await follow(world, RECOVERY, 2, { prelude, added: members[index]! });
     }
-    const list = await etcdctl('member list');
-    urls.forEach((url, i) => t.match(list, `Host${i}.example, ${peerUrls[i]}, ${url}, false`));
+    await waitFor('all are listed as voters, by name', async () => {
+      const list = await etcdctl('member list');
+      const rows = urls.map((url, i) => `Host${i}.example, ${peerUrls[i]}, ${url}, false`);
+      if (!rows.every((row) => list.includes(row))) throw new Error(list);
+    });
     await checkData('three members again');
 
     await makeFirstLeader();
@@ -325,7 +341,10 @@ t.test(
       `LEADER=${first}; unset ETCDCTL_USER; ETCDCTL_CERT=${cert} ETCDCTL_KEY=${key}`,
       'command -v etcdutl || etcdutl() { etcdctl "$@"; }',
     ].join('\n');
-    for (const step of [1, 2, 3]) await follow(world, BACK, step, { prelude });
+    for (const step of [1, 2]) await follow(world, BACK, step, { prelude });
+    const ids = await Promise.all(members.map(convertCopy));
+    t.same(ids, [ids[0], ids[0], ids[0]], "etcdutl's restores convert to one cluster");
+    await follow(world, BACK, 3, { prelude });
     await checkData('back on etcd');
     const version = /Version: (\S+)/.exec(await admin.run('etcd --version'))![1];
     t.same(

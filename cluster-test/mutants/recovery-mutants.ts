@@ -98,6 +98,30 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     killers: [test('runtime/etcd/member/start-member')],
   },
   {
+    name: 'a forced start is accepted after a restore',
+    rule: 'S62',
+    patches: [
+      {
+        file: 'runtime/etcd/member/first-start.ts',
+        old: `stored.members?.length !== 1`,
+        new: `stored.members?.length === 0`,
+      },
+    ],
+    killers: [test('runtime/etcd/member/start-member')],
+  },
+  {
+    name: 'a dismissed member starts again',
+    rule: 'S62',
+    patches: [
+      {
+        file: 'runtime/etcd/member/start-member.ts',
+        old: `rejectDismissed(memberDir);`,
+        new: `void rejectDismissed;`,
+      },
+    ],
+    killers: [test('runtime/etcd/member/start-member')],
+  },
+  {
     name: 'a start leaves the old data to etcd',
     rule: 'S63',
     patches: [

@@ -48,13 +48,15 @@ t.test('a forced recovery keeps every write, wherever it is interrupted', option
     machine.disk.cut(random);
   };
   let revision = 1;
-  const writeAndCut = async () => {
-    await start();
+  const writeAndCut = async (...flags: string[]) => {
+    await start(...flags);
     t.equal(machine.exit, undefined, 'it starts', { output: machine.output });
     const response = await fetch(`${client}/v3/kv/put`, { method: 'POST', body: '{"key":"aw=="}' });
-    t.has(await response.json(), { header: { revision: String(++revision) } });
+    const { header } = (await response.json()) as { header: Record<string, string> };
+    t.equal(header['revision'], String(++revision));
     await machine.kill();
     machine.disk.cut(random, TOTAL_LOSS);
+    return header['cluster_id'];
   };
   const verify = async () => (await run(process.execPath, [KEELSON, 'verify', dataDir])).stdout;
 
@@ -66,6 +68,11 @@ t.test('a forced recovery keeps every write, wherever it is interrupted', option
   for (const trap of [building, ...renaming]) {
     await interrupt(trap, '--force-new-cluster');
     await writeAndCut();
+  }
+  for (const trap of [building, ...renaming.slice(1, 3)]) {
+    const former = await writeAndCut();
+    await interrupt(trap, '--force-new-cluster');
+    t.not(await writeAndCut('--force-new-cluster'), former, 'a restart with the flag finishes it');
   }
   t.match(await verify(), `keelson: ok, revision ${revision},`);
 });

@@ -19,6 +19,8 @@ export interface Hello {
   readonly versionMin: number;
   readonly versionMax: number;
   readonly clusterId: string;
+  /** The clusters that the sender's has replaced in recoveries. */
+  readonly formerClusterIds?: readonly string[];
   readonly memberId: string;
   readonly expectedPeerId: string;
   readonly logId: string;
@@ -65,12 +67,15 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 /** Decodes a hello. Unknown fields are skipped: later versions may add some. */
 export function decodeHello(frame: Uint8Array): Hello {
-  const { clientUrls, publicKeys, ...hello } = proto.Hello.decode(openFrame(frame));
+  const { clientUrls, publicKeys, formerClusterIds, ...hello } = proto.Hello.decode(
+    openFrame(frame),
+  );
   const urls = clientUrls.length > 0 && { clientUrls: clientUrls.map((url) => plainText(url)) };
   return {
     ...hello,
     address: plainText(hello.address),
     ...urls,
+    ...(formerClusterIds.length > 0 && { formerClusterIds }),
     ...(publicKeys.length > 0 && { publicKeys }),
   };
 }

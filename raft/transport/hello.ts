@@ -71,6 +71,13 @@ export interface ClientUrlExchange {
     ((id: MemberId, urls: readonly string[], name?: string) => void) | undefined;
 }
 
+/** The clusters that this one replaced. Their members must stop, or they could form a quorum. */
+interface FormerClusters {
+  ids(): readonly string[];
+  /** Called for each accepted hello. */
+  learn(ids: readonly string[]): void;
+}
+
 /** How members tell each other their public keys. Raft itself does not use it. */
 interface KeyExchange {
   announce(): readonly string[];
@@ -81,8 +88,7 @@ interface KeyExchange {
 /** This member's side of a hello. */
 export interface OwnSide extends ClientUrlExchange {
   readonly identity: WalIdentity;
-  /** The cluster that this one has replaced. Its members must stop, or they could form a quorum. */
-  readonly formerClusterId?: string | undefined;
+  readonly formerClusters?: FormerClusters | undefined;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly keys?: KeyExchange | undefined;
@@ -104,6 +110,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     storeSchema: own.storeSchema,
     ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
     address: own.address,
+    ...(own.formerClusters && { formerClusterIds: own.formerClusters.ids() }),
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
@@ -137,7 +144,7 @@ export function checkHello(
     const range = `${String(hello.versionMin)}..${String(hello.versionMax)}`;
     return refuse(CLOSE_CODES.version, 'no common protocol version', range);
   }
-  if (hello.clusterId === own.formerClusterId) {
+  if (own.formerClusters?.ids().includes(hello.clusterId) === true) {
     return refuse(CLOSE_CODES.removedMember, 'its cluster was replaced', hello.clusterId);
   }
   if (hello.clusterId !== own.identity.clusterId) {
@@ -170,6 +177,7 @@ export function checkHello(
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
   peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
+  own.formerClusters?.learn(hello.formerClusterIds ?? []);
   own.onClientUrls?.(peer.id, hello.clientUrls ?? [], hello.announcedName);
   own.keys?.learn(peer.id, hello.publicKeys ?? [], hello.incarnation);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);

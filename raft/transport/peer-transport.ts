@@ -31,7 +31,7 @@ import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './tr
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
 export interface PeerTransportOptions
-  extends ClientUrlExchange, Pick<OwnSide, 'keys' | 'formerClusterId'> {
+  extends ClientUrlExchange, Pick<OwnSide, 'keys' | 'formerClusters'> {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;

@@ -28,7 +28,7 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { writeMemberFile } from '../data-dir/member-file';
+import { lineageOf, writeMemberFile } from '../data-dir/member-file';
 import {
   DEFAULT_TOKEN,
   etcdIdentityOf,
@@ -102,6 +102,7 @@ export async function restoreMember(
 ): Promise<Restored & { readonly identity: EtcdIdentity }> {
   const { dataDir, directory } = etcdIdentityOf(options);
   const { initialClusterToken: token = DEFAULT_TOKEN } = options;
+  const source = await findMemberDirectory(path);
   const isNew = !existsSync(dataDir);
   const etcdDigest = await etcdDigestOf(dataDir);
   try {
@@ -113,7 +114,9 @@ export async function restoreMember(
         const identity = etcdIdentityOf({ ...options, initialClusterToken });
         const state = await writeMember({ ...identity, directory: root }, plan, 'now', onProgress);
         const { clusterId, memberId, name, members } = identity;
-        writeMemberFile(root, { clusterId, memberId, name, members, etcdDigest });
+        // Not for a file: restoring one member of a healthy cluster would stop all the others.
+        const formerClusterIds = source === undefined ? undefined : lineageOf(source);
+        writeMemberFile(root, { clusterId, memberId, name, members, etcdDigest, formerClusterIds });
         return { ...state, identity };
       },
     );

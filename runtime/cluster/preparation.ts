@@ -7,6 +7,7 @@ import { argumentsOf } from '../../base/arguments/settings';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { formatAddress, parseAddress, RealDisk, systemRandom } from '../../base/node';
+import { rejectUnfinishedRestore } from '../data-dir/build-directory';
 import {
   newCluster,
   probePort,
@@ -82,6 +83,7 @@ export async function ensureClusterFile(
   const existing = readClusterFile(paths);
   const isInEtcd = options.storage === 'etcd';
   if (existing === undefined) {
+    rejectUnfinishedRestore(paths.root);
     const { random } = systemRandom();
     const count = isInEtcd ? 0 : (options.replicas ?? DEFAULT_REPLICAS);
     const cluster: ClusterFile = {

@@ -22,6 +22,18 @@ export function buildingPath(root: string, operation: keyof typeof SUFFIXES): st
   return `${root}.${SUFFIXES[operation]}`;
 }
 
+/** Call this before starting empty in `root`. */
+export function rejectUnfinishedRestore(root: string): void {
+  const found = [root, join(root, 'keelson')]
+    .map((it) => buildingPath(it, 'restore'))
+    .find(existsSync);
+  if (found === undefined) return;
+  throw new CommandError(
+    `${found} exists, so a restore is running or was interrupted. Wait for it, or run the ` +
+      'restore again.',
+  );
+}
+
 /** Runs `fill` on a new directory that then becomes `root`, which must be empty or missing. */
 export async function buildDirectory<T>(
   root: string,

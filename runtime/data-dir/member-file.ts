@@ -18,8 +18,10 @@ export interface MemberFile {
   readonly joins?: boolean | undefined;
   /** With `members`: identifies etcd's database beside the directory, as it was at the restore. */
   readonly etcdDigest?: string | undefined;
-  /** With `members`: the cluster that `--force-new-cluster` replaced with this one. */
-  readonly formerClusterId?: string | undefined;
+  /** With `members`: the clusters that recoveries have replaced with this one. */
+  readonly formerClusterIds?: readonly string[] | undefined;
+  /** With `members`: a start has left the file `member` beside the directory. */
+  readonly hasNotice?: boolean | undefined;
   /** With `members`: its last start had `--force-new-cluster`. */
   readonly wasForced?: boolean | undefined;
 }
@@ -34,18 +36,22 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
     throw error;
   }
   try {
-    const { clusterId, memberId, name, members, joins, etcdDigest, formerClusterId, wasForced } =
-      JSON.parse(text) as Record<string, unknown>;
+    const { clusterId, memberId, name, members, joins, ...rest } = JSON.parse(text) as Record<
+      string,
+      unknown
+    >;
     if (typeof clusterId !== 'string' || typeof memberId !== 'string') return 'damaged';
     const identity = { clusterId, memberId, name: String(name) };
     if (members === undefined) return identity;
     if (!Array.isArray(members) || !members.every(isMember)) return 'damaged';
+    const { etcdDigest, formerClusterIds, hasNotice, wasForced } = rest;
     return {
       ...identity,
       members,
       joins: joins === true,
       ...(typeof etcdDigest === 'string' && { etcdDigest }),
-      ...(typeof formerClusterId === 'string' && { formerClusterId }),
+      ...(Array.isArray(formerClusterIds) && { formerClusterIds: formerClusterIds.map(String) }),
+      ...(hasNotice === true && { hasNotice }),
       ...(wasForced === true && { wasForced }),
     };
   } catch {
@@ -85,6 +91,17 @@ export async function lockMemberDirectory(
 /** Says whose directory it is. */
 export function writeMemberFile(directory: string, member: MemberFile): void {
   writePrivateFile(join(directory, 'member.json'), `${JSON.stringify(member, undefined, 2)}\n`);
+}
+
+/** The caller must hold the directory's lock. */
+export function updateMemberFile(directory: string, changes: Partial<MemberFile>): void {
+  writeMemberFile(directory, { ...requireMemberFile(directory), ...changes });
+}
+
+/** The clusters that a recovery from this member replaces (S62). */
+export function lineageOf(directory: string): readonly string[] {
+  const { clusterId, formerClusterIds = [] } = requireMemberFile(directory);
+  return [...formerClusterIds, clusterId];
 }
 
 /** Throws unless the directory is empty or a member's. */

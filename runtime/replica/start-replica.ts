@@ -56,7 +56,7 @@ export interface StartReplicaOptions
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
 export interface ReplicaTuning extends Pick<
   ReplicaConfig,
-  'raft' | 'limits' | 'announcedName' | 'formerClusterId'
+  'raft' | 'limits' | 'announcedName' | 'formerClusters'
 > {
   readonly login?: LoginOptions;
 }

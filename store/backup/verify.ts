@@ -14,6 +14,7 @@ export interface VerifiedMember {
   readonly revision: number;
   readonly keys: number;
   readonly lastIndex: number;
+  readonly lastTerm: number;
 }
 
 const LOG_REMEDY =
@@ -42,11 +43,15 @@ export async function verifyMember(
     throw damagedState(`the database is ${state}`);
   }
   if (!(await isLogDeferred(member.disk, state.index))) checkBothFit(log, state);
-  return { revision: state.revision, keys: state.keys, lastIndex: log.log.lastIndex() };
+  // An installed snapshot may be ahead of the log.
+  const lastIndex = Math.max(state.index, log.log.lastIndex());
+  const lastTerm = Math.max(state.term, log.log.termAt(log.log.lastIndex()) ?? 0);
+  return { revision: state.revision, keys: state.keys, lastIndex, lastTerm };
 }
 
 interface SoundState {
   readonly index: number;
+  readonly term: number;
   /** The index of the snapshot that the state was installed from; 0 for none. */
   readonly installedIndex: number;
   readonly revision: number;
@@ -65,7 +70,8 @@ async function verifyState(
     const store = await StateStore.open({ engine, clusterId });
     const { keys } = await readAll(store, onProgress);
     const installedIndex = store.installedSnapshot()?.index ?? 0;
-    return { index: store.applied().index, installedIndex, revision: store.revision(), keys };
+    const { index, term } = store.applied();
+    return { index, term, installedIndex, revision: store.revision(), keys };
   } catch (error) {
     if (!isStoreError(error) || !hasCode(error, 'STORE_CORRUPT')) throw error;
     const { what } = error.details;

@@ -321,7 +321,7 @@ function makeTransport(parts: {
     clientUrls: parts.options.clientUrls,
     onClientUrls: (id, urls, name) => parts.opened.clientUrls.announce(id, urls, name),
     announcedName: config.announcedName,
-    formerClusterId: config.formerClusterId,
+    formerClusters: config.formerClusters,
     keys,
     identity: wal.identity,
     peers: peersOf(state.members(), config.peers),

@@ -6,7 +6,12 @@ import type { FaultPoint } from '../../base/ports/fault-point';
 import type { Logger } from '../../base/ports/logger';
 import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
-import type { LogRetention, RaftSettings, SnapshotStreamSettings } from '../../raft';
+import type {
+  PeerTransportOptions,
+  LogRetention,
+  RaftSettings,
+  SnapshotStreamSettings,
+} from '../../raft';
 import type { EngineHome } from '../engine';
 import type { RequestLimits } from '../limits';
 import type { BatchLimits } from '../state';
@@ -27,8 +32,8 @@ export interface ReplicaConfig {
   readonly name: string;
   /** Member lists show this name instead. etcd's API adds a member before its name is known. */
   readonly announcedName?: string | undefined;
-  /** The cluster that this one has replaced. Its members are told that they were removed (S62). */
-  readonly formerClusterId?: string | undefined;
+  /** The clusters that this one replaced. Their members are told that they were removed (S62). */
+  readonly formerClusters?: PeerTransportOptions['formerClusters'];
   /** Where peers reach it, and clients too unless it has `clientUrls`. */
   readonly address: string;
   /**

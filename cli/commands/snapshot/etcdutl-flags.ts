@@ -11,6 +11,11 @@ const WITHOUT_EFFECT = [
   '--cert',
   '--key',
   '--user',
+  '--password',
+  '--dial-timeout',
+  '--command-timeout',
+  '--keepalive-time',
+  '--keepalive-timeout',
 ];
 const SWITCHES = { skipHashCheck: '--skip-hash-check', markCompacted: '--mark-compacted' };
 
@@ -20,5 +25,5 @@ export function etcdutlOptions(): readonly Option[] {
   const switches = Object.entries(SWITCHES).flatMap(([name, flag]) =>
     [true, false].map((value) => new Option(`${flag}=${value}`).implies({ [name]: value })),
   );
-  return [...ignored, ...switches].map((option) => option.hideHelp());
+  return [...ignored, new Option('--debug'), ...switches].map((option) => option.hideHelp());
 }

@@ -219,7 +219,7 @@ t.test(
     await sink.finish();
     await home.close();
     const said = await verified(directory);
-    t.match(said, /^member: ok, revision 4, 1 keys, last log index 1/);
+    t.match(said, /^member: ok, revision 4, 1 keys, last log index 3, term 1/);
     // What was applied after the snapshot has to be in the log.
     const later = new LevelHome({ disk, root: directory });
     const store = await StateStore.open({ engine: await later.open(), clusterId });

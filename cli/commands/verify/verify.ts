@@ -39,8 +39,8 @@ function memberDirectories(dataDir: string): readonly string[] {
 async function verdictOf(member: OfflineMember): Promise<string> {
   const verified = await withProgress((show) => verifyMember(member, show));
   if (verified !== 'blank') {
-    const { revision, keys, lastIndex } = verified;
-    return `ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}`;
+    const { revision, keys, lastIndex, lastTerm } = verified;
+    return `ok, revision ${revision}, ${keys} keys, last log index ${lastIndex}, term ${lastTerm}`;
   }
   const cluster = readClusterFile(dataPaths(dirname(member.location)));
   const listed = cluster?.members.find(({ memberId }) => memberId === member.memberId);

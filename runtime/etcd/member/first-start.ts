@@ -2,13 +2,13 @@
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import type { Network } from '../../../base/ports/network';
-import { withStoppedMember } from '../../admin/offline-member';
+import { hasRun, withStoppedMember } from '../../admin/offline-member';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import {
   checkMemberFile,
   readMemberFile,
   requireMemberFile,
-  writeMemberFile,
+  updateMemberFile,
   type MemberFile,
 } from '../../data-dir/member-file';
 import { CertificateReloader } from '../../pki/certificate-reloader';
@@ -39,8 +39,8 @@ export async function establishIdentity(
   context: ServiceContext,
 ): Promise<MemberFile> {
   const { directory } = etcdPaths(bootstrap);
-  finishReplacement(directory, context);
-  await adoptRestoredCluster(bootstrap, context);
+  await finishReplacement(directory, context);
+  await adoptRestoredCluster(bootstrap, context, () => tryListening(networkOf(ports, context)));
   const stored = readMemberFile(directory);
   if (stored === 'damaged') {
     throw new CommandError(
@@ -92,10 +92,17 @@ async function obeyForce(
   if (isForced === wasForced) return stored;
   // A start with wrong settings, or beside the running member, must change nothing.
   await tryListening(networkOf(ports, context));
-  if (isForced) await forceNewCluster(bootstrap, context);
+  const isRestored = isForced && !(await hasRun(directory));
+  if (isRestored && stored.members?.length !== 1) {
+    throw new CommandError(
+      `${directory} was restored as one of several members, which --force-new-cluster would ` +
+        'split. Remove the flag, or restore with only this member in --initial-cluster.',
+    );
+  }
+  if (isForced && !isRestored) await forceNewCluster(bootstrap, context);
   else {
     await withStoppedMember(directory, 'start', () => {
-      writeMemberFile(directory, { ...stored, wasForced: false });
+      updateMemberFile(directory, { wasForced: isForced });
       return Promise.resolve();
     });
   }

@@ -7,9 +7,10 @@
  *   3. keelson.next     -> keelson
  *   4. keelson.replaced -> keelson.before-recovery
  */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, lstatSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomHexId } from '../../../base/encoding/hex-id';
+import { CommandError } from '../../../base/failure';
 import { moveSync } from '../../../base/files/durable';
 import { planRestore } from '../../../store/backup/restore';
 import type { MemberAddress } from '../../../store/membership';
@@ -18,7 +19,12 @@ import { hasRun, withStoppedMember } from '../../admin/offline-member';
 import { writeMember } from '../../admin/restore';
 import { buildDirectory } from '../../data-dir/build-directory';
 import { dataPaths, readClusterFile, unusedPath } from '../../data-dir/data-directory';
-import { requireMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
+import {
+  lineageOf,
+  requireMemberFile,
+  writeMemberFile,
+  type MemberFile,
+} from '../../data-dir/member-file';
 import type { ServiceContext } from '../../service';
 import { etcdIdentityOf, etcdPaths, replacedPath, type BootstrapFlags } from './identity';
 
@@ -27,9 +33,16 @@ export async function forceNewCluster(
   flags: BootstrapFlags,
   context: ServiceContext,
 ): Promise<void> {
-  const { directory } = etcdPaths(flags);
+  const { dataDir, directory } = etcdPaths(flags);
+  const found = lstatSync(directory);
+  if (found.isSymbolicLink() || found.dev !== statSync(dataDir).dev) {
+    throw new CommandError(
+      `--force-new-cluster cannot replace ${directory}, which is a link or a mount point. Use ` +
+        `keelson snapshot restore ${directory}, with --name and another --data-dir.`,
+    );
+  }
   await withStoppedMember(directory, 'force a new cluster from', async () => {
-    const { clusterId, memberId, name, etcdDigest } = requireMemberFile(directory);
+    const { memberId, name, etcdDigest } = requireMemberFile(directory);
     context.logger.warn('forcing a new cluster, which drops all other members', { directory });
     rmSync(nextPath(directory), { recursive: true, force: true });
     await foundCluster(directory, nextPath(directory), context, (members) => {
@@ -37,17 +50,24 @@ export async function forceNewCluster(
       const initialAdvertisePeerUrls =
         flags.initialAdvertisePeerUrls ?? (address && `http://${address}`);
       const identity = soleMember({ name: flags.name ?? name, initialAdvertisePeerUrls }, context);
-      return { ...identity, etcdDigest, formerClusterId: clusterId, wasForced: true };
+      return { ...identity, etcdDigest, formerClusterIds: lineageOf(directory), wasForced: true };
     });
     moveSync(directory, replacedPath(directory));
+    moveIntoPlace(directory, context);
   });
-  finishReplacement(directory, context);
 }
 
 /** Does steps 3 and 4, if step 2 was done. */
-export function finishReplacement(directory: string, { logger }: ServiceContext): void {
+export async function finishReplacement(directory: string, context: ServiceContext): Promise<void> {
   if (!existsSync(replacedPath(directory))) return;
-  if (!existsSync(directory)) moveSync(nextPath(directory), directory);
+  await withStoppedMember(replacedPath(directory), 'replace', () => {
+    moveIntoPlace(directory, context);
+    return Promise.resolve();
+  });
+}
+
+function moveIntoPlace(directory: string, { logger }: ServiceContext): void {
+  if (!existsSync(join(directory, 'member.json'))) moveSync(nextPath(directory), directory);
   const keptAt = unusedPath(`${directory}.before-recovery`);
   moveSync(replacedPath(directory), keptAt);
   logger.warn('forced a new cluster; remove --force-new-cluster, then add members', { keptAt });
@@ -59,8 +79,9 @@ export function finishReplacement(directory: string, { logger }: ServiceContext)
  * `keelson up` fails instead of serving outdated data.
  */
 export async function adoptRestoredCluster(
-  flags: BootstrapFlags,
+  flags: BootstrapFlags & { readonly isExisting: boolean },
   context: ServiceContext,
+  checkPorts: () => Promise<void>,
 ): Promise<void> {
   const { dataDir, directory } = etcdPaths(flags);
   const paths = dataPaths(dataDir);
@@ -71,7 +92,16 @@ export async function adoptRestoredCluster(
   const [source] = replicas;
   if (source === undefined || (await Promise.all(replicas.map(hasRun))).includes(true)) return;
   if (!existsSync(join(directory, 'member.json'))) {
-    context.logger.warn('the restore had no --initial-cluster, so this is the only member');
+    if (flags.isExisting) {
+      throw new CommandError(
+        `${dataDir} holds a restore, which cannot join an existing cluster. To join, empty it. To ` +
+          'start as the only member, set --initial-cluster-state=new.',
+      );
+    }
+    await checkPorts();
+    context.logger.warn('the restore had no --initial-cluster, so this is the only member', {
+      ignoredMembers: flags.initialCluster,
+    });
     const identity = soleMember(flags, context);
     await withStoppedMember(source, 'read', () =>
       foundCluster(source, directory, context, () => identity),

@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
 import { systemCode } from '../../../base/node';
-import { buildingPath } from '../../data-dir/build-directory';
+import { rejectUnfinishedRestore } from '../../data-dir/build-directory';
 import type { MemberFile } from '../../data-dir/member-file';
 import { DEFAULT_NAME, etcdPaths, type BootstrapFlags } from './identity';
 import { hasEtcdData, RETIRED } from './retire-etcd';
@@ -46,13 +46,7 @@ export async function rejectNewerData(flags: BootstrapFlags, stored: MemberFile)
 /** Throws unless a member may start empty. */
 export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefined): void {
   const { dataDir, directory } = etcdPaths(flags);
-  const restoring = [directory, dataDir].map((it) => buildingPath(it, 'restore')).find(existsSync);
-  if (restoring !== undefined) {
-    throw new CommandError(
-      `${restoring} exists, so a restore is running or was interrupted. Wait for it, or run the ` +
-        'restore again.',
-    );
-  }
+  for (const root of [dataDir, directory]) rejectUnfinishedRestore(root);
   if (hasEtcdData(dataDir)) {
     throw new CommandError(
       `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +

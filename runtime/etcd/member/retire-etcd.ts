@@ -26,6 +26,19 @@ export function hasEtcdData(dataDir: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
 }
 
+/** Whether `member` is the file. */
+export function hasNotice(dataDir: string): boolean {
+  return existsSync(join(dataDir, 'member')) && !hasEtcdData(dataDir);
+}
+
+/** Runbooks wipe a member by deleting `member`. Call this only if the file has existed. */
+export function warnIfWiped(dataDir: string, logger: Logger): void {
+  if (existsSync(join(dataDir, 'member'))) return;
+  logger.warn('deleting member did not wipe this member; for that, empty the data directory', {
+    dataDir,
+  });
+}
+
 /** Renames `member/`, and puts a file in its place. Can be repeated after a crash at any point. */
 export function retireEtcd(dataDir: string, logger: Logger): void {
   const path = join(dataDir, 'member');

@@ -8,9 +8,11 @@ import {
   renameSync,
   statSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../../base/node';
@@ -18,8 +20,12 @@ import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { RAFT_PROFILES } from '../../../raft';
 import type { Revision } from '../../../store';
 import { Auth, Cluster, KV } from '../../../store/etcd/proto';
+import { withStoppedMember } from '../../admin/offline-member';
 import { restoreCluster, restoreMember } from '../../admin/restore';
 import { findMemberDirectory } from '../../admin/restore-source';
+import type { ClusterOptions } from '../../cluster/options';
+import { ensureClusterFile } from '../../cluster/preparation';
+import { dataPaths } from '../../data-dir/data-directory';
 import { requireMemberFile, writeMemberFile } from '../../data-dir/member-file';
 import { etcdCaller, newAuthority, planMembers } from '../../replica/test-support/real-members';
 import type { Bootstrap } from './first-start';
@@ -78,6 +84,11 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
   return { member, etcd, serving, roles, names, put, get, warnings, dataDir: bootstrap.dataDir! };
 }
 
+/** A name arrives with its member's handshake, which a quorum does not wait for. */
+async function untilListed(member: { names(): Promise<string[]> }, names: string): Promise<void> {
+  while ((await member.names()).join() !== names) await sleep(20);
+}
+
 function writeEtcdData(dataDir: string, content: string): void {
   rmSync(join(dataDir, 'member'), { recursive: true, force: true });
   mkdirSync(join(dataDir, 'member/snap'), { recursive: true });
@@ -106,12 +117,13 @@ t.test('an added member ends as a voter, unless a learner was asked for', async 
   await second.etcd.ask(Cluster.memberAdd, { peerUrls: [urls[2]!], isLearner: true });
   const third = await start(t, urls, 2, existing);
   t.same(await third.roles(), ['voter', 'voter', 'learner']);
-  for (const each of [first, third]) t.same(await each.names(), ['m0', 'm1', 'm2']);
+  for (const each of [first, third]) await untilListed(each, 'm0,m1,m2');
 
   await third.member.close();
   const stale = { name: 'x', initialCluster: 'nonsense', discovery: ['--discovery-srv'] };
   const again = await start(t, urls, 2, stale);
   t.same(await again.roles(), ['voter', 'voter', 'learner'], 'data overrides the settings');
+  await untilListed(first, 'm0,m1,x');
   await again.member.close();
   rmSync(again.dataDir, { recursive: true });
   await t.rejects(start(t, urls, 2, existing), /has already started once/);
@@ -194,6 +206,10 @@ t.test('a member never starts empty after an interrupted restore', async (t) => 
   mkdirSync(join(dataDir, 'keelson.restoring'), { recursive: true });
   await t.rejects(start(t, await planUrls(1), 0, { dataDir }), /was interrupted/);
   t.notOk(existsSync(join(dataDir, 'keelson')));
+  await t.rejects(ensureClusterFile({} as ClusterOptions, dataPaths(dataDir)), /was interrupted/);
+  rmSync(dataDir, { recursive: true });
+  mkdirSync(join(dataDir, 'keelson/keelson.restoring'), { recursive: true });
+  await t.rejects(start(t, await planUrls(1), 0, { dataDir }), /was interrupted/);
 });
 
 t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) => {
@@ -212,6 +228,7 @@ t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) 
   const returned = await start(t, urls, 1);
   await t.rejects(returned.member.ended!, { code: 'STORE_MEMBER_REMOVED' });
   await returned.member.close();
+  await t.rejects(start(t, urls, 1), { code: 'STORE_MEMBER_REMOVED' }, 'without asking a peer');
 
   rmSync(returned.dataDir, { recursive: true });
   await survivor.etcd.ask(Cluster.memberAdd, { peerUrls: [urls[1]!] });
@@ -223,11 +240,42 @@ t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) 
     t.same(await names(false), ['m0', 'm1'], 'a flag that was left drops no member');
     t.match(warnings.join(), '--force-new-cluster is ignored');
   }
-  await Promise.all(again.map(({ member }) => member.close()));
+  await again[0]!.member.close();
+  const late = await start(t, urls, 2);
+  await t.rejects(late.member.ended!, { code: 'STORE_MEMBER_REMOVED' }, 'by the added member');
+  await again[1]!.member.close();
+  const formerOf = (dataDir: string) =>
+    requireMemberFile(join(dataDir, 'keelson')).formerClusterIds;
+  t.same(formerOf(added.dataDir), formerOf(survivor.dataDir));
 
   await (await start(t, urls, 0)).member.close();
   const unnamed = { ...forced, name: undefined, initialAdvertisePeerUrls: undefined };
   t.same(await (await start(t, urls, 0, unnamed)).roles(), ['voter', undefined, undefined]);
+  t.equal(formerOf(survivor.dataDir)?.length, 2);
+});
+
+t.test('a flag that was left does not split a restored cluster (S62)', async (t) => {
+  const { dataDir: source, directory } = await stoppedMember(t, 'kept');
+  const urls = await planUrls(2);
+  const restore = async (dataDir: string, initialCluster: string) => {
+    const flags = { name: 'm0', initialCluster, initialAdvertisePeerUrls: urls[0] };
+    await restoreMember(source, { ...flags, dataDir, bumpRevision: 0 });
+    return start(t, urls, 0, { dataDir, isForced: true });
+  };
+  await t.rejects(restore(`${source}-two`, `m0=${urls[0]},m1=${urls[1]}`), /would split/);
+  const sole = await restore(`${source}-one`, `m0=${urls[0]}`);
+  t.equal(await sole.get(), 'kept');
+  const { wasForced, formerClusterIds } = requireMemberFile(join(sole.dataDir, 'keelson'));
+  t.same([wasForced, formerClusterIds], [true, [requireMemberFile(directory).clusterId]]);
+});
+
+t.test('a recovery leaves a link alone, and a start notices that member is gone', async (t) => {
+  const { urls, dataDir, directory } = await stoppedMember(t, 'kept');
+  renameSync(directory, `${dataDir}-disk`);
+  symlinkSync(`${dataDir}-disk`, directory);
+  await t.rejects(start(t, urls, 0, { isForced: true }), /link or a mount point/);
+  rmSync(join(dataDir, 'member'));
+  t.match((await start(t, urls, 0)).warnings.join(), 'did not wipe');
 });
 
 t.test('any start finishes a recovery that has begun to rename', async (t) => {
@@ -236,6 +284,10 @@ t.test('any start finishes a recovery that has begun to rename', async (t) => {
   renameSync(`${dataDir}-next/keelson`, `${directory}.next`);
   renameSync(directory, `${directory}.replaced`);
   t.equal(await findMemberDirectory(dataDir), `${directory}.replaced`);
+  await withStoppedMember(`${directory}.replaced`, 'read', () =>
+    t.rejects(start(t, urls, 0), /locked/),
+  );
+  mkdirSync(directory);
   t.equal(await (await start(t, urls, 0)).get(), 'kept');
 });
 
@@ -292,6 +344,11 @@ t.test('a member starts from a restore with --data-dir alone, unless that has ru
   cpSync(directory, join(used, 'replica-1'), { recursive: true });
   cpSync(join(dataDir, 'cluster.json'), join(used, 'cluster.json'));
   await t.rejects(start(t, urls, 0, { dataDir: used }), /belongs to keelson up.*--name/);
+  await t.rejects(start(t, urls, 0, { dataDir, isExisting: true }), /cannot join/);
+  const other = await start(t, urls, 0);
+  await t.rejects(start(t, urls, 0, { dataDir }), /in use/);
+  t.ok(existsSync(join(dataDir, 'replica-1')));
+  await other.member.close();
   const member = await start(t, urls, 0, { dataDir });
   t.same([await member.get(), await member.roles()], ['kept', ['voter']]);
   t.notOk(existsSync(join(dataDir, 'replica-1')));

@@ -1,14 +1,16 @@
 /** Starts a replica from etcd's settings. */
 import { CommandError } from '../../../base/failure';
+import { updateMemberFile } from '../../data-dir/member-file';
 import type { RetentionOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates } from './certificates';
+import { formerClustersOf, recordDismissal, rejectDismissed } from './dismissal';
 import { establishIdentity, type Bootstrap } from './first-start';
 import { etcdPaths } from './identity';
 import { enterService } from './promotion';
-import { retireEtcd } from './retire-etcd';
+import { hasNotice, retireEtcd, warnIfWiped } from './retire-etcd';
 import { notifySystemd } from './systemd';
 
 export interface EtcdMemberOptions extends RetentionOptions {
@@ -25,16 +27,24 @@ export async function startEtcdMember(
   await prepareCertificates(bootstrap, options.ports, context.clock.wallMs());
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
   const identity = await establishIdentity(bootstrap, options.ports, context);
-  const { clusterId, name, members, formerClusterId, joins: join = false } = identity;
+  const { clusterId, name, members, joins: join = false } = identity;
   if (members === undefined) {
     throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);
   }
+  rejectDismissed(memberDir);
+  if (identity.hasNotice === true) warnIfWiped(dataDir, context.logger);
   retireEtcd(dataDir, context.logger);
-  const tuning = { ...options.tuning, formerClusterId, announcedName: bootstrap.name };
+  const formerClusters = formerClustersOf(memberDir, identity);
+  const tuning = { ...options.tuning, formerClusters, announcedName: bootstrap.name };
   const { replica, ...service } = await startReplica(
     { ...options, tuning, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
     context,
   );
+  if (identity.hasNotice !== true && hasNotice(dataDir)) {
+    updateMemberFile(memberDir, { hasNotice: true });
+  }
+  // This handler precedes the caller's, which ends the process.
+  service.ended?.catch((error: unknown) => recordDismissal(memberDir, error));
   const stop = new AbortController();
   // A rejection is a bug, and ends the process.
   void enterService(replica, context, stop.signal).then(() => {

@@ -1,0 +1,45 @@
+/** Keeps the members of a replaced cluster from forming a quorum again (S62). */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasCode } from '../../../base/error';
+import { storeError } from '../../../store';
+import { writePrivateFile } from '../../data-dir/data-directory';
+import { updateMemberFile, type MemberFile } from '../../data-dir/member-file';
+import type { ReplicaTuning } from '../../replica/start-replica';
+
+const MARKER = 'removed';
+const REASON = 'This member was removed, or a recovery has replaced its cluster';
+
+/** Takes the error that ends a member. The dismissing peer may be down at its next start. */
+export function recordDismissal(directory: string, error: unknown): void {
+  if (!hasCode(error, 'STORE_MEMBER_REMOVED')) return;
+  writePrivateFile(join(directory, MARKER), `${REASON}.\n`);
+}
+
+/** Throws if the member was ever dismissed. */
+export function rejectDismissed(directory: string): void {
+  const path = join(directory, MARKER);
+  if (!existsSync(path)) return;
+  throw storeError(
+    'STORE_MEMBER_REMOVED',
+    `${REASON}. Add it again with an empty data directory. To undo a mistaken recovery, stop the ` +
+      `new cluster and delete ${path}`,
+  );
+}
+
+/** The clusters that this one has replaced. An added member learns them from its peers. */
+export function formerClustersOf(
+  directory: string,
+  identity: MemberFile,
+): ReplicaTuning['formerClusters'] {
+  let { formerClusterIds = [] } = identity;
+  return {
+    ids: () => formerClusterIds,
+    learn: (ids) => {
+      const added = ids.filter((id) => id !== identity.clusterId && !formerClusterIds.includes(id));
+      if (added.length === 0) return;
+      formerClusterIds = [...formerClusterIds, ...added];
+      updateMemberFile(directory, { formerClusterIds });
+    },
+  };
+}
