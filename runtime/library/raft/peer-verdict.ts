@@ -87,7 +87,8 @@ export function hearPeers(member: JudgedMember): PeerVerdict {
       refuse((error = saveRejection(member, rejection)));
     } else if (!isHearing && !hasData()) {
       // Emptied founders may have raised their term. Not saved: a healthy log may be unapplied.
-      error = raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText} ${rejection}`);
+      const hint = 'If the peer has the wrong directory, stop it and start this member again.';
+      error = raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText} ${hint} ${rejection}`);
       refuse(error);
     }
   };
