@@ -57,7 +57,7 @@ export class EtcdClient {
   /** Raft's term. */
   async term(): Promise<number> {
     const { status } = Maintenance;
-    return Number(status.response.decode(await this.#call(status, {})).raftTerm);
+    return status.response.decode(await this.#call(status, {})).raftTerm;
   }
 
   /** Opens watches of a prefix on one stream; resolves when all are there. */

@@ -14,7 +14,6 @@ import type { Revision } from '../../kv';
 import { CurrentRecordMaker, decodeCurrent, currentKey } from '../../mvcc';
 import { CONF } from '../../state/test-support';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-import type { AlarmKeeper } from './alarm-keeper';
 import { StateComparison } from './state-comparison';
 import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
 
@@ -157,7 +156,7 @@ t.test('a member that is always a few hashes behind still compares one (S52)', (
     },
     clock: new ManualClock(),
     logger: nullLogger,
-    alarms: {} as AlarmKeeper,
+    alarms: undefined as never,
     isLeader: () => false,
     send: (data) => sent.push(decodeSaidHashes(data)),
     onOutvoted: () => t.fail('one of two voters is no majority'),
