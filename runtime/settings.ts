@@ -97,7 +97,7 @@ export const FEATURE_SETTINGS = {
 
 const OF_WORKLOADS = { requires: 'workloads', also: ['kit', 'envtest'] } as const;
 
-/** The simulation of Nodes, Pods and their controllers. See docs/workloads.md. */
+/** The simulation of Nodes, Pods and their controllers. See docs/kubernetes/workloads.md. */
 export const WORKLOAD_SETTINGS = {
   workloads: {
     kind: 'selection',

@@ -1,4 +1,4 @@
-/** `keelson/testing`: a Kubernetes API inside a test. See docs/test-kit.md. */
+/** `keelson/testing`: a Kubernetes API inside a test. See docs/kubernetes/test-kit.md. */
 export type {
   Change,
   FailureClass,

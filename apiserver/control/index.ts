@@ -1,4 +1,4 @@
-/** keelson's own routes under `/keelson/v1/` (layer 8). See docs/faults.md. */
+/** keelson's own routes under `/keelson/v1/` (layer 8). See docs/kubernetes/faults.md. */
 export { Control, type ControlOptions, type ControlParts } from './control';
 export { oneOf } from './query';
 export type { ControlRequest, ControlRoute } from './route';

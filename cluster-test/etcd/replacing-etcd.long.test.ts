@@ -1,4 +1,4 @@
-/** Follows docs/replacing-etcd.md, command by command, on a real etcd with TLS and users. */
+/** Follows docs/store/replacing-etcd.md, command by command, on a real etcd with TLS and users. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -13,7 +13,7 @@ import { SystemdHost } from './systemd-host';
 
 t.setTimeout(900_000);
 
-const PAGE = readFileSync(join(packageRoot(), 'docs/replacing-etcd.md'), 'utf8');
+const PAGE = readFileSync(join(packageRoot(), 'docs/store/replacing-etcd.md'), 'utf8');
 const MOVE = 'Moving a cluster';
 const RECOVERY = 'Recovering from a lost quorum';
 const BACK = 'Going back to etcd';

@@ -12,7 +12,7 @@ export interface KubectlCase {
   readonly exitCode?: number;
   /** Part of the message with which the command must fail. */
   readonly refused?: string;
-  /** How the result differs from Kubernetes, for docs/compatibility.md. */
+  /** How the result differs from Kubernetes, for docs/kubernetes/compatibility.md. */
   readonly differs?: string;
   /** Standard input; `NS` is the namespace there too. */
   readonly input?: string;

@@ -68,7 +68,7 @@ t.test('kubectl and helm work against a real cluster', async (t) => {
   }
 });
 
-t.test('docs/compatibility.md says what is tested (npm run docs:kubectl)', (t) => {
+t.test('docs/kubernetes/compatibility.md says what is tested (npm run docs:kubectl)', (t) => {
   const { committed, generated } = compatibilityPage();
   t.equal(committed, generated);
   t.end();

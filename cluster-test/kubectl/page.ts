@@ -1,6 +1,6 @@
 /**
- * Generates the kubectl section of docs/compatibility.md from the test cases. Run as a script, this
- * file updates the page (`npm run docs:kubectl`).
+ * Generates the kubectl section of docs/kubernetes/compatibility.md from the test cases. Run as a
+ * script, this file updates the page (`npm run docs:kubectl`).
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import type { KubectlGroup } from './kubectl-case';
 import { reading } from './reading-cases';
 import { writing } from './writing-cases';
 
-const path = join(packageRoot(), 'docs', 'compatibility.md');
+const path = join(packageRoot(), 'docs/kubernetes/compatibility.md');
 const begin = '<!-- npm run docs:kubectl writes what follows -->\n';
 const end = '<!-- up to here -->\n';
 
@@ -43,7 +43,7 @@ function section(): string {
 
 if (require.main === module) {
   new Command('npm run docs:kubectl --')
-    .description('Regenerate the kubectl section of docs/compatibility.md.')
+    .description('Regenerate the kubectl section of docs/kubernetes/compatibility.md.')
     .action(() => writeFileSync(path, compatibilityPage().generated))
     .parse();
 }

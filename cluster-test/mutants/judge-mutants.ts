@@ -9,7 +9,7 @@ function mutantsOf(module: string, killer: Killer = JUDGE) {
   const file = `testing/explore/model/${module}.ts`;
   return (name: string, old: string, next: string): Mutant => ({
     name: `judge: ${name}`,
-    rule: 'docs/explore.md',
+    rule: 'docs/kubernetes/explore.md',
     patches: [{ file, old, new: next }],
     killers: [killer],
   });

@@ -1,4 +1,4 @@
-/** Follows docs/machines.md, command by command, on hosts at 127.0.0.x. */
+/** Follows docs/store/machines.md, command by command, on hosts at 127.0.0.x. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Runs the `console` blocks of docs/machines.md. Each host is a directory and a loopback address:
- * 10.0.0.N becomes 127.0.0.(N + 1), the ports become free ones, and `scp` becomes `cp`.
+ * Runs the `console` blocks of docs/store/machines.md. Each host is a directory and a loopback
+ * address: 10.0.0.N becomes 127.0.0.(N + 1), the ports become free ones, and `scp` becomes `cp`.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -126,7 +126,7 @@ export class ManualHosts {
 }
 
 function commandsUnder(heading: string): readonly RegExpMatchArray[] {
-  const manual = readFileSync(join(packageRoot(), 'docs/machines.md'), 'utf8');
+  const manual = readFileSync(join(packageRoot(), 'docs/store/machines.md'), 'utf8');
   const section = manual.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const commands = [...section.matchAll(/^(\S+)\$ (.+)$/gm)];
   if (commands.length === 0) throw new Error(`The manual has no commands under "${heading}"`);

@@ -1,6 +1,6 @@
 /**
- * Goal: the procedure in docs/operations.md works with real processes under load. A permanently
- * lost member is replaced, then the leader is removed, and clients see only delays.
+ * Goal: the procedure in docs/store/operations.md works with real processes under load. A
+ * permanently lost member is replaced, then the leader is removed, and clients see only delays.
  * Method: clients write, read and watch throughout, and their history is checked afterwards.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';

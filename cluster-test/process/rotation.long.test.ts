@@ -1,6 +1,7 @@
 /**
- * Rotates the CAs of real processes under writes: on three hosts as docs/machines.md says, and
- * under `keelson up`. Clients never retry, and pick up new credentials as a restarted one would.
+ * Rotates the CAs of real processes under writes: on three hosts as docs/store/machines.md says,
+ * and under `keelson up`. Clients never retry, and pick up new credentials as a restarted one
+ * would.
  */
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

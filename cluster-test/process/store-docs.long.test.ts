@@ -1,9 +1,9 @@
 /**
- * The samples of docs/store-client.md, and of that page in each release, compile against the built
- * declarations. `upgrade/samples.long.test.ts` runs them.
+ * The samples of docs/store/store-client.md, and of that page in each release, compile against the
+ * built declarations. `upgrade/samples.long.test.ts` runs them.
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../base/node/package-info';
 import { npm } from '../fixtures/cache';
@@ -43,7 +43,7 @@ const TYPE_CHECKS = `
 
 t.test('the samples compile', async (t) => {
   const project = t.testdir({ 'package.json': '{}', 'types.mts': TYPE_CHECKS });
-  const pages = readPages().filter(({ path }) => path === 'docs/store-client.md');
+  const pages = readPages().filter(({ path }) => basename(path) === 'store-client.md');
   t.ok(pages.length > 0);
   for (const { version, programs } of pages) {
     const [first = '', ...others] = programs;

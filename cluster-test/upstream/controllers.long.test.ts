@@ -1,4 +1,7 @@
-/** The real controller manager and scheduler on keelson, set up as in docs/configuration.md. */
+/**
+ * The real controller manager and scheduler on keelson, set up as in
+ * docs/kubernetes/configuration.md.
+ */
 import t from 'tap';
 import { eventually, ProcessCluster } from '../process/process-cluster';
 import { missingPrograms, runControllerManager, runScheduler } from './programs';

@@ -1,4 +1,4 @@
-/** The real kube-apiserver on keelson's replicas, set up as in docs/etcd.md. */
+/** The real kube-apiserver on keelson's replicas, set up as in docs/store/etcd.md. */
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import t from 'tap';

@@ -72,7 +72,7 @@ import { toPut, toTxn, type TxnInput } from './txn';
 import type { BranchedResult, Kinds, PlainResult, PlainTxn, TxnOfKinds } from './typed-txn';
 import { watchOf, type Watch } from './watch';
 
-/** A connection to a cluster's store. See docs/store-client.md. */
+/** A connection to a cluster's store. See docs/store/store-client.md. */
 export class StoreClient extends MemberCalls implements KvClient {
   /** The lease calls of the connected replica, which rejects them unless it leads. */
   readonly atLeader: LeaseClocks = {

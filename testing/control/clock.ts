@@ -3,7 +3,7 @@ import { checkArgument, STRING } from '../../base/arguments/check-fields';
 import type { ControlCalls } from '../../runtime/client/control/client';
 import type { ClockReading } from '../../runtime/memory/clock/routes';
 
-/** The cluster's time. Only an in-memory server has it; see docs/workloads.md. */
+/** The cluster's time. Only an in-memory server has it; see docs/kubernetes/workloads.md. */
 export interface ClusterTime {
   now(): Promise<Date>;
   /**

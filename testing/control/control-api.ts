@@ -58,7 +58,7 @@ export interface FindingsOptions {
   readonly workloads?: boolean;
 }
 
-/** See docs/faults.md. No fault affects these calls, and the request log omits them. */
+/** See docs/kubernetes/faults.md. No fault affects these calls, and the request log omits them. */
 export interface ControlApi {
   readonly faults: Faults;
   readonly pods: Pods;
@@ -69,7 +69,7 @@ export interface ControlApi {
   requests(filter?: RequestFilter): Promise<LoggedRequest[]>;
   /** The watches that clients have open. */
   watches(match?: RequestMatch): Promise<WatchStatus[]>;
-  /** Likely bugs of clients, such as hot loops. See docs/findings.md. */
+  /** Likely bugs of clients, such as hot loops. See docs/kubernetes/findings.md. */
   findings(options?: FindingsOptions): Promise<Finding[]>;
   /** The smallest roles that cover what a user did, each followed by its binding. */
   minimalRoles(user: string, options?: MinimalRolesOptions): Promise<RbacObject[]>;

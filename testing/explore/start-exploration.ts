@@ -44,7 +44,7 @@ const PATH = {
 
 /**
  * Runs a scenario with one disturbance after another, and resolves with the findings. It rejects
- * only if it cannot run. Either way no process is left. See docs/explore.md.
+ * only if it cannot run. Either way no process is left. See docs/kubernetes/explore.md.
  */
 export async function explore(options: ExploreOptions): Promise<ExploreResult> {
   checkOptions(options);

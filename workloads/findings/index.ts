@@ -1,4 +1,6 @@
-/** Findings about workloads, judged on the cluster's present state. See docs/findings.md. */
+/**
+ * Findings about workloads, judged on the cluster's present state. See docs/kubernetes/findings.md.
+ */
 import type { ClusterReader, WorkloadFinding, WorkloadKind } from '../../apiserver/control';
 import type { ProcessInfo } from '../../apiserver/workloads';
 import { blockedDrains } from './blocked-drains';

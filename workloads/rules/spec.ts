@@ -1,4 +1,7 @@
-/** Pod rules as users write them, and their validation. docs/workloads.md describes each action. */
+/**
+ * Pod rules as users write them, and their validation. docs/kubernetes/workloads.md describes each
+ * action.
+ */
 import {
   checkOptions,
   integerOption,

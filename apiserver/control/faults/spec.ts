@@ -1,4 +1,7 @@
-/** Faults as users write them, and their validation. docs/faults.md describes each action. */
+/**
+ * Faults as users write them, and their validation. docs/kubernetes/faults.md describes each
+ * action.
+ */
 import { isJsonArray } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';

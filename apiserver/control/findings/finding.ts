@@ -1,4 +1,6 @@
-/** A likely bug of a client or workload, as the routes report it. See docs/findings.md. */
+/**
+ * A likely bug of a client or workload, as the routes report it. See docs/kubernetes/findings.md.
+ */
 
 /** What can be found in the requests of clients. */
 export const CLIENT_KINDS = [

@@ -1,6 +1,6 @@
 /**
  * The read-only routes behind the inspection page. This file imports only types, so that browser
- * code can share it. docs/inspect.md is the manual.
+ * code can share it. docs/kubernetes/inspect.md is the manual.
  *
  * `keelson ui` prints `http://127.0.0.1:PORT/#token=TOKEN`. It serves `/`, `/app.js` and `/app.css`
  * without a token, and `GET /keelson/v1/ROUTE` with `Authorization: Bearer TOKEN`. Its CSP allows
@@ -255,7 +255,7 @@ export interface Blocker {
   readonly objects: readonly ObjectRef[];
 }
 
-/** Filters requests and watches, as described under "Matching" in docs/faults.md. */
+/** Filters requests and watches, as described under "Matching" in docs/kubernetes/faults.md. */
 export interface SubjectQuery extends ServerQuery {
   readonly verb?: string;
   readonly resource?: string;

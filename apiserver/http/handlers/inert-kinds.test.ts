@@ -34,8 +34,8 @@ t.test('each write of an inert kind gets a Warning (K91)', async (t) => {
     for (const { headers } of [created, changed]) t.match(String(headers['warning']), effect, kind);
     t.notOk(deleted.headers['warning'], `${kind}: to delete it has its effect`);
   }
-  const text = readFileSync(join(packageRoot(), 'docs/compatibility.md'), 'utf8');
+  const text = readFileSync(join(packageRoot(), 'docs/kubernetes/compatibility.md'), 'utf8');
   const [, list = ''] = /returns a Warning header[^\n]*\n\n([^]*?)\n\n/.exec(text) ?? [];
   const documented = (list.match(/\b[A-Z]\w*[A-Z]\w*/g) ?? []).map(String);
-  t.same(new Set(documented), new Set(kinds), 'docs/compatibility.md has the same list');
+  t.same(new Set(documented), new Set(kinds), 'docs/kubernetes/compatibility.md has the same list');
 });

@@ -1,6 +1,7 @@
 /**
  * Kinds that the API server stores but does not act on yet (K91). That is otherwise invisible, so
- * each write gets a Warning header. A test compares the list with the one in docs/compatibility.md.
+ * each write gets a Warning header. A test compares the list with the one in
+ * docs/kubernetes/compatibility.md.
  */
 import type { GroupResource } from '../../machinery/object';
 

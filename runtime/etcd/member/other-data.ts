@@ -50,7 +50,8 @@ export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefine
   if (hasEtcdData(dataDir)) {
     throw new CommandError(
       `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +
-        'cluster, restore all members from one snapshot file, as docs/replacing-etcd.md describes. ' +
+        'cluster, restore all members from one snapshot file, as ' +
+        'docs/store/replacing-etcd.md describes. ' +
         `To convert this directory, run \`${restoreCommand(dataDir, flags)}\`.`,
     );
   }

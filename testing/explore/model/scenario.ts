@@ -1,4 +1,4 @@
-/** A scenario as it was read from its file. docs/explore.md describes the format. */
+/** A scenario as it was read from its file. docs/kubernetes/explore.md describes the format. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
 import type { Manifest } from '../../../runtime/memory/manifests/manifest';
 import type { PodRuleSpec } from '../../../workloads';
