@@ -287,7 +287,11 @@ export class StateStore {
     const omittedSessions = this.#sessionsHash.slice();
     const layout = content === 'backup' ? { omittedSessions } : { schema: this.schema() };
     const view = this.#views.acquire();
-    const each = new StateExport(this.#engine, view, layout, () => this.#exports.delete(each));
+    const release = this.upkeep.pin();
+    const each = new StateExport(this.#engine, view, layout, () => {
+      this.#exports.delete(each);
+      release();
+    });
     this.#exports.add(each);
     return each;
   }

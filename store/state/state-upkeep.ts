@@ -32,6 +32,8 @@ const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current].
 export class StateUpkeep {
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
+  /** The bytes removed under exports that have ended. It may take a {@link rewrite} to free them. */
+  strandedBytes = 0;
   readonly #options: StateUpkeepOptions;
 
   constructor(options: StateUpkeepOptions) {
@@ -85,6 +87,15 @@ export class StateUpkeep {
     return this.#options.compactor.removedBytes + this.#options.sweeper.removedBytes;
   }
 
+  /** Notes that an export pins whatever is removed until the returned function is called. */
+  pin(): () => void {
+    const { compactor, sweeper } = this.#options;
+    const before = compactor.removedBytes + sweeper.sweptBytes;
+    return () => {
+      this.strandedBytes += compactor.removedBytes + sweeper.sweptBytes - before;
+    };
+  }
+
   /** Bytes written since the last flush, which the next start would have to check. */
   get unflushedBytes(): number {
     return this.#options.engine.unflushedBytes;
@@ -102,6 +113,7 @@ export class StateUpkeep {
 
   /** Like {@link reclaim}, but rewrites every table. */
   async rewrite(): Promise<void> {
+    this.strandedBytes = 0;
     for (const bounds of RECLAIMED) await this.#options.reclaimer.run(bounds, 'rewrite');
   }
 

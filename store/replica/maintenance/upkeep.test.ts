@@ -167,6 +167,21 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
   t.equal(passes().length, 0, 'the count starts again');
 });
 
+t.test('space that an export has pinned is freed by one rewrite', async (t) => {
+  const cluster = new SimReplicas('stranded', 1);
+  const { prototype } = StateUpkeep;
+  t.capture(prototype, 'pin', function (this: StateUpkeep) {
+    return () => (this.strandedBytes += 50_000_000);
+  });
+  const rewrites = t.capture(prototype, 'rewrite', Reflect.get(prototype, 'rewrite'));
+  await cluster.startAll();
+  cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(100_000_000);
+  await cluster.simulator.runFor(5_000);
+  t.equal(rewrites().length, 0);
+  await cluster.simulator.runFor(30_000);
+  t.equal(rewrites().length, 1, 'after the first scrub');
+});
+
 t.test('history can be retained by number of revisions', async (t) => {
   const cluster = new SimReplicas('by revisions', 3, { historyKeptRevisions: 5 });
   const { simulator } = cluster;

@@ -91,6 +91,8 @@ export function putPosition(
 export class Sweeper {
   /** The bytes that it has removed without a copy in the history, since they were compacted. */
   removedBytes = 0;
+  /** The bytes that it has removed, with or without a copy. */
+  sweptBytes = 0;
   readonly #options: SweeperOptions;
   readonly #writer = new RecordWriter();
   /** The queue with which refolding has reached the log's end. */
@@ -191,6 +193,7 @@ export class Sweeper {
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
     const { sweptBytes, ...after } = await sweepSlice(sweep, slice);
     this.#options.hashes.sweep(slice, after);
+    this.sweptBytes += sweptBytes;
     if (slice.applied.compactRevision > sweep.main) this.removedBytes += sweptBytes;
     const { sweeps, cursor } = after.sweeps;
     const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#unreclaimed ?? {};
