@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
+import { destroyLater } from '../test-support/destroy-later';
 import { RealClock } from '../node';
 import { SeededRandom } from '../ports/random';
 import {
@@ -56,7 +57,7 @@ function openSession(t: Test, port: number): ClientHttp2Session {
     maxSessionMemory: 200,
     settings: { initialWindowSize: 2 ** 24 },
   });
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   return session;
 }
 

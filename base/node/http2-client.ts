@@ -130,7 +130,8 @@ function requestOn(stream: ClientHttp2Stream): Http2Request {
   return {
     write: (piece) => void stream.write(piece),
     finish: () => void stream.end(),
-    cancel: () => stream.close(constants.NGHTTP2_CANCEL),
+    // Never inside nghttp2's callbacks: see `http/connection.ts`.
+    cancel: () => void setImmediate(() => stream.close(constants.NGHTTP2_CANCEL)),
   };
 }
 

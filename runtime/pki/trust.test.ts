@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
+import { destroyLater } from '../../base/test-support/destroy-later';
 import { echo, startServer } from '../../apiserver/test-support/test-server';
 import { get1, open2, session2 } from '../../apiserver/test-support/tls-client';
 import { http2Client, WsNetwork, type WebHandler } from '../../base/node';
@@ -163,7 +164,7 @@ t.test('removing a CA closes its open API connections, and no others', async (t)
   const namesake = await ca('sibling', ours);
   const open = async (pair?: TestCertificate) => {
     const session = await session2(target, pair && tlsOf(pair));
-    t.teardown(() => session.destroy());
+    t.teardown(() => destroyLater(session));
     t.equal((await open2(session, '/')).headers[':status'], 200);
     return session;
   };

@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Stream } from 'node:http2';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import t from 'tap';
+import { destroyLater } from '../../base/test-support/destroy-later';
 import { utf8 } from '../../base/encoding/bytes';
 import { pureCrc32, useNativeCrc32 } from '../../base/encoding/crc32';
 import { installNativeCrc32 } from '../../base/node';
@@ -212,7 +213,7 @@ t.test('a unary call that requires a leader waits for the result of an election'
 t.test('bad input gets a specific status, and the server survives', async (t) => {
   const { caller, address } = await withEtcd(t);
   const session = connectHttp2(`http://${address}`);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const send = (path: string, body: string): Promise<string> =>
     new Promise((resolve, reject) => {
       const head = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
@@ -251,7 +252,7 @@ t.test('unread responses stay within the memory limit', async (t) => {
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f'])
     await caller.ask(KV.put, { key: utf8(key), value });
   const session = connectHttp2(`http://${address}`);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const head = { ':method': 'POST', 'content-type': 'application/grpc' };
   const ask = (): ClientHttp2Stream => {
     const stream = session.request({ ...head, ':path': KV.range.path });
@@ -268,7 +269,7 @@ t.test('unread responses stay within the memory limit', async (t) => {
   const json = await fetch(`http://${address}/v3/kv/range`, { method: 'POST', body });
   t.match([json.status, await json.json()], [429, { code: 8 }]);
   await t.resolves(caller.ask(KV.put, { key: utf8('g') }), 'small ones are served');
-  unread.destroy();
+  await destroyLater(unread);
   // The server notices the disconnect later than the client.
   const isRefused = async (): Promise<boolean> => {
     const [headers] = (await once(ask().resume(), 'response')) as [Record<string, string>];
@@ -280,7 +281,7 @@ t.test('unread responses stay within the memory limit', async (t) => {
 t.test('incomplete requests stay within the memory limit', async (t) => {
   const { address } = await withEtcd(t, {}, 4 * 1024 * 1024);
   const session = connectHttp2(`http://${address}`);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const head = { ':method': 'POST', ':path': KV.put.path, 'content-type': 'application/grpc' };
   const responses = [1, 2, 3, 4].map(() => {
     const stream = session.request(head);
@@ -298,7 +299,7 @@ t.test('JSON requests and unused bodies stay within the memory limit', async (t)
   const { caller, address } = await withEtcd(t, {}, 4 * 1024 * 1024);
   // Responses are not read, so the requests last as long as the connection.
   const session = connectHttp2(`http://${address}`, { settings: { initialWindowSize: 0 } });
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const post = (path: string, body: Uint8Array): ClientHttp2Stream => {
     const stream = session.request({ ':method': 'POST', ':path': path });
     stream.on('error', () => undefined);
@@ -319,7 +320,7 @@ t.test('a stream with very many idle watches stays responsive', async (t) => {
   const { caller, address } = await withEtcd(t);
   const count = isLongRun ? 100_000 : 10_000;
   const session = connectHttp2(`http://${address}`);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const head = { ':method': 'POST', ':path': Watch.watch.path, 'content-type': 'application/grpc' };
   const stream = session.request(head);
   const reader = new MessageReader(1_000);

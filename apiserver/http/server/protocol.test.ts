@@ -7,6 +7,7 @@ import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import t from 'tap';
+import { destroyLater } from '../../../base/test-support/destroy-later';
 import {
   FLAG,
   frame,
@@ -50,7 +51,7 @@ t.test('70 kB of headers are served, and too many fail only their request', asyn
     request.path === '/watch' ? watch.handle(request) : echo(request),
   );
   const session = await session2(target, { maxSendHeaderBlockLength: 1024 * 1024 });
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const { stream } = await open2(session, '/watch');
   const query = `labelSelector=${'name-12'.repeat(10_000)}`;
   const path = `/?${query}`;
@@ -69,7 +70,7 @@ t.test('a client that cancels 6,000 watches keeps its other watch', async (t) =>
     (request.path === '/watch' ? watch : new Stream()).handle(request),
   );
   let session = await session2(target);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const text = textOf((await open2(session, '/watch')).stream);
   const openAndCancel = async () => {
     const { stream } = await open2(session, '/');
@@ -123,7 +124,7 @@ t.test('a response that fails halfway is an error at the client', async (t) => {
   const body = new Readable({ read: () => undefined });
   const target = await startServer(t, () => Promise.resolve({ status: 200, headers: {}, body }));
   const session = await session2(target);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const { stream } = await open2(session, '/');
   body.push('half');
   await once(stream, 'data');
@@ -138,7 +139,7 @@ t.test('response headers are UTF-8, and HEAD has no body', async (t) => {
     return Promise.resolve({ status: 200, headers: { warning }, body });
   });
   const session = await session2(target);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const bytes = Buffer.from(warning).toString('latin1');
   for (const path of ['/whole', '/streamed']) {
     t.equal((await get1(target, { path })).headers.warning, bytes);
@@ -158,7 +159,7 @@ t.test('AbortSignal.any sees a client disconnect', async (t) => {
   await open2(session, '/');
   const aborted = signals.map((signal) => once(signal, 'abort'));
   abort();
-  session.destroy();
+  await destroyLater(session);
   await Promise.all(aborted);
   t.match(
     signals.map((signal) => signal.reason as unknown),
@@ -173,7 +174,7 @@ const needsNode24 = {
 
 t.test('an impersonation header that ends in a space is kept', needsNode24, async (t) => {
   const session = await session2(await startServer(t, echo));
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const text = await textOf(session.request({ ':path': '/', 'impersonate-group': 'dev ' }));
   t.match(JSON.parse(text), { groups: 'dev ' });
 });
@@ -216,7 +217,7 @@ t.test('a 504 aborts the handler that may still be waiting', { timeout: 20_000 }
     return Promise.resolve({ status: 504, headers: {}, body: Buffer.from('late') });
   });
   const session = await session2(target);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   t.equal(await textOf((await open2(session, '/')).stream), 'late');
   t.equal((await get1(target)).text, 'late');
   t.equal((await Promise.all(aborts)).length, 2);

@@ -4,6 +4,7 @@ import { constants } from 'node:http2';
 import { Readable } from 'node:stream';
 import { connect, type TLSSocket } from 'node:tls';
 import t from 'tap';
+import { destroyLater } from '../../../base/test-support/destroy-later';
 import {
   FLAG,
   frame,
@@ -54,7 +55,7 @@ t.test('a quiet watch keeps its connection, and a half-close ends it', async (t)
     { idleConnectionMsMax: 50 },
   );
   const session = await session2(target);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const { stream } = await open2(session, '/1');
   const text = await talk(target, (socket) => socket.end('GET /2 HTTP/1.1\r\nHost: a\r\n\r\n'));
   await streams[1].aborted;
@@ -82,7 +83,7 @@ t.test(
     const { response } = await open1(target, { path: '/1' });
     response.pause();
     const session = await session2(target);
-    t.teardown(() => session.destroy());
+    t.teardown(() => destroyLater(session));
     const { stream } = await open2(session, '/2');
     stream.pause();
     await Promise.all(streams.map(({ aborted }) => aborted));
@@ -97,7 +98,7 @@ t.test(
 t.test('HTTP/2: a response before the end of the body ends the request (K30)', async (t) => {
   const target = await startServer(t, echo);
   const session = await session2(target);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const request = session.request({ ':path': '/', ':method': 'POST' });
   request.on('error', () => undefined);
   const chunks: Buffer[] = [];
@@ -141,7 +142,7 @@ t.test('HTTP/2: a body in a hundred thousand frames is reassembled', async (t) =
 t.test('HTTP/2: Expect: 100-continue gets a 100 response', async (t) => {
   const target = await startServer(t, echo);
   const session = await session2(target);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const headers = { ':path': '/', ':method': 'POST', expect: '100-continue' };
   const request = session.request(headers, { endStream: false });
   await once(request, 'continue');

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
+import { destroyLater } from '../../../base/test-support/destroy-later';
 import { ALL_KEYS, SERVED, withEtcd } from '../../test-support/etcd-member';
 import type { MeterCall } from '../grpc';
 import { KV, Watch } from '../proto';
@@ -71,7 +72,7 @@ t.test('the same port serves JSON over HTTP/1.1 and HTTP/2', async (t) => {
       .slice(0, 13),
     '{"etcdserver"',
   );
-  session.destroy();
+  await destroyLater(session);
   await t.resolves(caller.ask(KV.range, ALL_KEYS));
 });
 
@@ -155,7 +156,7 @@ t.test('an incomplete message retains none of its pieces', (t) => {
 t.test('a stream is served while its request is open, beyond the memory limit', async (t) => {
   const { address } = await withEtcd(t, {}, 256 * 1024);
   const session = connectHttp2(`http://${address}`);
-  t.teardown(() => session.destroy());
+  t.teardown(() => destroyLater(session));
   const stream = session.request({ ':method': 'POST', ':path': '/v3/lease/keepalive' });
   const lines = createInterface(stream);
   for (let id = 1; id <= 5; id++) {
