@@ -1,5 +1,5 @@
 // Lint rules: strict types everywhere, clock and chance only where they are made (see
-// docs/internals/ARCHITECTURE.md). What lint cannot see is in cluster-test/tidy.test.ts.
+// docs/internals/ARCHITECTURE.md). What lint cannot see is in tools/tidy/tidy.test.ts.
 const tseslint = require('typescript-eslint');
 const noEmptyPattern = require('./tools/lint/no-empty-pattern');
 

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
-import { packageRoot } from '../base/node/package-info';
-import { sourcePaths } from './tidy/source-tree';
+import { packageRoot } from '../../base/node/package-info';
+import { sourcePaths } from './source-tree';
 
 const root = packageRoot();
 const read = (path: string) => readFileSync(join(root, path), 'utf8');

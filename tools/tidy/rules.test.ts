@@ -5,8 +5,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
-import { packageRoot } from '../base/node/package-info';
-import { isTestPath, sourcePaths } from './tidy/source-tree';
+import { packageRoot } from '../../base/node/package-info';
+import { isTestPath, sourcePaths } from './source-tree';
 
 interface Series {
   readonly letter: string;

@@ -6,11 +6,11 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
-import { packageRoot } from '../base/node/package-info';
-import { fileCycles, folderCycles } from './tidy/cycles';
-import { DOORS, layerOf, importViolation, OPEN_FOLDERS, SIDE_DOORS } from './tidy/layers';
-import { parseSource, readSources, type SourceFile } from './tidy/source-tree';
-import { wordingComplaints } from './tidy/wording';
+import { packageRoot } from '../../base/node/package-info';
+import { fileCycles, folderCycles } from './cycles';
+import { DOORS, layerOf, importViolation, OPEN_FOLDERS, SIDE_DOORS } from './layers';
+import { parseSource, readSources, type SourceFile } from './source-tree';
+import { wordingComplaints } from './wording';
 
 const root = packageRoot();
 const sources = readSources(root);
@@ -93,8 +93,8 @@ t.test('a folder cycle is found through lazy requires, type imports and tests', 
   };
   t.same(cycles(ring), ['a/x.ts:1 -> b/x.ts:1 -> c/x.test.ts:1 -> a']);
   const simulator = { 'cluster-test/sim.ts': "import '../a/y';" };
-  t.same(cycles({ ...simulator, 'a/x.test.ts': "import '../cluster-test/sim';" }), []);
-  t.equal(cycles({ ...simulator, 'a/x.ts': "import '../cluster-test/sim';" }).length, 1);
+  t.same(cycles({ ...simulator, 'a/x.test.ts': "import '../../cluster-test/sim';" }), []);
+  t.equal(cycles({ ...simulator, 'a/x.ts': "import '../../cluster-test/sim';" }).length, 1);
   t.end();
 });
 
@@ -149,7 +149,7 @@ t.test('no long lines, generic file names or leftovers', (t) => {
         complaints.push(`${where} has ${String(line.length)} columns`);
       const leftOver = new RegExp(`\\b(${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X'].join('|')})\\b`);
       if (leftOver.test(line) && !/issue \d+/.test(line)) complaints.push(`${where} left over`);
-      if (/@ts-(ignore|nocheck)/.test(line) && !file.path.startsWith('cluster-test/tidy')) {
+      if (/@ts-(ignore|nocheck)/.test(line) && !file.path.startsWith('tools/tidy')) {
         complaints.push(`${where} switches the compiler off`);
       }
     }
