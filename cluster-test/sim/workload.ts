@@ -10,7 +10,7 @@ import type { Random } from '../../base/ports/random';
 import { isStoreError } from '../../store/errors';
 import type { KeyValue, Revision, TxnKv } from '../../store/kv';
 import type { ReadCall, WriteCall } from '../check/revision-order';
-import type { FaultyProcess } from './engine/faulty-process';
+import type { FaultyProcess } from '../../base/test-support/simulator/faulty-process';
 import type { ObservedCluster } from './observers/observed-cluster';
 import { seenState } from './observers/seen-values';
 

@@ -1,6 +1,6 @@
 /** Members whose `apply` disagrees about a command. The old program throws for "new…". */
 import t, { type Test } from 'tap';
-import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
+import { EmbeddedCluster as Cluster } from '../test-support/embedded-cluster';
 
 const OLD = { rejects: 'new' };
 const NEW = {};

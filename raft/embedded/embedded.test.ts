@@ -1,7 +1,8 @@
 /** Embedded members that replicate a list, on simulated time, disks and network. */
 import { getEventListeners } from 'node:events';
 import t from 'tap';
-import { EmbeddedCluster as Cluster, SimNetwork, Simulator } from '../../cluster-test/sim';
+import { SimNetwork, Simulator } from '../../base/test-support/simulator';
+import { EmbeddedCluster as Cluster } from '../test-support/embedded-cluster';
 import { decodeValue, encodeValue } from './value-codec';
 
 const FOUNDERS = ['a', 'b', 'c'];

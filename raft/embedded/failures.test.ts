@@ -1,6 +1,6 @@
 /** Values that break error handlers, and snapshots from a newer Node.js. */
 import t from 'tap';
-import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
+import { EmbeddedCluster as Cluster } from '../test-support/embedded-cluster';
 import type { RaftError } from '../errors';
 import { decodeSnapshotFile, encodeSnapshotFile } from './snapshot-file';
 

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
+import { EmbeddedCluster as Cluster } from '../test-support/embedded-cluster';
 import { decodeSnapshotFile, encodeSnapshotFile, SNAPSHOT_FILE } from './snapshot-file';
 import { digestState } from './state-digest';
 

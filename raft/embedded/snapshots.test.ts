@@ -2,7 +2,7 @@
 import t from 'tap';
 import { fromUtf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
-import { EmbeddedCluster as Cluster } from '../../cluster-test/sim';
+import { EmbeddedCluster as Cluster } from '../test-support/embedded-cluster';
 import { decodeSnapshotFile } from './snapshot-file';
 
 const magicOf = (cluster: Cluster, name: string) =>

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
-import { RaftCluster as Cluster, type MemberLife } from '../../cluster-test/sim';
+import { RaftCluster as Cluster, type MemberLife } from '../test-support/raft-cluster';
 import type { Index, MemberId, Message, Term } from '../core';
 import type { Save } from '../wal';
 import { AppendPipeline } from './append-pipeline';

@@ -1,7 +1,7 @@
 /** How long a group takes to replace its leader: at rest, under load, and without enough CPU. */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { RaftCluster, type MemberLife } from '../../cluster-test/sim';
+import { RaftCluster, type MemberLife } from '../test-support/raft-cluster';
 
 async function start(seed: string, size = 3): Promise<RaftCluster> {
   const cluster = new RaftCluster(seed, size);

@@ -1,6 +1,6 @@
 /** Messages from strangers, and messages that arrive late. */
 import t from 'tap';
-import { RaftCluster } from '../../cluster-test/sim';
+import { RaftCluster } from '../test-support/raft-cluster';
 import { simpleConfState, type Index, type MemberId, type Message, type Term } from '../core';
 import { MemberFilter } from './member-filter';
 

@@ -5,7 +5,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
-import { ListStorage, RaftCluster as Cluster } from '../../cluster-test/sim';
+import { ListStorage, RaftCluster as Cluster } from '../test-support/raft-cluster';
 import type { Index, MemberId } from '../core';
 
 t.test('three members elect, replicate, lose their leader and come back (R1, R32)', async (t) => {

@@ -1,7 +1,7 @@
 /** When the log is released, and what a power cut may lose after that (R40). */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { RaftCluster as Cluster } from '../../cluster-test/sim';
+import { RaftCluster as Cluster } from '../test-support/raft-cluster';
 import type { Index } from '../core';
 import { releasableIndex, type LogRetention } from './retention';
 

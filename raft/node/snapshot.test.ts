@@ -5,7 +5,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { observeMarks } from '../../base/mark';
-import { RaftCluster as Cluster, type MemberLife } from '../../cluster-test/sim';
+import { RaftCluster as Cluster, type MemberLife } from '../test-support/raft-cluster';
 import type { ConfChange, MemberChange, MemberId } from '../core';
 
 const RETENTION = { catchUpEntries: 5, releaseEveryEntries: 10, releaseEveryBytes: 1_000_000 };

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
-import { RaftCluster } from '../../cluster-test/sim';
+import { RaftCluster } from '../test-support/raft-cluster';
 import { RAFT_DEFAULTS, type MemberId } from '../core';
 import { CoreNetwork, marksOf, memberIds } from '../test-support';
 import { LeaseReads } from './lease-reads';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { crc32 } from '../../base/encoding/crc32';
 import type { Link } from '../../base/ports/network';
-import { Simulator } from '../../cluster-test/sim';
+import { Simulator } from '../../base/test-support/simulator';
 import { simpleConfState, type Index, type MemberId, type Term } from '../core';
 import { decodeSnapshotFrame } from './snapshot-codec';
 import { SnapshotInbox } from './snapshot-inbox';

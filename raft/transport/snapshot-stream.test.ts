@@ -8,7 +8,7 @@ import { nullLogger } from '../../base/ports/logger';
 import { observeMarks } from '../../base/mark';
 import type { Link, Network } from '../../base/ports/network';
 import { SeededRandom } from '../../base/ports/random';
-import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
+import { SimNetwork, Simulator, type SimProcess } from '../../base/test-support/simulator';
 import { simpleConfState, type Index, type MemberId, type SnapshotMeta, type Term } from '../core';
 import { PeerTransport } from './peer-transport';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './snapshot-codec';

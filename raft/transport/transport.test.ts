@@ -5,7 +5,7 @@
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { observeMarks } from '../../base/mark';
-import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
+import { SimNetwork, Simulator, type SimProcess } from '../../base/test-support/simulator';
 import type { Index, MemberId, Message, Term } from '../core';
 import { RAFT_LIMITS } from '../limits';
 import type { WalIdentity } from '../wal';

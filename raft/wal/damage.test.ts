@@ -11,7 +11,7 @@ import {
   hardState,
   LOG_MEMBER as MEMBER,
   LogMachine as Machine,
-} from '../../cluster-test/sim';
+} from '../test-support/log-machine';
 import type { Entry, HardState, Index } from '../core';
 import { isZero, readHeader, RECORD_TYPE, recordBytes } from './record';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment';

@@ -9,7 +9,7 @@ import {
   hardState,
   LOG_MEMBER as MEMBER,
   LogMachine as Machine,
-} from '../../cluster-test/sim';
+} from '../test-support/log-machine';
 import type { Index } from '../core';
 import { judgeTail } from './damage';
 import { isZero } from './record';

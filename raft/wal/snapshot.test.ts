@@ -8,7 +8,7 @@ import {
   hardState,
   LOG_MEMBER as MEMBER,
   LogMachine as Machine,
-} from '../../cluster-test/sim';
+} from '../test-support/log-machine';
 import { simpleConfState, type Index, type MemberId, type SnapshotMeta, type Term } from '../core';
 import { decodeConfState } from './payload';
 import { RECORD_TYPE } from './record';

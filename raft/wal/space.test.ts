@@ -5,7 +5,7 @@ import {
   hardState,
   LOG_MEMBER as MEMBER,
   LogMachine as Machine,
-} from '../../cluster-test/sim';
+} from '../test-support/log-machine';
 import {
   simpleConfState,
   type Entry,

@@ -8,7 +8,7 @@ import {
   LOG_CLUSTER as CLUSTER,
   LOG_MEMBER as MEMBER,
   LogMachine as Machine,
-} from '../../cluster-test/sim';
+} from '../test-support/log-machine';
 import type { Index } from '../core';
 import { decodeSegmentHeader, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment';
 import type { Wal } from './wal';

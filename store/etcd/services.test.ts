@@ -5,7 +5,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { RealClock } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
-import { Simulator } from '../../cluster-test/sim';
+import { Simulator } from '../../base/test-support/simulator';
 import { MemoryEngine } from '../engine';
 import { storeError } from '../errors';
 import type { LeaseRenewal, Revision } from '../kv';

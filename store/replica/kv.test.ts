@@ -4,7 +4,7 @@
  */
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
-import { Simulator, SimNetwork } from '../../cluster-test/sim';
+import { Simulator, SimNetwork } from '../../base/test-support/simulator';
 import { StoreClient } from '../client';
 import { MemoryEngine } from '../engine';
 import { kvConformance, type KvUnderTest } from '../kv-conformance';

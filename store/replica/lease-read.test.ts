@@ -1,7 +1,7 @@
 /** A lease-based read rechecks the leader's lease after it has read (R84, Raft §6.4.1). */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { Simulator } from '../../cluster-test/sim';
+import { Simulator } from '../../base/test-support/simulator';
 import {
   LinearizableRead,
   type Leadership,

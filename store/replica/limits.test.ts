@@ -2,7 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { SeededRandom } from '../../base/ports/random';
-import { Simulator } from '../../cluster-test/sim';
+import { Simulator } from '../../base/test-support/simulator';
 import { MemoryEngine } from '../engine';
 import { openLocalWatch } from '../feed';
 import type { CountResult, Operation, Revision, Txn, TxnKv, WatchBatch } from '../kv';

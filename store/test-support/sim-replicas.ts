@@ -10,8 +10,8 @@ import {
   SimDisk,
   SimNetwork,
   type SimProcess,
-} from '../../cluster-test/sim';
-import { observeRebuilds } from '../../cluster-test/sim/observers/observe-rebuilds';
+} from '../../base/test-support/simulator';
+import { observeRebuilds } from './observe-rebuilds';
 import { RAFT_UP } from '../../raft';
 import { MemoryHome } from '../engine';
 import type { MemberStatus } from '../kv';

@@ -5,7 +5,7 @@
 import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
-import { Simulator } from '../../cluster-test/sim';
+import { Simulator } from '../../base/test-support/simulator';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../../raft';
 import { simpleConfState } from '../../raft';
 import type { CommandBody } from '../command';

@@ -2,7 +2,7 @@
 import { nullLogger } from '../../base/ports/logger';
 import type { Link, Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
-import { SimNetwork, Simulator, type SimProcess } from '../../cluster-test/sim';
+import { SimNetwork, Simulator, type SimProcess } from '../../base/test-support/simulator';
 import { MemoryEngine } from '../engine';
 import { openLocalStore, type LocalStore } from '../replica';
 import { createKvClient, KvServer, type AbortableKvClient, type ServedStore } from '../wire';

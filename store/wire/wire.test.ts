@@ -6,7 +6,7 @@
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
-import type { SimProcess } from '../../cluster-test/sim';
+import type { SimProcess } from '../../base/test-support/simulator';
 import { storeError } from '../errors';
 import type { KvWatch, OptimisticResult, Revision, WatchBatch } from '../kv';
 import { readWatch } from '../test-support/watch-reader';

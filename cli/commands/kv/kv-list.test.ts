@@ -2,7 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { SeededRandom } from '../../../base/ports/random';
-import { Simulator } from '../../../cluster-test/sim';
+import { Simulator } from '../../../base/test-support/simulator';
 import type { Revision } from '../../../store';
 import { MemoryEngine } from '../../../store/engine';
 import { openLocalStore } from '../../../store/replica';

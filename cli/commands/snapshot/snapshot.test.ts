@@ -8,7 +8,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
-import { SimNetwork, Simulator } from '../../../cluster-test/sim';
+import { SimNetwork, Simulator } from '../../../base/test-support/simulator';
 import { createLog, type SnapshotMeta } from '../../../raft';
 import { LevelHome } from '../../../store/engine/level-home';
 import type { Revision } from '../../../store/kv';

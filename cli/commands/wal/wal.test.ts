@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
-import { entry, hardState } from '../../../cluster-test/sim';
+import { entry, hardState } from '../../../raft/test-support/log-machine';
 import {
   inspectLog,
   openWal,

@@ -7,7 +7,7 @@ import { hasCode } from '../../../base/error';
 import type { Random } from '../../../base/ports/random';
 import type { EmbeddedOptions } from '../../../raft/embedded';
 import { isRaftError } from '../../../raft/errors';
-import { EmbeddedCluster } from './embedded-cluster';
+import { EmbeddedCluster } from '../../../raft/test-support/embedded-cluster';
 import { EmbeddedHistory, throwsFor, type ListState, type Version } from './embedded-history';
 
 const STEPS = 200;

@@ -14,7 +14,7 @@ import {
   healMember,
   type DamageFault,
 } from './member-faults';
-import { GOOD_NETWORK } from '../devices/network-conditions';
+import { GOOD_NETWORK } from '../../../base/test-support/simulator/network-conditions';
 import type { FaultKind, NetworkFault } from './swarm';
 
 /** Which members are healed in the liveness phase, and which of the others can still reach them. */

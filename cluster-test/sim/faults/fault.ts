@@ -3,9 +3,9 @@
  * its random choices, so that removing one does not change the others.
  */
 import type { Random } from '../../../base/ports/random';
-import type { LinkDeed } from '../devices/broken-links';
+import type { LinkDeed } from '../../../base/test-support/simulator/broken-links';
 import { drawRot, type Rot } from './rot';
-import type { SimNetworkConditions } from '../devices/network-conditions';
+import type { SimNetworkConditions } from '../../../base/test-support/simulator/network-conditions';
 import { FAULT_KINDS, type FaultKind, type NetworkFault, type Swarm } from './swarm';
 
 /** A fault on one direction of a link, identified by process names. */

@@ -11,7 +11,7 @@ import { isStoreError } from '../../../store/errors';
 import type { MemberInfo } from '../../../store/membership';
 import type { KvClient } from '../../../store/wire';
 import { drawDelay } from './fault';
-import type { FaultyProcess } from '../engine/faulty-process';
+import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import type { ObservedCluster } from '../observers/observed-cluster';
 import { MEMBERS_MAX, type ObservedMember } from '../observers/observed-member';
 

@@ -4,8 +4,8 @@
  * proves durable is ever lost. A bit may flip anywhere.
  */
 import type { Random } from '../../../base/ports/random';
-import type { SimDisk } from '../devices/sim-disk';
-import { SECTOR_BYTES, type Inode } from '../devices/sim-inode';
+import type { SimDisk } from '../../../base/test-support/simulator/sim-disk';
+import { SECTOR_BYTES, type Inode } from '../../../base/test-support/simulator/sim-inode';
 
 /** Damage to stored bytes. Positions are fractions in [0, 1). */
 export interface Rot {

@@ -1,7 +1,7 @@
 /** Reports the effects of an applied batch's commands to the checkers. */
 import type { LeaseTimes } from '../../check/lease-times';
 import type { RaftObserver } from '../../check/raft-observer';
-import type { Simulator } from '../engine/simulator';
+import type { Simulator } from '../../../base/test-support/simulator/simulator';
 import type { AppliedBatch } from './taps';
 
 /** The checkers that follow commands. */

@@ -17,8 +17,8 @@ import { RaftObserver } from '../../check/raft-observer';
 import { TrueHistory } from '../../check/true-history';
 import type { KeyState } from '../../check/revision-order';
 import { judgeEnding } from './endings';
-import { observeRebuilds } from './observe-rebuilds';
-import { FaultyProcess } from '../engine/faulty-process';
+import { observeRebuilds } from '../../../store/test-support/observe-rebuilds';
+import { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import { observeLog } from './observed-disk';
 import {
   addressOf,
@@ -31,10 +31,10 @@ import {
 } from './observed-member';
 import { observeCommands } from './observe-commands';
 import { seenEvents, seenState } from './seen-values';
-import { SimDisk } from '../devices/sim-disk';
+import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { engineOptions, flushUnlessDamaged } from '../devices/simulated-engine';
-import { SimNetwork } from '../devices/sim-network';
-import { Simulator, type SimProcess } from '../engine/simulator';
+import { SimNetwork } from '../../../base/test-support/simulator/sim-network';
+import { Simulator, type SimProcess } from '../../../base/test-support/simulator/simulator';
 import type { FaultKind, Swarm } from '../faults/swarm';
 import type { AppliedBatch, TapSink } from './taps';
 import { sayMessage, sayStatus, Trace } from './trace';

@@ -5,8 +5,8 @@ import type { MemoryHome } from '../../../store/engine';
 import type { Replica } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
 import type { Injuries } from './endings';
-import type { FaultyProcess } from '../engine/faulty-process';
-import type { SimDisk } from '../devices/sim-disk';
+import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
+import type { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 
 /** Limit on members per run; each costs a disk, an engine and a log. */
 export const MEMBERS_MAX = 24;

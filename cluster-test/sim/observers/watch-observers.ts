@@ -5,7 +5,7 @@ import type { Random } from '../../../base/ports/random';
 import type { KvWatch, Revision, TxnKv } from '../../../store/kv';
 import { isStoreError } from '../../../store/errors';
 import type { WatchCheck } from '../../check/true-history';
-import type { FaultyProcess } from '../engine/faulty-process';
+import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import type { ObservedCluster } from './observed-cluster';
 import { seenEvents } from './seen-values';
 

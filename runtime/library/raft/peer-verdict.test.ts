@@ -2,7 +2,8 @@
 import t, { type Test } from 'tap';
 import { delay } from '../../../base/ports/clock';
 import type { Link, LinkHandler } from '../../../base/ports/network';
-import { EmbeddedCluster, Simulator } from '../../../cluster-test/sim';
+import { Simulator } from '../../../base/test-support/simulator';
+import { EmbeddedCluster } from '../../../raft/test-support/embedded-cluster';
 import { RAFT_PROFILES } from '../../../raft';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
 import { hearPeers, requireNotRejected } from './peer-verdict';

@@ -4,7 +4,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { delay } from '../../../base/ports/clock';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { nullLogger } from '../../../base/ports/logger';
-import { Simulator } from '../../../cluster-test/sim';
+import { Simulator } from '../../../base/test-support/simulator';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import { currentKey, revisionBounds, NAMESPACE } from '../../mvcc';

@@ -6,7 +6,7 @@ import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
 import { nullLogger } from '../../../base/ports/logger';
-import { Simulator } from '../../../cluster-test/sim';
+import { Simulator } from '../../../base/test-support/simulator';
 import { simpleConfState, type Entry, type Index, type MemberId, type Term } from '../../../raft';
 import {
   decodeFencedProposal,

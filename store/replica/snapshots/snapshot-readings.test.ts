@@ -2,7 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
-import { Simulator } from '../../../cluster-test/sim';
+import { Simulator } from '../../../base/test-support/simulator';
 import { MemoryEngine } from '../../engine';
 import type { Revision } from '../../kv';
 import { StateImport, StateStore } from '../../state';

@@ -5,7 +5,7 @@ import { nullLogger } from '../../../base/ports/logger';
 import type { LinkHandler, Network } from '../../../base/ports/network';
 import { MessageBuffer } from '../../../base/protobuf';
 import { SeededRandom } from '../../../base/ports/random';
-import { Simulator } from '../../../cluster-test/sim';
+import { Simulator } from '../../../base/test-support/simulator';
 import { storeError } from '../../errors';
 import type { GetResult, Revision } from '../../kv';
 import { double, World } from '../../test-support/wire-world';

@@ -25,11 +25,11 @@ import {
   type StateSnapshot,
   type Term,
   type Wal,
-} from '../../raft';
-import { FaultyProcess } from './engine/faulty-process';
-import { SimDisk } from './devices/sim-disk';
-import { SimNetwork } from './devices/sim-network';
-import { Simulator, type SimProcess } from './engine/simulator';
+} from '..';
+import { FaultyProcess } from '../../base/test-support/simulator/faulty-process';
+import { SimDisk } from '../../base/test-support/simulator/sim-disk';
+import { SimNetwork } from '../../base/test-support/simulator/sim-network';
+import { Simulator, type SimProcess } from '../../base/test-support/simulator/simulator';
 
 const CLUSTER = '00000000000000c1';
 const SETTINGS: RaftSettings = { ...RAFT_DEFAULTS, heartbeatTicks: 3, electionTimeoutTicks: 20 };

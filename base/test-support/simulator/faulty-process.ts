@@ -2,7 +2,7 @@
  * A simulated process that can be paused, as by SIGSTOP or a long garbage collection, or slowed
  * down, as on a loaded machine.
  */
-import type { Cancel } from '../../../base/ports/clock';
+import type { Cancel } from '../../ports/clock';
 import { SimProcess } from './simulator';
 
 /** A process that defers its events while it is paused or busy, then runs them in order. */

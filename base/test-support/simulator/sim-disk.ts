@@ -3,11 +3,11 @@
  * are durable after a sync of the directory. A power cut keeps any subset of the unsynced sectors
  * and a prefix of the unsynced directory changes. Also simulates rot, failed syncs and a full disk.
  */
-import { assert } from '../../../base/assert';
-import type { DirectoryLock, Disk, DiskFile } from '../../../base/ports/disk';
-import type { Random } from '../../../base/ports/random';
+import { assert } from '../../assert';
+import type { DirectoryLock, Disk, DiskFile } from '../../ports/disk';
+import type { Random } from '../../ports/random';
 import { Inode, SECTOR_BYTES } from './sim-inode';
-import type { SimProcess, Simulator } from '../engine/simulator';
+import type { SimProcess, Simulator } from './simulator';
 
 /** One atomic directory change: each path with its new inode, or undefined if it is removed. */
 type NameChange = readonly (readonly [path: string, inode: Inode | undefined])[];

@@ -1,8 +1,8 @@
 /** Runs the `Network` conformance suite, which WebSockets also pass, on the simulated network. */
 import t from 'tap';
-import { networkConformance } from '../../../base/ports/network-conformance';
+import { networkConformance } from '../../ports/network-conformance';
 import { SimNetwork } from './sim-network';
-import { Simulator } from '../engine/simulator';
+import { Simulator } from './simulator';
 
 networkConformance(t, () => {
   const simulator = new Simulator('network conformance');

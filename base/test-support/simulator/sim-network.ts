@@ -4,8 +4,8 @@
  * frames, which Raft must tolerate; the first frame each way is exempt, so that links can be
  * established. Any other link breaks instead, as TCP would.
  */
-import { copyBytes } from '../../../base/encoding/bytes';
-import { KeelsonError } from '../../../base/error';
+import { copyBytes } from '../../encoding/bytes';
+import { KeelsonError } from '../../error';
 import type {
   Acceptor,
   CloseReason,
@@ -14,11 +14,11 @@ import type {
   Listener,
   Network,
   Protocol,
-} from '../../../base/ports/network';
-import type { Random } from '../../../base/ports/random';
+} from '../../ports/network';
+import type { Random } from '../../ports/random';
 import { BrokenLinks } from './broken-links';
 import { GOOD_NETWORK, type SimNetworkConditions } from './network-conditions';
-import type { SimProcess, Simulator } from '../engine/simulator';
+import type { SimProcess, Simulator } from './simulator';
 
 const DIAL_TIMEOUT_MS = 500;
 const DEAD_AFTER_MS = 4_000;

@@ -3,10 +3,10 @@
  * sequence). Each step runs one event and then drains the microtask queue, so that all promise work
  * it caused finishes before the next. No real clock or randomness is used, so a seed replays a run.
  */
-import { assert } from '../../../base/assert';
-import type { Cancel } from '../../../base/ports/clock';
+import { assert } from '../../assert';
+import type { Cancel } from '../../ports/clock';
 import { Heap } from 'heap-js';
-import { SeededRandom, type Random } from '../../../base/ports/random';
+import { SeededRandom, type Random } from '../../ports/random';
 import { SimClock } from './sim-clock';
 
 interface SimEvent {

@@ -1,5 +1,5 @@
 /** Virtual time as one process sees it. */
-import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Cancel, Clock } from '../../ports/clock';
 
 /** What a clock needs of its process. */
 export interface Scheduler {

@@ -1,5 +1,5 @@
 /** A simulated file's content: what readers see, and what survives a power cut. */
-import { copyBytes } from '../../../base/encoding/bytes';
+import { copyBytes } from '../../encoding/bytes';
 
 /** The unit of atomic writes. */
 export const SECTOR_BYTES = 512;

@@ -1,17 +1,13 @@
 /** Members of `startRaftNode` that replicate a list, on simulated time, disks and network. */
-import { assert } from '../../../base/assert';
-import { utf8 } from '../../../base/encoding/bytes';
-import { crc32 } from '../../../base/encoding/crc32';
-import { nullLogger } from '../../../base/ports/logger';
-import { RAFT_UP, toMemberId } from '../../../raft/core';
-import {
-  EmbeddedMember,
-  type EmbeddedOptions,
-  type RaftStateMachine,
-} from '../../../raft/embedded';
-import { SimDisk } from '../devices/sim-disk';
-import { SimNetwork } from '../devices/sim-network';
-import { Simulator, type SimProcess } from '../engine/simulator';
+import { assert } from '../../base/assert';
+import { utf8 } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
+import { nullLogger } from '../../base/ports/logger';
+import { RAFT_UP, toMemberId } from '../core';
+import { EmbeddedMember, type EmbeddedOptions, type RaftStateMachine } from '../embedded';
+import { SimDisk } from '../../base/test-support/simulator/sim-disk';
+import { SimNetwork } from '../../base/test-support/simulator/sim-network';
+import { Simulator, type SimProcess } from '../../base/test-support/simulator/simulator';
 
 /** One start of a member. */
 export interface EmbeddedLife {

@@ -10,9 +10,9 @@ import {
   type Term,
   type Wal,
   type WalOptions,
-} from '../../raft';
-import { SimDisk } from './devices/sim-disk';
-import { Simulator, type SimProcess } from './engine/simulator';
+} from '..';
+import { SimDisk } from '../../base/test-support/simulator/sim-disk';
+import { Simulator, type SimProcess } from '../../base/test-support/simulator/simulator';
 
 /** The cluster id of the test log. */
 export const LOG_CLUSTER = '00000000000000c1';
