@@ -1,7 +1,7 @@
 /**
  * The names of all coverage marks, in one place: rare branches that tests and the simulator must be
  * able to reach. A name is a short phrase for what has just happened. A new mark gets its line
- * here; `cluster-test/sim/required-marks.ts` then demands it of every long run, unless it is
+ * here; `cluster-test/simulator/required-marks.ts` then demands it of every long run, unless it is
  * excused there with a reason.
  */
 

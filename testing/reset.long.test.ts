@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { inParallel } from '../base/async/in-parallel';
 import { RealClock, systemRandom } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
-import { waitFor } from '../cluster-test/harness/processes';
+import { waitFor } from '../cluster-test/fault-injection/harness/processes';
 import { startMemoryServer } from '../runtime/memory/start-memory-server';
 import { ApiClients } from './client/api-access';
 import {

@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import t from 'tap';
 import { objectsAt } from '../apiserver/machinery/fields';
 import { builtPath } from '../base/node/package-info';
-import { findKubectl, run } from '../cluster-test/process/kubectl';
+import { findKubectl, run } from '../cluster-test/launch/kubectl';
 import { startKeelson, type Keelson } from './index';
 import {
   CONFIG_MAPS,

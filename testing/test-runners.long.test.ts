@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import t from 'tap';
 import { packageRoot, packageVersion } from '../base/node/package-info';
-import { npm } from '../cluster-test/fixtures/cache';
-import { installedFixture } from '../cluster-test/fixtures/install';
-import { findKubectl } from '../cluster-test/process/kubectl';
+import { npm } from '../cluster-test/launch/fixtures/cache';
+import { installedFixture } from '../cluster-test/launch/fixtures/install';
+import { findKubectl } from '../cluster-test/launch/kubectl';
 
 const PROGRAM = `
   import { startKeelson, type Snapshot } from 'keelson/testing';

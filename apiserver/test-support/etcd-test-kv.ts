@@ -9,7 +9,7 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { nullLogger } from '../../base/ports/logger';
 import { http2Client, RealClock } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
-import { startEtcd, type EtcdProcess } from '../../cluster-test/etcd/etcd-process';
+import { startEtcd, type EtcdProcess } from '../../cluster-test/launch/etcd-process';
 import { EtcdKv } from '../../store/etcd/client';
 import type {
   KeyRange,

@@ -1,5 +1,5 @@
 /** `npm run bench -- etcd`: three replicas beside three etcd members. */
-import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
+import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { KV } from '../../store/etcd/proto';
 import {

@@ -6,8 +6,8 @@ import {
   startMember,
   type EtcdMember,
   type EtcdProcess,
-} from '../../cluster-test/etcd/etcd-process';
-import { freePorts, waitFor } from '../../cluster-test/harness/processes';
+} from '../../cluster-test/launch/etcd-process';
+import { freePorts, waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import { Links } from '../../testing/faults/links';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
 import type { FaultName, Subject } from './subject';

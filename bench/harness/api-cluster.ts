@@ -4,7 +4,7 @@ import { connect, type ClientHttp2Session } from 'node:http2';
 import { join } from 'node:path';
 import { tokenFileText, type TokenUser } from '../../cluster-test/launch/kube-apiserver';
 import { Workspace } from '../../cluster-test/launch/workspace';
-import { ProcessCluster } from '../../cluster-test/process/process-cluster';
+import { ProcessCluster } from '../../cluster-test/launch/process-cluster';
 
 /** How a client reaches the API; plain data, so that a worker can be told. */
 export interface ApiTarget {

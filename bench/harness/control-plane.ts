@@ -6,7 +6,7 @@ import {
   planEtcdCluster,
   startMember,
   type EtcdProcess,
-} from '../../cluster-test/etcd/etcd-process';
+} from '../../cluster-test/launch/etcd-process';
 import { prepareKubeApiserver } from '../../cluster-test/launch/kube-apiserver';
 import { benchUsers, type ApiCluster, type ApiTarget } from './api-cluster';
 import { sumUsage } from './process-usage';

@@ -1,5 +1,5 @@
 /** Three etcd members on loopback: defaults of the installed version, plaintext, synced to disk. */
-import { startEtcdCluster, type EtcdProcess } from '../../cluster-test/etcd/etcd-process';
+import { startEtcdCluster, type EtcdProcess } from '../../cluster-test/launch/etcd-process';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';
 
 /** Starts the three members and waits until they serve. */

@@ -1,7 +1,7 @@
 /** Three servers with etcd's API, keelson's or etcd's, and one load generator for both. */
 import { EtcdClient } from '../clients/etcd-client';
 import { pidsOf } from './process-usage';
-import { waitFor } from '../../cluster-test/harness/processes';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import type { StorePeer } from './peer';
 
 /** Servers that were started. */

@@ -18,7 +18,7 @@ import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervise
 import { createKvClient, type KvClient } from '../../store/wire';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';
 import { pidsOf } from './process-usage';
-import { waitFor } from '../../cluster-test/harness/processes';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import type { Pair, StorePeer } from './peer';
 
 /** Three running replicas. */

@@ -1,6 +1,6 @@
 /** The keys and values of a large store. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { waitFor } from '../../cluster-test/harness/processes';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import type { EtcdClient } from '../clients/etcd-client';
 import { groupKey } from '../harness/keys';
 import type { Pair } from '../harness/peer';

@@ -1,6 +1,6 @@
 /** The disk and memory of the member that uses most, in MiB. */
 import { execFile } from 'node:child_process';
-import type { EtcdProcess } from '../../cluster-test/etcd/etcd-process';
+import type { EtcdProcess } from '../../cluster-test/launch/etcd-process';
 import { processUsage } from '../harness/process-usage';
 
 /** Samples members, and keeps the peaks. */

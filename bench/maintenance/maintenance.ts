@@ -2,13 +2,13 @@
  * `npm run bench -- maintenance`: a large store under steady overwrites and compactions, on
  * `keelson etcd` and then on etcd, with the same flags. Only etcd is defragmented.
  */
-import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
+import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import {
   planEtcdCluster,
   startMember,
   type EtcdOptions,
-} from '../../cluster-test/etcd/etcd-process';
-import { KEELSON } from '../../cluster-test/process/process-cluster';
+} from '../../cluster-test/launch/etcd-process';
+import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { EtcdClient } from '../clients/etcd-client';
 import { printComparison, printHead, type Runtime } from '../harness/comparison';
 import { VALUE_BYTES } from './data';

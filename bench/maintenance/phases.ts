@@ -1,6 +1,6 @@
 /** What each side goes through: a fill, steady overwrites, a restart, and a large deletion. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EtcdProcess } from '../../cluster-test/etcd/etcd-process';
+import type { EtcdProcess } from '../../cluster-test/launch/etcd-process';
 import type { EtcdClient } from '../clients/etcd-client';
 import { deleteKeys, fill, pairOf } from './data';
 import { Footprint } from './footprint';

@@ -2,7 +2,7 @@
 import { objectAt, objectsAt } from '../../apiserver/machinery/fields';
 import { convertedWidgetCrd, convertWidgets } from '../../apiserver/test-support/converted-widgets';
 import { WebhookServer } from '../../apiserver/test-support/webhook-server';
-import { waitFor } from '../../cluster-test/harness/processes';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import { HttpsConnection } from '../clients/https-connection';
 import type { ControlPlane } from '../harness/control-plane';
 import { sampleOf, type OperatorRow, type Sample } from './row';

@@ -5,7 +5,7 @@ import {
   webhookSpec,
 } from '../../apiserver/test-support/admission-webhooks';
 import { WebhookServer } from '../../apiserver/test-support/webhook-server';
-import { waitFor } from '../../cluster-test/harness/processes';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import { HttpsConnection } from '../clients/https-connection';
 import { sampleOf, type OperatorRow } from './row';
 

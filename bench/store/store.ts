@@ -5,7 +5,7 @@
  */
 import { arch, cpus, platform } from 'node:os';
 import { packageVersion } from '../../base/node/package-info';
-import { etcdVersion } from '../../cluster-test/etcd/etcd-oracle';
+import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { startEtcd } from '../harness/etcd-cluster';
 import { startKeelson } from '../harness/keelson-cluster';
 import { measureCompaction } from './compaction';

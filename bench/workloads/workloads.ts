@@ -5,8 +5,8 @@ import { builtPath } from '../../base/node/package-info';
 import {
   missingRealControllers,
   runRealControllers,
-} from '../../cluster-test/simulation/real-controllers';
-import type { Owner } from '../../cluster-test/upstream/programs';
+} from '../../cluster-test/differential/controllers/real-controllers';
+import type { Owner } from '../../cluster-test/launch/programs';
 import { startKeelson, type KeelsonOptions } from '../../testing';
 import { processUsage } from '../harness/process-usage';
 import { median } from '../test-kit/measure';

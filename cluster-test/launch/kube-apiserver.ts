@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { get1, type Target } from '../../apiserver/test-support/tls-client';
 import { createAuthority, createSigningKey, issueCertificate, publicKeyOf } from '../../base/node';
-import { freePorts } from '../harness/processes';
+import { freePorts } from '../fault-injection/harness/processes';
 import { Workspace, type Program, type ProgramOptions } from './workspace';
 
 /** A user whose bearer token is its name. */

@@ -7,7 +7,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Guard } from '../../testing/faults/guard';
-import { waitFor } from '../harness/processes';
+import { waitFor } from '../fault-injection/harness/processes';
 
 const LOG_TAIL_LENGTH = 2000;
 

@@ -5,7 +5,7 @@ const BASICS = test('raft/embedded/embedded');
 const DIVERGENCE = test('raft/embedded/divergence');
 const SNAPSHOTS = test('raft/embedded/snapshots');
 const CODEC = test('raft/embedded/state-codec');
-const SIMULATOR = test('cluster-test/sim/embedded/embedded-sim');
+const SIMULATOR = test('cluster-test/simulator/embedded/embedded-sim');
 
 /** Makes mutants of one file of `raft/embedded`. */
 function mutantsOf(module: string, rule: string, killer: Killer) {

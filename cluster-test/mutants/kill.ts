@@ -44,7 +44,7 @@ function commandOf(killer: Killer): readonly [script: string, ...flags: string[]
   if (killer.kind === 'test') return [killer.file.replace(/ts$/, 'js')];
   if (killer.kind === 'sim') {
     const flags = ['--seed=mutant.', '--jobs=1', '--bail', `--seeds=${killer.seeds}`];
-    return ['cluster-test/sim/main.js', ...flags];
+    return ['cluster-test/simulator/main.js', ...flags];
   }
   const faults = ['--scenario', killer.faults, '--seed', 'mutant'];
   return ['bin/keelson.js', 'cluster-test', '--minutes', '1', '--directory', 'report', ...faults];

@@ -6,7 +6,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { integerFrom } from '../harness/number-flags';
+import { integerFrom } from '../fault-injection/harness/number-flags';
 import { kill } from './kill-all';
 import { MUTANTS } from './mutants';
 

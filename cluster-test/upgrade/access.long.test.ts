@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import t, { type Test } from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import * as current from '../../runtime/store-entry';
-import { planEtcdCluster, type EtcdMember } from '../etcd/etcd-process';
+import { planEtcdCluster, type EtcdMember } from '../launch/etcd-process';
 import { Workspace } from '../launch/workspace';
 import { releasedCommand, whyUnavailable } from './release';
 

@@ -4,8 +4,8 @@ import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
 import { replicaSpec } from '../../runtime/cluster/processes';
 import { dataPaths } from '../../runtime/data-dir/data-directory';
 import { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
-import { run } from '../process/kubectl';
-import { KEELSON } from '../process/process-cluster';
+import { run } from '../launch/kubectl';
+import { KEELSON } from '../launch/process-cluster';
 
 /** Runs a command that must succeed, and returns its output. */
 export async function outputOf(command: string, ...args: readonly string[]): Promise<string> {

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
-import { KEELSON } from '../process/process-cluster';
+import { KEELSON } from '../launch/process-cluster';
 import { outputOf } from './command';
 import { LAST_RELEASE, releasedCommand, releaseFolder } from './release';
 

@@ -6,9 +6,9 @@
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import { connectStore } from '../../runtime/store-entry';
-import { run } from '../process/kubectl';
-import { eventually, ProcessCluster } from '../process/process-cluster';
-import { ResidentMemory } from '../process/resident-memory';
+import { run } from '../launch/kubectl';
+import { eventually, ProcessCluster } from '../launch/process-cluster';
+import { ResidentMemory } from '../end-to-end/commands/resident-memory';
 import { releasedCommand, whyUnavailable } from './release';
 
 const CAP_MIB = 512;

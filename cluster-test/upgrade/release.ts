@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';
-import { cachedFolder, npm } from '../fixtures/cache';
+import { cachedFolder, npm } from '../launch/fixtures/cache';
 
 type Versions = Readonly<Record<string, string>>;
 

@@ -9,9 +9,9 @@ import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
-import { judgeRevisionOrder } from '../check';
-import { KvLoad } from '../process/kv-load';
-import { eventually, isAlive, KEELSON, ProcessCluster } from '../process/process-cluster';
+import { judgeRevisionOrder } from '../fault-injection/check';
+import { KvLoad } from '../end-to-end/commands/kv-load';
+import { eventually, isAlive, KEELSON, ProcessCluster } from '../launch/process-cluster';
 import { outputOf, startUpgraded } from './command';
 import { ALL_RELEASES, releasedCommand, whyUnavailable, type Release } from './release';
 

@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
-import { judgeRevisionOrder } from '../check';
-import { KvLoad } from '../process/kv-load';
-import { eventually, KEELSON, ProcessCluster } from '../process/process-cluster';
+import { judgeRevisionOrder } from '../fault-injection/check';
+import { KvLoad } from '../end-to-end/commands/kv-load';
+import { eventually, KEELSON, ProcessCluster } from '../launch/process-cluster';
 import { outputOf } from './command';
 import { ALL_RELEASES, releasedCommand } from './release';
 

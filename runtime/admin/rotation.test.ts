@@ -7,7 +7,7 @@ import { get1, open1, session2, type Http1Request } from '../../apiserver/test-s
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { certificatesIn } from '../../base/tls';
-import { eventually } from '../../cluster-test/process/process-cluster';
+import { eventually } from '../../cluster-test/launch/process-cluster';
 import { startApiServer } from '../apiserver/start-apiserver';
 import type { ClusterOptions } from '../cluster/options';
 import { prepareCluster } from '../cluster/start-cluster';

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
-import { findKubectl } from '../../cluster-test/process/kubectl';
+import { findKubectl } from '../../cluster-test/launch/kubectl';
 import { explore } from './explore';
 import { CREATE, env, siteOperator, writeScenario } from './test-support/scenarios';
 

@@ -8,7 +8,7 @@ import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
-import { findKubectl } from '../../cluster-test/process/kubectl';
+import { findKubectl } from '../../cluster-test/launch/kubectl';
 import { startKeelson, type Keelson } from '../index';
 import { podArguments } from './entry-point';
 import { describeCaller } from './environment';

@@ -6,7 +6,7 @@ const SLOW_FOLDERS = /^(cluster-test|testing)\//;
 
 /** Whether a file fills gigabytes and checks that no election occurs, so that it must run alone. */
 export function needsWholeMachine(file: string): boolean {
-  return file.startsWith('cluster-test/process/full-store/');
+  return file.startsWith('cluster-test/end-to-end/full-store/');
 }
 
 /** A path on the command line that selects nothing. */

@@ -1,4 +1,4 @@
-/** What a comparison of single requests cannot show; see also cluster-test/kubernetes/scenarios. */
+/** What a comparison of single requests cannot show; see also cluster-test/differential/apiserver/scenarios. */
 import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';

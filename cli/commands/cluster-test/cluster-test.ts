@@ -5,13 +5,13 @@ import { resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { packageRoot } from '../../../base/node/package-info';
 import { renderTable } from '../../../base/table';
-import { CATALOGUE, faultsOf } from '../../../cluster-test/faults/catalogue';
-import type { TestClusterOptions } from '../../../cluster-test/harness/test-cluster';
-import { runCampaign } from '../../../cluster-test/power/campaign';
-import { selectTrials } from '../../../cluster-test/power/plan';
-import { SCENES } from '../../../cluster-test/power/scenes';
-import { SUBJECTS } from '../../../cluster-test/power/subjects';
-import { runClusterTest } from '../../../cluster-test/run/cluster-test';
+import { CATALOGUE, faultsOf } from '../../../cluster-test/fault-injection/faults/catalogue';
+import type { TestClusterOptions } from '../../../cluster-test/fault-injection/harness/test-cluster';
+import { runCampaign } from '../../../cluster-test/fault-injection/power/campaign';
+import { selectTrials } from '../../../cluster-test/fault-injection/power/plan';
+import { SCENES } from '../../../cluster-test/fault-injection/power/scenes';
+import { SUBJECTS } from '../../../cluster-test/fault-injection/power/subjects';
+import { runClusterTest } from '../../../cluster-test/fault-injection/run/cluster-test';
 import { reportFailure } from '../../output/failure';
 
 /** The flags. */

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson demo`. */
 import type { Command } from 'commander';
-import type { DemoFlags } from '../../../cluster-test/demo/demo';
+import type { DemoFlags } from '../../../cluster-test/fault-injection/demo/demo';
 import { replicaCount } from '../../flags/parsers';
 
 /** Adds `keelson demo`. */
@@ -15,7 +15,7 @@ export function registerDemo(program: Command): void {
     .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
     .action(async (flags: DemoFlags) => {
       const { runDemo } =
-        require('../../../cluster-test/demo/demo') as typeof import('../../../cluster-test/demo/demo');
+        require('../../../cluster-test/fault-injection/demo/demo') as typeof import('../../../cluster-test/fault-injection/demo/demo');
       await runDemo(flags);
     });
 }

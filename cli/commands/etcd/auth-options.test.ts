@@ -13,8 +13,8 @@ import {
 } from '../../../runtime/replica/test-support/real-members';
 import { Auth, KV, Lease, PERMISSION_TYPES } from '../../../store/etcd/proto';
 import type { EtcdCaller } from '../../../store/test-support/etcd-member';
-import { whyUnusable } from '../../../cluster-test/etcd/etcd-oracle';
-import { startEtcd } from '../../../cluster-test/etcd/etcd-process';
+import { whyUnusable } from '../../../cluster-test/differential/etcd/etcd-oracle';
+import { startEtcd } from '../../../cluster-test/launch/etcd-process';
 
 const skip = whyUnusable('etcd') ?? false;
 

@@ -1,4 +1,4 @@
-/** Scheduled backups on real files and a manual clock. `cluster-test/process` has a real cluster. */
+/** Scheduled backups on real files and a manual clock. `cluster-test/end-to-end/commands` has a real cluster. */
 import { EventEmitter, once } from 'node:events';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { statSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The files of a multi-machine cluster. cluster-test/process/machines.long.test.ts runs them. */
+/** The files of a multi-machine cluster. cluster-test/end-to-end/commands/machines.long.test.ts runs them. */
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';

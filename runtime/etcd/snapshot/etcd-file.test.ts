@@ -1,4 +1,4 @@
-/** The writer of etcd's file, judged by keelson's reader. cluster-test/etcd has etcd's verdict. */
+/** The writer of etcd's file, judged by keelson's reader. cluster-test/differential/etcd has etcd's verdict. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';

@@ -6,8 +6,8 @@ import type { Http2Client } from '../../../base/ports/http2-client';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { whyUnusable } from '../../../cluster-test/etcd/etcd-oracle';
-import { startEtcd } from '../../../cluster-test/etcd/etcd-process';
+import { whyUnusable } from '../../../cluster-test/differential/etcd/etcd-oracle';
+import { startEtcd } from '../../../cluster-test/launch/etcd-process';
 import type { Revision } from '../../kv';
 import { EtcdKv } from '.';
 

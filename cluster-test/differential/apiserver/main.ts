@@ -1,0 +1,171 @@
+/** `npm run diff:kubernetes`: the same requests to keelson and a real kube-apiserver. */
+import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import {
+  featureGatesOf,
+  parseKubernetesVersion,
+  type FeatureSettings,
+} from '../../../apiserver/features';
+import { packageRoot } from '../../../base/node/package-info';
+import { isolated, type Case, type Suite } from './cases/case';
+import { loadSamples, type Sample } from './cases/samples';
+import { reachableSuites, servedSuites, sweep } from './cases/sweep';
+import * as cel from './cel';
+import { RecordedReference } from './recorded-reference';
+import { describeGroups, describeTotals } from './report';
+import { isUnexplained, runSuites, type Finding } from './run';
+import { SCENARIOS } from './scenarios';
+import { startKeelson } from './servers/keelson';
+import {
+  findReference,
+  referenceVersion,
+  startReference,
+  type ReferenceBinary,
+} from './servers/reference';
+
+const USAGE = `Usage: npm run diff:kubernetes -- [options]
+
+  --cases N        number of cases (10000); lifecycles, verdicts and scenarios always run
+  --cel N          compare N generated CEL expressions in place of a sweep
+  --seed S         selects the mutations and their verbs, or the expressions (random)
+  --resource A,B   only these resources, samples or sample files
+  --grep PATTERN   only the selected cases whose name matches
+  --against V      the version of kube-apiserver, in .cache/kubernetes-V (the one on PATH)
+  --enable A,B     feature gates to enable on both servers
+  --as V           keelson serves this version, at its default gates (that of kube-apiserver)
+  --replay FILE    run the cases of a JSON Lines file in place of a sweep
+  --wording        list the differences in error messages too
+  --cache DIR      where kube-apiserver's responses are kept (node_modules/.cache/kubernetes)
+  --no-cache       send every request to kube-apiserver`;
+
+const OPTIONS = {
+  cases: { type: 'string', default: '10000' },
+  cel: { type: 'string' },
+  seed: { type: 'string', default: String(randomInt(1e9)) },
+  resource: { type: 'string' },
+  grep: { type: 'string', default: '' },
+  against: { type: 'string' },
+  as: { type: 'string' },
+  enable: { type: 'string' },
+  replay: { type: 'string' },
+  wording: { type: 'boolean', default: false },
+  cache: { type: 'string', default: join(packageRoot(), 'node_modules', '.cache', 'kubernetes') },
+  'no-cache': { type: 'boolean', default: false },
+  help: { type: 'boolean', default: false },
+} as const;
+
+function readCases(file: string): readonly Suite[] {
+  const lines = readFileSync(file, 'utf8').split('\n');
+  return lines.flatMap((line, index) => {
+    if (line.trim() === '') return [];
+    try {
+      const { name, steps } = JSON.parse(line.trim()) as Partial<Case>;
+      if (name === undefined || steps === undefined) throw new Error('a case needs name and steps');
+      // The line number keeps the namespaces of equally named cases apart.
+      return [{ ...isolated({ name, steps }), name: `${index} ${name}` }];
+    } catch (error) {
+      throw new Error(`${file}:${index + 1}: ${String(error)}`, { cause: error });
+    }
+  });
+}
+
+function select(samples: readonly Sample[], filter: string | undefined): readonly Sample[] {
+  const selected = filter?.split(',').flatMap((wanted) => {
+    const found = samples.filter((each) => [each.name, each.file, each.resource].includes(wanted));
+    if (found.length === 0)
+      throw new Error(`no served resource, sample or file is named "${wanted}"`);
+    return found;
+  });
+  return [...new Set(selected ?? samples)];
+}
+
+/** Returns the exit code. These responses are not cached, because they depend on their batch. */
+async function compareCel(
+  { command, version }: ReferenceBinary,
+  gates: readonly string[],
+  features: FeatureSettings,
+  options: { readonly seed: string; readonly count: number; readonly hasWording: boolean },
+): Promise<number> {
+  const expressions = cel.generate(options.seed, options.count, {
+    hasMutations: gates.includes('MutatingAdmissionPolicy'),
+    hasListExtensions: features.kubernetesVersion === version,
+    version,
+  });
+  const reference = await startReference(gates, command);
+  const keelson = await startKeelson(features);
+  try {
+    const results = await cel.compareExpressions(expressions, keelson, reference);
+    console.log(
+      [...cel.describeDifferences(results, options), ...cel.describeTotals(results)].join('\n'),
+    );
+    return results.some(({ difference }) => cel.isUnexplained(difference)) ? 1 : 0;
+  } finally {
+    await Promise.all([keelson.close(), reference.close()]);
+  }
+}
+
+async function main(): Promise<number> {
+  const { values: options } = parseArgs({ options: OPTIONS });
+  if (options.help) {
+    console.log(USAGE);
+    return 0;
+  }
+  if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
+  if (!/^[1-9]\d*$/.test(options.cel ?? '1')) throw new Error('--cel must be a positive number');
+  const pattern = new RegExp(options.grep);
+  const binary = findReference(
+    parseKubernetesVersion(options.against ?? referenceVersion() ?? '1.34'),
+  );
+  const { version, skip } = binary;
+  if (skip !== false) {
+    console.log(`Skipped: ${skip}`);
+    return 0;
+  }
+  console.log(`kube-apiserver ${version}, ${options.replay ?? `--seed ${options.seed}`}`);
+  const gates = options.enable?.split(',') ?? [];
+  const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
+  const features =
+    options.as === undefined
+      ? { kubernetesVersion: version, featureGates }
+      : { kubernetesVersion: options.as };
+  if (options.cel !== undefined) {
+    const { seed, wording: hasWording } = options;
+    return compareCel(binary, gates, features, { seed, count: Number(options.cel), hasWording });
+  }
+  const cache = options['no-cache'] ? undefined : options.cache;
+  const reference = new RecordedReference(binary, cache, gates);
+  const keelson = await startKeelson(features);
+  try {
+    const samples = select(await loadSamples(keelson, featureGatesOf(features)), options.resource);
+    const scenarios =
+      options.resource === undefined
+        ? servedSuites(reachableSuites(SCENARIOS, version), samples)
+        : [];
+    const suites =
+      options.replay === undefined
+        ? [...sweep(samples, options.seed, Number(options.cases)), ...scenarios]
+        : readCases(options.replay);
+    const matching = suites.map((suite) => ({
+      ...suite,
+      cases: suite.cases.filter(({ name }) => pattern.test(name)),
+    }));
+    const results = await runSuites(matching, keelson, reference);
+    if (results.length === 0) throw new Error('no case matches');
+    const isListed = (finding: Finding): boolean =>
+      isUnexplained(finding) || (options.wording && finding.aspect === 'wording');
+    console.log([...describeGroups(results, isListed), ...describeTotals(results)].join('\n'));
+    return results.some(({ findings }) => findings.some(isUnexplained)) ? 1 : 0;
+  } finally {
+    await Promise.all([keelson.close(), reference.close()]);
+  }
+}
+
+main().then(
+  (exitCode) => (process.exitCode = exitCode),
+  (error: unknown) => {
+    console.error(error instanceof Error ? error.message : error);
+    process.exitCode = 2;
+  },
+);

@@ -1,0 +1,83 @@
+/** Masks what two correct servers choose differently: UIDs, times, addresses, generated names. */
+import { textAt } from '../../../apiserver/machinery/fields';
+import { isJsonArray, isJsonObject, parseJsonText } from '../../../apiserver/machinery/json';
+import { JsonNumber, type Json } from '../../../apiserver/machinery/object';
+import type { Response } from './servers/server';
+
+/** A response that can be compared. */
+export interface NormalResponse {
+  readonly code: number;
+  readonly warnings: readonly string[];
+  readonly body: Json;
+  readonly calls: Json;
+}
+
+/** Masked unless the case itself sent the value. Times in samples lie before 2025. */
+const SERVER_CHOSEN: Readonly<Record<string, RegExp>> = {
+  '<uid>': /\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/g,
+  '<now>': /20(?:2[5-9]|[3-9]\d)-\d\d-\d\dT[\d:]{8}Z/g,
+  '<cluster IP>': /\b10\.(?:9[6-9]|10\d|11[01])\.\d+\.\d+/g,
+  'kube-api-access-<suffix>': /kube-api-access-\w{5}/g,
+  ':<node port>/': /:3\d{4}\//g,
+};
+
+const OPAQUE_FIELDS: ReadonlySet<string> = new Set(['resourceVersion', 'continue', 'token']);
+
+/** A JSON document, the list of a watch's events, or else the text itself. */
+export function parseBody(text: string): Json {
+  const document = parseJsonText(text);
+  if ('value' in document) return document.value;
+  const events = parseJsonText(`[${text.trim().replaceAll('\n', ',')}]`);
+  return 'value' in events ? events.value : text;
+}
+
+/** The outcomes of one case; `sent` is the text of its requests. */
+export function normalise(responses: readonly Response[], sent: string): readonly NormalResponse[] {
+  const prefixes = [...sent.matchAll(/"generateName":"([^"]+)"/g)].map(([, prefix = '']) =>
+    prefix.slice(0, 58).replace(/\W/g, '\\$&'),
+  );
+  const generated = prefixes.map(
+    (prefix) => new RegExp(`${prefix}[b-df-hj-np-tv-z2-9]{5}\\b`, 'g'),
+  );
+  const masks = [
+    ...Object.entries(SERVER_CHOSEN),
+    ...generated.map((pattern) => ['<generated name>', pattern] as const),
+  ];
+  const mask = (text: string): string =>
+    masks.reduce(
+      (rest, [label, pattern]) =>
+        rest.replace(pattern, (hit) => (sent.includes(hit) ? hit : label)),
+      text,
+    );
+  return responses.map(({ code, warnings, text, calls = '[]' }) => ({
+    code,
+    warnings: warnings.map(mask).sort(),
+    body: maskFields(parseBody(mask(text)), '', sent),
+    calls: maskFields(parseBody(mask(calls)), '', sent),
+  }));
+}
+
+function maskFields(value: Json, key: string, sent: string): Json {
+  if (value instanceof JsonNumber) return `<number ${value.text}>`;
+  if (isJsonArray(value)) {
+    const items = value.map((item) => maskFields(item, key, sent));
+    // Entries are ordered by the second in which they were written.
+    return key === 'managedFields' ? Object.fromEntries(items.map(byManager)) : items;
+  }
+  if (isJsonObject(value)) {
+    return Object.fromEntries(
+      Object.entries(value).map(([name, field]) => [name, maskFields(field ?? null, name, sent)]),
+    );
+  }
+  if (typeof value === 'number' && /nodePort$/i.test(key)) {
+    return value < 30_000 || sent.includes(String(value)) ? value : '<node port>';
+  }
+  if (typeof value !== 'string' || value === '') return value;
+  if (key === 'cells' && /^\d\d?s$/.test(value)) return '<age>';
+  return OPAQUE_FIELDS.has(key) ? `<${key}>` : value;
+}
+
+function byManager(entry: Json): [string, Json] {
+  const identity = ['manager', 'operation', 'subresource', 'apiVersion'];
+  return [`(${identity.map((field) => textAt(entry, field)).join(' ')})`, entry];
+}

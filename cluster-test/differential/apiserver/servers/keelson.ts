@@ -1,0 +1,79 @@
+/** keelson's API server in this process, on the in-memory model of the store. */
+import { createApiServer } from '../../../../apiserver';
+import {
+  mastersAuthorizer,
+  rbacAuthorizer,
+  ServiceAccountAuthenticator,
+  ServiceAccountTokens,
+  unionAuthorizer,
+  type Authenticator,
+} from '../../../../apiserver/auth';
+import type { FeatureSettings } from '../../../../apiserver/features';
+import type { ApiHandler } from '../../../../apiserver/machinery/api-handler';
+import { requestEntityTooLarge } from '../../../../apiserver/machinery/status';
+import { ModelKv } from '../../../../apiserver/storage/test-support/model-kv';
+import { allPlugins } from '../../../../apiserver/test-support/guarded-api';
+import { confinedHttpsClient } from '../../../../apiserver/test-support/webhook-server';
+import { createSigningKey, readApiFile, RealClock } from '../../../../base/node';
+import { nullLogger } from '../../../../base/ports/logger';
+import { SeededRandom } from '../../../../base/ports/random';
+import { ISSUER } from '../../../launch/kube-apiserver';
+import { frontProxyPki } from './front-proxy';
+import { headersOf, readText, USERS, type Request, type Response, type Server } from './server';
+
+const staticTokens: Authenticator = {
+  authenticate({ headers }) {
+    const user = USERS.find(({ name }) => headers['authorization'] === `Bearer ${name}`);
+    return Promise.resolve(user === undefined ? { kind: 'notMine' } : { kind: 'user', user });
+  },
+};
+
+/** Starts an empty server with only the controllers that kube-apiserver itself runs. */
+export async function startKeelson(features: FeatureSettings = {}): Promise<Server> {
+  const clock = new RealClock();
+  const signingKey = createSigningKey();
+  const tokens = new ServiceAccountTokens({ issuer: ISSUER, signingKey, acceptedKeys: [] });
+  const server = createApiServer({
+    ...features,
+    kv: new ModelKv(),
+    clock,
+    random: new SeededRandom('diff'),
+    logger: nullLogger,
+    readApiFile,
+    controllers: ['api-services', 'definition-names', 'definition-removal'],
+    authenticators: ({ storageOf }) => [
+      staticTokens,
+      new ServiceAccountAuthenticator({ tokens, storageOf, clock }),
+    ],
+    authorizer: (parts) => unionAuthorizer(mastersAuthorizer, rbacAuthorizer(parts)),
+    serviceAccountTokens: tokens,
+    admissionPlugins: allPlugins,
+    https: confinedHttpsClient(),
+    frontProxy: await frontProxyPki(),
+  });
+  await server.start();
+  return { send: (request) => send(server.handle, request), close: () => server.close() };
+}
+
+async function send(handle: ApiHandler, request: Request): Promise<Response> {
+  const url = new URL(request.path, 'https://localhost');
+  const bytes = Buffer.from(request.body);
+  const connection = new AbortController();
+  const { status, headers, body } = await handle({
+    method: request.method,
+    path: url.pathname,
+    query: url.searchParams,
+    headers: headersOf(request),
+    certificate: undefined,
+    remoteAddress: '127.0.0.1',
+    readBody: (limit) =>
+      bytes.length > limit
+        ? Promise.reject(requestEntityTooLarge({ limit }))
+        : Promise.resolve(bytes),
+    signal: connection.signal,
+  });
+  const text =
+    body instanceof Uint8Array ? Buffer.from(body).toString() : await readText(body, request);
+  connection.abort();
+  return { code: status, warnings: [headers['warning'] ?? []].flat(), text };
+}

@@ -1,0 +1,119 @@
+/** The real kube-apiserver and etcd, on loopback, without a controller manager. */
+import { spawnSync } from 'node:child_process';
+import { Agent } from 'node:https';
+import { join } from 'node:path';
+import { open1, type Target } from '../../../../apiserver/test-support/tls-client';
+import { systemCode } from '../../../../base/node';
+import { packageRoot } from '../../../../base/node/package-info';
+import { whyUnusable } from '../../etcd/etcd-oracle';
+import { startEtcd } from '../../../launch/etcd-process';
+import { prepareKubeApiserver } from '../../../launch/kube-apiserver';
+import { writeFrontProxy } from './front-proxy';
+import { headersOf, readText, USERS, type Request, type Response, type Server } from './server';
+
+const ADMISSION_V1 = 'admissionregistration.k8s.io/v1';
+
+const ON_PATH = 'kube-apiserver';
+
+/** The versions that conda-forge has. */
+export const REFERENCE_VERSIONS = ['1.32', '1.33', '1.34'] as const;
+
+/** A real kube-apiserver of one minor version. */
+export interface ReferenceBinary {
+  readonly command: string;
+  /** Such as `1.34.3`. */
+  readonly version: string;
+  /** Why it cannot run, for tap. */
+  readonly skip: string | false;
+}
+
+/** Looks on PATH and in `.cache/kubernetes-MINOR`. */
+export function findReference(minor: string): ReferenceBinary {
+  const prefix = `.cache/kubernetes-${minor}`;
+  for (const command of [join(packageRoot(), prefix, 'bin', ON_PATH), ON_PATH]) {
+    const version = referenceVersion(command);
+    if (version?.startsWith(`${minor}.`)) {
+      return { command, version, skip: whyUnusable('etcd') ?? false };
+    }
+  }
+  const install = `micromamba create -p ./${prefix} -c conda-forge kubernetes-server=${minor}`;
+  return {
+    command: ON_PATH,
+    version: minor,
+    skip: `kube-apiserver ${minor} is missing: ${install}`,
+  };
+}
+
+/** Such as `1.34.3`; undefined if there is no such program. */
+export function referenceVersion(command = ON_PATH): string | undefined {
+  const { error, stdout } = spawnSync(command, ['--version'], { encoding: 'utf8' });
+  return error === undefined ? /\d+\.\d+\.\d+/.exec(stdout)?.[0] : undefined;
+}
+
+/** Starts an empty server with these feature gates enabled, and resolves when it is ready. */
+export async function startReference(
+  featureGates: readonly string[],
+  command = ON_PATH,
+): Promise<Server> {
+  const etcd = await startEtcd('etcd');
+  const launch = await prepareKubeApiserver(USERS);
+  const hasBetaPolicies = featureGates.includes('MutatingAdmissionPolicy');
+  const flags = [
+    `--etcd-servers=${etcd.url}`,
+    `--feature-gates=${featureGates.map((gate) => `${gate}=true`).join(',')}`,
+    '--allow-privileged',
+    // A Service then resolves to its endpoints, so no cluster IP is ever dialled.
+    '--enable-aggregator-routing',
+    // Its controller would write FlowSchema conditions between two steps.
+    '--enable-priority-and-fairness=false',
+    ...(hasBetaPolicies ? [`--runtime-config=${ADMISSION_V1}beta1=true`] : []),
+    ...(await writeFrontProxy(launch.workspace.directory)),
+  ];
+  const agent = new Agent({ keepAlive: true });
+  const server: Server = {
+    send: (request) => {
+      const isBeta = hasBetaPolicies && request.path.includes('/mutatingadmissionpolic');
+      return (isBeta ? sendAsBeta : send)(agent, launch, request).catch(asPanic);
+    },
+    async close() {
+      agent.destroy();
+      await launch.workspace.close();
+      await etcd.close();
+    },
+  };
+  try {
+    await launch.start(flags, { command });
+    return server;
+  } catch (error) {
+    await server.close();
+    throw error;
+  }
+}
+
+/** A panic in a handler closes the connection, and the server goes on. */
+function asPanic(error: unknown): Response {
+  if (systemCode(error) !== 'ECONNRESET') throw error;
+  return { code: 500, warnings: [], text: 'kube-apiserver closed the connection' };
+}
+
+/** Before 1.36, mutating policies have the same fields under v1beta1. */
+async function sendAsBeta(agent: Agent, target: Target, request: Request): Promise<Response> {
+  const beta = `${ADMISSION_V1}beta1`;
+  const response = await send(agent, target, {
+    ...request,
+    path: request.path.replace(ADMISSION_V1, beta),
+    body: request.body.replaceAll(ADMISSION_V1, beta),
+  });
+  return { ...response, text: response.text.replaceAll(beta, ADMISSION_V1) };
+}
+
+async function send(agent: Agent, target: Target, request: Request): Promise<Response> {
+  const { method, path, body } = request;
+  const headers = { ...headersOf(request), 'content-length': String(Buffer.byteLength(body)) };
+  const { response } = await open1(target, { agent, method, path, headers, body });
+  return {
+    code: response.statusCode ?? 0,
+    warnings: response.headersDistinct['warning'] ?? [],
+    text: await readText(response, request),
+  };
+}

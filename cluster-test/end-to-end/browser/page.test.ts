@@ -1,0 +1,226 @@
+/** The inspection page in Chromium, on a replicated cluster. */
+import t from 'tap';
+import { startCluster } from '../../../testing';
+import { CONFIG_MAPS, send, watch } from '../../../testing/test-support';
+import { Kubectl } from '../../launch/kubectl';
+import { launchChromium, missingChromium, openPage, sees, visit } from './chromium';
+
+t.test('the inspection page', { skip: missingChromium }, async (t) => {
+  const [browser, cluster] = await Promise.all([
+    launchChromium(t),
+    startCluster({ enableFaults: true, workloads: ['replicaset'] }),
+  ]);
+  t.teardown(() => cluster.stop());
+  const kubectl = new Kubectl(cluster.kubeconfigPath);
+  const link = await cluster.ui();
+  const { page, problems } = await openPage(browser, link.split('#')[0]!);
+  const text = (content: string | RegExp) => page.getByText(content);
+  const having = (selector: string, hasText: string | RegExp) =>
+    page.locator(selector, { hasText });
+  const create = (name: string, metadata = {}, data = {}) =>
+    send(cluster, 'POST', CONFIG_MAPS, { metadata: { name, ...metadata }, data });
+  const setSize = (size: string) =>
+    send(cluster, 'PATCH', `${CONFIG_MAPS}/web`, { data: { size } });
+  const web = await create('web', { labels: { app: 'web' } }, { size: 'small' });
+  // A pointer over a list would hold it.
+  t.afterEach(() => page.mouse.move(0, 0));
+
+  await t.test('asks for the token, and removes it from the URL', async (t) => {
+    await sees(t, text('no valid token'));
+    await page.goto(link);
+    await sees(t, text(/^Connected$/));
+    t.equal(new URL(page.url()).hash, '#/changes');
+  });
+
+  await t.test('a kubectl change appears with its diff', async (t) => {
+    await sees(t, text('default/web'));
+    await kubectl.ok(['patch', 'cm', 'web', '-p', '{"data":{"size":"large"}}']);
+    const row = having('.change', 'default/web by kubectl-patch');
+    await sees(t, row);
+    t.same(await row.locator('del').allTextContents(), ['  size: small']);
+    t.same(await row.locator('ins').allTextContents(), ['  size: large']);
+    await page.keyboard.press('b');
+    await sees(t, row.getByText('managedFields'));
+  });
+
+  await t.test('filters apply, survive a reload, and explain a mistake', async (t) => {
+    await page.keyboard.press('/');
+    await page.keyboard.type('nonsense');
+    await sees(t, having('[role=alert]', 'nonsense'));
+    await visit(page, '#/changes?resource=cm&namespace=elsewhere');
+    await sees(t, text('No changes yet'));
+    await visit(page, '#/changes?resource=cm&labels=app%3Dweb');
+    await page.reload();
+    await sees(t, text('default/web'));
+    t.same(await page.locator('.change a').allTextContents(), ['default/web', 'default/web']);
+  });
+
+  await t.test('the stream pauses while a row is being read', async (t) => {
+    await page.keyboard.press('j');
+    await setSize('huge');
+    await sees(t, text('1 new'));
+    t.equal(await text('huge').count(), 0);
+    await page.keyboard.press('p');
+    await sees(t, having('ins', 'size: huge'));
+  });
+
+  await t.test('the tree leads to a diff between any two revisions', async (t) => {
+    await page.keyboard.press('2');
+    for (const name of [/^configmaps/, /^default/, /^web/])
+      await having('.node', name).press('Enter');
+    await sees(t, having('.yaml', 'size: huge'));
+    await page.keyboard.press('h');
+    await sees(t, having('del', 'size: large'));
+    await page.getByLabel(`Compare from ${web.metadata.resourceVersion!}`).press('Space');
+    await sees(t, having('.diff', /size: small\s+size: huge/));
+  });
+
+  await t.test('shows owners, what blocks a deletion, and then the deletion', async (t) => {
+    const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'web', uid: web.metadata.uid };
+    await create('child', { ownerReferences: [owner], finalizers: ['example.com/cleanup'] });
+    await send(cluster, 'DELETE', `${CONFIG_MAPS}/child`);
+    await visit(page, '#/objects?resource=configmaps&namespace=default&name=child');
+    await sees(t, having('.relations', /OwnersConfigMap\/web.*Blocks deletion.*com\/cleanup/));
+    await send(cluster, 'PATCH', `${CONFIG_MAPS}/child`, { metadata: { finalizers: null } });
+    await sees(t, having('.revisions tr', 'deleted'));
+  });
+
+  await t.test('markup stays text in annotations, managers, names and messages', async (t) => {
+    const markup = '<img src=x onerror=alert(1)>';
+    const encoded = encodeURIComponent(markup);
+    const patch = { metadata: { annotations: { note: markup } } };
+    await send(cluster, 'PATCH', `${CONFIG_MAPS}/web?fieldManager=${encoded}`, patch);
+    await cluster.fetch(`${CONFIG_MAPS}/${encoded}`);
+    for (const [hash, selector] of Object.entries({
+      '#/changes': '.change ins',
+      '#/objects?resource=configmaps&namespace=default&name=web': '.yaml',
+      '#/objects?resource=configmaps&namespace=default&name=web&tab=history': '.revisions',
+      '#/requests': '.explanation',
+    })) {
+      await visit(page, hash);
+      await sees(t, having(selector, markup));
+      t.equal(await page.locator('img').count(), 0);
+    }
+  });
+
+  await t.test('a 64-bit integer is not rounded', async (t) => {
+    const body = '{"metadata":{"name":"big"},"data":{},"revision":9007199254740993}';
+    await cluster.fetch('/apis/apps/v1/namespaces/default/controllerrevisions', {
+      method: 'POST',
+      body,
+    });
+    await visit(page, '#/objects?resource=controllerrevisions.apps&namespace=default&name=big');
+    await sees(t, having('.yaml', 'revision: 9007199254740993'));
+  });
+
+  await t.test('a Secret is masked until it is revealed', async (t) => {
+    const values = [btoa('old-password'), btoa('new-password')];
+    for (const password of values) {
+      const secret = {
+        apiVersion: 'v1',
+        kind: 'Secret',
+        metadata: { name: 'db' },
+        data: { password },
+      };
+      await kubectl.ok(['apply', '--validate=false', '-f', '-'], JSON.stringify(secret));
+    }
+    const object = '#/objects?resource=secrets&namespace=default&name=db&bookkeeping=1';
+    const checkMasked = async (hash: string, selector: string) => {
+      await visit(page, hash);
+      await sees(t, having(selector, "password: '***"));
+      t.notMatch(await page.content(), new RegExp(values.join('|')));
+    };
+    await checkMasked('#/changes?bookkeeping=1', '.change ins');
+    await checkMasked(`${object}&tab=history`, '.object ins');
+    await text('Reveal values').click();
+    await sees(t, having('ins', `password: ${values[1]!}`));
+    await visit(page, '#/objects?resource=configmaps&namespace=default&name=web');
+    await sees(t, having('.yaml', 'ConfigMap'));
+    await checkMasked(object, '.yaml');
+  });
+
+  await t.test('a 403 is explained, and a read names its source', async (t) => {
+    const operator = await cluster.addUser({ name: 'operator' });
+    await operator.fetch(CONFIG_MAPS);
+    await cluster.fetch(`${CONFIG_MAPS}?resourceVersion=0`);
+    await visit(page, '#/requests');
+    await sees(t, having('tbody', /403.*RBAC.*User "operator" cannot list resource "configmaps"/));
+    await sees(t, having('tbody', /200listconfigmaps.*0cache/));
+  });
+
+  await t.test('a watch shows its lag', async (t) => {
+    const readEvents = await watch(cluster, CONFIG_MAPS);
+    const fault = await cluster.faults.add({ action: 'watch-silence' });
+    await setSize('tiny');
+    await page.keyboard.press('w');
+    await sees(t, having('tr', /[1-9]\d* revisions? behind.*configmaps/));
+    await fault.remove();
+    await readEvents(1);
+  });
+
+  await t.test('a killed leader shows, and so does the election', async (t) => {
+    await page.keyboard.press('4');
+    const leader = await cluster.leader();
+    await sees(t, having('tr', `${leader}leader`));
+    await cluster.kill(leader);
+    await sees(t, having('tr', `${leader}unreachable`));
+    await sees(t, text(`${await cluster.leader()} became leader`));
+    await sees(t, having('header', '1 member down'));
+    // Election markers are all that the plots draw in this colour.
+    const markedPlots =
+      await page.evaluate(`[...document.querySelectorAll('canvas')].filter((canvas) => {
+      const color = getComputedStyle(canvas).getPropertyValue('--warn');
+      const rgb = color.match(/\\w\\w/g).map((hex) => parseInt(hex, 16));
+      return canvas.getContext('2d').getImageData(0, 100, canvas.width, 1).data.join().includes(rgb);
+    }).length`);
+    t.equal(markedPlots, 2);
+  });
+
+  await t.test('reconnects after a restart, and repeats no change', async (t) => {
+    await visit(page, '#/changes?labels=app%3Dweb');
+    await sees(t, having('ins', 'size: tiny'));
+    const rows = await page.locator('.change').count();
+    await cluster.kill(cluster.apiservers[0]!);
+    await sees(t, having('[role=alert]', 'Reconnecting'));
+    await cluster.restart(cluster.apiservers[0]!);
+    await setSize('restored');
+    await sees(t, having('ins', 'size: restored'));
+    await sees(t, text(/^Connected$/));
+    t.equal(await page.locator('.change').count(), rows + 1);
+  });
+
+  await t.test('a change can be compared with a state from before the compaction', async (t) => {
+    await create('later');
+    await cluster.faults.add({ action: 'compact' });
+    await setSize('compacted');
+    await visit(page, '#/objects?resource=configmaps&namespace=default&name=web&tab=history');
+    await sees(t, text(/up to revision \d+ were compacted/));
+    await sees(t, having('.diff', /size: restored\s+size: compacted/));
+    await having('tr', 'baseline').getByRole('link').press('Enter');
+    await sees(t, having('.yaml', 'size: restored'));
+  });
+
+  await t.test('every view counts what is not Ready, and its finding leads to it', async (t) => {
+    const spec = { containers: [{ name: 'c', image: 'i' }], schedulingGates: [{ name: 'quota' }] };
+    await send(cluster, 'POST', '/api/v1/namespaces/default/pods', {
+      metadata: { name: 'gated' },
+      spec,
+    });
+    await having('nav a', '1 not Ready').click();
+    await having('.finding', 'the scheduling gate quota holds it back').press('Enter');
+    await sees(t, having('.yaml', 'name: gated'));
+  });
+
+  await t.test('follows dark mode, and every view fits a phone', async (t) => {
+    await page.emulateMedia({ colorScheme: 'dark' });
+    await page.setViewportSize({ width: 390, height: 800 });
+    t.match(await page.evaluate('getComputedStyle(document.body).background'), /^rgb\(\d\d, \d\d,/);
+    for (const [index, selector] of ['.change', '.yaml', '.tabs', 'canvas', '.finding'].entries()) {
+      await page.keyboard.press(String(index + 1));
+      await sees(t, page.locator(selector));
+      t.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
+    }
+  });
+
+  t.same(problems, [], 'no uncaught error, CSP violation or request to another host');
+});

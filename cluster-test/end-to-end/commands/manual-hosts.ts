@@ -1,0 +1,134 @@
+/**
+ * Runs the `console` blocks of docs/store/machines.md. Each host is a directory and a loopback
+ * address: 10.0.0.N becomes 127.0.0.(N + 1), the ports become free ones, and `scp` becomes `cp`.
+ */
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { packageRoot } from '../../../base/node/package-info';
+import { findKubectl } from '../../launch/kubectl';
+import { eventually, KEELSON } from '../../launch/process-cluster';
+
+/** A command that stays in the foreground. */
+export interface Server {
+  readonly child: ChildProcess;
+  /** Resolves when its children have exited too. */
+  readonly closed: Promise<unknown>;
+  log: string;
+}
+
+interface Ports {
+  readonly replica: number;
+  readonly api: number;
+}
+
+/** The hosts of one test. */
+export class ManualHosts {
+  readonly #root: string;
+  readonly #ports: Ports;
+  readonly #servers = new Map<string, Server>();
+
+  constructor(root: string, ports: Ports) {
+    this.#root = root;
+    this.#ports = ports;
+    symlinkSync(KEELSON, join(this.home('bin'), 'keelson'));
+    symlinkSync(findKubectl(), join(this.home('bin'), 'kubectl'));
+  }
+
+  /** The working directory of a host. */
+  home(host: string): string {
+    const directory = join(this.#root, host);
+    mkdirSync(directory, { recursive: true });
+    return directory;
+  }
+
+  /** Runs the commands under a heading, and returns their output. `onDone` follows each. */
+  async follow(heading: string, onDone?: (line: string) => void): Promise<string> {
+    const starting: string[] = [];
+    let output = '';
+    for (const [, host = '', line = ''] of commandsUnder(heading)) {
+      if (line.startsWith('keelson serve')) {
+        this.start(host, line);
+        starting.push(host);
+        continue;
+      }
+      for (const each of starting.splice(0)) await this.logged(each, /ready .*process=serve/);
+      output += await this.run(host, line);
+      onDone?.(line);
+    }
+    return output;
+  }
+
+  /** Runs a shell command that must succeed. */
+  async run(host: string, line: string): Promise<string> {
+    const options = { ...this.#environment(host), timeout: 120_000 };
+    return (await promisify(execFile)('sh', ['-c', this.#localize(line)], options)).stdout;
+  }
+
+  /** Starts a host's server, in a process group of its own. */
+  start(host: string, line: string): void {
+    const child = spawn('sh', ['-c', `exec ${this.#localize(line)}`], {
+      ...this.#environment(host),
+      detached: true,
+      // With the channel it exits when the test does.
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    });
+    const server = { child, closed: once(child, 'close'), log: '' };
+    child.stderr?.on('data', (chunk: Buffer) => (server.log += chunk.toString()));
+    this.#servers.set(host, server);
+  }
+
+  server(host: string): Server {
+    const server = this.#servers.get(host);
+    if (server === undefined) throw new Error(`Nothing was started on ${host}`);
+    return server;
+  }
+
+  /** Waits for a line in a host's log. */
+  async logged(host: string, pattern: RegExp): Promise<void> {
+    const server = this.server(host);
+    const isOver = (): boolean => pattern.test(server.log) || server.child.stderr?.closed === true;
+    // The error below says more than a timeout would.
+    await eventually('a log line', isOver, 90_000).catch(() => undefined);
+    if (!pattern.test(server.log))
+      throw new Error(`${host} did not log ${pattern}:\n${server.log}`);
+  }
+
+  /** Kills all processes of a host at once. */
+  async powerOff(host: string): Promise<void> {
+    const { child, closed } = this.server(host);
+    const isRunning = child.exitCode === null && child.signalCode === null;
+    if (isRunning && child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+    await closed;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#servers.keys()].map((host) => this.powerOff(host)));
+  }
+
+  #environment(host: string): { cwd: string; env: NodeJS.ProcessEnv } {
+    const PATH = [this.home('bin'), dirname(process.execPath), process.env['PATH']].join(':');
+    return { cwd: this.home(host), env: { PATH, HOME: this.home(host) } };
+  }
+
+  #localize(line: string): string {
+    const [, source, host = '', target] = /^scp (.+) (\S+):(\S+)$/.exec(line) ?? [];
+    if (source !== undefined) return `cp ${source} '${this.home(host)}/${target}'`;
+    return line
+      .replace(
+        /10\.0\.0\.(\d):2379/g,
+        (_all, n) => `127.0.0.${Number(n) + 1}:${this.#ports.replica}`,
+      )
+      .replace(/^keelson (init|snapshot restore)/, `$& --api-port ${this.#ports.api}`);
+  }
+}
+
+function commandsUnder(heading: string): readonly RegExpMatchArray[] {
+  const manual = readFileSync(join(packageRoot(), 'docs/store/machines.md'), 'utf8');
+  const section = manual.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
+  const commands = [...section.matchAll(/^(\S+)\$ (.+)$/gm)];
+  if (commands.length === 0) throw new Error(`The manual has no commands under "${heading}"`);
+  return commands;
+}

@@ -1,0 +1,90 @@
+/**
+ * Goal: a member whose LevelDB is corrupted while it is stopped recovers on restart, without an
+ * operator (S7), and a backup taken under load starts a new cluster.
+ * Method: real processes and files. Bytes are flipped in every LevelDB file, and afterwards
+ * `keelson verify` reads all data of every member.
+ */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { SeededRandom } from '../../../base/ports/random';
+import type { SnapshotSummary } from '../../../runtime/admin/snapshot';
+import { KvLoad } from './kv-load';
+import { eventually, keelson, ProcessCluster } from '../../launch/process-cluster';
+
+t.setTimeout(600_000);
+
+/** Flips a byte in each 4 kB of every file of a member's LevelDB. */
+function damage(home: string): void {
+  for (const name of readdirSync(home)) {
+    if (!/\.(ldb|log)$|^MANIFEST/.test(name)) continue;
+    const bytes = readFileSync(join(home, name));
+    for (let at = 100; at < bytes.length; at += 4_096) bytes[at]! ^= 0x10;
+    writeFileSync(join(home, name), bytes);
+  }
+}
+
+t.test('a backup under load, a corrupted member and a restored cluster (S7)', async (t) => {
+  const cluster = await ProcessCluster.start();
+  t.teardown(() => cluster.destroy());
+  const { dataDir } = cluster;
+  const load = new KvLoad({ dataDir, writers: 2, readers: 1, random: new SeededRandom('backup') });
+  t.teardown(() => load.close());
+  await eventually('writes are acknowledged', () => load.acknowledged > 200 || undefined);
+  const place = mkdtempSync(join(tmpdir(), 'keelson-backup-'));
+  t.teardown(() => rmSync(place, { recursive: true, force: true }));
+  const backup = join(place, 'backup');
+  const saved = await keelson(['snapshot', 'save', backup, '--data-dir', dataDir, '-o', 'json']);
+  t.equal(saved.exitCode, 0, saved.stderr);
+  const { revision, keys } = JSON.parse(saved.stdout) as SnapshotSummary;
+  t.ok(revision > 200);
+  const inspected = await keelson(['snapshot', 'inspect', backup]);
+  t.match(inspected.stdout, new RegExp(`is valid: revision ${revision}, ${keys} keys`));
+  t.match(
+    (await keelson(['verify', dataDir])).stdout,
+    /replica-1: Cannot verify .* locked by a running replica/,
+  );
+  await load.stop();
+
+  await t.test('a corrupted member rebuilds its state from its peers', async (t) => {
+    const leader = await cluster.leader();
+    const { name } = cluster.replicas().find((each) => each.name !== leader.name)!;
+    await cluster.stop();
+    damage(join(dataDir, name, 'state', '1'));
+    const damaged = await keelson(['verify', dataDir]);
+    t.equal(damaged.exitCode, 1);
+    t.match(damaged.stdout, new RegExp(`${name}: CORRUPT STATE: .*start the member to rebuild`));
+    t.match(damaged.stdout, new RegExp(`${leader.name}: ok, revision`));
+    await cluster.up();
+    await eventually('it was rebuilt, and takes part', async () =>
+      (await cluster.status()).find(
+        (each) =>
+          each.name === name && each.rebuilt !== null && /^(follower|leader)$/.test(each.role),
+      ),
+    );
+    await cluster.stop();
+    const healed = await keelson(['verify', dataDir]);
+    t.equal(healed.exitCode, 0, healed.stdout);
+    const [first, ...others] = healed.stdout.match(/\d+ keys/g)!;
+    t.same(others, [first, first], 'all have the same');
+  });
+
+  await t.test('a restored cluster continues at a higher revision (S7, T26)', async (t) => {
+    const fresh = join(place, 'fresh');
+    const restored = await keelson(['snapshot', 'restore', backup, '--data-dir', fresh]);
+    t.equal(restored.exitCode, 0, restored.stderr);
+    const again = await keelson(['snapshot', 'restore', backup, '--data-dir', fresh]);
+    t.match(again.stderr, /is not empty; nothing was changed/);
+    const second = await ProcessCluster.start([], { dataDir: fresh });
+    t.teardown(() => second.destroy());
+    const namespaces = await second.kubectl().run(['get', 'namespaces', '-o', 'name']);
+    t.match(namespaces.stdout, /namespace\/default/);
+    for (const row of await second.wholeStatus()) {
+      t.ok(row.revision >= revision + 1_000_000_000, `${row.name} is at ${row.revision}`);
+    }
+    // A client of the old cluster gets 410, and has to list again.
+    const watch = `/api/v1/namespaces?watch=true&resourceVersion=${revision}`;
+    t.match(await second.kubectl().ok(['get', '--raw', watch]), /"type":"ERROR".*"code":410/);
+  });
+});

@@ -1,0 +1,71 @@
+/** What `npm pack` puts into the package: all that the product loads, and no tests or tools. */
+import { readFileSync } from 'node:fs';
+import { createRequire, isBuiltin } from 'node:module';
+import { join, relative } from 'node:path';
+import t from 'tap';
+import { packageRoot } from '../../../base/node/package-info';
+import { npm } from '../../launch/fixtures/cache';
+
+/** Of `cluster-test`, only what `keelson cluster-test` and `keelson demo` run on ships. */
+const SHIPPED = 'fault-injection';
+const NOT_SHIPPED = new RegExp(
+  `^dist/.+(test-support|conformance|\\.test\\.)|^dist/(\\.|bench|tools|cluster-test/(?!(${SHIPPED})/))`,
+);
+/** `ws` works without these. */
+const OPTIONAL_PACKAGES = ['bufferutil', 'utf-8-validate'];
+
+const root = packageRoot();
+const listing = npm(root, 'pack', '--dry-run', '--json', '--ignore-scripts');
+const [{ files }] = JSON.parse(listing) as [{ files: { path: string }[] }];
+const paths = files.map(({ path }) => path);
+
+t.test('the package has the command, the API tables and the licence, and no tests', (t) => {
+  for (const path of [
+    'dist/bin/main.js',
+    'dist/bin/worker.js',
+    'dist/testing/index.js',
+    'dist/api/resources.json',
+    'dist/runtime/cluster/machines/keelson.service',
+    'LICENSE',
+  ]) {
+    t.ok(paths.includes(path), path);
+  }
+  t.strictSame(
+    paths.filter((path) => NOT_SHIPPED.test(path)),
+    [],
+  );
+  t.end();
+});
+
+t.test('the package has the examples, without what installing them leaves behind', (t) => {
+  const examples = paths.filter((path) => path.startsWith('examples/'));
+  for (const path of ['README.md', 'package.json', 'operator/operator.test.mjs']) {
+    t.ok(examples.includes(`examples/${path}`), path);
+  }
+  t.strictSame(
+    examples.filter((path) => /node_modules|package-lock|\.tgz$/.test(path)),
+    [],
+  );
+  t.end();
+});
+
+t.test('the package requires only its own files and its dependencies', (t) => {
+  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
+    dependencies: object;
+  };
+  const packages = [...Object.keys(dependencies), ...OPTIONAL_PACKAGES];
+  const isAvailable = (specifier: string, from: string) =>
+    specifier.startsWith('.')
+      ? paths.includes(relative(root, createRequire(join(root, from)).resolve(specifier)))
+      : isBuiltin(specifier) || packages.some((name) => `${specifier}/`.startsWith(`${name}/`));
+
+  const modules = paths.filter((path) => path.endsWith('.js'));
+  const missing = modules.flatMap((path) =>
+    (readFileSync(join(root, path), 'utf8').match(/(?<=\brequire\(["'])[^"']+/g) ?? [])
+      .filter((specifier) => !isAvailable(specifier, path))
+      .map((specifier) => `${path} requires ${specifier}`),
+  );
+  t.strictSame(missing, []);
+  t.ok(modules.length > 500, `${modules.length} modules`);
+  t.end();
+});

@@ -1,0 +1,43 @@
+/** The interface of a fault, which is injected into a running cluster and later healed. */
+import type { Random } from '../../../base/ports/random';
+import type { Observer } from '../harness/observer';
+import type { TestCluster } from '../harness/test-cluster';
+import type { FaultGroup } from '../harness/time-line';
+
+/** The context in which a fault is injected. */
+export interface Scene {
+  readonly cluster: TestCluster;
+  readonly observer: Observer;
+  /** Chooses targets and magnitudes. The stream is fixed by the seed and the fault. */
+  readonly random: Random;
+}
+
+/** An active fault. */
+export interface Ongoing {
+  /** What it did: `replica-2 (leader) killed`. */
+  readonly what: string;
+  readonly targets: readonly string[];
+  /** Heals the fault. Once the result is awaited, the cluster only has to catch up. */
+  readonly heal: () => unknown;
+}
+
+/** An entry in the catalogue. */
+export interface Fault {
+  /** For example, `kill-leader`. */
+  readonly name: string;
+  readonly group: FaultGroup;
+  /** For `--help`. */
+  readonly summary: string;
+  /** The minimum and maximum duration. */
+  readonly lastsMs: readonly [least: number, most: number];
+  /**
+   * Set if the fault destroys data on a minority, which is all that the cluster tolerates, or has
+   * several steps. It then starts only when all members are healthy, and overlaps no other fault.
+   */
+  readonly isAlone?: boolean;
+  /** Set if it uses `cluster.disks`, which slow the replicas down a little. */
+  readonly usesDisks?: boolean;
+  /** Why this machine or this cluster does not allow it; undefined if it does. */
+  readonly obstacle?: (cluster: TestCluster) => string | undefined;
+  readonly begin: (scene: Scene) => Ongoing | Promise<Ongoing>;
+}

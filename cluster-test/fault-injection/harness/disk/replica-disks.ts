@@ -1,0 +1,80 @@
+/** Puts each replica of a test cluster on a `VolatileDisk`. */
+import { join } from 'node:path';
+import type { Random } from '../../../../base/ports/random';
+import type { SyncTrouble } from './control-file';
+import type { Severity } from './file-model';
+import { compileLibrary } from './preload-library';
+import { VolatileDisk } from './volatile-disk';
+
+const FOLLOW_MS = 1_000;
+
+/** The disks of one cluster, by replica name. */
+export class ReplicaDisks {
+  /** Why disks cannot be simulated here; undefined if they can. */
+  readonly obstacle: string | undefined;
+  /** Changes that a disk has missed, which would make its power cuts unsound. */
+  readonly problems: string[] = [];
+  readonly #directory: string;
+  readonly #library: string;
+  readonly #disks = new Map<string, VolatileDisk>();
+  readonly #detached = new Set<string>();
+  readonly #timer: NodeJS.Timeout;
+
+  /** Compiles the library into `directory`, which also holds the journals. */
+  constructor(directory: string) {
+    this.#directory = directory;
+    this.#library = join(directory, 'disk.so');
+    this.obstacle = compileLibrary(this.#library);
+    this.#timer = setInterval(() => {
+      for (const replica of this.#disks.keys()) this.#attempt(replica, (disk) => disk.follow());
+    }, FOLLOW_MS);
+  }
+
+  /** Call it before each start of a replica. Returns the environment for its process. */
+  prepare(replica: string, root: string): Readonly<Record<string, string>> {
+    if (this.obstacle !== undefined || this.#detached.has(replica)) return {};
+    this.#attempt(replica, (disk) => disk.settle());
+    const records = join(this.#directory, `${replica}.journal`);
+    const disk =
+      this.#disks.get(replica) ??
+      new VolatileDisk({ root, records, library: this.#library, troubled: 'state' });
+    this.#disks.set(replica, disk);
+    return disk.environment;
+  }
+
+  /** Delays or fails a replica's LevelDB syncs. */
+  trouble(replica: string, trouble: SyncTrouble): void {
+    this.#disks.get(replica)?.control.trouble(trouble);
+  }
+
+  /** Cuts the power of a dead replica. Returns a line for each loss. */
+  cut(replica: string, random: Random, severity?: Severity): readonly string[] {
+    return this.#disks.get(replica)?.cut(random, severity) ?? [];
+  }
+
+  /** Stops following a dead replica's files, so that the harness may change them. */
+  detach(replica: string): void {
+    this.#disks.delete(replica);
+    this.#detached.add(replica);
+  }
+
+  /** Follows them again from its next start, at which they count as synced. */
+  attach(replica: string): void {
+    this.#detached.delete(replica);
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** For timers and restarts, which have no caller to throw to. */
+  #attempt(replica: string, step: (disk: VolatileDisk) => void): void {
+    const disk = this.#disks.get(replica);
+    try {
+      if (disk !== undefined) step(disk);
+    } catch (error) {
+      this.problems.push((error as Error).message);
+      this.#disks.delete(replica);
+    }
+  }
+}

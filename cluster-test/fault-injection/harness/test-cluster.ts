@@ -1,0 +1,236 @@
+/**
+ * The cluster of `keelson up`, prepared for the faults of the cluster test: each process has a
+ * preloaded hook, and reaches the others through the harness's links. All keelson commands work on
+ * its directory.
+ */
+import { connect, type ClientHttp2Session } from 'node:http2';
+import { join } from 'node:path';
+import { installNativeCrc32, RealClock, systemRandom } from '../../../base/node';
+import { builtPath } from '../../../base/node/package-info';
+import { delay } from '../../../base/ports/clock';
+import type { Cluster } from '../../../runtime/cluster/cluster';
+import { apiServerNames, apiUrl, LOCAL_DEFAULTS, LOOPBACK } from '../../../runtime/cluster/options';
+import { prepareCluster } from '../../../runtime/cluster/start-cluster';
+import {
+  dataPaths,
+  freeAddress,
+  makePrivateDirectory,
+} from '../../../runtime/data-dir/data-directory';
+import { Guard } from '../../../testing/faults/guard';
+import { routedNodeArgs, Routes } from '../../../testing/faults/routes';
+import type { NamedMember } from '../../../runtime/options';
+import { pkiPaths, readPem } from '../../../runtime/pki/pki';
+import type { PROFILES } from '../../../runtime/replica/start-replica';
+import { openStoreAccess, type StoreAccess } from '../../../runtime/client/store-access';
+import type {
+  ChildEvents,
+  ChildSpec,
+  RunningChild,
+} from '../../../runtime/cluster/supervisor/child-process';
+import type { SupervisedChild } from '../../../runtime/cluster/supervisor/supervised-child';
+import { createKvClient, type KvClient } from '../../../store/wire';
+import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
+import { ReplicaDisks } from './disk/replica-disks';
+import type { AdminIdentity, ApiServerPlace, RunningCluster } from './running-cluster';
+import { ThreadedLinks } from './threaded-links';
+
+/** The size, location and settings of a test cluster. */
+export interface TestClusterOptions {
+  /** Must be empty or missing. */
+  readonly dataDir: string;
+  readonly replicas: number;
+  readonly apiServers: number;
+  /** Raft's timing profile. */
+  readonly profile: keyof typeof PROFILES;
+  /** Intercepts the replicas' file operations, which needs a C compiler. */
+  readonly hasDisks?: boolean;
+  /** Removes the directory when the cluster ends, even after a crash. */
+  readonly isTemporary?: boolean;
+}
+
+/** An exit that the harness did not request. It may reveal a bug. */
+export interface OwnEnd {
+  readonly name: string;
+  readonly atMs: number;
+  /** For example, `exit code 1: Cannot …`. */
+  readonly how: string;
+}
+
+const LOOK_MS = 50;
+/** A constant delay, so that a replica is back soon after its disk is repaired. */
+const BACKOFF = { firstMs: 300, maxMs: 300 };
+/** The checker must know every write to the PodDisruptionBudgets that a workload uses. */
+const CONTROLLERS = ['*', '-disruption-budgets'];
+/**
+ * No workload changes a webhook or policy. Renewing their lease would put a linearizable read
+ * before a write, and on a busy machine the two together exceed the clients' deadline.
+ */
+const NO_ADMISSION_LEASE = '--apiserver-count=1';
+
+/** A running cluster, with the controls that faults use. */
+export class TestCluster implements RunningCluster {
+  readonly dataDir: string;
+  readonly links = new ThreadedLinks();
+  readonly ownEnds: OwnEnd[] = [];
+  readonly admin: AdminIdentity;
+  /** Set if `hasDisks` was given. */
+  readonly disks: ReplicaDisks | undefined;
+  readonly #cluster: Cluster;
+  readonly #access: StoreAccess;
+  readonly #routes: Routes;
+  readonly #guard = new Guard();
+  readonly #random = systemRandom().random;
+  readonly #clock = new RealClock();
+  readonly #conditions = new Map<string, Conditions>();
+  /** By name. Port 0 would yield ports that the system may reassign while a server is down. */
+  readonly #apiAddresses = new Map<string, string>();
+  #lastReplica: number;
+
+  private constructor(options: TestClusterOptions, cluster: Cluster) {
+    const { root, pki } = dataPaths(options.dataDir);
+    const { apiAuthority, admin } = pkiPaths(pki);
+    this.dataDir = root;
+    this.admin = {
+      ca: readPem(apiAuthority.certificate),
+      cert: readPem(admin.certificate),
+      key: readPem(admin.key),
+    };
+    this.#cluster = cluster;
+    this.#access = openStoreAccess({ dataDir: root });
+    this.#routes = new Routes(root, this.links);
+    this.#lastReplica = options.replicas;
+    if (options.isTemporary === true) this.#guard.temporary(root);
+    makePrivateDirectory(join(root, 'conditions'));
+    if (options.hasDisks === true) this.disks = new ReplicaDisks(join(root, 'conditions'));
+  }
+
+  /** Resolves when it is ready. On failure, nothing is left running. */
+  static async start(options: TestClusterOptions): Promise<TestCluster> {
+    installNativeCrc32();
+    const { dataDir, replicas, apiServers: apiservers, profile } = options;
+    const settings = { ...LOCAL_DEFAULTS, dataDir, replicas, apiservers, controllers: CONTROLLERS };
+    const hook = builtPath('cluster-test/fault-injection/harness/member-hook.ts');
+    const prepared = await prepareCluster(settings, {
+      profile,
+      nodeArgs: ['--enable-source-maps', '--require', hook, ...routedNodeArgs()],
+      backoff: BACKOFF,
+      start: (spec, events) => cluster.#startChild(spec, events),
+      onCrash: (name, how) => void cluster.ownEnds.push({ name, how, atMs: performance.now() }),
+    });
+    const cluster: TestCluster = new TestCluster(options, prepared);
+    try {
+      for (const name of apiServerNames(settings)) {
+        cluster.#apiAddresses.set(name, await cluster.#freeAddress());
+      }
+      await cluster.#routes.connect(cluster.#names, prepared.members);
+      await prepared.start();
+    } catch (error) {
+      await cluster.destroy();
+      throw error;
+    }
+    return cluster;
+  }
+
+  get apiServers(): readonly ApiServerPlace[] {
+    return [...this.#apiAddresses].map(([name, address]) => ({ name, url: apiUrl(address) }));
+  }
+
+  get replicas(): readonly string[] {
+    return this.#cluster.members.map(({ name }) => name);
+  }
+
+  storeClient({ replica }: { readonly replica?: string } = {}): KvClient {
+    const { members } = this.#cluster;
+    const chosen = members.filter(({ name }) => replica === undefined || name === replica);
+    return createKvClient({
+      network: this.#access.network,
+      clock: this.#clock,
+      random: this.#random.fork(`client ${this.#random.unit()}`),
+      endpoints: chosen.map(({ address }) => address),
+      followsMembers: replica === undefined,
+    });
+  }
+
+  etcdSession(): ClientHttp2Session {
+    const { address } = this.#random.pick(this.#cluster.members);
+    const { identity, peerName: servername } = this.#access.tls ?? {};
+    const tls = { ca: identity?.authority, cert: identity?.certificate, key: identity?.key };
+    return connect(`https://${address}`, { ...tls, servername });
+  }
+
+  /** The process of a replica or an API server. */
+  process(name: string): SupervisedChild {
+    const child = this.#cluster.child(name);
+    if (child === undefined) throw new Error(`Cannot find ${name} in the cluster`);
+    return child;
+  }
+
+  /** Where a replica keeps its data. */
+  directoryOf(replica: string): string {
+    return dataPaths(this.dataDir).member(replica);
+  }
+
+  /** Updates the faults that the hook injects inside a process. */
+  afflict(name: string, change: Partial<Conditions>): void {
+    const conditions = { ...SOUND, ...this.#conditions.get(name), ...change };
+    this.#conditions.set(name, conditions);
+    writeConditions(this.#conditionsFile(name), conditions);
+  }
+
+  /** Allocates a name and an address for a new replica, and opens the links to and from it. */
+  async prepareReplica(): Promise<NamedMember> {
+    const name = `replica-${++this.#lastReplica}`;
+    const replica = { name, address: await this.#freeAddress() };
+    await this.#routes.connect([name], this.#cluster.members);
+    await this.#routes.connect(this.#names, [replica]);
+    return replica;
+  }
+
+  /** Resolves when the process of a removed member has exited, and closes its links. */
+  async left(replica: string): Promise<void> {
+    while (this.#cluster.child(replica) !== undefined) await delay(this.#clock, LOOK_MS);
+    this.links.closeTo(replica);
+    this.disks?.detach(replica);
+  }
+
+  /** Registers a mount, to be unmounted when the cluster ends. */
+  noteMount(path: string): void {
+    this.#guard.mounted(path);
+  }
+
+  /** Kills all processes, in any state. The directory stays unless it is temporary. */
+  async destroy(): Promise<void> {
+    this.#cluster.kill();
+    await this.#cluster.close();
+    this.links.close();
+    this.disks?.close();
+    await this.#guard.release();
+  }
+
+  get #names(): readonly string[] {
+    return [...this.replicas, ...this.#apiAddresses.keys()];
+  }
+
+  #freeAddress(): Promise<string> {
+    const replicas = this.#cluster.members.map(({ address }) => address);
+    const taken = new Set([...replicas, ...this.#apiAddresses.values()]);
+    return freeAddress(LOOPBACK, this.#random, taken);
+  }
+
+  #startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
+    const { name, role } = spec;
+    if (!this.#conditions.has(name)) this.afflict(name, SOUND);
+    const address = this.#apiAddresses.get(name);
+    const flags = address === undefined ? [] : [`--listen=${address}`, NO_ADMISSION_LEASE];
+    const env = {
+      ...spec.env,
+      [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
+      ...(role === 'replica' && this.disks?.prepare(name, this.directoryOf(name))),
+    };
+    return this.#guard.startChild({ ...spec, env, args: () => [...spec.args(), ...flags] }, events);
+  }
+
+  #conditionsFile(name: string): string {
+    return join(this.dataDir, 'conditions', `${name}.json`);
+  }
+}

@@ -1,0 +1,30 @@
+/** The interface between the harness and the workloads. */
+import type { Random } from '../../../base/ports/random';
+import type { RunningCluster } from '../harness/running-cluster';
+
+/** The cluster to load, and how. */
+export interface WorkloadsOptions {
+  readonly cluster: RunningCluster;
+  /** Chooses operations, keys and pauses. */
+  readonly random: Random;
+  /** Percentage of the default load: at 50, clients pause twice as long between operations. */
+  readonly load: number;
+  /** The file to which each record is appended as it happens. */
+  readonly historyPath: string;
+}
+
+/** The clients started by `startWorkloads(options)`. No fault stops them. */
+export interface RunningWorkloads {
+  /** The number of requests completed so far, including failed ones. */
+  readonly operations: number;
+  /** The failed requests so far, counted by error. */
+  readonly errors: ReadonlyMap<string, number>;
+  /**
+   * Ends the load once all faults are healed: waits until every watch has caught up, and reads the
+   * final state from each server. The history is complete when this resolves; anything that did not
+   * arrive in time is missing from it, which the checker reports.
+   */
+  finish(): Promise<void>;
+  /** Stops everything at once. Idempotent. */
+  close(): void;
+}

@@ -1,0 +1,127 @@
+/**
+ * One run of the cluster test: starts a cluster and its workloads, injects the faults that a seed
+ * draws, and checks the clients' history.
+ */
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { SeededRandom } from '../../../base/ports/random';
+import { judge } from '../check/judge';
+import type { Breach, Verdict } from '../check/verdict';
+import type { Fault } from '../faults/fault';
+import { Player } from '../faults/player';
+import { describePlanned, drawSchedule, type PlannedFault } from '../faults/schedule';
+import { Observer } from '../harness/observer';
+import { TestCluster, type TestClusterOptions } from '../harness/test-cluster';
+import type { TimeLine } from '../harness/time-line';
+import { readHistory } from '../history/history-file';
+import { writeReport } from '../report';
+import { startWorkloads, type RunningWorkloads } from '../load';
+import { checkDisks } from './disk-check';
+import { unexplainedEnds } from './own-ends';
+import { Progress } from './progress';
+import { describeVerdict } from './verdict-text';
+
+/** The cluster, faults, load and duration of a run. */
+export interface ClusterTestOptions extends Omit<TestClusterOptions, 'dataDir'> {
+  readonly seed: string;
+  readonly minutes: number;
+  /** The client load, as a percentage of the default. */
+  readonly load: number;
+  readonly faults: readonly Fault[];
+  /** Parent of this run's folder, which keeps the report and, after a breach, all data. */
+  readonly directory: string;
+  readonly out: NodeJS.WriteStream;
+  /** Ends the run early. What was recorded is still checked. */
+  readonly signal: AbortSignal;
+}
+
+/** Runs the test; resolves with whether all guarantees held. */
+export async function runClusterTest(options: ClusterTestOptions): Promise<boolean> {
+  const { seed, minutes, faults, out } = options;
+  const place = makePlace(options.directory, seed);
+  const [dataDir, historyPath] = [join(place, 'cluster'), join(place, 'history')];
+  const schedule = drawSchedule({ seed, totalMs: minutes * 60_000, faults });
+  out.write(`${heading(options)}\n${schedule.map(describePlanned).join('\n')}\n\n`);
+  const hasDisks = faults.some(({ usesDisks }) => usesDisks === true);
+  const cluster = await TestCluster.start({ ...options, dataDir, hasDisks });
+  let seen: Seen;
+  try {
+    seen = await hurt(cluster, schedule, { ...options, historyPath });
+  } finally {
+    await cluster.destroy();
+  }
+  const history = readHistory(historyPath);
+  const verdict = withBreaches(judge(history), seen.breaches);
+  const report = join(place, 'report.html');
+  const availability = writeReport(report, { timeLine: seen.timeLine, history, verdict });
+  out.write(describeVerdict({ verdict, availability, timeLine: seen.timeLine, report, place }));
+  const isKept = verdict.breaches.length === 0;
+  if (isKept) for (const path of [dataDir, historyPath]) rmSync(path, { recursive: true });
+  return isKept;
+}
+
+/** Creates a new folder, so that the results of an earlier run of the seed are kept. */
+function makePlace(directory: string, seed: string): string {
+  mkdirSync(directory, { recursive: true });
+  for (let number = 1; ; number++) {
+    const place = join(directory, number === 1 ? `run-${seed}` : `run-${seed}-${number}`);
+    if (existsSync(place)) continue;
+    mkdirSync(place);
+    return place;
+  }
+}
+
+/** What the harness observed, apart from the clients' history. */
+interface Seen {
+  readonly timeLine: TimeLine;
+  readonly breaches: readonly Breach[];
+}
+
+async function hurt(
+  cluster: TestCluster,
+  schedule: readonly PlannedFault[],
+  options: ClusterTestOptions & { readonly historyPath: string },
+): Promise<Seen> {
+  const { seed, minutes, load, out, signal, historyPath } = options;
+  const startMs = performance.now();
+  const random = new SeededRandom(`${seed}/workloads`);
+  const observer = new Observer(cluster);
+  let workloads: RunningWorkloads | undefined;
+  let progress: Progress | undefined;
+  try {
+    workloads = await startWorkloads({ cluster, random, load, historyPath });
+    progress = new Progress({ out, startMs, observer, workloads });
+    const onChange = progress.fault.bind(progress);
+    const totalMs = minutes * 60_000;
+    const player = new Player({ cluster, observer, seed, totalMs, signal, onChange });
+    await player.play(schedule);
+    progress.phase('all faults healed: waiting for watches, then reading the final state');
+    await workloads.finish();
+    const damage = await checkDisks(cluster, player.spans);
+    const { spans: faults, skipped, problems } = player;
+    const unhealed = [...problems, ...(cluster.disks?.problems ?? [])].map((what) => ({
+      rule: 'the cluster recovers from tolerated faults',
+      what,
+      records: [],
+    }));
+    return {
+      timeLine: { seed, startMs, faults, skipped, sightings: observer.sightings },
+      breaches: [...unhealed, ...damage, ...unexplainedEnds(cluster.ownEnds, faults)],
+    };
+  } finally {
+    progress?.close();
+    workloads?.close();
+    observer.close();
+  }
+}
+
+function heading({ replicas, apiServers, profile, minutes, seed }: ClusterTestOptions): string {
+  return (
+    `${replicas} replicas and ${apiServers} API servers, profile ${profile}, ${minutes} minutes, ` +
+    `seed ${seed}`
+  );
+}
+
+function withBreaches(verdict: Verdict, further: readonly Breach[]): Verdict {
+  return { ...verdict, breaches: [...verdict.breaches, ...further] };
+}

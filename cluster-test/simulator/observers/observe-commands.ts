@@ -1,0 +1,35 @@
+/** Reports the effects of an applied batch's commands to the checkers. */
+import type { LeaseTimes } from '../../fault-injection/check/lease-times';
+import type { RaftObserver } from '../../fault-injection/check/raft-observer';
+import type { Simulator } from '../../../base/test-support/simulator/simulator';
+import type { AppliedBatch } from './taps';
+
+/** The checkers that follow commands. */
+export interface CommandObservers {
+  readonly simulator: Simulator;
+  readonly raft: RaftObserver;
+  readonly leases: LeaseTimes;
+}
+
+/** Reports each request that took effect, and each lease that began or ended. */
+export function observeCommands(observers: CommandObservers, batch: AppliedBatch): void {
+  const { simulator, raft, leases } = observers;
+  batch.entries.forEach(({ command, index }, i) => {
+    const result = batch.outcome.results[i];
+    if (command === undefined || result === undefined) return;
+    const { memberId, incarnation, counter } = command.requestId;
+    // A membership change carries a command with counter 0, which identifies no request.
+    if (counter > 0) raft.requested(index, `${memberId} ${incarnation} ${counter}`);
+    const { writeId } = command;
+    if (writeId !== undefined && result.kind !== 'repeat' && result.kind !== 'failed') {
+      raft.requested(index, `write ${writeId.sequence} of session ${writeId.sessionId}`);
+    }
+    if (result.kind === 'leaseGrant') leases.granted(result.leaseId, result.ttlSeconds);
+    if (result.kind === 'leaseExpire') {
+      for (const id of result.expired) leases.ended(id, simulator.nowMs);
+    }
+    if (result.kind === 'leaseRevoke' && command.kind === 'leaseRevoke') {
+      leases.ended(command.leaseId, simulator.nowMs);
+    }
+  });
+}
