@@ -70,7 +70,7 @@ t.test('the files of the full store run last, and one at a time', (t) => {
     process.on('exit', () => appendFileSync('order', 'end, '));
     ${test('t.pass()')}`;
   const tree = (extension: string, content: string) => ({
-    process: { 'full-store': { [`a${extension}`]: content, [`b${extension}`]: content } },
+    'end-to-end': { 'full-store': { [`a${extension}`]: content, [`b${extension}`]: content } },
     sim: { [`c${extension}`]: content },
   });
   const cwd = t.testdir({

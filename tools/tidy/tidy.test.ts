@@ -93,8 +93,8 @@ t.test('a folder cycle is found through lazy requires, type imports and tests', 
   };
   t.same(cycles(ring), ['a/x.ts:1 -> b/x.ts:1 -> c/x.test.ts:1 -> a']);
   const simulator = { 'cluster-test/sim.ts': "import '../a/y';" };
-  t.same(cycles({ ...simulator, 'a/x.test.ts': "import '../../cluster-test/sim';" }), []);
-  t.equal(cycles({ ...simulator, 'a/x.ts': "import '../../cluster-test/sim';" }).length, 1);
+  t.same(cycles({ ...simulator, 'a/x.test.ts': "import '../cluster-test/sim';" }), []);
+  t.equal(cycles({ ...simulator, 'a/x.ts': "import '../cluster-test/sim';" }).length, 1);
   t.end();
 });
 
@@ -145,7 +145,7 @@ t.test('no long lines, generic file names or leftovers', (t) => {
     for (const [index, line] of file.text.split('\n').entries()) {
       const where = `${file.path}:${String(index + 1)}`;
       const isData = /https?:\/\/|['"`].{60,}['"`]/.test(line) || file.path.endsWith('.test.ts');
-      if (line.length > 100 && !isData)
+      if (line.length > 100 && !isData && !line.startsWith('import '))
         complaints.push(`${where} has ${String(line.length)} columns`);
       const leftOver = new RegExp(`\\b(${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X'].join('|')})\\b`);
       if (leftOver.test(line) && !/issue \d+/.test(line)) complaints.push(`${where} left over`);

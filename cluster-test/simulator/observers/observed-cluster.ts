@@ -1,6 +1,6 @@
 /**
  * The cluster of a simulated run: real replicas on a simulated clock, network and disk, checked by
- * the observers in `cluster-test/fault-injection/check`. Members can be started and killed at any point; nothing
+ * the observers in `fault-injection/check`. Members can be started and killed at any point; nothing
  * here waits for one.
  */
 import { fromUtf8 } from '../../../base/encoding/bytes';
