@@ -10,7 +10,7 @@
  */
 import {
   chmodSync,
-  cpSync,
+  copyFileSync,
   mkdirSync,
   renameSync,
   rmSync,
@@ -86,7 +86,9 @@ export class Volumes {
     if (copy) {
       // A new file at the same path: a running container keeps its mount, and a restart its link.
       remove(copy);
-      cpSync(source, copy, { dereference: true });
+      mkdirSync(dirname(copy), { recursive: true });
+      // The source is a link, which `cpSync` of Node.js 24 takes for a folder.
+      copyFileSync(source, copy);
     }
     return {
       target,
