@@ -28,7 +28,7 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { lineageOf, writeMemberFile } from '../data-dir/member-file';
+import { writeMemberFile } from '../data-dir/member-file';
 import {
   DEFAULT_TOKEN,
   etcdIdentityOf,
@@ -102,7 +102,6 @@ export async function restoreMember(
 ): Promise<Restored & { readonly identity: EtcdIdentity }> {
   const { dataDir, directory } = etcdIdentityOf(options);
   const { initialClusterToken: token = DEFAULT_TOKEN } = options;
-  const source = await findMemberDirectory(path);
   const isNew = !existsSync(dataDir);
   const etcdDigest = await etcdDigestOf(dataDir);
   try {
@@ -114,9 +113,8 @@ export async function restoreMember(
         const identity = etcdIdentityOf({ ...options, initialClusterToken });
         const state = await writeMember({ ...identity, directory: root }, plan, 'now', onProgress);
         const { clusterId, memberId, name, members } = identity;
-        // Not for a file: restoring one member of a healthy cluster would stop all the others.
-        const formerClusterIds = source === undefined ? undefined : lineageOf(source);
-        writeMemberFile(root, { clusterId, memberId, name, members, etcdDigest, formerClusterIds });
+        // It dismisses no old members, which may be a healthy cluster.
+        writeMemberFile(root, { clusterId, memberId, name, members, etcdDigest });
         return { ...state, identity };
       },
     );

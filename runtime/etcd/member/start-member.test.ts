@@ -229,6 +229,7 @@ t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) 
   await t.rejects(returned.member.ended!, { code: 'STORE_MEMBER_REMOVED' });
   await returned.member.close();
   await t.rejects(start(t, urls, 1), { code: 'STORE_MEMBER_REMOVED' }, 'without asking a peer');
+  await t.rejects(start(t, urls, 1, forced), { code: 'STORE_MEMBER_REMOVED' }, 'even by force');
 
   rmSync(returned.dataDir, { recursive: true });
   await survivor.etcd.ask(Cluster.memberAdd, { peerUrls: [urls[1]!] });
@@ -255,7 +256,7 @@ t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) 
 });
 
 t.test('a flag that was left does not split a restored cluster (S62)', async (t) => {
-  const { dataDir: source, directory } = await stoppedMember(t, 'kept');
+  const { dataDir: source } = await stoppedMember(t, 'kept');
   const urls = await planUrls(2);
   const restore = async (dataDir: string, initialCluster: string) => {
     const flags = { name: 'm0', initialCluster, initialAdvertisePeerUrls: urls[0] };
@@ -266,7 +267,7 @@ t.test('a flag that was left does not split a restored cluster (S62)', async (t)
   const sole = await restore(`${source}-one`, `m0=${urls[0]}`);
   t.equal(await sole.get(), 'kept');
   const { wasForced, formerClusterIds } = requireMemberFile(join(sole.dataDir, 'keelson'));
-  t.same([wasForced, formerClusterIds], [true, [requireMemberFile(directory).clusterId]]);
+  t.same([wasForced, formerClusterIds], [true, undefined], 'a restore dismisses nobody');
 });
 
 t.test('a recovery leaves a link alone, and a start notices that member is gone', async (t) => {

@@ -26,12 +26,12 @@ export async function startEtcdMember(
 ): Promise<RunningService> {
   await prepareCertificates(bootstrap, options.ports, context.clock.wallMs());
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
+  rejectDismissed(memberDir);
   const identity = await establishIdentity(bootstrap, options.ports, context);
   const { clusterId, name, members, joins: join = false } = identity;
   if (members === undefined) {
     throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);
   }
-  rejectDismissed(memberDir);
   if (identity.hasNotice === true) warnIfWiped(dataDir, context.logger);
   retireEtcd(dataDir, context.logger);
   const formerClusters = formerClustersOf(memberDir, identity);
