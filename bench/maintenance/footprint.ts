@@ -22,9 +22,14 @@ export class Footprint {
   }
 }
 
-/** du fails if a file is removed while it counts, but still prints the sum. */
-function diskMib({ dataDir }: EtcdProcess): Promise<number> {
+/**
+ * Includes open files that were removed, which still take their space. du fails if a file is
+ * removed while it counts, but still prints the sum.
+ */
+function diskMib({ dataDir, process }: EtcdProcess): Promise<number> {
+  const script = 'du -scmD "$0" $(find "/proc/$1/fd" -lname "*(deleted)") | tail -1';
   return new Promise((resolve) => {
-    execFile('du', ['-sm', dataDir], (_, stdout) => resolve(parseInt(stdout, 10)));
+    const args = ['-c', script, dataDir, String(process.pid)];
+    execFile('sh', args, (_, stdout) => resolve(parseInt(stdout, 10)));
   });
 }

@@ -40,14 +40,16 @@ export async function* measure(side: Side, bytes: number, seconds: number): Asyn
   yield ['restart after SIGKILL, until a put', secondsSince(restartMs), ' s'];
 
   const kept = Math.ceil(keys * KEPT_SHARE);
+  const goalMib = steady.disk / 2;
   const shrinkMs = performance.now();
   yield* underLoad('deletion', side, kept, async () => {
     await deleteKeys(client, kept, keys);
     await client.compact({ physical: side.needsDefragmentation });
     if (side.needsDefragmentation) for (const each of side.clients) await each.defragment();
-    await compactFor(SHRINK_SECONDS_MAX, client, steady, steady.disk / 2);
+    await compactFor(SHRINK_SECONDS_MAX, client, steady, goalMib);
   });
-  yield ['deletion: until half of the disk is free', secondsSince(shrinkMs), ' s'];
+  const shrinkSeconds = steady.disk > goalMib ? Infinity : secondsSince(shrinkMs);
+  yield ['deletion: until half of the disk is free', shrinkSeconds, ' s'];
 }
 
 async function* underLoad(
@@ -79,7 +81,6 @@ async function compactFor(
     console.log(`  disk after ${second} s: ${footprint.disk} MiB`);
     await client.compact().catch((error: unknown) => console.log(`  ${String(error)}`));
   }
-  if (goalMib > 0) console.log(`  the disk use did not fall to ${goalMib} MiB`);
 }
 
 function secondsSince(startMs: number): number {
