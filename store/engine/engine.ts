@@ -88,9 +88,10 @@ export interface KvEngine {
   flush(onRoom?: () => void): Promise<void>;
   /**
    * A {@link KvEngine.flush} that also frees the space of deleted and overwritten data in a range,
-   * except what snapshots pin. Takes as long as rewriting the range.
+   * except what snapshots pin. Takes as long as rewriting the range. If the flush ends before
+   * that, it calls `onFlushed`, and other flushes may follow.
    */
-  reclaim(range: EngineRange, onRoom?: () => void): Promise<void>;
+  reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void>;
   /** Cuts a range into consecutive pieces that take about `bytes` each on disk. */
   split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]>;
   /**

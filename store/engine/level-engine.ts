@@ -58,8 +58,8 @@ const ITERATOR_BYTES = 1024 * 1024;
  * syncs the rest, has little to do.
  */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
-/** How often a flush polls for LevelDB's new log (about 10 ms) before waiting for its own end. */
-const LOOKS_MAX = 100;
+/** How often a flush polls for LevelDB's new log (0.1 s or more) before waiting for its end. */
+const LOOKS_MAX = 1_000;
 /** A running flush is checked for completion each time this many bytes were written. */
 const BYTES_PER_LOOK = 1024 * 1024;
 
@@ -276,8 +276,9 @@ class LevelEngine implements KvEngine {
     await this.#flush({ start: EMPTY_RANGE_KEY, end: EMPTY_RANGE_KEY }, onRoom);
   }
 
-  async reclaim(range: EngineRange, onRoom?: () => void): Promise<void> {
+  async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {
     const { compacted } = await this.#flush(range, onRoom);
+    onFlushed?.();
     await compacted;
   }
 

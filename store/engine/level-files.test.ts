@@ -253,6 +253,19 @@ t.test('reads beyond those that are recorded exactly still cover their tables', 
   t.end();
 });
 
+t.test('merged tables are checked without pauses, since they still take space', async (t) => {
+  const engine = await open('merged');
+  for (const value of 'ab') {
+    await write(engine, [['key', utf8(value)]]);
+    await engine.checkUsedFiles(noPause);
+    await engine.reclaim({ start: utf8('') });
+  }
+  const pause = t.captureFn((_bytes: number) => Promise.resolve());
+  t.ok((await engine.checkUsedFiles(pause)) > 0);
+  t.same(new Set(pause.args().flat()), new Set([0]));
+  await engine.close();
+});
+
 t.test('a growing manifest is read incrementally, across its blocks', async (t) => {
   const engine = await open('growing');
   const files = filesIn('growing');

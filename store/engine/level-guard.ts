@@ -14,6 +14,8 @@ import { TABLES_AT_QUOTA } from './table-size';
 
 /** The share of the process's descriptors. The WAL and LevelDB fail if they cannot get one. */
 const DESCRIPTOR_SHARE = 0.25;
+/** A pass over a large store takes minutes, and returns to the merged tables this often. */
+const MERGED_INTERVAL_BYTES = 64 * 1024 * 1024;
 
 /** Tracks the use of one open database. */
 export class LevelGuard {
@@ -53,25 +55,42 @@ export class LevelGuard {
   }
 
   async #check(reads: ReadKeys, pause: (bytes: number) => Promise<void>): Promise<number> {
+    let bytes = await this.#checkMerged(pause);
+    let mergedAtBytes = bytes;
+    for (const table of [...this.#manifest.tables.values()]) {
+      if (reads.overlaps(table)) bytes += await this.#checkTable(table, pause);
+      if (bytes - mergedAtBytes < MERGED_INTERVAL_BYTES) continue;
+      bytes += await this.#checkMerged(pause);
+      mergedAtBytes = bytes;
+    }
+    return bytes;
+  }
+
+  /** Not throttled: these tables take their space until then, and the merges set the rate. */
+  async #checkMerged(pause: (bytes: number) => Promise<void>): Promise<number> {
     const live = await this.#files.tables(this.#manifest);
     for (const table of live.values()) await this.#keepOpen(table);
     let bytes = 0;
-    const check = async (table: LevelTable, opened?: DiskFile): Promise<void> => {
-      const fileChecksum = this.#fileChecksums.get(table.number);
-      const found = await this.#files.checkTable(table, pause, { opened, fileChecksum });
-      this.#fileChecksums.set(table.number, found);
-      bytes += table.size;
-    };
     for (const [number, { table, file }] of this.#open) {
       if (live.has(number)) continue;
       this.#open.delete(number);
-      await check(table, file);
+      bytes += await this.#checkTable(table, () => pause(0), file);
     }
-    for (const table of live.values()) if (reads.overlaps(table)) await check(table);
     for (const number of this.#fileChecksums.keys()) {
       if (!live.has(number)) this.#fileChecksums.delete(number);
     }
     return bytes;
+  }
+
+  async #checkTable(
+    table: LevelTable,
+    pause: (bytes: number) => Promise<void>,
+    opened?: DiskFile,
+  ): Promise<number> {
+    const fileChecksum = this.#fileChecksums.get(table.number);
+    const found = await this.#files.checkTable(table, pause, { opened, fileChecksum });
+    this.#fileChecksums.set(table.number, found);
+    return table.size;
   }
 
   close(): Promise<void> {

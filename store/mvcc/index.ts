@@ -32,6 +32,7 @@ export {
   leaseAttachmentBounds,
   leaseAttachmentKey,
   NAMESPACE,
+  SENTINEL_KEYS,
   namespaceBounds,
   revisionBounds,
   revisionLogKey,

@@ -42,6 +42,13 @@ export const NAMESPACE = {
   session: 0x80,
 } as const;
 
+/**
+ * Empty records before the revision log and the history. A LevelDB iterator ends only at a live
+ * record, so without them a scan to the end of a namespace would skip all that was compacted in the
+ * next. They are not part of the state, and may be missing.
+ */
+export const SENTINEL_KEYS: readonly Uint8Array[] = [Uint8Array.of(0x1f), Uint8Array.of(0x2f)];
+
 /** A range of engine keys. The same shape as `EngineRange`, which is in a higher layer. */
 export interface Bounds {
   readonly start: Uint8Array;

@@ -3,6 +3,7 @@
  * due revision log records and the versions they superseded, then advances `meta.compactDone`.
  * Results never depend on its progress, because reads check the compact revision (S20).
  */
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import type { EngineEntry, KvEngine } from '../engine';
 import type { Revision } from '../kv';
@@ -12,6 +13,7 @@ import {
   META_KEYS,
   putMetaCounter,
   RecordWriter,
+  SENTINEL_KEYS,
   supersededKey,
   type Bounds,
 } from '../mvcc';
@@ -62,6 +64,7 @@ export class Compactor {
     for (const key of superseded) this.removedBytes += key.length;
     for (const { key, value } of due) this.removedBytes += key.length + value.length;
     const batch = this.#engine.batch();
+    if (this.#from === undefined) for (const key of SENTINEL_KEYS) batch.put(key, EMPTY_BYTES);
     for (const key of superseded) batch.delete(key);
     for (const { key } of due) batch.delete(key);
     await this.#faults('compactBeforeBatch');

@@ -5,7 +5,7 @@
  */
 import { assert } from '../../base/assert';
 import type { FaultPoint } from '../../base/ports/fault-point';
-import type { EngineRange, KvEngine } from '../engine';
+import type { KvEngine } from '../engine';
 import {
   journalKey,
   putFlushed,
@@ -69,19 +69,19 @@ export class Flusher {
   /**
    * Starts a flush of everything applied, and resolves when applies may resume. It first waits for
    * the previous flush, since the engine has room for the writes of only one, and fails if that
-   * did. With `reclaimed`, the flush lasts until the engine has freed the space in that range.
+   * did. `flush` replaces the engine's, and runs even if nothing was written.
    */
-  async begin(applied: AppliedRecord, reclaimed?: EngineRange): Promise<void> {
+  async begin(applied: AppliedRecord, flush?: KvEngine['flush']): Promise<void> {
     assert(applied.index >= this.#begun.index, 'the applied index never falls');
     await this.#ending;
     // Sweeps and compaction write without advancing the index.
     const isSame = applied.index === this.#begun.index && applied.fold === this.#begun.fold;
     const engine = this.#engine;
-    if (reclaimed === undefined && isSame && engine.unflushedBytes < SAME_INDEX_BYTES_MIN) return;
+    if (flush === undefined && isSame && engine.unflushedBytes < SAME_INDEX_BYTES_MIN) return;
     this.#begun = applied;
     await new Promise<void>((resolve, reject) => {
-      const flush = reclaimed ? engine.reclaim(reclaimed, resolve) : engine.flush(resolve);
-      this.#ending = flush.then(() => this.#finish(applied));
+      const flushing = flush ? flush(resolve) : engine.flush(resolve);
+      this.#ending = flushing.then(() => this.#finish(applied));
       this.#ending.catch(reject);
     });
   }

@@ -10,8 +10,10 @@ import type { Flusher } from './flusher';
 import type { ReadViews } from './read/read-view';
 import type { StateExport } from './snapshot/state-export';
 
-/** About how much one piece covers. */
-export const PIECE_BYTES = 32 * 1024 * 1024;
+/** About how much one piece covers, at least. */
+export const PIECE_BYTES_MIN = 32 * 1024 * 1024;
+/** Each piece also rewrites the tables at its ends, and a large store has large tables. */
+const PIECES_MAX = 64;
 
 /** The parts of a state that it works on. */
 export interface ReclaimerOptions {
@@ -55,17 +57,35 @@ export class Reclaimer {
    * newer table overlaps them, so a record that got there with its tombstone would stay.
    */
   async run(range: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
-    const { engine, flusher, views, applied, isClosed } = this.#options;
+    const { engine, isClosed } = this.#options;
+    const pieceBytes = await this.pieceBytes();
     if (isClosed()) return;
-    for (const piece of await engine.split(range, PIECE_BYTES)) {
-      // Deletes that are only in the overlay would be pinned by the view for the next read.
-      await this.#betweenFlushes(() => flusher.begin(applied()));
-      await this.#betweenFlushes(async () => {
-        if (mode === 'rewrite') await this.#touchBounds(piece);
-        views.close();
-        await flusher.begin(applied(), piece);
+    for (const piece of await engine.split(range, pieceBytes)) await this.runPiece(piece, mode);
+  }
+
+  /** About how much one piece should cover now. */
+  async pieceBytes(): Promise<number> {
+    const { engine, isClosed } = this.#options;
+    return Math.max(PIECE_BYTES_MIN, isClosed() ? 0 : (await engine.sizeBytes()) / PIECES_MAX);
+  }
+
+  /** Later flushes, and so applies, do not wait for its merges, which can take many seconds. */
+  async runPiece(piece: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
+    const { engine, flusher, views, applied } = this.#options;
+    let merging = Promise.resolve();
+    const flush = (onRoom?: () => void): Promise<void> =>
+      new Promise((resolve, reject) => {
+        merging = engine.reclaim(piece, onRoom, resolve);
+        merging.then(resolve, reject);
       });
-    }
+    // Deletes that are only in the overlay would be pinned by the view for the next read.
+    await this.#betweenFlushes(() => flusher.begin(applied()));
+    await this.#betweenFlushes(async () => {
+      if (mode === 'rewrite') await this.#touchBounds(piece);
+      views.close();
+      await flusher.begin(applied(), flush);
+    });
+    await merging;
     await flusher.idle();
   }
 

@@ -32,7 +32,7 @@ const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current].
 export class StateUpkeep {
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
-  /** The bytes removed under exports that have ended. It may take a {@link rewrite} to free them. */
+  /** The bytes removed under exports that have ended. Only a {@link rewrite} frees them all. */
   strandedBytes = 0;
   readonly #options: StateUpkeepOptions;
 

@@ -6,7 +6,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Alarm } from '../alarm';
 import type { CommandBody, CommandResult, OfferedMember } from '../command';
-import { MemoryEngine } from '../engine';
+import { MemoryEngine, type KvEngine } from '../engine';
 import { openLevelEngine } from '../engine/level-engine';
 import type { Txn } from '../kv';
 import type { Configuration } from '../mvcc';
@@ -132,6 +132,21 @@ t.test('LevelDB returns the space of a full store, whatever pinned it (S27)', as
   read.reader.close();
   await read.store.upkeep.rewrite();
   t.ok((await read.store.sizeBytes()) < 10_000, 'and a rewrite frees it afterwards');
+});
+
+t.test('applies and flushes go on during the merges of a reclaim (S27)', async (t) => {
+  const bench = await seeded();
+  const { engine, store }: { engine: KvEngine; store: StateStore } = bench;
+  await new Promise<void>((onMerging) => {
+    engine.reclaim = async (_range, onRoom, onFlushed) => {
+      await engine.flush(onRoom).then(onFlushed);
+      await new Promise(() => onMerging());
+    };
+    void store.upkeep.reclaim();
+  });
+  await bench.apply(put('a', '1'));
+  await store.flush();
+  t.equal(store.durableAppliedIndex(), store.applied().index);
 });
 
 // The member table: only apply writes it, it survives restarts, and IDs are never reused.

@@ -125,9 +125,9 @@ export class OverlayEngine implements KvEngine {
     await this.base.flush(onRoom);
   }
 
-  async reclaim(range: EngineRange, onRoom?: () => void): Promise<void> {
+  async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {
     await this.#drain();
-    await this.base.reclaim(range, onRoom);
+    await this.base.reclaim(range, onRoom, onFlushed);
   }
 
   split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]> {

@@ -43,7 +43,9 @@ const INTERVAL_MS = 1_000;
 const ROOM = 0.9;
 /** Rewriting everything is worth it when the state has grown by half, and is not small. */
 const GROWTH = 1.5;
-/** Or when half of it has been removed: LevelDB never merges files that no write touches. */
+/** Unless less than this share of it was removed: then the growth is new data. */
+const BLOAT_SHARE = 0.1;
+/** It is also worth it when half was removed: LevelDB never merges files that no write touches. */
 const REMOVED_SHARE = 0.5;
 /** Or when a third of it was removed under a backup, a scrub or a follower's snapshot. */
 const STRANDED_SHARE = 1 / 3;
@@ -148,12 +150,14 @@ export class SpaceKeeper {
     const isStranded = state.upkeep.strandedBytes > STRANDED_SHARE * bytes;
     if (isStranded && bytes > RECLAIM_BYTES_MIN) return 'rewrite';
     const isCompacted = state.upkeep.compactDone() > this.#compactDone;
-    const worthBytes = Math.max(RECLAIM_BYTES_MIN, GROWTH * this.#bytesAfterReclaim);
-    if (isCompacted && bytes > Math.min(worthBytes, quotaBytes * ROOM)) return 'reclaim';
+    if (isCompacted && bytes > quotaBytes * ROOM) return 'reclaim';
     const removedBytes = state.upkeep.removedBytes() - this.#removedBytes;
+    const isBloated =
+      bytes > GROWTH * this.#bytesAfterReclaim && removedBytes > BLOAT_SHARE * bytes;
     // Not a share of `bytes`, which the deletes have raised by copying their values to the history.
     const isMostlyRemoved = removedBytes > REMOVED_SHARE * this.#bytesAfterReclaim;
-    if (isCompacted && isMostlyRemoved && bytes > RECLAIM_BYTES_MIN) return 'reclaim';
+    if (isCompacted && (isBloated || isMostlyRemoved) && bytes > RECLAIM_BYTES_MIN)
+      return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
     return isUp ? 'rewrite' : 'reclaim';
   }

@@ -34,7 +34,7 @@ export class TableChecker {
     const { clock, check } = this.#options;
     const { signal } = this.#stop;
     const pause = async (bytes: number): Promise<void> => {
-      await delay(clock, (1_000 * bytes) / BYTES_PER_SECOND, signal);
+      if (bytes > 0) await delay(clock, (1_000 * bytes) / BYTES_PER_SECOND, signal);
       signal.throwIfAborted();
     };
     for (;;) {

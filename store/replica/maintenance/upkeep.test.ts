@@ -8,7 +8,6 @@ import { Simulator } from '../../../base/test-support/simulator';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import { currentKey, revisionBounds, NAMESPACE } from '../../mvcc';
-import { StateUpkeep } from '../../state/state-upkeep';
 import type { ReplicaConfig } from '../replica-options';
 import { RestFlush } from './rest-flush';
 import { Scrubber } from './scrubber';
@@ -124,62 +123,6 @@ t.test('the alarm does not wait for a slow reclaim (S27)', async (t) => {
   await simulator.runUntilSettled(put);
   await simulator.runFor(2_200);
   t.match((await cluster.statuses())[0]?.alarms, [{ kind: 'noSpace' }]);
-});
-
-t.test('a state that only shrinks gets its space back, once', async (t) => {
-  const cluster = new SimReplicas('shrinking', 1, { historyKeptMs: 0 });
-  const { simulator } = cluster;
-  await cluster.startAll();
-  const { kv } = cluster.client();
-  const engine = cluster.members[0]!.engines.current;
-  // Each value stands for 1,000 times its size, and the files keep their size until a pass.
-  const { prototype } = StateUpkeep;
-  const removedBytes = Reflect.get(prototype, 'removedBytes');
-  t.capture(prototype, 'removedBytes', function (this: StateUpkeep) {
-    return 1_000 * removedBytes.call(this);
-  });
-  engine.sizeBytes = () => Promise.resolve(100 * 1_000_000);
-  const passes = t.capture(prototype, 'reclaim', () => Promise.resolve());
-  const key = (i: number) => utf8(`k${String(i).padStart(3, '0')}`);
-  const remove = async (count: number): Promise<void> => {
-    const range = { start: key(0), end: key(count) };
-    const success = [{ kind: 'deleteRange', range, withPrevious: false }] as const;
-    await simulator.runUntilSettled(kv.txn({ compare: [], success, failure: [] }));
-    const { revision } = await simulator.runUntilSettled(kv.txn(touch));
-    await simulator.runUntilSettled(kv.compact(revision));
-    await simulator.runFor(3_000);
-  };
-  const put = { kind: 'put', value: new Uint8Array(1_000), leaseId: NO_ID } as const;
-  const puts = Array.from({ length: 100 }, (_, i) => ({
-    ...put,
-    key: key(i),
-    withPrevious: false,
-  }));
-  const touch = { compare: [], success: puts.slice(-1), failure: [] };
-  await simulator.runUntilSettled(kv.txn({ ...touch, success: puts }));
-  await remove(30);
-  t.equal(passes().length, 0, 'not for a third');
-  // Deletes copy their values to the history.
-  engine.sizeBytes = () => Promise.resolve(140 * 1_000_000);
-  await remove(55);
-  t.equal(passes().length, 1);
-  await remove(80);
-  t.equal(passes().length, 0, 'the count starts again');
-});
-
-t.test('space that an export has pinned is freed by one rewrite', async (t) => {
-  const cluster = new SimReplicas('stranded', 1);
-  const { prototype } = StateUpkeep;
-  t.capture(prototype, 'pin', function (this: StateUpkeep) {
-    return () => (this.strandedBytes += 50_000_000);
-  });
-  const rewrites = t.capture(prototype, 'rewrite', Reflect.get(prototype, 'rewrite'));
-  await cluster.startAll();
-  cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(100_000_000);
-  await cluster.simulator.runFor(5_000);
-  t.equal(rewrites().length, 0);
-  await cluster.simulator.runFor(30_000);
-  t.equal(rewrites().length, 1, 'after the first scrub');
 });
 
 t.test('history can be retained by number of revisions', async (t) => {

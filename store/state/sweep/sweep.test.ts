@@ -12,7 +12,7 @@ import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
 import { MemoryEngine, readAll } from '../../engine';
 import type { Operation, Revision, WatchEvent } from '../../kv';
-import { decodeMetaCounter, META_KEYS, NAMESPACE } from '../../mvcc';
+import { decodeMetaCounter, META_KEYS, NAMESPACE, SENTINEL_KEYS } from '../../mvcc';
 import type { StateEntry } from '../apply/batch-result';
 import { evaluateTxnAt } from '../read/read-txn';
 import type { StateStore } from '../state-store';
@@ -40,7 +40,11 @@ async function eventsOf({ events }: StateStore, revision: Revision): Promise<unk
 /** All records that members share, without the journal and meta records of their own. */
 async function recordsOf({ store, engine }: Bench): Promise<unknown> {
   while (await store.compactSlice());
-  const own: readonly number[] = [NAMESPACE.meta, NAMESPACE.journal];
+  const own: readonly number[] = [
+    NAMESPACE.meta,
+    NAMESPACE.journal,
+    ...SENTINEL_KEYS.map((key) => key[0]!),
+  ];
   const records = (await readAll(engine, ALL)).filter(({ key }) => !own.includes(key[0]!));
   const { hash } = await store.events.historyHash(at(0));
   return { records, hash, stateHash: store.stateHash(), schema: schemaOf(engine) };
@@ -297,6 +301,22 @@ t.test('sweeps that reclaim space abort a scrub, but hurry its retry (S9)', asyn
   await t.rejects(scrubBesideSweep(), { code: 'STORE_STOPPED' });
   await t.resolves(scrubBesideSweep());
   t.strictSame([...new Set(pauses.slice(1))], [0]);
+});
+
+t.test('in a large state, a sweep reclaims larger pieces, and its rest (S9)', async (t) => {
+  const bench = await Bench.open();
+  const { engine, store } = bench;
+  const value = new Uint8Array(1 << 20);
+  for (let i = 0; i < 70; i++) await bench.apply({ ...put(`k${i}`, ''), value } as CommandBody);
+  await bench.apply(DELETE_ALL, put('other', '1'));
+  await bench.apply({ kind: 'compact', revision: store.revision() });
+  engine.sizeBytes = () => Promise.resolve(8 * 2 ** 30);
+  const pieces = t.capture(engine, 'reclaim', engine.reclaim.bind(engine));
+  while (await store.compactSlice());
+  t.equal(pieces().length, 1);
+  for (const namespace of [NAMESPACE.revisionLog, NAMESPACE.history]) {
+    t.ok(engine.getSync(Uint8Array.of(namespace - 1)), 'scans stop before its tombstones');
+  }
 });
 
 t.test('a sweep does not copy values that are compacted already (S9)', async (t) => {

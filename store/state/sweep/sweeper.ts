@@ -33,7 +33,7 @@ import type { BatchLimits } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
-import { PIECE_BYTES, type Reclaimer } from '../reclaimer';
+import { PIECE_BYTES_MIN, type Reclaimer } from '../reclaimer';
 import { refoldSlice } from './refold-slice';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
 import { SweptView } from './swept-view';
@@ -99,7 +99,7 @@ export class Sweeper {
   #refolded: SweepQueue | undefined;
   #changesSinceSlice = 0;
   /** The part of the first sweep's range that it has passed since it last reclaimed. */
-  #unreclaimed: (KeyRange & { readonly bytes: number }) | undefined;
+  #unreclaimed: (KeyRange & { readonly bytes: number; readonly isLast: boolean }) | undefined;
 
   constructor(options: SweeperOptions) {
     this.#options = options;
@@ -183,11 +183,13 @@ export class Sweeper {
   /** LevelDB would otherwise make each list of the range skip all the records swept so far. */
   async #reclaimPassed(): Promise<void> {
     const passed = this.#unreclaimed;
-    if (passed === undefined || passed.bytes < PIECE_BYTES) return;
-    this.#unreclaimed = undefined;
+    if (passed?.isLast === true) this.#unreclaimed = undefined;
+    if (passed === undefined || passed.bytes < PIECE_BYTES_MIN) return;
     const { reclaimer } = this.#options;
+    if (!passed.isLast && passed.bytes < (await reclaimer.pieceBytes())) return;
+    this.#unreclaimed = undefined;
     reclaimer.unpinOrHurry();
-    await reclaimer.run(currentBounds(passed), 'reclaim');
+    await reclaimer.runPiece(currentBounds(passed), 'reclaim');
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
@@ -196,16 +198,16 @@ export class Sweeper {
     this.sweptBytes += sweptBytes;
     if (slice.applied.compactRevision > sweep.main) this.removedBytes += sweptBytes;
     const { sweeps, cursor } = after.sweeps;
-    const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#unreclaimed ?? {};
+    const earlier = this.#unreclaimed?.isLast === false ? this.#unreclaimed : undefined;
+    const { start = slice.sweeps.cursor.key, bytes = 0 } = earlier ?? {};
     const [first] = sweep.ranges;
-    this.#unreclaimed =
-      sweeps[0] === sweep && first !== undefined
-        ? {
-            start: start.length > 0 ? start : first.start,
-            end: cursor.key,
-            bytes: bytes + sweptBytes,
-          }
-        : undefined;
+    const isLast = sweeps[0] !== sweep;
+    this.#unreclaimed = first && {
+      start: start.length > 0 ? start : first.start,
+      end: isLast ? sweep.ranges.at(-1)?.end : cursor.key,
+      bytes: bytes + sweptBytes,
+      isLast,
+    };
     return after;
   }
 
