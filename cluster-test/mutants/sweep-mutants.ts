@@ -137,11 +137,19 @@ function mutantOf([name, file, old, changed]: Row, killer: Mutant['killers'][num
   return { name: `sweep: ${name}`, rule: 'S9', patches, killers: [killer] };
 }
 
-/** Each breaks one clause of S9 or S27. */
+/** Each breaks one clause of S9, S27 or S64. */
 export const SWEEP_MUTANTS: readonly Mutant[] = [
   ...OF_STATE.map((row) => mutantOf(row, SWEEP)),
   ...OF_BATCHES.map((row) => mutantOf(row, test('store/state/apply/engine-lag'))),
   mutantOf(OF_COMPARISON, test('store/replica/maintenance/state-comparison')),
   ...OF_CLUSTER.map((row) => mutantOf(row, CLUSTER)),
   ...OF_CONTINUOUS.map((row) => mutantOf(row, test('store/replica/continuous-deletes'))),
+  {
+    name: 'a snapshot outlasts a flush',
+    rule: 'S64',
+    patches: [
+      { file: 'store/engine/level-snapshots.ts', old: `#writes += 1`, new: `#writes += 0` },
+    ],
+    killers: [test('store/engine/level-snapshots')],
+  },
 ];

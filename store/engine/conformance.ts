@@ -2,7 +2,7 @@
 import type { Test } from 'tap';
 import { utf8, fromUtf8 } from '../../base/encoding/bytes';
 import { SeededRandom } from '../../base/ports/random';
-import { readAll, type EngineEntry, type KvEngine } from './engine';
+import { readAll, readValue, type EngineEntry, type KvEngine } from './engine';
 
 /** Makes engines for the suite. */
 export interface EngineFactory<Engine extends KvEngine> {
@@ -60,7 +60,8 @@ export async function engineConformance<Engine extends KvEngine>(
     await engine.reclaim({ start: utf8('a'), end: utf8('c') });
     await engine.reclaim({ start: utf8('a') });
     t.same(await dump(engine), { a: '1', c: '3' });
-    t.equal(text(engine.getSync(utf8('b'), { snapshot })), '2');
+    t.ok(snapshot.isAged);
+    t.equal(text(await readValue(engine, utf8('b'), snapshot)), '2');
     snapshot.close();
   });
 

@@ -22,6 +22,8 @@ export interface EngineEntry {
 
 /** A point-in-time view. It pins memory and disk space until it is closed. */
 export interface EngineSnapshot {
+  /** Any write or flush may age it. It is then slower, and has no `getSync` or `reverse` (S64). */
+  readonly isAged: boolean;
   close(): void;
 }
 
@@ -105,6 +107,27 @@ export interface KvEngine {
   sizeBytes(range?: EngineRange): Promise<number>;
   /** May be called twice. Does not flush. */
   close(): Promise<void>;
+}
+
+/** Reads one value from a snapshot of any age. */
+export async function readValue(
+  engine: KvEngine,
+  key: Uint8Array,
+  snapshot: EngineSnapshot | undefined,
+): Promise<Uint8Array | undefined> {
+  if (snapshot?.isAged !== true) return engine.getSync(key, { snapshot });
+  return (await engine.getMany([key], { snapshot }))[0];
+}
+
+/** Writes keys as they are, present or not, which puts them into the next table. */
+export function writeAgain(engine: KvEngine, keys: readonly Uint8Array[]): Promise<void> {
+  const batch = engine.batch();
+  for (const key of keys) {
+    const value = engine.getSync(key);
+    if (value === undefined) batch.delete(key);
+    else batch.put(key, value);
+  }
+  return batch.write();
 }
 
 /** Reads a whole range; for ranges known to be small. */

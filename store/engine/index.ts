@@ -5,6 +5,8 @@
 export {
   chunksOf,
   readAll,
+  readValue,
+  writeAgain,
   type EngineBatch,
   type EngineEntry,
   type EngineIterateOptions,

@@ -1,5 +1,5 @@
 /**
- * LevelDB as an engine, and the only importer of `level`.
+ * LevelDB as an engine, and the only module that loads `level`.
  *
  * A flush is one synced write and then a compaction of an empty range, which moves the memory table
  * into a synced table file (S4). The owner flushes while `unflushedBytes` is at most half of
@@ -12,7 +12,7 @@
 import { Level } from 'level';
 import { assert } from '../../base/assert';
 import { nullLogger, type Logger } from '../../base/ports/logger';
-import { damagedState, storeError } from '../errors';
+import { damagedState } from '../errors';
 import type {
   EngineBatch,
   EngineEntry,
@@ -23,12 +23,13 @@ import type {
   EngineSnapshot,
   KvEngine,
 } from './engine';
-import { damaged, openError } from './level-errors';
+import { writeAgain } from './engine';
+import { openError, readError } from './level-errors';
 import { codeOf, type LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
-import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
-import { splitAtTables } from './level-manifest';
+import { splitAtTables, splitKeys } from './level-manifest';
 import { recoverLevelFiles } from './level-recovery';
+import { LevelSnapshots } from './level-snapshots';
 import { NativeGarbage } from './native-garbage';
 import { tableBytesFor } from './table-size';
 
@@ -50,8 +51,6 @@ const EMPTY_RANGE_KEY = new Uint8Array(33).fill(0xff);
 /** Larger blocks save system calls. */
 const BLOCK_BYTES = 16 * 1024;
 const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
-/** The default of 16 KiB cuts chunks short and doubles the cost of a scan. */
-const ITERATOR_BYTES = 1024 * 1024;
 
 /**
  * One write is synced after this many bytes, so that a flush, which blocks all writes while it
@@ -60,6 +59,8 @@ const ITERATOR_BYTES = 1024 * 1024;
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 /** How often a flush polls for LevelDB's new log (0.1 s or more) before waiting for its end. */
 const LOOKS_MAX = 1_000;
+/** Each holds one of libuv's threads while it waits for a merge, and there may be only four. */
+const COMPACTIONS_MAX = 3;
 /** A running flush is checked for completion each time this many bytes were written. */
 const BYTES_PER_LOOK = 1024 * 1024;
 
@@ -101,6 +102,7 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
   }
   const signal = await options.probe?.(directory);
   if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
+  const split = splitKeys((await options.files?.tables())?.values() ?? []);
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -114,7 +116,9 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
   } catch (error) {
     throw openError(directory, error);
   }
-  return new LevelEngine(database, options);
+  const engine = new LevelEngine(database, options);
+  if (split.length > 0) await writeAgain(engine, split).then(() => engine.flush());
+  return engine;
 }
 
 /** Recovery must not cut files that are in use. This open takes LevelDB's lock, and then fails. */
@@ -126,26 +130,12 @@ async function rejectLocked(directory: string): Promise<void> {
   }
 }
 
-class LevelSnapshot implements EngineSnapshot {
-  readonly snapshot: ReturnType<Database['snapshot']>;
-  /** Names the encodings, or `getSync` would copy the options to add them. */
-  readonly getOptions: object;
-
-  constructor(snapshot: ReturnType<Database['snapshot']>) {
-    this.snapshot = snapshot;
-    this.getOptions = { snapshot, keyEncoding: 'view', valueEncoding: 'view' };
-  }
-
-  close(): void {
-    // Releasing is synchronous inside; only reads that are still running are waited for.
-    void this.snapshot.close();
-  }
-}
-
 class LevelEngine implements KvEngine {
   readonly #database: Database;
   readonly #options: LevelEngineOptions;
   readonly #guard: LevelGuard | undefined;
+  readonly #snapshots: LevelSnapshots;
+  readonly #compactions = new Set<Promise<void>>();
   readonly #garbage = new NativeGarbage();
   #unflushedBytes = 0;
   /** Written before the running flush began, and perhaps not in a table yet. */
@@ -160,6 +150,7 @@ class LevelEngine implements KvEngine {
   constructor(database: Database, options: LevelEngineOptions) {
     this.#database = database;
     this.#options = options;
+    this.#snapshots = new LevelSnapshots(database);
     this.#guard = options.files && new LevelGuard(options.files, options.openFilesLimit);
   }
 
@@ -176,7 +167,7 @@ class LevelEngine implements KvEngine {
     return this.#unlessClosed(() =>
       options.snapshot === undefined
         ? this.#database.getSync(key)
-        : this.#database.getSync(key, asLevel(options.snapshot).getOptions),
+        : this.#snapshots.read(options.snapshot, (each) => each.getSync(key)),
     );
   }
 
@@ -186,20 +177,21 @@ class LevelEngine implements KvEngine {
   ): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
     try {
-      const values = await this.#database.getMany([...keys], readOptions(options));
+      const values = await this.#snapshots.read(options.snapshot, (each) => each.getMany(keys));
       for (const key of keys) this.#guard?.recordRead(key, key);
       return values;
     } catch (error) {
-      throw this.#readError(error);
+      throw readError(this.location, error);
     }
   }
 
   iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
-    const { reverse = false, keysOnly = false, expectsTextKeys = false, snapshot } = options;
-    const isTextKeyed = expectsTextKeys && !reverse && snapshot !== undefined;
-    const iterate = keysOnly ? iterateKeys : isTextKeyed ? iterateTextKeyed : iterateEntries;
-    const all = { reverse, highWaterMarkBytes: ITERATOR_BYTES, ...readOptions(options) };
-    const next = this.#unlessClosed(() => iterate(this.#database, range, all));
+    const { reverse = false, snapshot } = options;
+    // Falling back from text keys reads the snapshot again.
+    const wanted = snapshot === undefined ? { ...options, expectsTextKeys: false } : options;
+    const next = this.#unlessClosed(() =>
+      this.#snapshots.read(snapshot, (each) => each.iterate(range, wanted)),
+    );
     let position = range.start;
     /** The iterator keeps a native copy of its last chunk. */
     let lastChunk: readonly EngineEntry[] = [];
@@ -214,7 +206,7 @@ class LevelEngine implements KvEngine {
           lastChunk = entries;
           return entries;
         } catch (error) {
-          throw this.#readError(error);
+          throw readError(this.location, error);
         }
       },
       close: () => {
@@ -248,7 +240,9 @@ class LevelEngine implements KvEngine {
         this.#writesInFlight += 1;
         const done = this.#options.onWrite?.();
         try {
+          if (this.#maySwitchLogs) await this.#snapshots.age();
           await batch.write({ sync: isSynced } as object);
+          this.#snapshots.countWrite();
           if (sync) await this.#syncSwitchedLogs();
         } finally {
           done?.();
@@ -261,15 +255,18 @@ class LevelEngine implements KvEngine {
   }
 
   /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */
+  get #maySwitchLogs(): boolean {
+    return this.#unflushedBytes > (this.#options.writeBufferBytes ?? WRITE_BUFFER_BYTES) / 2;
+  }
+
   async #syncSwitchedLogs(): Promise<void> {
-    const { files, writeBufferBytes = WRITE_BUFFER_BYTES } = this.#options;
-    if (!this.#hasNewLog && this.#unflushedBytes <= writeBufferBytes / 2) return;
-    await files?.syncLogs();
+    if (!this.#hasNewLog && !this.#maySwitchLogs) return;
+    await this.#options.files?.syncLogs();
     this.#hasNewLog = false;
   }
 
   snapshot(): EngineSnapshot {
-    return this.#unlessClosed(() => new LevelSnapshot(this.#database.snapshot()));
+    return this.#unlessClosed(() => this.#snapshots.open());
   }
 
   async flush(onRoom?: () => void): Promise<void> {
@@ -293,10 +290,14 @@ class LevelEngine implements KvEngine {
   ): Promise<{ readonly compacted: Promise<void> }> {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(this.#lookForEnd === undefined, 'one flush at a time');
+    await this.#snapshots.age();
     const before = await this.#logs();
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(FLUSH_KEY, { sync: true } as object);
-    const compacted = this.#database.compactRange(start, end);
+    const compacted = this.#database
+      .compactRange(start, end)
+      .finally(() => void this.#compactions.delete(compacted));
+    this.#compactions.add(compacted);
     await Promise.race([compacted, this.#newLog(before)]);
     this.#flushingBytes = this.#unflushedBytes;
     this.#unflushedBytes = 0;
@@ -306,6 +307,7 @@ class LevelEngine implements KvEngine {
     await Promise.race([compacted, this.#endOf(before)]);
     this.#lookForEnd = undefined;
     this.#flushingBytes = 0;
+    if (this.#compactions.size >= COMPACTIONS_MAX) await Promise.race(this.#compactions);
     return { compacted };
   }
 
@@ -363,34 +365,7 @@ class LevelEngine implements KvEngine {
     try {
       return begin();
     } catch (error) {
-      throw this.#readError(error);
+      throw readError(this.location, error);
     }
   }
-
-  /**
-   * Maps corruption that LevelDB detects itself, such as a block that does not decompress, to
-   * `STORE_CORRUPT`. A long read may also outlast its member's shutdown: that is `STORE_STOPPED`.
-   */
-  #readError(error: unknown): unknown {
-    if (!(error instanceof Error)) return error;
-    const code = 'code' in error ? error.code : undefined;
-    if (code === 'LEVEL_ITERATOR_NOT_OPEN' || code === 'LEVEL_DATABASE_NOT_OPEN') {
-      return storeError('STORE_STOPPED', 'Read failed: the store is closed', { cause: error });
-    }
-    // Errors from getSync have LevelDB's message but no code.
-    const isDamage =
-      code === undefined
-        ? /^(IO error|Corruption): /.test(error.message)
-        : code === 'LEVEL_CORRUPTION' || code === 'LEVEL_IO_ERROR';
-    return isDamage ? damaged(this.location, error.message, error) : error;
-  }
-}
-
-function readOptions({ snapshot }: EngineReadOptions): object {
-  return snapshot === undefined ? {} : { snapshot: asLevel(snapshot).snapshot };
-}
-
-function asLevel(snapshot: EngineSnapshot): LevelSnapshot {
-  assert(snapshot instanceof LevelSnapshot, 'a snapshot is used on the engine it came from');
-  return snapshot;
 }

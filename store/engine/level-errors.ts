@@ -26,6 +26,24 @@ export function openError(directory: string, error: unknown): StoreError {
 }
 
 /** Corruption that LevelDB found itself. */
-export function damaged(directory: string, reason: string, error: unknown): StoreError {
+function damaged(directory: string, reason: string, error: unknown): StoreError {
   return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
+}
+
+/**
+ * Maps corruption that LevelDB detects itself, such as a block that does not decompress, to
+ * `STORE_CORRUPT`. A long read may also outlast its member's shutdown: that is `STORE_STOPPED`.
+ */
+export function readError(directory: string, error: unknown): unknown {
+  if (!(error instanceof Error)) return error;
+  const code = 'code' in error ? error.code : undefined;
+  if (code === 'LEVEL_ITERATOR_NOT_OPEN' || code === 'LEVEL_DATABASE_NOT_OPEN') {
+    return storeError('STORE_STOPPED', 'Read failed: the store is closed', { cause: error });
+  }
+  // Errors from getSync have LevelDB's message but no code.
+  const isDamage =
+    code === undefined
+      ? /^(IO error|Corruption): /.test(error.message)
+      : code === 'LEVEL_CORRUPTION' || code === 'LEVEL_IO_ERROR';
+  return isDamage ? damaged(directory, error.message, error) : error;
 }

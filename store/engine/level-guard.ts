@@ -7,7 +7,7 @@
  *   original. Tables are kept open, so that the original can still be verified afterwards.
  */
 import type { DiskFile } from '../../base/ports/disk';
-import { codeOf, type LevelFiles } from './level-files';
+import { codeOf, fileName, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { ReadKeys } from './read-keys';
 import { TABLES_AT_QUOTA } from './table-size';
@@ -17,18 +17,25 @@ const DESCRIPTOR_SHARE = 0.25;
 /** A pass over a large store takes minutes, and returns to the merged tables this often. */
 const MERGED_INTERVAL_BYTES = 64 * 1024 * 1024;
 
+type OpenTables = Map<number, { readonly table: LevelTable; readonly file: DiskFile }>;
+
 /** Tracks the use of one open database. */
 export class LevelGuard {
   readonly #files: LevelFiles;
   readonly #manifest = new LevelManifest();
-  readonly #open = new Map<number, { readonly table: LevelTable; readonly file: DiskFile }>();
+  readonly #open: OpenTables = new Map();
+  /**
+   * Merged tables that a reader still pins. LevelDB deletes them all at once, under the lock that
+   * reads take, which is fast only while they are open.
+   */
+  readonly #pinned: OpenTables = new Map();
   /** Of the live tables that have passed a check, by their number. */
   readonly #fileChecksums = new Map<number, number | undefined>();
   #openMax: number;
   #reads = new ReadKeys();
 
   constructor(files: LevelFiles, openFilesLimit = Infinity) {
-    this.#openMax = Math.min(TABLES_AT_QUOTA, Math.floor(openFilesLimit * DESCRIPTOR_SHARE));
+    this.#openMax = Math.min(2 * TABLES_AT_QUOTA, Math.floor(openFilesLimit * DESCRIPTOR_SHARE));
     this.#files = files;
   }
 
@@ -74,8 +81,10 @@ export class LevelGuard {
     for (const [number, { table, file }] of this.#open) {
       if (live.has(number)) continue;
       this.#open.delete(number);
+      await this.#keepOpen(table, this.#pinned);
       bytes += await this.#checkTable(table, () => pause(0), file);
     }
+    await this.#closeUnpinned();
     for (const number of this.#fileChecksums.keys()) {
       if (!live.has(number)) this.#fileChecksums.delete(number);
     }
@@ -97,10 +106,23 @@ export class LevelGuard {
     return this.#limitOpenTables(0);
   }
 
-  async #keepOpen(table: LevelTable): Promise<void> {
-    if (this.#open.has(table.number) || this.#open.size >= this.#openMax) return;
+  get #openCount(): number {
+    return this.#open.size + this.#pinned.size;
+  }
+
+  async #closeUnpinned(): Promise<void> {
+    const names = new Set(this.#pinned.size === 0 ? [] : await this.#files.names());
+    for (const [number, { file }] of this.#pinned) {
+      if (names.has(fileName(number, 'ldb'))) continue;
+      this.#pinned.delete(number);
+      await file.close();
+    }
+  }
+
+  async #keepOpen(table: LevelTable, tables = this.#open): Promise<void> {
+    if (tables.has(table.number) || this.#open.size >= this.#openMax) return;
     try {
-      this.#open.set(table.number, { table, file: await this.#files.openTable(table) });
+      tables.set(table.number, { table, file: await this.#files.openTable(table) });
     } catch (error) {
       // Connections and LevelDB need descriptors more urgently.
       if (isOutOfDescriptors(error)) await this.#limitOpenTables(this.#open.size >> 1);
@@ -112,10 +134,12 @@ export class LevelGuard {
 
   async #limitOpenTables(count: number): Promise<void> {
     this.#openMax = Math.min(count, this.#openMax);
-    for (const [number, { file }] of this.#open) {
-      if (this.#open.size <= this.#openMax) return;
-      this.#open.delete(number);
-      await file.close();
+    for (const tables of [this.#pinned, this.#open]) {
+      for (const [number, { file }] of tables) {
+        if (this.#openCount <= this.#openMax) return;
+        tables.delete(number);
+        await file.close();
+      }
     }
   }
 }

@@ -45,12 +45,13 @@ export function iterateKeys(
 
 /**
  * Like {@link iterateEntries}, forward on a snapshot. Keys arrive as strings, which saves a native
- * allocation each. From the first chunk with a key that is not UTF-8, it reads bytes instead.
+ * allocation each. From the first chunk with a key that is not UTF-8, it uses `asBytes` instead.
  */
 export function iterateTextKeyed(
   database: LevelIterable,
   range: EngineRange,
   options: object,
+  asBytes: (rest: EngineRange) => EngineIterator,
 ): EngineIterator {
   const { start, end } = range;
   if (end === undefined || !isAscii(start) || !isAscii(end)) {
@@ -68,7 +69,7 @@ export function iterateTextKeyed(
       if (isClosed) return [];
       if (pairs.some(([key]) => key.includes(REPLACEMENT_CHARACTER))) {
         const rest = { start: lastKey === undefined ? start : keyAfter(lastKey), end };
-        fallback = iterateEntries(database, rest, options);
+        fallback = asBytes(rest);
         return fallback.next(count);
       }
       const entries = pairs.map(([key, value]) => ({ key: Buffer.from(key), value }));

@@ -15,6 +15,7 @@ const KEY_SUFFIX_BYTES = 8;
 /** A table file. Its first and last key are {@link bytesId} strings. */
 export interface LevelTable {
   readonly number: number;
+  readonly level: number;
   readonly size: number;
   readonly smallest: string;
   readonly largest: string;
@@ -39,6 +40,22 @@ export function splitAtTables(
     [start, size] = [cut, 0];
   }
   return [...pieces, { start, end: range.end }];
+}
+
+/**
+ * The keys with versions in two tables of one level, as releases up to 0.4.0 left them (S64). A
+ * version above both keeps the older one hidden, in whichever order LevelDB merges them.
+ */
+export function splitKeys(tables: Iterable<LevelTable>): Uint8Array[] {
+  const ends = new Set<string>();
+  const split = new Set<string>();
+  for (const { level, smallest, largest } of tables) {
+    for (const key of new Set([smallest, largest])) {
+      if (level > 0 && ends.has(`${level} ${key}`)) split.add(key);
+      ends.add(`${level} ${key}`);
+    }
+  }
+  return [...split].map((key) => Buffer.from(key, 'latin1'));
 }
 
 /** The tables after all changes that were read. */
@@ -77,7 +94,13 @@ export class LevelManifest {
       if (tag !== TAG.newFile) continue;
       const number = change.next();
       const size = change.next();
-      this.tables.set(number, { number, size, smallest: readKey(), largest: readKey() });
+      this.tables.set(number, {
+        number,
+        level: value,
+        size,
+        smallest: readKey(),
+        largest: readKey(),
+      });
     }
   }
 }

@@ -47,9 +47,15 @@ export interface MemoryEngineOptions {
 
 class MemorySnapshot implements EngineSnapshot {
   readonly pairs: ReadonlyPairs;
+  readonly #isAged: () => boolean;
 
-  constructor(pairs: ReadonlyPairs) {
+  constructor(pairs: ReadonlyPairs, isAged: () => boolean) {
     this.pairs = pairs;
+    this.#isAged = isAged;
+  }
+
+  get isAged(): boolean {
+    return this.#isAged();
   }
 
   close(): void {
@@ -63,6 +69,9 @@ export class MemoryEngine implements KvEngine {
   readonly #onWrite: WriteObserver | undefined;
   readonly #gate: EngineGate | undefined;
   #pairs: Pairs;
+  /** Snapshots age as in LevelDB, so that tests meet their restrictions. */
+  #writes = 0;
+  #flushedWrites = 0;
   /** The state that survives a power cut, and the batches written since. */
   #durable: Pairs;
   #unsynced: (readonly Change[])[] = [];
@@ -133,6 +142,7 @@ export class MemoryEngine implements KvEngine {
   }
 
   getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
+    assert(options.snapshot?.isAged !== true, 'an aged snapshot is read asynchronously');
     return this.#pairsOf(options).get(key);
   }
 
@@ -195,6 +205,7 @@ export class MemoryEngine implements KvEngine {
         this.#onWrite?.({ length: changes.length, sync });
         applyChanges(this.#pairs, changes);
         this.#unsynced.push(changes);
+        this.#writes += 1;
         this.#unflushedBytes += bytes;
         if (sync) this.#makeDurable();
         await Promise.resolve();
@@ -203,13 +214,15 @@ export class MemoryEngine implements KvEngine {
   }
 
   snapshot(): EngineSnapshot {
-    return new MemorySnapshot(this.#pairs.snapshot());
+    const writes = this.#writes;
+    return new MemorySnapshot(this.#pairs.snapshot(), () => writes < this.#flushedWrites);
   }
 
   async flush(onRoom: () => void = () => undefined): Promise<void> {
     await this.#wait('flush');
     this.#makeDurable();
     this.#unflushedBytes = 0;
+    this.#flushedWrites = this.#writes;
     onRoom();
     await this.#wait('flush');
   }

@@ -4,7 +4,7 @@
  * block the event loop for a second. Each piece is a flush, since LevelDB switches its log (S4).
  */
 import type { Serial } from '../../base/async/serial';
-import type { EngineRange, KvEngine } from '../engine';
+import { writeAgain, type EngineRange, type KvEngine } from '../engine';
 import type { AppliedRecord } from '../mvcc';
 import type { Flusher } from './flusher';
 import type { ReadViews } from './read/read-view';
@@ -52,15 +52,23 @@ export class Reclaimer {
     else this.unpin();
   }
 
+  /** LevelDB deletes the files that a reader has pinned only at its next flush or merge. */
+  freeUnpinned(): void {
+    const { engine, flusher, applied } = this.#options;
+    const flush = (): Promise<void> => flusher.begin(applied(), (onRoom) => engine.flush(onRoom));
+    // A failure stays in the queue or the flusher, and so fails a later apply.
+    this.#betweenFlushes(flush).catch(() => undefined);
+  }
+
   /**
    * `rewrite` also rewrites the tables of LevelDB's lowest level. It leaves those alone unless a
    * newer table overlaps them, so a record that got there with its tombstone would stay.
    */
-  async run(range: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
+  async run(range: EngineRange, mode: 'reclaim' | 'rewrite', bytes?: number): Promise<void> {
     const { engine, isClosed } = this.#options;
-    const pieceBytes = await this.pieceBytes();
+    const pieceBytes = bytes ?? (await this.pieceBytes());
     if (isClosed()) return;
-    for (const piece of await engine.split(range, pieceBytes)) await this.runPiece(piece, mode);
+    for (const piece of await engine.split(range, pieceBytes)) await this.#runPiece(piece, mode);
   }
 
   /** About how much one piece should cover now. */
@@ -70,7 +78,7 @@ export class Reclaimer {
   }
 
   /** Later flushes, and so applies, do not wait for its merges, which can take many seconds. */
-  async runPiece(piece: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
+  async #runPiece(piece: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
     const { engine, flusher, views, applied } = this.#options;
     let merging = Promise.resolve();
     const flush = (onRoom?: () => void): Promise<void> =>
@@ -81,7 +89,9 @@ export class Reclaimer {
     // Deletes that are only in the overlay would be pinned by the view for the next read.
     await this.#betweenFlushes(() => flusher.begin(applied()));
     await this.#betweenFlushes(async () => {
-      if (mode === 'rewrite') await this.#touchBounds(piece);
+      const { start, end = start } = piece;
+      // This makes a table that overlaps the whole piece.
+      if (mode === 'rewrite') await writeAgain(engine, [start, end]);
       views.close();
       await flusher.begin(applied(), flush);
     });
@@ -93,17 +103,5 @@ export class Reclaimer {
     const { serial, flusher, isClosed } = this.#options;
     await flusher.idle();
     if (!isClosed()) await serial.run(job);
-  }
-
-  /** Writes both bounds as they are, which makes a table that overlaps the whole range. */
-  #touchBounds({ start, end }: EngineRange): Promise<void> {
-    const { engine } = this.#options;
-    const batch = engine.batch();
-    for (const key of end === undefined ? [start] : [start, end]) {
-      const value = engine.getSync(key);
-      if (value === undefined) batch.delete(key);
-      else batch.put(key, value);
-    }
-    return batch.write();
   }
 }

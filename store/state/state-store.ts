@@ -287,10 +287,9 @@ export class StateStore {
     const omittedSessions = this.#sessionsHash.slice();
     const layout = content === 'backup' ? { omittedSessions } : { schema: this.schema() };
     const view = this.#views.acquire();
-    const release = this.upkeep.pin();
     const each = new StateExport(this.#engine, view, layout, () => {
       this.#exports.delete(each);
-      release();
+      if (view.snapshot.isAged) this.upkeep.freeUnpinned();
     });
     this.#exports.add(each);
     return each;

@@ -32,8 +32,6 @@ const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current].
 export class StateUpkeep {
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
-  /** The bytes removed under exports that have ended. Only a {@link rewrite} frees them all. */
-  strandedBytes = 0;
   readonly #options: StateUpkeepOptions;
 
   constructor(options: StateUpkeepOptions) {
@@ -62,6 +60,11 @@ export class StateUpkeep {
     this.#options.reclaimer.unpin();
   }
 
+  /** See {@link Reclaimer.freeUnpinned}. */
+  freeUnpinned(): void {
+    this.#options.reclaimer.freeUnpinned();
+  }
+
   /** See `KvEngine.checkUsedFiles`. */
   checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
     return this.#unlessReplaced(this.#options.engine.checkUsedFiles(pause));
@@ -87,15 +90,6 @@ export class StateUpkeep {
     return this.#options.compactor.removedBytes + this.#options.sweeper.removedBytes;
   }
 
-  /** Notes that an export pins whatever is removed until the returned function is called. */
-  pin(): () => void {
-    const { compactor, sweeper } = this.#options;
-    const before = compactor.removedBytes + sweeper.sweptBytes;
-    return () => {
-      this.strandedBytes += compactor.removedBytes + sweeper.sweptBytes - before;
-    };
-  }
-
   /** Bytes written since the last flush, which the next start would have to check. */
   get unflushedBytes(): number {
     return this.#options.engine.unflushedBytes;
@@ -113,7 +107,6 @@ export class StateUpkeep {
 
   /** Like {@link reclaim}, but rewrites every table. */
   async rewrite(): Promise<void> {
-    this.strandedBytes = 0;
     for (const bounds of RECLAIMED) await this.#options.reclaimer.run(bounds, 'rewrite');
   }
 

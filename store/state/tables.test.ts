@@ -1,5 +1,7 @@
 /** The alarms and members in the replicated state. */
 import { randomBytes } from 'node:crypto';
+import { readdirSync, statSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { InvariantError } from '../../base/assert';
 import { utf8 } from '../../base/encoding/bytes';
@@ -116,22 +118,26 @@ t.test('LevelDB returns the space of a full store, whatever pinned it (S27)', as
     await bench.apply({ kind: 'compact', revision: store.revision() });
     await store.flush();
     t.ok((await store.sizeBytes()) > 400_000);
-    const reader = engine.snapshot();
+    const reader = store.export();
     while (await store.compactSlice());
     return { store, reader };
   };
   t.testdir();
   const idle = await emptied('idle');
   idle.reader.close();
-  await idle.store.upkeep.reclaim();
+  await idle.store.upkeep.rewrite();
   t.ok((await idle.store.sizeBytes()) < 10_000, 'the view kept for reads does not pin it');
 
   const read = await emptied('read');
   await read.store.upkeep.reclaim();
-  t.ok((await read.store.sizeBytes()) > 400_000, 'a reader pins it');
+  t.ok((await read.store.sizeBytes()) < 10_000, 'what a reader pins does not count');
+  const diskBytes = (): number =>
+    readdirSync(`${t.testdirName}/read`)
+      .map((name) => statSync(`${t.testdirName}/read/${name}`, { throwIfNoEntry: false }))
+      .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
+  t.ok(diskBytes() > 400_000);
   read.reader.close();
-  await read.store.upkeep.rewrite();
-  t.ok((await read.store.sizeBytes()) < 10_000, 'and a rewrite frees it afterwards');
+  while (diskBytes() > 100_000) await nextTurn();
 });
 
 t.test('applies and flushes go on during the merges of a reclaim (S27)', async (t) => {

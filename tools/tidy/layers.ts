@@ -115,7 +115,7 @@ export const SIDE_DOORS: readonly string[] = [
 /** For each restricted external module, the files that may import it. */
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^ws$/, /^base\/node\/ws-(network|link|messages)\.ts$/],
-  [/^level$|^classic-level$/, /^store\/engine\/level-engine\.ts$/],
+  [/^level$|^classic-level$/, /^store\/engine\/level-(engine|snapshots|cursor)\.ts$/],
   [/^@node-rs\/crc32$/, /^store\/engine\/level-checksum\.ts$/],
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/node\/ciphers\.ts$/],

@@ -45,6 +45,10 @@ export class OverlaySnapshot implements EngineSnapshot, Moment {
     this.base = base.retain();
   }
 
+  get isAged(): boolean {
+    return this.base.snapshot.isAged;
+  }
+
   close(): void {
     if (!this.#isClosed) this.base.release();
     this.#isClosed = true;

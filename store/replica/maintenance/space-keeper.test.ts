@@ -50,18 +50,3 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
   await remove(99);
   t.equal(passes().length, 1, 'but once a tenth of that is removed');
 });
-
-t.test('space that an export has pinned is freed by one rewrite', async (t) => {
-  const cluster = new SimReplicas('stranded', 1);
-  const { prototype } = StateUpkeep;
-  t.capture(prototype, 'pin', function (this: StateUpkeep) {
-    return () => (this.strandedBytes += 50_000_000);
-  });
-  const rewrites = t.capture(prototype, 'rewrite', Reflect.get(prototype, 'rewrite'));
-  await cluster.startAll();
-  cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(100_000_000);
-  await cluster.simulator.runFor(5_000);
-  t.equal(rewrites().length, 0);
-  await cluster.simulator.runFor(30_000);
-  t.equal(rewrites().length, 1, 'after the first scrub');
-});

@@ -16,13 +16,7 @@ export interface SizedState {
   sizeBytes(): Promise<number>;
   readonly upkeep: Pick<
     StateUpkeep,
-    | 'compactDone'
-    | 'grownBytes'
-    | 'removedBytes'
-    | 'strandedBytes'
-    | 'reclaim'
-    | 'rewrite'
-    | 'unpin'
+    'compactDone' | 'grownBytes' | 'removedBytes' | 'reclaim' | 'rewrite' | 'unpin'
   >;
   readonly sweeper: Pick<Sweeper, 'nextRevision' | 'unsweptBytes'>;
 }
@@ -47,8 +41,6 @@ const GROWTH = 1.5;
 const BLOAT_SHARE = 0.1;
 /** It is also worth it when half was removed: LevelDB never merges files that no write touches. */
 const REMOVED_SHARE = 0.5;
-/** Or when a third of it was removed under a backup, a scrub or a follower's snapshot. */
-const STRANDED_SHARE = 1 / 3;
 const RECLAIM_BYTES_MIN = 64 * 1024 * 1024;
 /**
  * A state that stays over the quota is rewritten in full, since a reader may have pinned what was
@@ -147,8 +139,6 @@ export class SpaceKeeper {
 
   #duePass(bytes: number, { limit, isUp }: { limit: number; isUp: boolean }): Pass | undefined {
     const { state, clock, quotaBytes } = this.#options;
-    const isStranded = state.upkeep.strandedBytes > STRANDED_SHARE * bytes;
-    if (isStranded && bytes > RECLAIM_BYTES_MIN) return 'rewrite';
     const isCompacted = state.upkeep.compactDone() > this.#compactDone;
     if (isCompacted && bytes > quotaBytes * ROOM) return 'reclaim';
     const removedBytes = state.upkeep.removedBytes() - this.#removedBytes;

@@ -1,8 +1,8 @@
 /** Reads a lease's attachment records from the engine. */
-import { chunksOf, type EngineSnapshot, type KvEngine } from '../../engine';
+import { chunksOf, type EngineEntry, type EngineSnapshot, type KvEngine } from '../../engine';
 import { listedBytes, type KeySelection } from '../../lease';
-import { decodeAttachment, leaseAttachmentBounds, type SweepQueue } from '../../mvcc';
-import { readCurrent } from '../read/current-column';
+import { decodeAttachment, leaseAttachmentBounds, leaseIdOfKey, type SweepQueue } from '../../mvcc';
+import { fetchCurrent } from '../read/current-column';
 
 /** A permission check usually needs no more, and runs at every renewal. */
 const FIRST_CHUNK_KEYS = 16;
@@ -17,22 +17,29 @@ export async function* attachedKeyChunks(
 ): AsyncGenerator<readonly Uint8Array[]> {
   const iterator = engine.iterate(leaseAttachmentBounds(leaseId, from), { snapshot });
   for await (const chunk of chunksOf(iterator, undefined, FIRST_CHUNK_KEYS)) {
-    yield chunk
-      .map(({ key, value }) => decodeAttachment(engine.location, key, value))
-      .filter((key) => isAttached(engine, sweeps, leaseId, key, snapshot));
+    const live = await liveAttachments(engine, sweeps, chunk, snapshot);
+    yield live.map(({ key, value }) => decodeAttachment(engine.location, key, value));
   }
 }
 
-/** Whether a stored attachment is live. A deleted key keeps it until its sweep reaches it. */
-export function isAttached(
+/** The live ones of stored attachments. A deleted key keeps its own until its sweep reaches it. */
+export async function liveAttachments(
   engine: KvEngine,
   sweeps: SweepQueue,
-  leaseId: string,
-  key: Uint8Array,
-  snapshot?: EngineSnapshot,
-): boolean {
-  if (sweeps.shadowKeyOf(key) === undefined) return true;
-  return readCurrent(engine, sweeps, key, snapshot)?.keyValue.leaseId === leaseId;
+  stored: readonly EngineEntry[],
+  snapshot: EngineSnapshot | undefined,
+): Promise<readonly EngineEntry[]> {
+  if (sweeps.sweeps.length === 0) return stored;
+  const live: EngineEntry[] = [];
+  for (const entry of stored) {
+    const key = decodeAttachment(engine.location, entry.key, entry.value);
+    if (sweeps.shadowKeyOf(key) !== undefined) {
+      const record = await fetchCurrent(engine, sweeps, key, snapshot);
+      if (record?.keyValue.leaseId !== leaseIdOfKey(entry.key)) continue;
+    }
+    live.push(entry);
+  }
+  return live;
 }
 
 /** Reads a lease's keys in order, from a position, in chunks. */

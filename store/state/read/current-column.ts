@@ -1,4 +1,5 @@
 /** Reads current records from the engine, wherever sweeps keep them (`mvcc/sweep-queue.ts`). */
+import { readValue } from '../../engine';
 import type { EngineIterateOptions, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
 import type { KeyRange } from '../../kv';
 import {
@@ -19,6 +20,18 @@ export function readCurrent(
 ): CurrentRecord | undefined {
   const engineKey = currentKey(key);
   const value = engine.getSync(sweeps.shadowKeyOf(key) ?? engineKey, { snapshot });
+  return value && decodeCurrent(engine.location, engineKey, value);
+}
+
+/** Like {@link readCurrent}, from a snapshot of any age. */
+export async function fetchCurrent(
+  engine: KvEngine,
+  sweeps: SweepQueue,
+  key: Uint8Array,
+  snapshot: EngineSnapshot | undefined,
+): Promise<CurrentRecord | undefined> {
+  const engineKey = currentKey(key);
+  const value = await readValue(engine, sweeps.shadowKeyOf(key) ?? engineKey, snapshot);
   return value && decodeCurrent(engine.location, engineKey, value);
 }
 

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../../base/assert';
 import { mark } from '../../../base/mark';
-import { chunksOf, type KvEngine } from '../../engine';
+import { chunksOf, readValue, type KvEngine } from '../../engine';
 import type { HistoryHash, KeyRange, Revision, WatchEvent } from '../../kv';
 import {
   checkReadRevision,
@@ -125,7 +125,7 @@ export class EventReader {
       const key = revisionLogKey(revision, 0);
       // A full store compacts even its latest revision, whose log members then delete at any time.
       const isKept = revision >= compactRevision;
-      const value = isKept ? this.#engine.getSync(key, { snapshot }) : undefined;
+      const value = isKept ? await readValue(this.#engine, key, snapshot) : undefined;
       // Revisions up to the cluster's base revision were never logged.
       const record = value && decodeRevisionLog(this.#engine.location, key, value);
       const fold = isKept ? await this.#sweeper.finalFold(view, revision) : 0;

@@ -15,7 +15,7 @@ import {
   pairPicker,
   type WantedPairs,
 } from '../../mvcc';
-import { readCurrent } from './current-column';
+import { fetchCurrent, readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
 import { walkRange } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
@@ -62,7 +62,10 @@ export class RangeReader {
     try {
       check(revision, view);
       const sweeps = view.sweeps.asOf(revision);
-      const current = readCurrent(this.#engine, sweeps, key, view.snapshot)?.keyValue;
+      const record = view.snapshot.isAged
+        ? await fetchCurrent(this.#engine, sweeps, key, view.snapshot)
+        : readCurrent(this.#engine, sweeps, key, view.snapshot);
+      const current = record?.keyValue;
       const isLatest = revision === 0 || revision === view.revision;
       if (isLatest || (current !== undefined && current.modRevision <= revision)) {
         return { revision: view.revision, keyValue: current };

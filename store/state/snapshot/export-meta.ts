@@ -1,7 +1,7 @@
 /** The header and the meta records with which an export begins. */
 import { copyBytes } from '../../../base/encoding/bytes';
 import { subtractHash128, type Hash128 } from '../../../base/encoding/hash128';
-import type { EngineEntry, KvEngine } from '../../engine';
+import { readValue, type EngineEntry, type KvEngine } from '../../engine';
 import {
   checkedBody,
   corrupt,
@@ -44,7 +44,7 @@ export async function readExportMeta(
   const { location } = engine;
   const meta = new Map<Uint8Array, Uint8Array>();
   for (const key of snapshotMetaKeys()) {
-    const value = engine.getSync(key, { snapshot });
+    const value = await readValue(engine, key, snapshot);
     if (value === undefined) continue;
     checkedBody(location, key, value);
     meta.set(key, value);

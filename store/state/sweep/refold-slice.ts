@@ -1,5 +1,5 @@
 /** Recomputes the revision log's folds, once the changes of sweeps are known (S9). */
-import type { EngineEntry, EngineSnapshot, KvEngine } from '../../engine';
+import { readValue, type EngineEntry, type EngineSnapshot, type KvEngine } from '../../engine';
 import type { Revision } from '../../kv';
 import { continueFold, corrupt, decodeRevisionLog, putFold, revisionLogKey } from '../../mvcc';
 import { startFold, type RefoldPosition, type RevisionLogRecord } from '../../mvcc';
@@ -12,12 +12,21 @@ export class Refolder {
   /** The first record of the revision at the position. */
   #first: RevisionLogRecord | undefined;
 
-  constructor(engine: KvEngine, from: RefoldPosition, snapshot?: EngineSnapshot) {
-    this.position = from;
-    this.#location = engine.location;
+  static async open(
+    engine: KvEngine,
+    from: RefoldPosition,
+    snapshot?: EngineSnapshot,
+  ): Promise<Refolder> {
+    const { location } = engine;
     const key = revisionLogKey(from.main, 0);
-    const value = engine.getSync(key, { snapshot });
-    this.#first = value && decodeRevisionLog(engine.location, key, value);
+    const value = await readValue(engine, key, snapshot);
+    return new Refolder(location, from, value && decodeRevisionLog(location, key, value));
+  }
+
+  private constructor(location: string, from: RefoldPosition, first?: RevisionLogRecord) {
+    this.position = from;
+    this.#location = location;
+    this.#first = first;
   }
 
   /** If the record completes a revision, returns the first one, which must hold the new fold. */
@@ -51,7 +60,7 @@ export async function refoldSlice(from: RefoldPosition, slice: Slice): Promise<S
   const end = sweeps.sweeps[0]?.main ?? applied.revision + 1;
   const bounds = { start: revisionLogKey(from.main, from.sub), end: revisionLogKey(end, 0) };
   const { entries, isWhole } = await take(slice, bounds);
-  const refolder = new Refolder(engine, from);
+  const refolder = await Refolder.open(engine, from);
   for (const entry of entries) {
     const first = refolder.add(entry);
     if (first !== undefined) putFold(writer, sink, first, refolder.position.fold);

@@ -331,22 +331,6 @@ t.test('a sweep does not copy values that are compacted already (S9)', async (t)
   t.ok(store.upkeep.removedBytes() > 100_000, 'they count towards the next rewrite');
 });
 
-t.test('what an export has pinned counts from its end until the next rewrite', async (t) => {
-  const { bench } = await filled();
-  const { store } = bench;
-  await bench.apply(DELETE_ALL, put('other', '1'));
-  const backup = store.export('backup');
-  await store.sweeper.finish();
-  await bench.apply({ kind: 'compact', revision: store.revision() });
-  while (await store.compactSlice()) continue;
-  t.equal(store.upkeep.strandedBytes, 0, 'a rewrite would free nothing yet');
-  backup.close();
-  await store.upkeep.reclaim();
-  t.ok(store.upkeep.strandedBytes > 200_000, 'the current records and their history');
-  await store.upkeep.rewrite();
-  t.equal(store.upkeep.strandedBytes, 0);
-});
-
 t.test('removed bytes include keys, and values that alternate in size', async (t) => {
   const kinds = {
     keys: (i: number) => put(`k${i}`.padEnd(300, '.'), ''),

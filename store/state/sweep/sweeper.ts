@@ -91,8 +91,6 @@ export function putPosition(
 export class Sweeper {
   /** The bytes that it has removed without a copy in the history, since they were compacted. */
   removedBytes = 0;
-  /** The bytes that it has removed, with or without a copy. */
-  sweptBytes = 0;
   readonly #options: SweeperOptions;
   readonly #writer = new RecordWriter();
   /** The queue with which refolding has reached the log's end. */
@@ -189,13 +187,13 @@ export class Sweeper {
     if (!passed.isLast && passed.bytes < (await reclaimer.pieceBytes())) return;
     this.#unreclaimed = undefined;
     reclaimer.unpinOrHurry();
-    await reclaimer.runPiece(currentBounds(passed), 'reclaim');
+    // One piece, unless there is much live data between its ranges.
+    await reclaimer.run(currentBounds(passed), 'reclaim', 2 * passed.bytes);
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
     const { sweptBytes, ...after } = await sweepSlice(sweep, slice);
     this.#options.hashes.sweep(slice, after);
-    this.sweptBytes += sweptBytes;
     if (slice.applied.compactRevision > sweep.main) this.removedBytes += sweptBytes;
     const { sweeps, cursor } = after.sweeps;
     const earlier = this.#unreclaimed?.isLast === false ? this.#unreclaimed : undefined;

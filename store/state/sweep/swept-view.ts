@@ -9,11 +9,11 @@ import { mergeChunks } from '../../engine';
 import type { Chunks, EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { Revision } from '../../kv';
-import { decodeAttachment, decodeCurrent, decodeRevisionLog, leaseIdOfKey } from '../../mvcc';
+import { decodeCurrent, decodeRevisionLog } from '../../mvcc';
 import { NAMESPACE, putFold, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
 import { checkedBody, removeFromStateHash, revisionLogKey, revisionOfKey } from '../../mvcc';
 import type { Bounds, RecordSink, SnapshotPart, Sweep, SweptKey } from '../../mvcc';
-import { isAttached } from '../apply/attached-keys';
+import { liveAttachments } from '../apply/attached-keys';
 import { iterateCurrent } from '../read/current-column';
 import type { ReadView } from '../read/read-view';
 import { Refolder } from './refold-slice';
@@ -47,7 +47,7 @@ export class SweptView {
   async foldThrough(revision: Revision, stateHash?: Hash128): Promise<number | undefined> {
     const { refold } = this.#view.sweeps;
     if (refold === undefined || refold.main > revision) return undefined;
-    const refolder = new Refolder(this.#engine, refold, this.#view.snapshot);
+    const refolder = await Refolder.open(this.#engine, refold, this.#view.snapshot);
     const start = revisionLogKey(refold.main, refold.sub);
     const stored = this.#stored({ start, end: revisionLogKey(revision + 1, 0) });
     for await (const chunk of mergeChunks([stored, this.#sweptChanges(revision, stateHash)])) {
@@ -75,10 +75,7 @@ export class SweptView {
       yield* mergeChunks([this.#stored(bounds), ...versions]);
     } else if (namespace === NAMESPACE.leaseKey) {
       for await (const chunk of this.#stored(bounds)) {
-        yield chunk.filter(({ key, value }) => {
-          const attached = decodeAttachment(engine.location, key, value);
-          return isAttached(engine, sweeps, leaseIdOfKey(key), attached, snapshot);
-        });
+        yield await liveAttachments(engine, sweeps, chunk, snapshot);
       }
     } else yield* this.#stored(bounds);
   }

@@ -1,0 +1,64 @@
+/** Serves any number of reads from one LevelDB iterator, by seeking whenever the reader changes. */
+import type { Iterator, Level } from 'level';
+import { Serial } from '../../base/async/serial';
+import { EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
+import type { EngineEntry, EngineIterator, EngineRange } from './engine';
+
+type Database = Level<Uint8Array, Uint8Array>;
+
+/** Sorts above every key. */
+const END_KEY = new Uint8Array(32).fill(0xff);
+
+/** The state at the time of its creation. After a failed read, all reads fail. */
+export class LevelCursor {
+  readonly #iterator: Iterator<Database, Uint8Array, Uint8Array>;
+  readonly #serial = new Serial();
+  /** A read from this very key continues the last one, and needs no seek. */
+  #position: Uint8Array | undefined;
+
+  constructor(database: Database, options: object) {
+    this.#iterator = database.iterator({ ...options, lt: END_KEY });
+  }
+
+  getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    return this.#serial.run(async () => {
+      const values: (Uint8Array | undefined)[] = [];
+      for (const key of keys) values.push((await this.#read(key, keyAfter(key), 1))[0]?.value);
+      await this.#checkBlocks();
+      return values;
+    });
+  }
+
+  iterate({ start, end = END_KEY }: EngineRange, keysOnly: boolean): EngineIterator {
+    let from: Uint8Array | undefined = start;
+    const next = async (count: number): Promise<readonly EngineEntry[]> => {
+      if (from === undefined) return [];
+      const entries = await this.#read(from, end, count);
+      from = this.#position;
+      if (from === undefined) await this.#checkBlocks();
+      return keysOnly ? entries.map(({ key }) => ({ key, value: EMPTY_BYTES })) : entries;
+    };
+    return { next: (count) => this.#serial.run(() => next(count)), close: () => Promise.resolve() };
+  }
+
+  /** Lets the reads that have begun finish. */
+  close(): void {
+    const close = (): Promise<void> => this.#iterator.close();
+    void this.#serial.idle().then(close, close);
+  }
+
+  /** Leaves no position if it has reached `end`. */
+  async #read(from: Uint8Array, end: Uint8Array, count: number): Promise<EngineEntry[]> {
+    if (from !== this.#position) this.#iterator.seek(from);
+    const pairs = await this.#iterator.nextv(count);
+    const within = pairs.filter(([key]) => Buffer.compare(key, end) < 0);
+    const last = within[pairs.length - 1];
+    this.#position = last && keyAfter(last[0]);
+    return within.map(([key, value]) => ({ key, value }));
+  }
+
+  /** LevelDB skips an unreadable block, and reports that only at the iterator's end. */
+  async #checkBlocks(): Promise<void> {
+    await this.#read(END_KEY, END_KEY, 1);
+  }
+}

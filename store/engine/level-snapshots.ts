@@ -1,0 +1,131 @@
+/**
+ * Snapshots that LevelDB's merges never see (S64). For a snapshot, a merge keeps several versions
+ * of a key, and may end a table between two of them. LevelDB 1.20 can later move the newer table
+ * down alone, after which reads return the older version (google/leveldb issue 320).
+ *
+ * So no native snapshot may be older than a table. Before LevelDB makes one, each snapshot that
+ * lacks a write becomes *aged*: an iterator replaces it, which pins files instead of versions.
+ */
+import type { Level } from 'level';
+import { assert } from '../../base/assert';
+import type { EngineIterateOptions, EngineIterator, EngineRange, EngineSnapshot } from './engine';
+import { LevelCursor } from './level-cursor';
+import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
+
+type Database = Level<Uint8Array, Uint8Array>;
+type Values = readonly (Uint8Array | undefined)[];
+
+/** The default of 16 KiB cuts chunks short and doubles the cost of a scan. */
+const ITERATOR_BYTES = 1024 * 1024;
+
+const ignore = (): void => undefined;
+
+/** The reads of one point in time. */
+export class LevelSnapshot implements EngineSnapshot {
+  readonly #database: Database;
+  readonly #native: ReturnType<Database['snapshot']>;
+  /** Names the encodings, or `getSync` would copy the options to add them. */
+  readonly #getOptions: object;
+  readonly #onReleased: () => void;
+  #cursor: LevelCursor | undefined;
+  #isClosed = false;
+
+  constructor(database: Database, onReleased: () => void) {
+    this.#database = database;
+    this.#native = database.snapshot();
+    this.#getOptions = { snapshot: this.#native, keyEncoding: 'view', valueEncoding: 'view' };
+    this.#onReleased = onReleased;
+  }
+
+  get isAged(): boolean {
+    return this.#cursor !== undefined;
+  }
+
+  getSync(key: Uint8Array): Uint8Array | undefined {
+    assert(!this.isAged, 'an aged snapshot is read asynchronously');
+    return this.#database.getSync(key, this.#getOptions);
+  }
+
+  getMany(keys: readonly Uint8Array[]): Promise<Values> {
+    return this.#cursor?.getMany(keys) ?? this.#database.getMany([...keys], this.#getOptions);
+  }
+
+  iterate(range: EngineRange, options: EngineIterateOptions): EngineIterator {
+    assert(!this.#isClosed, 'a closed snapshot is not read');
+    const { reverse = false, keysOnly = false, expectsTextKeys = false } = options;
+    if (this.#cursor !== undefined) {
+      assert(!reverse, 'an aged snapshot is read forward');
+      return this.#cursor.iterate(range, keysOnly);
+    }
+    const all = { reverse, ...this.#iteratorOptions() };
+    if (keysOnly) return iterateKeys(this.#database, range, all);
+    if (reverse || !expectsTextKeys) return iterateEntries(this.#database, range, all);
+    return iterateTextKeyed(this.#database, range, all, (rest) => this.iterate(rest, {}));
+  }
+
+  /** Resolves when LevelDB has forgotten the snapshot. */
+  age(): Promise<void> {
+    if (!this.#isClosed) this.#cursor ??= new LevelCursor(this.#database, this.#iteratorOptions());
+    return this.#release();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cursor?.close();
+    void this.#release();
+  }
+
+  /** Synchronous inside, unless a `getMany` is still running. */
+  #release(): Promise<void> {
+    return this.#native.close().then(this.#onReleased);
+  }
+
+  /**
+   * LevelDB needs the snapshot only to create an iterator. `level` would take a reference for each
+   * chunk, which fails once it is released.
+   */
+  #iteratorOptions(): object {
+    const snapshot = { __proto__: this.#native, ref: ignore, unref: ignore };
+    return { snapshot, highWaterMarkBytes: ITERATOR_BYTES };
+  }
+}
+
+/** All native snapshots of one database. */
+export class LevelSnapshots {
+  readonly #database: Database;
+  /** With the number of writes that each is known to have. */
+  readonly #native = new Map<LevelSnapshot, number>();
+  #writes = 0;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  open(): LevelSnapshot {
+    const snapshot = new LevelSnapshot(this.#database, () => void this.#native.delete(snapshot));
+    this.#native.set(snapshot, this.#writes);
+    return snapshot;
+  }
+
+  /** Begins a read. Without a snapshot of ours, `level` would hold one until the read ends. */
+  read<T>(given: EngineSnapshot | undefined, begin: (snapshot: LevelSnapshot) => T): T {
+    const snapshot = given ?? this.open();
+    assert(snapshot instanceof LevelSnapshot, 'a snapshot is used on the engine it came from');
+    try {
+      return begin(snapshot);
+    } finally {
+      if (given === undefined) snapshot.close();
+    }
+  }
+
+  /** Call it when a write has ended. */
+  countWrite(): void {
+    this.#writes += 1;
+  }
+
+  /** Call it before LevelDB may switch its log, whose writes then go into a table. */
+  async age(): Promise<void> {
+    const old = [...this.#native].filter(([, writes]) => writes < this.#writes);
+    await Promise.all(old.map(([snapshot]) => snapshot.age()));
+  }
+}
