@@ -2,6 +2,7 @@
  * Arithmetic on resource quantities by name, as in pod requests and quotas (k8s: ResourceList), and
  * the totals of a pod.
  */
+import type { Accessor } from './field-names';
 import { listAt, objectAt, textAt } from './fields';
 import type { Json, JsonObject } from './object';
 import { formatQuantity, parseQuantity, type Quantity } from './quantity';
@@ -19,7 +20,10 @@ export function pieces(count: number): Quantity {
 }
 
 /** The amounts at a path of an object. Values that are not quantities are skipped. */
-export function amountsAt(value: Json | undefined, ...path: readonly string[]): Amounts {
+export const amountsAt: Accessor<Amounts> = (
+  value: Json | undefined,
+  ...path: readonly string[]
+) => {
   const list = objectAt(value, ...path);
   return new Map(
     Object.keys(list).flatMap((name) => {
@@ -27,7 +31,7 @@ export function amountsAt(value: Json | undefined, ...path: readonly string[]): 
       return quantity === undefined ? [] : [[name, quantity]];
     }),
   );
-}
+};
 
 /** Formats amounts as a JSON ResourceList. */
 export function amountsJson(amounts: Amounts): JsonObject {

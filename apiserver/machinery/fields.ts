@@ -1,58 +1,77 @@
 /** Lenient accessors for JSON fields: an absent or mistyped value yields an empty result. */
+import type { Accessor } from './field-names';
 import { isJsonArray, isJsonObject } from './json';
 import { JsonNumber, type Json, type JsonObject } from './object';
 
 const empty: JsonObject = {};
 
 /** The object at a path; an empty one if there is none. */
-export function objectAt(value: Json | undefined, ...path: readonly string[]): JsonObject {
-  const found = find(value, path);
-  return isJsonObject(found) ? found : empty;
-}
-
-/** The list at a path; an empty one if there is none. */
-export function listAt(value: Json | undefined, ...path: readonly string[]): readonly Json[] {
-  const found = find(value, path);
-  return isJsonArray(found) ? found : [];
-}
-
-/** The objects of the list at a path; anything else in it counts as an empty one. */
-export function objectsAt(
+export const objectAt: Accessor<JsonObject> = (
   value: Json | undefined,
   ...path: readonly string[]
-): readonly JsonObject[] {
+) => {
+  const found = find(value, path);
+  return isJsonObject(found) ? found : empty;
+};
+
+/** The list at a path; an empty one if there is none. */
+export const listAt: Accessor<readonly Json[]> = (
+  value: Json | undefined,
+  ...path: readonly string[]
+) => {
+  const found = find(value, path);
+  return isJsonArray(found) ? found : [];
+};
+
+/** The objects of the list at a path; anything else in it counts as an empty one. */
+export const objectsAt: Accessor<readonly JsonObject[]> = (
+  value: Json | undefined,
+  ...path: readonly string[]
+) => {
   const found = find(value, path);
   if (!isJsonArray(found)) return [];
   return found.map((item) => (isJsonObject(item) ? item : empty));
-}
+};
 
 /** The strings of the list at a path. */
-export function textsAt(value: Json | undefined, ...path: readonly string[]): readonly string[] {
+export const textsAt: Accessor<readonly string[]> = (
+  value: Json | undefined,
+  ...path: readonly string[]
+) => {
   return listAt(value, ...path).filter((item) => typeof item === 'string');
-}
+};
 
 /** The string at a path; empty if there is none. */
-export function textAt(value: Json | undefined, ...path: readonly string[]): string {
+export const textAt: Accessor<string> = (value: Json | undefined, ...path: readonly string[]) => {
   const found = find(value, path);
   return typeof found === 'string' ? found : '';
-}
+};
 
 /** The number at a path; undefined if there is none. */
-export function numberAt(value: Json | undefined, ...path: readonly string[]): number | undefined {
+export const numberAt: Accessor<number | undefined> = (
+  value: Json | undefined,
+  ...path: readonly string[]
+) => {
   const found = find(value, path);
   if (found instanceof JsonNumber) return Number(found.text);
   return typeof found === 'number' ? found : undefined;
-}
+};
 
 /** Whether there is `true` at a path. */
-export function isTrueAt(value: Json | undefined, ...path: readonly string[]): boolean {
+export const isTrueAt: Accessor<boolean> = (
+  value: Json | undefined,
+  ...path: readonly string[]
+) => {
   return find(value, path) === true;
-}
+};
 
 /** The value at a path; undefined if it is absent or null. */
-export function valueAt(value: Json | undefined, ...path: readonly string[]): Json | undefined {
+export const valueAt: Accessor<Json | undefined> = (
+  value: Json | undefined,
+  ...path: readonly string[]
+) => {
   return find(value, path);
-}
+};
 
 /** This is validation's hottest function, so the path is passed as an array and not spread. */
 function find(value: Json | undefined, path: readonly string[]): Json | undefined {

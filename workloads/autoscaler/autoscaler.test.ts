@@ -1,7 +1,7 @@
 /** Autoscalers without metrics. */
 import t from 'tap';
 import { DEPLOYMENTS, kindOf, type HorizontalPodAutoscaler } from '../../apiserver/controllers';
-import { numberAt } from '../../apiserver/machinery/fields';
+import { objectAt } from '../../apiserver/machinery/fields';
 import { startSimulation, type Simulation } from '../test-support';
 import { APP } from '../test-support/pods';
 
@@ -79,6 +79,6 @@ t.test('it scales a custom resource that is defined later', async (t) => {
   const body = { apiVersion: 'example.com/v1', kind: 'Pool', ...named('one'), spec: { size: 1 } };
   await sim.client.send({ method: 'POST', path, body });
   t.equal(await reasons('one'), 'SucceededGetScale,InvalidSelector');
-  t.equal(numberAt(await sim.client.find(`${path}/one`), 'spec', 'size'), 3);
+  t.equal(objectAt(await sim.client.find(`${path}/one`), 'spec')['size'], 3);
   t.same(sim.warnings, []);
 });

@@ -3,6 +3,7 @@
  * a client certificate names the group `system:masters` (K74). k8s: certificates/validation, and
  * the plugin CertificateSubjectRestriction.
  */
+import type { FieldName } from '../../machinery/field-names';
 import { textAt } from '../../machinery/fields';
 import { invalidField } from '../../machinery/field-error';
 import type { KubernetesObject } from '../../machinery/object';
@@ -70,6 +71,6 @@ function refused({ kind, name }: AdmissionAttributes, field: string, why: string
   return invalid(kind, name, [{ ...invalidField(field, '<certificate data>', why) }]);
 }
 
-function pemAt(object: KubernetesObject | undefined, ...path: readonly string[]): string {
+function pemAt(object: KubernetesObject | undefined, ...path: readonly FieldName[]): string {
   return Buffer.from(textAt(object, ...path), 'base64').toString('latin1');
 }

@@ -61,7 +61,9 @@ export class ObjectCache<T extends StoredObject> implements Lister<T> {
   }
 
   onNode(nodeName: string): T[] {
-    return this.index('.node', (object) => [textAt(object, 'spec', 'nodeName')])(nodeName);
+    return this.index('.node', (object: StoredObject) => [textAt(object, 'spec', 'nodeName')])(
+      nodeName,
+    );
   }
 
   index(name: string, valuesOf: (object: T) => Iterable<string>): (value: string) => T[] {

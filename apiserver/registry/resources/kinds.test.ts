@@ -50,13 +50,13 @@ t.test('the selectable fields of built-in kinds, and their values (K24)', (t) =>
 
 t.test('a gated field is dropped, unless its gate is on or the stored object has it', (t) => {
   const drop = dropping([
-    gated('SELinuxMount', without('off')),
-    gated('RelaxedServiceNameValidation', without('on')),
+    gated('SELinuxMount', without('status')),
+    gated('RelaxedServiceNameValidation', without('spec')),
   ]);
-  const object = { metadata: {}, on: 1, off: 1 };
-  t.strictSame(drop(object, undefined, { gates }), { metadata: {}, on: 1 });
-  t.strictSame(drop(object, { metadata: {} }, { gates }), { metadata: {}, on: 1 });
-  t.strictSame(drop(object, { metadata: {}, off: 2 }, { gates }), object);
+  const object = { metadata: {}, spec: 1, status: 1 };
+  t.strictSame(drop(object, undefined, { gates }), { metadata: {}, spec: 1 });
+  t.strictSame(drop(object, { metadata: {} }, { gates }), { metadata: {}, spec: 1 });
+  t.strictSame(drop(object, { metadata: {}, status: 2 }, { gates }), object);
   t.end();
 });
 

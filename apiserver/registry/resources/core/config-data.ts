@@ -7,6 +7,7 @@ import {
   tooLongField,
 } from '../../../machinery/field-error';
 import { pathField } from '../../../machinery/field-selector';
+import type { FieldName } from '../../../machinery/field-names';
 import { isTrueAt, objectAt, textAt, valueAt } from '../../../machinery/fields';
 import { isJsonObject, parseJsonText, sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
@@ -123,7 +124,7 @@ function tlsWarnings({ type, data }: KubernetesObject): readonly string[] {
   return problem === undefined ? [] : [problem];
 }
 
-function sizeOf(object: KubernetesObject, field: string): number {
+function sizeOf(object: KubernetesObject, field: FieldName): number {
   return Object.keys(objectAt(object, field)).length;
 }
 

@@ -15,7 +15,7 @@ export const leaseKind: BuiltinKind = {
   allowCreateOnUpdate: true,
   allowUnconditionalUpdate: false,
   prepare: dropping(
-    ['strategy', 'preferredHolder'].map((name) =>
+    (['strategy', 'preferredHolder'] as const).map((name) =>
       gated('CoordinatedLeaderElection', fill.inside('spec', fill.without(name))),
     ),
   ),

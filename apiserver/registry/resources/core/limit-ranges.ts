@@ -27,7 +27,7 @@ import {
   resourceName,
 } from '../validation/quantities';
 
-const LISTS = ['max', 'min', 'default', 'defaultRequest', 'maxLimitRequestRatio'];
+const LISTS = ['max', 'min', 'default', 'defaultRequest', 'maxLimitRequestRatio'] as const;
 const TYPES = ['Container', 'PersistentVolumeClaim', 'Pod'];
 
 /** No amount of `low` may exceed that of `high`; the error is reported at `blamed`. */

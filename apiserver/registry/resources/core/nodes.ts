@@ -145,7 +145,7 @@ const annotations = all(
   ),
 );
 
-function setOnce(field: string, shown: string): ChangeCheck {
+function setOnce(field: 'podCIDRs' | 'providerID', shown: string): ChangeCheck {
   const detail = `node updates may not change ${shown} except from "" to valid`;
   const change = onChange(`spec.${field}`, forbiddenValue(detail));
   return (node, old) => (isUnset(valueAt(old, 'spec', field)) ? [] : change(node, old));

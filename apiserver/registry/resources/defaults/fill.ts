@@ -1,4 +1,5 @@
 /** Combinators that fill in defaults. */
+import type { ByField, Field, FieldName, PrefixedKey } from '../../../machinery/field-names';
 import { textAt, withoutFields } from '../../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../../machinery/object';
@@ -16,8 +17,10 @@ export const emptyText = filling('');
 /** Sets fields that are absent or zero, which Go cannot tell apart. */
 export const nonzero = filling(0);
 
-function filling(unset?: string | number): (defaults: JsonObject) => Fill {
-  return (defaults) => {
+function filling(
+  unset?: string | number,
+): <Name extends string>(defaults: ByField<Name, Json | undefined>) => Fill {
+  return (defaults: JsonObject) => {
     const names = Object.keys(defaults);
     return (object) => {
       let filled: Record<string, Json | undefined> | undefined;
@@ -32,7 +35,7 @@ function filling(unset?: string | number): (defaults: JsonObject) => Fill {
 }
 
 /** Removes fields. */
-export function without(...names: readonly string[]): Fill {
+export function without(...names: readonly (FieldName | PrefixedKey)[]): Fill {
   return (object) =>
     names.some((name) => object[name] !== undefined) ? withoutFields(object, ...names) : object;
 }
@@ -59,7 +62,7 @@ export const roundedResources = inside(
 );
 
 /** Applies fills to a nested object, if it is present. */
-export function inside(name: string, ...fills: readonly Fill[]): Fill {
+export function inside<Name extends string>(name: Field<Name>, ...fills: readonly Fill[]): Fill {
   const fill = all(...fills);
   return (object) => {
     const value = object[name];
@@ -68,7 +71,7 @@ export function inside(name: string, ...fills: readonly Fill[]): Fill {
 }
 
 /** Applies fills to a nested object, creating it if it is absent. */
-export function ensured(name: string, ...fills: readonly Fill[]): Fill {
+export function ensured(name: FieldName, ...fills: readonly Fill[]): Fill {
   const fill = all(...fills);
   return (object) => {
     const value = object[name];
@@ -78,7 +81,7 @@ export function ensured(name: string, ...fills: readonly Fill[]): Fill {
 }
 
 /** Applies fills to each object of a list, if the list is present. */
-export function each(name: string, ...fills: readonly Fill[]): Fill {
+export function each(name: FieldName, ...fills: readonly Fill[]): Fill {
   const fill = all(...fills);
   return (object) => {
     const value = object[name];

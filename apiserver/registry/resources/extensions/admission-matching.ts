@@ -84,7 +84,7 @@ export const matchResources = all(
 /** The defaults of a webhook's, policy's or binding's rules and selectors. */
 export const matchDefaults = fill.all(
   fill.absent({ matchPolicy: 'Equivalent', namespaceSelector: {}, objectSelector: {} }),
-  ...['rules', 'resourceRules', 'excludeResourceRules'].map((list) =>
+  ...(['rules', 'resourceRules', 'excludeResourceRules'] as const).map((list) =>
     fill.each(list, fill.absent({ scope: '*' })),
   ),
 );

@@ -1,6 +1,7 @@
 /** Validating and mutating admission policies (k8s: admissionregistration/validation). */
 import { RESERVED_WORDS, type Type } from '../../../cel';
 import { requiredField } from '../../../machinery/field-error';
+import type { FieldName } from '../../../machinery/field-names';
 import { listAt, objectAt, textAt } from '../../../machinery/fields';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
 import type { Json } from '../../../machinery/object';
@@ -208,7 +209,7 @@ export const validatingPolicyKind: GatedKind = (gates) => ({
   printer: policyPrinter('Validations', 'validations'),
 });
 
-function patchOfType(type: string, field: string, other: string, expression: Check): Check {
+function patchOfType(type: string, field: FieldName, other: FieldName, expression: Check): Check {
   return when(
     ({ patchType }) => patchType === type,
     fields({

@@ -1,5 +1,6 @@
 /** FlowSchemas (k8s: flowcontrol/validation). */
 import { invalidField, unsupportedField } from '../../../machinery/field-error';
+import type { FieldName } from '../../../machinery/field-names';
 import { listAt, objectAt, textAt, textsAt, withoutFields } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import { dnsLabelProblems } from '../../../machinery/name-validation';
@@ -110,7 +111,7 @@ const nonResourceRule = fields({
 });
 
 /** The field that subjects of one kind must have, and others must not. */
-function member(kind: string, field: string, check: Check): Check {
+function member(kind: string, field: FieldName, check: Check): Check {
   const own = required(check, `${field} is required when subject kind is '${kind}'`);
   const foreign = forbidden(`${field} is forbidden when subject kind is not '${kind}'`);
   return object((found, at) =>

@@ -110,7 +110,7 @@ export const networkPolicyKind: GatedKind = (gates) => ({
   ),
   validate: withLegacyAddresses(gates, policyErrors),
   warnings: (policy) =>
-    ['spec.ingress.from', 'spec.egress.to'].flatMap((peers) => [
+    (['spec.ingress.from', 'spec.egress.to'] as const).flatMap((peers) => [
       ...warningsAt(policy, `${peers}.ipBlock.cidr`, cidrWarningsFor(gates)),
       ...warningsAt(policy, `${peers}.ipBlock.except`, cidrWarningsFor(gates)),
     ]),

@@ -1,4 +1,5 @@
 /** Helpers that the printers share: columns, ages, joined lists, label selectors. */
+import type { Accessor } from '../../../machinery/field-names';
 import { isJsonObject } from '../../../machinery/json';
 import type { Json, KubernetesObject } from '../../../machinery/object';
 import type { TableCells, TableColumn, TablePrinter } from '../../../machinery/table';
@@ -145,12 +146,15 @@ export function scalarText(value: Json | undefined): string {
 }
 
 /** Names and images of the containers of a pod template. */
-export function containerCells(object: Json, ...path: readonly string[]): readonly string[] {
+export const containerCells: Accessor<readonly string[]> = (
+  object: Json | undefined,
+  ...path: readonly string[]
+) => {
   const containers = listAt(object, ...path, 'containers');
   const texts = (field: string): string =>
     containers.map((container) => textAt(container, field)).join(',');
   return [texts('name'), texts('image')];
-}
+};
 
 /** The condition of a type. */
 export function conditionOf(object: Json, type: string): Json | undefined {
@@ -158,7 +162,7 @@ export function conditionOf(object: Json, type: string): Json | undefined {
 }
 
 /** The number at a path, or 0 if it is absent. */
-export function countAt(object: Json, ...path: readonly string[]): number {
+export const countAt: Accessor<number> = (object: Json | undefined, ...path: readonly string[]) => {
   const value = valueAt(object, ...path);
   return typeof value === 'number' ? value : 0;
-}
+};

@@ -1,5 +1,6 @@
 /** StorageClasses and VolumeAttributesClasses (k8s: storage/validation). */
 import { duplicateField, invalidField, tooLongField } from '../../../machinery/field-error';
+import type { FieldName } from '../../../machinery/field-names';
 import { isTrueAt, listAt, textAt, textsAt } from '../../../machinery/fields';
 import { canonicalJson } from '../../../machinery/json';
 import type { TablePrinter } from '../../../machinery/table';
@@ -101,7 +102,7 @@ const storageClassPrinter: TablePrinter = {
   },
 };
 
-function updatesForbidden(...names: readonly string[]): ChangeCheck {
+function updatesForbidden(...names: readonly FieldName[]): ChangeCheck {
   return allChanges(
     ...names.map((name) => onChange(name, forbiddenValue(`updates to ${name} are forbidden.`))),
   );

@@ -1,6 +1,7 @@
 /** What CSI drivers register: CSIDriver, CSINode, CSIStorageCapacity (k8s: storage/validation). */
 import type { FeatureGates } from '../../../features';
 import { duplicateField } from '../../../machinery/field-error';
+import type { FieldName } from '../../../machinery/field-names';
 import {
   isTrueAt,
   listAt,
@@ -111,7 +112,7 @@ const driverPrinter = printer(
   },
 );
 
-const withoutSpec = (name: string): fill.Fill => fill.inside('spec', fill.without(name));
+const withoutSpec = (name: FieldName): fill.Fill => fill.inside('spec', fill.without(name));
 
 /** A CSIDriver has no generation until its spec first changes. */
 export const csiDriverKind: GatedKind = (gates) => ({

@@ -98,7 +98,7 @@ export const volumeAttachmentKind: GatedKind = (gates) => ({
   allowUnconditionalUpdate: false,
   returnsDeletedObject: true,
   initialStatus: () => ({ attached: false }),
-  gatedFields: ['attachError', 'detachError'].map((name) =>
+  gatedFields: (['attachError', 'detachError'] as const).map((name) =>
     gated(
       'MutableCSINodeAllocatableCount',
       fill.inside('status', fill.inside(name, fill.without('errorCode'))),

@@ -211,7 +211,7 @@ export const persistentVolumeClaimKind: GatedKind = (gates) => ({
   ),
   gatedFields: [
     attributesClassName,
-    ...['currentVolumeAttributesClassName', 'modifyVolumeStatus'].map((name) =>
+    ...(['currentVolumeAttributesClassName', 'modifyVolumeStatus'] as const).map((name) =>
       gated('VolumeAttributesClass', fill.inside('status', fill.without(name))),
     ),
   ],

@@ -1,5 +1,6 @@
 /** Checks of a write as a whole, and of what an update changes. */
 import { forbiddenField, invalidField } from '../../../machinery/field-error';
+import type { DottedPath } from '../../../machinery/field-names';
 import { valueAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { KubernetesObject } from '../../../machinery/object';
@@ -29,7 +30,11 @@ export function validations(...parts: readonly Validation[]): Validation {
 export type ChangeCheck = (object: KubernetesObject, old: KubernetesObject) => FieldErrors;
 
 /** Runs `check` on the new value at a dotted path if it differs, and reports at `shownAs`. */
-export function onChange(path: string, check: Check, shownAs = path): ChangeCheck {
+export function onChange<Path extends string>(
+  path: DottedPath<Path>,
+  check: Check,
+  shownAs: string = path,
+): ChangeCheck {
   const names = path.split('.');
   return (object, old) => {
     const value = valueAt(object, ...names);
@@ -46,8 +51,8 @@ export function forbiddenValue(detail: string): Check {
 }
 
 /** Rejects any change to the fields at these dotted paths, such as `spec.selector`. */
-export function immutable(...paths: readonly string[]): ChangeCheck {
-  return allChanges(...paths.map((path) => onChange(path, immutableValue)));
+export function immutable<Path extends string>(...paths: readonly DottedPath<Path>[]): ChangeCheck {
+  return allChanges(...paths.map((path: string) => onChange(path, immutableValue)));
 }
 
 /** Runs change checks in order and collects their errors. */

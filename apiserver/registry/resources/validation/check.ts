@@ -19,6 +19,7 @@ import {
   unsupportedField,
   type FieldError,
 } from '../../../machinery/field-error';
+import type { ByField, FieldName } from '../../../machinery/field-names';
 import { numberAt, textAt } from '../../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import type { Json, JsonObject } from '../../../machinery/object';
@@ -56,8 +57,8 @@ export function collect<Item>(
 }
 
 /** Checks the fields of an object, if it is present. */
-export function fields(checks: Readonly<Record<string, Check>>): Check {
-  const entries = Object.entries(checks).map(([name, check]) => ({ name, check }));
+export function fields<Name extends string>(checks: ByField<Name, Check>): Check {
+  const entries = Object.entries<Check>(checks).map(([name, check]) => ({ name, check }));
   return (value, at) =>
     isJsonObject(value)
       ? collect(entries, ({ name, check }) => check(value[name], fieldAt(at, name)))
@@ -65,7 +66,7 @@ export function fields(checks: Readonly<Record<string, Check>>): Check {
 }
 
 /** Checks a field, but reports it under another name, or by default at its parent. */
-export function misplaced(name: string, check: Check, shownAs?: string): Check {
+export function misplaced(name: FieldName, check: Check, shownAs?: string): Check {
   return object((found, at) =>
     check(found[name], shownAs === undefined ? at : fieldAt(at, shownAs)),
   );
@@ -223,7 +224,7 @@ export function number(isValid: (found: number) => boolean, detail: string): Che
 }
 
 /** No two items of a list have the same value in a field, or are the same string. */
-export function distinct(field?: string): Check {
+export function distinct(field?: FieldName): Check {
   return (value, at) => {
     if (!isJsonArray(value)) return nothing;
     const seen = new Set<string>();

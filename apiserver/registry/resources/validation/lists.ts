@@ -1,5 +1,6 @@
 /** Checks and warnings about a list as a whole. */
 import { duplicateField, invalidField } from '../../../machinery/field-error';
+import type { DottedPath, FieldName } from '../../../machinery/field-names';
 import { listAt, textAt, valueAt } from '../../../machinery/fields';
 import { canonicalJson, isJsonArray } from '../../../machinery/json';
 import type { Json, JsonObject } from '../../../machinery/object';
@@ -23,7 +24,7 @@ function duplicate(value: Json | undefined, at: string): FieldErrors {
 export const uniqueItems = repeats((item) => item);
 
 /** No two items have the same value in a field; unlike `distinct`, not even an empty one. */
-export function uniqueBy(field: string): Check {
+export function uniqueBy(field: FieldName): Check {
   return repeats((item) => valueAt(item, field), fields({ [field]: duplicate }));
 }
 
@@ -41,9 +42,9 @@ export function loneWildcard(noun: string): Check {
 }
 
 /** The warnings about each value at a dotted path, which runs through every item of a list. */
-export function warningsAt(
+export function warningsAt<Path extends string>(
   root: JsonObject,
-  path: string,
+  path: DottedPath<Path>,
   warningsOf: (value: string, at: string) => readonly string[],
 ): readonly string[] {
   const visit = (

@@ -7,6 +7,7 @@ import {
   requiredField,
   unsupportedField,
 } from '../../../machinery/field-error';
+import type { FieldName } from '../../../machinery/field-names';
 import { listAt, numberAt, objectAt, textAt, textsAt, valueAt } from '../../../machinery/fields';
 import { labelErrors, labelSelectorErrors } from '../../../machinery/label-validation';
 import { dnsSubdomainProblems, labelValueProblems } from '../../../machinery/name-validation';
@@ -164,7 +165,7 @@ function labelKeyConflicts(term: JsonObject, at: string): FieldErrors {
   ];
 }
 
-function labelKeysErrors(term: JsonObject, name: string, at: string): FieldErrors {
+function labelKeysErrors(term: JsonObject, name: FieldName, at: string): FieldErrors {
   const keys = listAt(term, name);
   if (keys.length > 0 && term['labelSelector'] === undefined) {
     const detail = 'must not be specified when labelSelector is not set';

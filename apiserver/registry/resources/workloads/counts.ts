@@ -1,9 +1,10 @@
 /** Checks of fields that count pods. */
+import type { FieldName } from '../../../machinery/field-names';
 import { all, atLeast, fields, number, type Check } from '../validation/check';
 import { atMostAllPercent, countOrPercent } from '../validation/formats';
 
 /** None of these fields is negative. */
-export function counts(...names: readonly string[]): Check {
+export function counts(...names: readonly FieldName[]): Check {
   return fields(Object.fromEntries(names.map((name) => [name, atLeast(0)])));
 }
 

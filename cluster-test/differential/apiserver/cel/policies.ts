@@ -2,7 +2,7 @@
  * Sends expressions as the validations, match conditions or mutations of a policy. A response shows
  * one outcome only, so each expression is guarded by a user name, and gets requests of its own.
  */
-import { textAt, valueAt } from '../../../../apiserver/machinery/fields';
+import { objectAt, textAt } from '../../../../apiserver/machinery/fields';
 import { stringifyJson } from '../../../../apiserver/machinery/json';
 import type { JsonObject } from '../../../../apiserver/machinery/object';
 import { causesOf, failedWith, until } from './batch';
@@ -62,7 +62,7 @@ function mutating(patchType: string, field: string, wrap: (value: string) => str
     },
     outcome: ({ code, body }) =>
       code < 300
-        ? { kind: 'value', text: stringifyJson(valueAt(body, 'spec', 'out') ?? null) }
+        ? { kind: 'value', text: stringifyJson(objectAt(body, 'spec')['out'] ?? null) }
         : errorOutcome(textAt(body, 'message')),
   };
 }

@@ -54,7 +54,7 @@ const converter: WebhookHandler = (request, response) => {
 /** The review whose result is stored. Before it, kube-apiserver converts the old object back. */
 function lastToStorage(calls: Json): Json {
   return objectsAt(calls)
-    .filter((call) => textAt(call, 'body', 'request', 'desiredAPIVersion').endsWith('/v1'))
+    .filter((call) => textAt(call['body'], 'request', 'desiredAPIVersion').endsWith('/v1'))
     .slice(-1);
 }
 

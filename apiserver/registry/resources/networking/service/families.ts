@@ -3,6 +3,7 @@
  * k8s: initIPFamilyFields in pkg/registry/core/service/storage/alloc.go.
  */
 import { invalidField, type FieldError } from '../../../../machinery/field-error';
+import type { FieldName } from '../../../../machinery/field-names';
 import { objectAt, textAt, textsAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import type { JsonObject } from '../../../../machinery/object';
@@ -33,7 +34,7 @@ export function resolveFamilies(
     textAt(spec, 'clusterIP') === 'None' && Object.keys(objectAt(spec, 'selector')).length === 0;
   const policy = textAt(spec, 'ipFamilyPolicy') || (isOpen ? 'RequireDualStack' : 'SingleStack');
   const isUnchanged = (field: string): boolean => sameJson(spec[field], oldSpec[field]);
-  const list = (field: string): readonly string[] =>
+  const list = (field: FieldName): readonly string[] =>
     textsAt(spec, field).slice(0, policy === 'SingleStack' && isUnchanged(field) ? 1 : undefined);
   const given = {
     ipFamilyPolicy: policy,

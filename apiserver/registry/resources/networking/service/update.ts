@@ -4,6 +4,7 @@
  * must keep working. k8s: patchAllocatedValues in pkg/registry/core/service/storage,
  * dropTypeDependentFields in pkg/registry/core/service/strategy.go.
  */
+import type { FieldName } from '../../../../machinery/field-names';
 import { sameJson } from '../../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { listAt, numberAt, objectAt, textAt, withoutFields } from '../../fields';
@@ -19,7 +20,7 @@ const isExternal: Condition = (spec) =>
   hasNodePorts(spec) || (spec['type'] === 'ClusterIP' && listAt(spec, 'externalIPs').length > 0);
 
 /** The Services to which each field applies. Others drop it, unless the client has just set it. */
-const uses: readonly (readonly [field: string, condition: Condition])[] = [
+const uses: readonly (readonly [field: FieldName, condition: Condition])[] = [
   ['ipFamilies', hasAddress],
   ['ipFamilyPolicy', hasAddress],
   ['healthCheckNodePort', isChecked],
@@ -79,7 +80,8 @@ function withNodePorts(spec: JsonObject, before: JsonObject): readonly JsonObjec
 
 function withoutUseless(spec: JsonObject, before: JsonObject): JsonObject {
   const lost = (condition: Condition): boolean => condition(before) && !condition(spec);
-  const isSame = (field: string): boolean => sameJson(spec[field] ?? null, before[field] ?? null);
+  const isSame = (field: FieldName): boolean =>
+    sameJson(spec[field] ?? null, before[field] ?? null);
   const fields = uses
     .filter(([field, condition]) => lost(condition) && isSame(field))
     .map(([field]) => field);
@@ -98,7 +100,7 @@ function withoutUseless(spec: JsonObject, before: JsonObject): JsonObject {
     : kept;
 }
 
-function withField(spec: JsonObject, before: JsonObject, field: string): JsonObject {
+function withField(spec: JsonObject, before: JsonObject, field: FieldName): JsonObject {
   const value = before[field];
   return value === undefined ? spec : { ...spec, [field]: value };
 }

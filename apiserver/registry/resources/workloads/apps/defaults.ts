@@ -37,7 +37,7 @@ export const deploymentDefaults = ensured(
 
 /** The defaults of a DaemonSet. The annotation is set here, so that the writer owns it. */
 export const daemonSetDefaults = all(
-  inside('metadata', ensured('annotations', absent({ [TEMPLATE_GENERATION]: '0' }))),
+  inside('metadata', ensured('annotations', absent<string>({ [TEMPLATE_GENERATION]: '0' }))),
   ensured(
     'spec',
     templateDefaults,

@@ -1,5 +1,6 @@
 /** Replica counts in the status of workloads (k8s: apps/validation). */
 import { invalidField } from '../../../../machinery/field-error';
+import type { FieldName } from '../../../../machinery/field-names';
 import { numberAt } from '../../../../machinery/fields';
 import { inside, without } from '../../defaults/fill';
 import { gated } from '../../gated-fields';
@@ -14,7 +15,7 @@ export const terminatingReplicas = gated(
 );
 
 /** None of these exceeds the field `total`, which the message calls `shown`. */
-function atMost(total: string, shown: string, ...names: readonly string[]): Check {
+function atMost(total: FieldName, shown: string, ...names: readonly FieldName[]): Check {
   return object((status, at) =>
     collect(names, (name) => {
       const count = numberAt(status, name) ?? 0;
@@ -24,7 +25,7 @@ function atMost(total: string, shown: string, ...names: readonly string[]): Chec
   );
 }
 
-function replicas(...names: readonly string[]): Check {
+function replicas(...names: readonly FieldName[]): Check {
   return all(counts('replicas', ...names), atMost('replicas', 'status.replicas', ...names));
 }
 

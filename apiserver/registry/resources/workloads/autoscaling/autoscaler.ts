@@ -98,7 +98,9 @@ const olderCauses: readonly OlderCause[] = [
   { before: 'HPAAPIVersionValidation', error: /^[^:]*\.apiVersion: /, was: () => [] },
 ];
 
-const tolerances = ['scaleUp', 'scaleDown'].map((rules) => inside(rules, without('tolerance')));
+const tolerances = (['scaleUp', 'scaleDown'] as const).map((rules) =>
+  inside(rules, without('tolerance')),
+);
 
 const autoscalerStatus = counts('currentReplicas', 'desiredReplicas');
 

@@ -23,7 +23,7 @@ const reserved = [...Object.keys(codecs), 'scale-down-tolerance', 'scale-up-tole
 
 /** Removes the annotations that carry v2 fields. */
 export const withoutV1Annotations = all(
-  inside('annotations', without(...reserved.map((name) => PREFIX + name))),
+  inside('annotations', without(...reserved.map((name) => `${PREFIX}${name}` as const))),
   when(({ annotations }) => isEmpty(annotations), without('annotations')),
 );
 

@@ -23,7 +23,7 @@ import { perOptions, podOptions } from '../pod/spec/options';
 import { cronJobDefaults } from './defaults';
 import { jobSpec, jobWarnings } from './job-spec';
 
-const POD_SPEC = ['spec', 'jobTemplate', 'spec', 'template', 'spec'];
+const POD_SPEC = ['spec', 'jobTemplate', 'spec', 'template', 'spec'] as const;
 
 /** Whether the IANA database has a zone of exactly this name. */
 function isTimeZone(name: string): boolean {

@@ -1,6 +1,7 @@
 /** The counters that the devices of a pool share (k8s: resource/validation). */
 import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField, tooManyField } from '../../../../machinery/field-error';
+import type { FieldName } from '../../../../machinery/field-names';
 import { objectAt, objectsAt, textAt } from '../../../../machinery/fields';
 import type { Json } from '../../../../machinery/object';
 import { all, each, fields, object, required, type Check } from '../../validation/check';
@@ -11,7 +12,7 @@ import { boundedSet, entries, keyedBy, sizeOf } from './device-fields';
 const COUNTERS_MAX = 32;
 
 /** A list of at most `most` sets of counters, each named by the field `key`. */
-function counterSets(gates: FeatureGates, key: string, most: number): Check {
+function counterSets(gates: FeatureGates, key: FieldName, most: number): Check {
   const counters: Check = (value, at) => {
     const size = sizeOf(value);
     if (size === 0) return [requiredField(at, '')];

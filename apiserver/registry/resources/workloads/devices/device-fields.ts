@@ -6,6 +6,7 @@ import {
   requiredField,
   tooLongField,
 } from '../../../../machinery/field-error';
+import type { FieldName } from '../../../../machinery/field-names';
 import { listAt, objectAt, textAt, textsAt } from '../../../../machinery/fields';
 import { encodeJson, isJsonObject } from '../../../../machinery/json';
 import { mismatch } from '../../../../machinery/name-validation';
@@ -71,7 +72,7 @@ export function entries(gates: FeatureGates, key: Check, value: Check = all()): 
 }
 
 /** Takes the key of an item from one of its fields. */
-export function keyedBy(field: string): (item: Json) => string {
+export function keyedBy(field: FieldName): (item: Json) => string {
   return (item) => textAt(item, field);
 }
 
@@ -137,7 +138,7 @@ export function deviceTaintEffect(gates: FeatureGates): Check {
 
 const conditionTypes = all(boundedList(4, qualifiedName), distinct());
 
-function neededBy(field: string, other: string): Check {
+function neededBy(field: FieldName, other: FieldName): Check {
   return object((device, at) =>
     isUnset(device[field]) && !isUnset(device[other])
       ? [invalidField(`${at}.${field}`, null, `${field} are required to use ${other}`)]

@@ -1,9 +1,10 @@
 /** The fields of resource.k8s.io that are behind feature gates. */
+import type { FieldName } from '../../../../machinery/field-names';
 import { objectAt, objectsAt } from '../../../../machinery/fields';
 import { all, each, inside, without, type Fill } from '../../defaults/fill';
 import { dropping, gated } from '../../gated-fields';
 
-function inValues(name: string, drop: Fill): Fill {
+function inValues(name: FieldName, drop: Fill): Fill {
   return (owner) =>
     inside(name, ...Object.keys(objectAt(owner, name)).map((key) => inside(key, drop)))(owner);
 }

@@ -1,6 +1,7 @@
 /** Defaults of pods and pod templates (K88). k8s: pkg/apis/core/v1/defaults.go. */
 import type { FeatureGates } from '../../../../features';
 import { amountsJson, amountsOfContainers } from '../../../../machinery/amounts';
+import type { FieldName } from '../../../../machinery/field-names';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import type { JsonObject } from '../../../../machinery/object';
@@ -33,7 +34,7 @@ const handler = inside('httpGet', emptyText({ path: '/', scheme: 'HTTP' }));
 
 const fieldReference = inside('fieldRef', emptyText({ apiVersion: 'v1' }));
 
-function pullPolicy(field: string, imageField: string): Fill {
+function pullPolicy(field: FieldName, imageField: FieldName): Fill {
   return (owner) =>
     owner[field] === undefined
       ? { ...owner, [field]: pullPolicyOf(textAt(owner, imageField)) }
@@ -113,7 +114,7 @@ const imageVolumes = each('volumes', inside('image', pullPolicy('pullPolicy', 'r
 /** Host ports follow container ports where the pod uses the host's network. */
 const hostPorts = when(
   (spec) => valueAt(spec, 'hostNetwork') === true,
-  ...['containers', 'initContainers'].map((name) =>
+  ...(['containers', 'initContainers'] as const).map((name) =>
     each(
       name,
       each('ports', (port) => {

@@ -1,4 +1,5 @@
 /** The fields of pods that are behind feature gates. */
+import type { FieldName } from '../../../../machinery/field-names';
 import { objectsAt, textAt, valueAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
 import type { JsonObject } from '../../../../machinery/object';
@@ -14,10 +15,10 @@ const stopSignal = when(
   when(({ lifecycle }) => sameJson(lifecycle, {}), without('lifecycle')),
 );
 
-const projection = (name: string): Fill =>
+const projection = (name: FieldName): Fill =>
   each('volumes', inside('projected', each('sources', without(name))));
 
-function withoutItems(list: string, isDropped: (item: JsonObject) => boolean): Fill {
+function withoutItems(list: FieldName, isDropped: (item: JsonObject) => boolean): Fill {
   return (owner) => {
     const kept = objectsAt(owner, list).filter((item) => !isDropped(item));
     if (kept.length === objectsAt(owner, list).length) return owner;
@@ -73,7 +74,7 @@ const podSpecGates = [
 ] as const;
 
 /** The gates of the pod spec at a path. */
-export function podSpecGatesAt(...path: readonly string[]): readonly GatedFields[] {
+export function podSpecGatesAt(...path: readonly FieldName[]): readonly GatedFields[] {
   return podSpecGates.map((feature) => ({
     ...feature,
     drop: path.reduceRight((fill, name) => inside(name, fill), feature.drop),
@@ -83,7 +84,7 @@ export function podSpecGatesAt(...path: readonly string[]): readonly GatedFields
 /** For a pod's spec. */
 export const dropGatedPodFields = dropping(podSpecGatesAt('spec'));
 
-const ofStatus = (...names: readonly string[]): Fill => inside('status', without(...names));
+const ofStatus = (...names: readonly FieldName[]): Fill => inside('status', without(...names));
 const inStatuses = (drop: Fill): Fill =>
   inside('status', ...containerStatusLists.map((list) => each(list, drop)));
 

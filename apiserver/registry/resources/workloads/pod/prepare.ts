@@ -1,5 +1,6 @@
 /** What the server writes into a pod before it is validated (k8s: registry/core/pod/strategy). */
 import type { FeatureGates } from '../../../../features';
+import type { FieldName } from '../../../../machinery/field-names';
 import {
   listAt,
   objectAt,
@@ -122,7 +123,7 @@ export function preparePod(
 }
 
 /** Keeps a field that a client left out, perhaps because it does not know it. */
-function keeping(name: string, old: Json | undefined): Fill {
+function keeping(name: FieldName, old: Json | undefined): Fill {
   const value = valueAt(old, name);
   return value === undefined ? all() : absent({ [name]: value });
 }

@@ -1,5 +1,6 @@
 /** `spec.os`, the fields that each system lacks, and Windows' options (k8s: core/validation). */
 import { invalidField, type FieldError } from '../../../../../machinery/field-error';
+import type { FieldName } from '../../../../../machinery/field-names';
 import { textAt, valueAt } from '../../../../../machinery/fields';
 import type { Json, JsonObject } from '../../../../../machinery/object';
 import {
@@ -97,7 +98,7 @@ const noWindowsOptions = fields({
   }),
 });
 
-function linuxOnly(...names: readonly string[]): Check {
+function linuxOnly(...names: readonly FieldName[]): Check {
   const check = forbiddenIfSet('cannot be set for a windows pod');
   return fields(Object.fromEntries(names.map((name) => [name, check])));
 }

@@ -1,6 +1,7 @@
 /** The spec of a pod, in pods and in templates (k8s: core/validation, ValidatePodSpec). */
 import type { FeatureGates } from '../../../../../features';
 import { invalidField } from '../../../../../machinery/field-error';
+import type { FieldName } from '../../../../../machinery/field-names';
 import { listAt, objectsAt, textAt, textsAt } from '../../../../../machinery/fields';
 import { dnsSubdomainProblems } from '../../../../../machinery/name-validation';
 import type { JsonObject, ObjectMeta } from '../../../../../machinery/object';
@@ -96,7 +97,7 @@ const schedulingGates = optional((gates, at) =>
   ),
 );
 
-const excludesHostnameOverride = (field: string): Check =>
+const excludesHostnameOverride = (field: FieldName): Check =>
   when(
     (spec) => spec[field] === true,
     fields({ hostnameOverride: forbiddenIfSet(`may not be specified when ${field} is true`) }),

@@ -1,5 +1,6 @@
 /** Security contexts and user namespaces of pods and containers (k8s: core/validation). */
 import type { FeatureGates } from '../../../../../features';
+import type { FieldName } from '../../../../../machinery/field-names';
 import { listAt } from '../../../../../machinery/fields';
 import {
   all,
@@ -69,7 +70,7 @@ const ipcSysctls =
   /^(kernel[./](sem|shm(all|max|mni|_rmid_forced)?|msg(max|mnb|mni)?)$|fs\.mqueue\.|fs\/mqueue\/)/;
 
 /** A pod may not tune a namespace that it shares with its node. */
-function hostSysctls(field: string, sysctls: RegExp): Check {
+function hostSysctls(field: FieldName, sysctls: RegExp): Check {
   const name = textThat(
     (found) => !sysctls.test(found),
     `may not be specified when '${field}' is true`,
