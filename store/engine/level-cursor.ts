@@ -17,13 +17,22 @@ export class LevelCursor {
   #position: Uint8Array | undefined;
 
   constructor(database: Database, options: object) {
-    this.#iterator = database.iterator({ ...options, lt: END_KEY });
+    this.#iterator = database.iterator(options);
   }
 
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     return this.#serial.run(async () => {
-      const values: (Uint8Array | undefined)[] = [];
-      for (const key of keys) values.push((await this.#read(key, keyAfter(key), 1))[0]?.value);
+      const values = keys.map((): Uint8Array | undefined => undefined);
+      const sorted = [...keys.entries()].sort(([, a], [, b]) => Buffer.compare(a, b));
+      let found: EngineEntry | undefined;
+      for (const [at, key] of sorted) {
+        // A seek skips tombstones on this thread, so one serves all keys up to the next live one.
+        if (found === undefined || Buffer.compare(found.key, key) < 0) {
+          [found] = await this.#read(key, END_KEY, 1);
+        }
+        if (found === undefined) break;
+        if (Buffer.compare(found.key, key) === 0) values[at] = found.value;
+      }
       await this.#checkBlocks();
       return values;
     });

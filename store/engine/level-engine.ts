@@ -23,13 +23,14 @@ import type {
   EngineSnapshot,
   KvEngine,
 } from './engine';
-import { writeAgain } from './engine';
+import { LevelCursor } from './level-cursor';
 import { openError, readError } from './level-errors';
 import { codeOf, type LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
-import { splitAtTables, splitKeys } from './level-manifest';
+import { splitAtTables } from './level-manifest';
 import { recoverLevelFiles } from './level-recovery';
 import { LevelSnapshots } from './level-snapshots';
+import { repairSplitKeys, splitKeys } from './level-split-keys';
 import { NativeGarbage } from './native-garbage';
 import { tableBytesFor } from './table-size';
 
@@ -100,9 +101,9 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
     await rejectLocked(directory);
     await recoverLevelFiles(options.files, options.logger ?? nullLogger);
   }
+  const split = splitKeys((await options.files?.tables())?.values() ?? []);
   const signal = await options.probe?.(directory);
   if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
-  const split = splitKeys((await options.files?.tables())?.values() ?? []);
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -117,7 +118,12 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
     throw openError(directory, error);
   }
   const engine = new LevelEngine(database, options);
-  if (split.length > 0) await writeAgain(engine, split).then(() => engine.flush());
+  try {
+    if (split.length > 0) await repairSplitKeys(engine, new LevelCursor(database, {}), split);
+  } catch (error) {
+    await engine.close();
+    throw readError(directory, error);
+  }
   return engine;
 }
 
@@ -240,9 +246,8 @@ class LevelEngine implements KvEngine {
         this.#writesInFlight += 1;
         const done = this.#options.onWrite?.();
         try {
-          if (this.#maySwitchLogs) await this.#snapshots.age();
-          await batch.write({ sync: isSynced } as object);
-          this.#snapshots.countWrite();
+          const write = (): Promise<void> => batch.write({ sync: isSynced } as object);
+          await this.#snapshots.write(write, this.#maySwitchLogs);
           if (sync) await this.#syncSwitchedLogs();
         } finally {
           done?.();

@@ -81,8 +81,8 @@ export class LevelGuard {
     for (const [number, { table, file }] of this.#open) {
       if (live.has(number)) continue;
       this.#open.delete(number);
-      await this.#keepOpen(table, this.#pinned);
       bytes += await this.#checkTable(table, () => pause(0), file);
+      await this.#keepOpen(table, this.#pinned);
     }
     await this.#closeUnpinned();
     for (const number of this.#fileChecksums.keys()) {

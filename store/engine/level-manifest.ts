@@ -42,22 +42,6 @@ export function splitAtTables(
   return [...pieces, { start, end: range.end }];
 }
 
-/**
- * The keys with versions in two tables of one level, as releases up to 0.4.0 left them (S64). A
- * version above both keeps the older one hidden, in whichever order LevelDB merges them.
- */
-export function splitKeys(tables: Iterable<LevelTable>): Uint8Array[] {
-  const ends = new Set<string>();
-  const split = new Set<string>();
-  for (const { level, smallest, largest } of tables) {
-    for (const key of new Set([smallest, largest])) {
-      if (level > 0 && ends.has(`${level} ${key}`)) split.add(key);
-      ends.add(`${level} ${key}`);
-    }
-  }
-  return [...split].map((key) => Buffer.from(key, 'latin1'));
-}
-
 /** The tables after all changes that were read. */
 export class LevelManifest {
   /** By file number. */

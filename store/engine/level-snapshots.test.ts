@@ -9,7 +9,7 @@ import { SeededRandom } from '../../base/ports/random';
 import { readAll, type KvEngine } from './engine';
 import { openLevelEngine } from './level-engine';
 import { LevelFiles } from './level-files';
-import { splitKeys } from './level-manifest';
+import { splitKeys } from './level-split-keys';
 
 const ALL = { start: new Uint8Array(0) };
 const KEY = utf8('key');

@@ -96,6 +96,7 @@ export class LevelSnapshots {
   /** With the number of writes that each is known to have. */
   readonly #native = new Map<LevelSnapshot, number>();
   #writes = 0;
+  #lastWrite = Promise.resolve();
 
   constructor(database: Database) {
     this.#database = database;
@@ -118,9 +119,14 @@ export class LevelSnapshots {
     }
   }
 
-  /** Call it when a write has ended. */
-  countWrite(): void {
-    this.#writes += 1;
+  /** Runs a write. A log that it closes also has the writes that are in flight now. */
+  write(write: () => Promise<void>, maySwitchLogs: boolean): Promise<void> {
+    const age = (): Promise<void> => this.age();
+    const written = maySwitchLogs ? this.#lastWrite.then(age, age).then(write) : write();
+    this.#lastWrite = written.then(() => {
+      this.#writes += 1;
+    });
+    return this.#lastWrite;
   }
 
   /** Call it before LevelDB may switch its log, whose writes then go into a table. */

@@ -54,8 +54,11 @@ export class Reclaimer {
 
   /** LevelDB deletes the files that a reader has pinned only at its next flush or merge. */
   freeUnpinned(): void {
-    const { engine, flusher, applied } = this.#options;
-    const flush = (): Promise<void> => flusher.begin(applied(), (onRoom) => engine.flush(onRoom));
+    const { engine, flusher, views, applied } = this.#options;
+    const flush = (): Promise<void> => {
+      views.close();
+      return flusher.begin(applied(), (onRoom) => engine.flush(onRoom));
+    };
     // A failure stays in the queue or the flusher, and so fails a later apply.
     this.#betweenFlushes(flush).catch(() => undefined);
   }

@@ -3,9 +3,9 @@
  * verified on the way, so corruption at the source does not spread.
  */
 import { assert } from '../../../base/assert';
-import type { EngineEntry, KvEngine } from '../../engine';
+import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
-import { checkedBody, NAMESPACE, snapshotParts } from '../../mvcc';
+import { checkedBody, NAMESPACE, snapshotParts, type SnapshotPart } from '../../mvcc';
 import type { ReadView } from '../read/read-view';
 import { SweptView } from '../sweep/swept-view';
 import { readExportMeta, type ExportLayout, type ExportMeta } from './export-meta';
@@ -21,6 +21,11 @@ export class StateExport {
   readonly #layout: ExportLayout;
   readonly #onClosed: () => void;
   readonly #swept: SweptView;
+  /**
+   * One iterator covers each part, since LevelDB reports an unreadable block only at its end. They
+   * are made before the view ages, after which finding a first record would block the event loop.
+   */
+  readonly #parts: readonly (readonly [SnapshotPart, EngineIterator])[];
   readonly #stream = this.#encode();
   #meta: ExportMeta | undefined;
   /** Encoded, and not handed out yet. */
@@ -35,6 +40,8 @@ export class StateExport {
     this.#engine = engine;
     this.#layout = layout;
     this.#onClosed = onClosed;
+    const { snapshot } = view;
+    this.#parts = snapshotParts().map((part) => [part, engine.iterate(part.bounds, { snapshot })]);
     this.#swept = new SweptView(engine, view, () => this.#checkOpen());
   }
 
@@ -80,6 +87,7 @@ export class StateExport {
   async #release(): Promise<void> {
     // Ignore a failure to close an iterator: closing the engine will close it.
     await this.#stream.return(undefined).catch(() => undefined);
+    await Promise.allSettled(this.#parts.map(([, iterator]) => iterator.close()));
     this.view.release();
     this.#onClosed();
   }
@@ -99,11 +107,11 @@ export class StateExport {
     const records: EngineEntry[] = [...(await this.#readMeta()).records];
     const counts = new Map<number, number>([[NAMESPACE.meta, records.length]]);
     let bytes = 0;
-    for (const part of snapshotParts()) {
+    for (const [part, iterator] of this.#parts) {
       if (part.namespace === NAMESPACE.session && 'omittedSessions' in this.#layout) continue;
       this.#checkOpen();
       let count = 0;
-      for await (const chunk of this.#swept.records(part)) {
+      for await (const chunk of this.#swept.records(part.namespace, iterator)) {
         count += chunk.length;
         for (const entry of chunk) {
           checkedBody(this.#engine.location, entry.key, entry.value);

@@ -12,7 +12,7 @@ import type { Revision } from '../../kv';
 import { decodeCurrent, decodeRevisionLog } from '../../mvcc';
 import { NAMESPACE, putFold, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
 import { checkedBody, removeFromStateHash, revisionLogKey, revisionOfKey } from '../../mvcc';
-import type { Bounds, RecordSink, SnapshotPart, Sweep, SweptKey } from '../../mvcc';
+import type { RecordSink, Sweep, SweptKey } from '../../mvcc';
 import { liveAttachments } from '../apply/attached-keys';
 import { iterateCurrent } from '../read/current-column';
 import type { ReadView } from '../read/read-view';
@@ -49,7 +49,8 @@ export class SweptView {
     if (refold === undefined || refold.main > revision) return undefined;
     const refolder = await Refolder.open(this.#engine, refold, this.#view.snapshot);
     const start = revisionLogKey(refold.main, refold.sub);
-    const stored = this.#stored({ start, end: revisionLogKey(revision + 1, 0) });
+    const bounds = { start, end: revisionLogKey(revision + 1, 0) };
+    const stored = this.#chunks(this.#engine.iterate(bounds, { snapshot: this.#view.snapshot }));
     for await (const chunk of mergeChunks([stored, this.#sweptChanges(revision, stateHash)])) {
       for (const entry of chunk) if (refolder.add(entry)) this.#folds.push(refolder.position.fold);
     }
@@ -57,27 +58,31 @@ export class SweptView {
     return refolder.position.fold;
   }
 
-  /** The records of a namespace, after {@link foldThrough} the view's revision. */
-  async *records({ namespace, bounds }: SnapshotPart): AsyncGenerator<readonly EngineEntry[]> {
+  /** A namespace's records, given its stored ones. Call {@link foldThrough} first. */
+  async *records(
+    namespace: number,
+    iterator: EngineIterator,
+  ): AsyncGenerator<readonly EngineEntry[]> {
     const engine = this.#engine;
     const { sweeps, snapshot, revision } = this.#view;
-    if (sweeps.refold === undefined) yield* this.#stored(bounds);
+    const stored = this.#chunks(iterator);
+    if (sweeps.refold === undefined) yield* stored;
     else if (namespace === NAMESPACE.current) {
       const all = { start: EMPTY_BYTES, end: undefined };
       yield* this.#chunks(iterateCurrent(engine, sweeps, all, { snapshot }));
     } else if (namespace === NAMESPACE.revisionLog) {
       const { main } = sweeps.refold;
-      for await (const chunk of mergeChunks([this.#stored(bounds), this.#sweptChanges(revision)])) {
+      for await (const chunk of mergeChunks([stored, this.#sweptChanges(revision)])) {
         yield chunk.map((entry) => this.#withFold(entry, main));
       }
     } else if (namespace === NAMESPACE.history) {
       const versions = sweeps.sweeps.map((sweep) => this.#sweptVersions(sweep));
-      yield* mergeChunks([this.#stored(bounds), ...versions]);
+      yield* mergeChunks([stored, ...versions]);
     } else if (namespace === NAMESPACE.leaseKey) {
-      for await (const chunk of this.#stored(bounds)) {
+      for await (const chunk of stored) {
         yield await liveAttachments(engine, sweeps, chunk, snapshot);
       }
-    } else yield* this.#stored(bounds);
+    } else yield* stored;
   }
 
   async *#sweptChanges(through: Revision, stateHash?: Hash128): Chunks {
@@ -129,14 +134,6 @@ export class SweptView {
     if (fold === undefined) return entry;
     const record = decodeRevisionLog(this.#engine.location, entry.key, entry.value);
     return rewritten([entry], (sink) => putFold(this.#writer, sink, record, fold))[0] ?? entry;
-  }
-
-  /**
-   * One iterator covers the whole range, despite the memory it pins: LevelDB skips an unreadable
-   * block, and reports that only when the iterator reaches its end.
-   */
-  async *#stored(bounds: Bounds): Chunks {
-    yield* this.#chunks(this.#engine.iterate(bounds, { snapshot: this.#view.snapshot }));
   }
 
   async *#chunks(iterator: EngineIterator, chunkBytes: number = CHUNK.bytes): Chunks {
