@@ -294,4 +294,16 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     ],
     killers: [COUNTS],
   },
+  {
+    name: 'without the strict checks, an unstarted learner is promoted',
+    rule: 'R58',
+    patches: [
+      {
+        file: 'store/replica/membership/replica-membership.ts',
+        old: `learner?.matchIndex ?? 0`,
+        new: `learner?.matchIndex || list.lastIndex`,
+      },
+    ],
+    killers: [test('store/replica/membership/membership')],
+  },
 ];

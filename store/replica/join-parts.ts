@@ -297,6 +297,7 @@ function makeMembership(parts: {
     configuration: () => state.applied().confState,
     submit,
     transfer: () => transferLeadership(node, undefined),
+    isStrictReconfigOn: settings.isStrictReconfigOn,
     learnerReadyPercent: settings.learnerReadyPercent,
     maxLearners: settings.maxLearners,
   });

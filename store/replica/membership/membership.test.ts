@@ -5,6 +5,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
+import { RAFT_UP } from '../../../raft';
 import type { MemberList } from '../../membership';
 import type { Revision } from '../../kv';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
@@ -72,6 +73,21 @@ t.test('a member is added, catches up, is promoted and counts (R58, R59)', async
   const again = await simulator.runUntilSettled(joiner.replica!.kv.membership.memberList());
   t.equal(roles(again), roles(lists[0]!), 'also after a restart');
   t.same(sim.failures, []);
+});
+
+t.test('without the strict checks, a learner must still catch up (R58)', async (t) => {
+  const raft = { ...RAFT_UP, isStrictReconfigOn: false };
+  const sim = new SimReplicas('loose', 2, { raft }, { initial: 1 });
+  const [sole, joiner] = sim.members as [SimMember, SimMember];
+  const ask = (promise: Promise<unknown>) => sim.simulator.runUntilSettled(refusal(promise));
+  await sim.start(sole);
+  await sim.simulator.runFor(2_000);
+  const { kv } = sim.client(sim.endpoints.slice(0, 1));
+  await ask(kv.memberAdd(addressOf(joiner)));
+  t.match(await ask(kv.memberPromote(joiner.memberId)), /Cannot promote r2: it has 0 of/);
+  t.equal(await ask(put(kv, 'a')), 'was not refused', 'the quorum is intact');
+  await sim.start(joiner);
+  t.match(roles(await untilPromoted(sim, kv, joiner.memberId)), /r2 voter/);
 });
 
 t.test('a removed leader hands over and exits, and no write fails (R54)', async (t) => {

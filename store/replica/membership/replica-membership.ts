@@ -40,6 +40,7 @@ export interface ReplicaMembershipOptions {
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
   /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
+  readonly isStrictReconfigOn: boolean;
   readonly learnerReadyPercent: number;
   readonly maxLearners: number;
 }
@@ -65,7 +66,9 @@ export class ReplicaMembership implements Membership {
 
   async memberPromote(memberId: string): Promise<MemberList> {
     if (this.#isNeeded({ kind: 'promote', memberId })) {
-      await this.#change('addVoter', { verb: 'promote', member: this.#named(memberId) }, []);
+      const wanted: WantedChange = { verb: 'promote', member: this.#named(memberId) };
+      if (!this.#options.isStrictReconfigOn) this.#requireCaughtUp(wanted);
+      await this.#change('addVoter', wanted, []);
     }
     return this.#list();
   }
@@ -139,6 +142,18 @@ export class ReplicaMembership implements Membership {
     const conflict = conflictOf(verdict, change);
     if (conflict === undefined) return verdict.kind === 'allowed';
     throw storeError('STORE_MEMBER_REFUSED', `Cannot ${verb} ${name}: ${conflict}`);
+  }
+
+  /**
+   * Without its strict checks Raft promotes any learner, and one that never started can cost the
+   * quorum (R58). etcd rejects that whatever `--strict-reconfig-check` says.
+   */
+  #requireCaughtUp(wanted: WantedChange): void {
+    const { learnerReadyPercent, maxLearners } = this.#options;
+    const list = this.#list();
+    const learner = list.members.find(({ memberId }) => memberId === wanted.member.memberId);
+    if ((learner?.matchIndex ?? 0) * 100 >= list.lastIndex * learnerReadyPercent) return;
+    throw refusalError('notCaughtUp', wanted, { list, learnerReadyPercent, maxLearners });
   }
 
   #named(memberId: string): WantedChange['member'] {
