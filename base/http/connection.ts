@@ -15,11 +15,11 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
+import { TokenBucket } from '../async/token-bucket';
 import type { Cancel, Clock } from '../ports/clock';
 import { HEADER_BYTES_MAX, headerListBytes, requestHeaders, type Http2Headers } from './headers';
 import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from './session-limits';
 import { Http2Stream, type StreamOptions, type StreamReader } from './stream';
-import { TokenBucket } from './token-bucket';
 import { SocketRelay } from './wrap-socket';
 
 /** Limits and callbacks of a connection. */

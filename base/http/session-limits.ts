@@ -1,7 +1,7 @@
 /** The limits that `node:http2` enforces for us, and those that are tied to them. */
 import type { ServerOptions } from 'node:http2';
+import type { Rate } from '../async/token-bucket';
 import { HEADER_BYTES_MAX } from './headers';
-import type { Rate } from './token-bucket';
 
 // eslint-disable-next-line no-restricted-globals -- a property of node:http2 itself
 const IS_NODE_20 = process.versions.node.startsWith('20.');

@@ -8,6 +8,7 @@
  * resume at the receiver's position, since the snapshot is read only once, front to back.
  */
 import { assert } from '../../base/assert';
+import type { TokenBucket } from '../../base/async/token-bucket';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { crc32 } from '../../base/encoding/crc32';
 import { mark } from '../../base/mark';
@@ -18,7 +19,6 @@ import { decodeHello, encodeHello } from './codec';
 import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotEnd } from './snapshot-codec';
 import type { SnapshotSendResult, SnapshotStreamSettings, StateSnapshot } from './snapshot-types';
-import type { TokenBucket } from './token-bucket';
 
 /** The snapshot, recipient and dependencies of a {@link SnapshotSource}. */
 export interface SnapshotSourceOptions {
@@ -28,7 +28,7 @@ export interface SnapshotSourceOptions {
   readonly peer: () => { readonly known: KnownPeer; readonly address: string } | undefined;
   readonly own: OwnSide;
   readonly settings: SnapshotStreamSettings;
-  readonly bucket: TokenBucket;
+  readonly bucket: TokenBucket | undefined;
   readonly network: Network;
   readonly reconnectMaxMs: number;
   readonly clock: Clock;
@@ -207,13 +207,13 @@ export class SnapshotSource {
       if (chunk === undefined) break;
       // Wait until the link has flushed its buffer; `onDrain` calls this again.
       if (link.bufferedBytes >= settings.chunkBytesMax) return;
-      const waitMs = bucket.waitMs();
+      const waitMs = bucket?.waitMs() ?? 0;
       if (waitMs > 0) {
         this.#cancelThrottle?.();
         this.#cancelThrottle = clock.after(waitMs, () => this.#pump());
         return;
       }
-      bucket.spend(chunk.payload.length);
+      bucket?.spend(chunk.payload.length);
       const sequence = this.#unsent;
       // No response was outstanding until now, so the stall timer starts here.
       if (sequence === this.#acknowledged) this.#heard();

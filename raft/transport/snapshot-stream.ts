@@ -2,6 +2,7 @@
  * Snapshots use dedicated links (N7), so heartbeats never queue behind them. The source dials, both
  * ends exchange hellos as on any peer link, and the snapshot stream follows (N11).
  */
+import { TokenBucket } from '../../base/async/token-bucket';
 import type { Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import type { Link, LinkHandler, Network } from '../../base/ports/network';
@@ -18,7 +19,6 @@ import type {
   SnapshotStreamSettings,
   StateSnapshot,
 } from './snapshot-types';
-import { TokenBucket } from './token-bucket';
 
 /** A member that snapshots are sent to or received from. */
 export interface SnapshotPeer {
@@ -45,7 +45,7 @@ const STRANGERS_MAX = 16;
 /** All streams of one member. */
 export class SnapshotStreams {
   readonly #options: SnapshotStreamOptions;
-  readonly #bucket: TokenBucket;
+  readonly #bucket: TokenBucket | undefined;
   readonly #inbox: SnapshotInbox | undefined;
   readonly #sources = new Map<SnapshotSource, MemberId>();
   readonly #strangers = new Set<Link>();
@@ -55,7 +55,10 @@ export class SnapshotStreams {
   constructor(options: SnapshotStreamOptions) {
     const { receiver, settings, clock } = options;
     this.#options = options;
-    this.#bucket = new TokenBucket(clock, settings.bytesPerSecond);
+    const perSecond = settings.bytesPerSecond;
+    if (perSecond !== undefined) {
+      this.#bucket = new TokenBucket(clock, { perSecond, burst: perSecond / 10 }, 0);
+    }
     if (receiver !== undefined) this.#inbox = new SnapshotInbox(receiver, settings, clock);
   }
 
