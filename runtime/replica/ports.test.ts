@@ -169,7 +169,7 @@ t.test('unusable ports are rejected, and leave nothing open', async (t) => {
   const peer = { listenUrls: [`http://${members[0]?.address}`] };
   const tls = { cert: 'a', key: 'b', clientCertAuth: true };
   const cases = [
-    [{ listenUrls: ['127.0.0.1:0'] }, /Invalid URL "127.0.0.1:0"/],
+    [{ listenUrls: ['127.0.0.1:0'] }, /https:..host:port, got "127.0.0.1:0"/],
     [{ listenUrls: [] }, /at least one peer URL and one client URL/],
     [{ listenUrls: ['https://127.0.0.1:0'] }, /requires a client certificate and key/],
     [{ listenUrls: ['https://127.0.0.1:0'], tls }, /requires a trusted client CA file/],

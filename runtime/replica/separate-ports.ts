@@ -1,13 +1,7 @@
 /** Listens on separate ports for peers, clients and metrics, each side with its own TLS. */
 import { hasCode } from '../../base/error';
 import { CommandError, describeFailure } from '../../base/failure';
-import {
-  parseAddress,
-  WsNetwork,
-  type TlsRules,
-  type Traffic,
-  type WebHandler,
-} from '../../base/node';
+import { WsNetwork, type TlsRules, type Traffic, type WebHandler } from '../../base/node';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
 import { certificatesIn } from '../../base/tls';
 import type { CertificateRule, LinkOrigin } from '../../store/wire';
@@ -16,13 +10,9 @@ import type { ServiceContext } from '../service';
 import { clientPortRule } from './certificate-rule';
 import type { MemberNetwork, StartListener } from './member-network';
 import { checkPeerSource, ReloadedTls } from './port-tls';
+import { formatUrl, parseUrl, type PortUrl } from './port-url';
 import type { PortTls, ReplicaPorts } from './ports';
 import { rejectionLog } from './rejection-log';
-
-interface PortUrl {
-  readonly scheme: 'http' | 'https';
-  readonly address: string;
-}
 
 interface Port extends PortUrl {
   readonly side: 'peer' | 'client';
@@ -53,10 +43,11 @@ export class SeparatePorts implements MemberNetwork {
 
   constructor({ peer, client, metricsUrls = [] }: ReplicaPorts, parts: Parts) {
     this.holderOf = clientPortRule(parts.clusterId ?? '', client.tls);
-    const [peers, clients] = [peer.listenUrls.map(parseUrl), client.listenUrls.map(parseUrl)];
+    const parse = (url: string): PortUrl => parseUrl(url, 'A member');
+    const [peers, clients] = [peer.listenUrls.map(parse), client.listenUrls.map(parse)];
     this.#demandsPeerCertificate = peer.tls?.ca !== undefined || peer.tls?.clientCertAuth === true;
-    this.#metrics = metricsUrls.map(parseUrl);
-    this.#advertised = (client.advertiseUrls ?? []).map(parseUrl).map(formatUrl);
+    this.#metrics = metricsUrls.map(parse);
+    this.#advertised = (client.advertiseUrls ?? []).map(parse).map(formatUrl);
     const source = peer.skipClientSanVerification === true ? {} : { checkSource: checkPeerSource };
     const peerTls = loadTls('peer', peers, peer.tls, { ...parts, rules: source });
     this.#clientTls = loadTls('client', [...clients, ...this.#metrics], client.tls, parts);
@@ -202,18 +193,6 @@ function loadTls(
     { certificates, clock },
     { ...rules, onRejected, onDialFailed },
   );
-}
-
-function parseUrl(url: string): PortUrl {
-  const [, scheme, address = ''] = /^(https?):\/\/([^/?#@]+)\/?$/.exec(url) ?? [];
-  if (parseAddress(address) === undefined) {
-    throw new CommandError(`Invalid URL "${url}": expected http://host:port or https://host:port.`);
-  }
-  return { scheme: scheme as PortUrl['scheme'], address };
-}
-
-function formatUrl({ scheme, address }: PortUrl): string {
-  return `${scheme}://${address}`;
 }
 
 function rejectUnusable(error: unknown): never {

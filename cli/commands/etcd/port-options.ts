@@ -1,6 +1,7 @@
 /** Translates etcd's URL and TLS settings into the ports of a member. */
 import { CommandError } from '../../../base/failure';
-import { formatUrl, parseUrls } from '../../../runtime/etcd/member/identity';
+import { parseUrls } from '../../../runtime/etcd/member/identity';
+import { formatUrl } from '../../../runtime/replica/port-url';
 import type { ReplicaPorts } from '../../../runtime/replica/ports';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { tlsOf } from './tls-options';

@@ -11,6 +11,7 @@ import { CommandError } from '../../../base/failure';
 import { parseAddress } from '../../../base/node';
 import type { MemberAddress } from '../../../store/membership';
 import { memberIdOf } from '../../data-dir/data-directory';
+import { formatUrl, parseUrl, type PortUrl } from '../../replica/port-url';
 
 /** The flags that etcd and `etcdutl snapshot restore` share. An absent one has etcd's default. */
 export interface BootstrapFlags {
@@ -20,13 +21,6 @@ export interface BootstrapFlags {
   readonly initialClusterToken?: string | undefined;
   /** Comma-separated. */
   readonly initialAdvertisePeerUrls?: string | undefined;
-}
-
-/** A URL of one of etcd's flags. */
-export interface EtcdUrl {
-  readonly scheme: 'http' | 'https';
-  /** `host:port`. */
-  readonly address: string;
 }
 
 /** One of the first members of a cluster. */
@@ -82,26 +76,13 @@ export function replacedPath(directory: string): string {
 }
 
 /** Parses the comma-separated URLs of `--flag`. */
-export function parseUrls(flag: string, text: string): readonly EtcdUrl[] {
-  return text.split(',').map((url) => {
-    const [, scheme = '', address = ''] = /^(https?):\/\/([^/?#@]+)$/i.exec(url.trim()) ?? [];
-    if (parseAddress(address) === undefined) {
-      throw new CommandError(
-        `--${flag} must have URLs of the form http://host:port or https://host:port, got "${url}".`,
-      );
-    }
-    return { scheme: scheme.toLowerCase() === 'https' ? 'https' : 'http', address };
-  });
-}
-
-/** The inverse of {@link parseUrls}, for one URL. */
-export function formatUrl({ scheme, address }: EtcdUrl): string {
-  return `${scheme}://${address}`;
+export function parseUrls(flag: string, text: string): readonly PortUrl[] {
+  return text.split(',').map((url) => parseUrl(url, `--${flag}`));
 }
 
 /** Parses `name=URL,name=URL`. A name that is repeated has several URLs. */
-function parseInitialCluster(text: string): ReadonlyMap<string, readonly EtcdUrl[]> {
-  const cluster = new Map<string, readonly EtcdUrl[]>();
+function parseInitialCluster(text: string): ReadonlyMap<string, readonly PortUrl[]> {
+  const cluster = new Map<string, readonly PortUrl[]>();
   const addresses = new Set<string>();
   for (const entry of text.split(',').filter((each) => each.trim() !== '')) {
     const [, name, url] = /^([^=]+)=(.*)$/s.exec(entry.trim()) ?? [];
@@ -119,15 +100,15 @@ function parseInitialCluster(text: string): ReadonlyMap<string, readonly EtcdUrl
 }
 
 /** Peers dial one address of a member. All of them must choose the same. */
-function peerAddressOf(urls: readonly EtcdUrl[]): string {
+function peerAddressOf(urls: readonly PortUrl[]): string {
   return urls.map(({ address }) => address).reduce((a, b) => (a < b ? a : b));
 }
 
 /** etcd accepts a host name in place of its IP address, so only two IP addresses can conflict. */
 function checkOwnEntry(
   name: string,
-  cluster: ReadonlyMap<string, readonly EtcdUrl[]>,
-  advertised: readonly EtcdUrl[],
+  cluster: ReadonlyMap<string, readonly PortUrl[]>,
+  advertised: readonly PortUrl[],
 ): void {
   const own = cluster.get(name);
   if (own === undefined) {
@@ -142,7 +123,7 @@ function checkOwnEntry(
   );
 }
 
-function mayMatch(a: EtcdUrl, b: EtcdUrl): boolean {
+function mayMatch(a: PortUrl, b: PortUrl): boolean {
   const [first, second] = [parseAddress(a.address), parseAddress(b.address)];
   if (a.scheme !== b.scheme || first?.port !== second?.port) return false;
   return first?.host === second?.host || [first, second].some((at) => isIP(at?.host ?? '') === 0);
