@@ -1,6 +1,7 @@
 /** The member commands get the whole list, whichever replica responds first. */
 import t from 'tap';
 import { SimReplicas, type SimMember } from '../../store/test-support/sim-replicas';
+import { replicaMembers } from '../apiserver/store-members';
 import { currentMembers } from './current-members';
 
 /** Three voters, and a fourth replica that runs without the cluster's state. */
@@ -36,6 +37,19 @@ t.test('without a quorum, the list comes from a member that has one', async (t) 
 t.test('an empty list is an error', async (t) => {
   const { joiner, listVia } = await cluster();
   await t.rejects(listVia(joiner, [joiner.address]), /has not caught up/);
+});
+
+t.test('an API server keeps its endpoints if only a new learner responds', async (t) => {
+  const { sim, leader, followers, joiner } = await cluster();
+  const process = sim.simulator.process('apiserver');
+  const edges = { network: sim.network.of(process), clock: process.clock };
+  const poll = () => sim.simulator.runUntilSettled(replicaMembers(edges, sim.endpoints).poll(500));
+  t.equal((await poll()).length, 3);
+  for (const voter of [leader, ...followers]) sim.kill(voter);
+  t.strictSame(
+    (await poll()).map(({ address, reachable }) => [address, reachable]),
+    sim.endpoints.map((address) => [address, address === joiner.address]),
+  );
 });
 
 t.test('a leader behind a tunnel is found among the endpoints', async (t) => {

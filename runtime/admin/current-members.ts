@@ -21,7 +21,12 @@ export async function currentMembers(
   const others = await Promise.all(
     endpoints.filter((address) => address !== tried).map((address) => client.memberListAt(address)),
   );
-  const list = mostRecent([first, ...others.filter((each) => each !== undefined)]);
+  const list = mostRecent([first, ...others]);
+  if (list === undefined) {
+    throw new CommandError(
+      'Cannot list the members: only a member that has not caught up responded. Try again shortly.',
+    );
+  }
   if (leaderAddress(list) === tried) return list;
   return (await askLeader(client, list)) ?? list;
 }
@@ -40,14 +45,14 @@ function leaderAddress({ members, leaderId }: MemberList): string | undefined {
   return leader && clientAddressOf(leader);
 }
 
-/** A new learner's list is empty until it has received the cluster's state. */
-function mostRecent(lists: readonly MemberList[]): MemberList {
+/**
+ * The leader's list, or else that of the member with the longest log. A new learner's does not
+ * count: it is empty until the learner has received the cluster's state.
+ */
+export function mostRecent(lists: readonly (MemberList | undefined)[]): MemberList | undefined {
   const known = lists
+    .filter((list) => list !== undefined)
     .filter(({ members }) => members.length > 0)
     .sort((a, b) => b.lastIndex - a.lastIndex);
-  const list = known.find(({ memberId, leaderId }) => memberId === leaderId) ?? known[0];
-  if (list !== undefined) return list;
-  throw new CommandError(
-    'Cannot list the members: only a member that has not caught up responded. Try again shortly.',
-  );
+  return known.find(({ memberId, leaderId }) => memberId === leaderId) ?? known[0];
 }

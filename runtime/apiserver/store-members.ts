@@ -3,6 +3,7 @@ import type { Member, MemberSource } from '../../apiserver/control';
 import type { Clock } from '../../base/ports/clock';
 import type { Network } from '../../base/ports/network';
 import { askEndpoint, askMembers, type EndpointStatus } from '../../store/wire';
+import { mostRecent } from '../admin/current-members';
 import type { EtcdServers } from '../etcd/servers';
 
 type Named = Pick<Member, 'name' | 'address'>;
@@ -20,11 +21,10 @@ export function replicaMembers(
     const ask = (address: string): Promise<EndpointStatus> =>
       askEndpoint(edges, address, timeoutMs);
     const responses = await Promise.all(known.map(({ address }) => ask(address)));
-    const [freshest] = responses
-      .filter((each) => each.reachable)
-      .sort((a, b) => b.status.appliedIndex - a.status.appliedIndex);
-    if (freshest !== undefined && edges.clock.monotonicMs() - listedMs > MEMBERSHIP_KEPT_MS) {
-      const list = await askMembers(edges, freshest.address, timeoutMs);
+    const reachable = responses.filter((each) => each.reachable);
+    if (reachable.length > 0 && edges.clock.monotonicMs() - listedMs > MEMBERSHIP_KEPT_MS) {
+      const lists = reachable.map(({ address }) => askMembers(edges, address, timeoutMs));
+      const list = mostRecent(await Promise.all(lists));
       known = list?.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) ?? known;
       listedMs = edges.clock.monotonicMs();
     }
