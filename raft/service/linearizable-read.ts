@@ -3,6 +3,9 @@
  * until it is applied. Concurrent reads share one ReadIndex round. A read that arrives during a
  * round waits for the next, because that round's index may predate it.
  *
+ * `RaftNode.readIndex` batches too, for programs that call it directly. But it fails when the
+ * leader changes, has no deadline, and does not wait until the index is applied.
+ *
  * A leader with a lease confirms without a round. The process may then be paused long enough for
  * another leader to be elected, and resume with a stale result. So a caller checks the confirmation
  * again after producing its result, and retries if it no longer holds (R84).
