@@ -17,7 +17,6 @@ import { LevelFiles } from './level-files';
 import { LevelManifest } from './level-manifest';
 import { checksumOfFile, checkTable } from './level-table';
 import { ReadKeys } from './read-keys';
-import { uncompressSnappy } from './snappy';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-files-'));
 t.teardown(() => rm(root, { recursive: true, force: true }));
@@ -346,16 +345,6 @@ t.test('the hint of text keys changes no result, whatever the keys are', async (
   }
   snapshot.close();
   await engine.close();
-});
-
-t.test('Snappy: literals and copies of every kind', (t) => {
-  const long = 'x'.repeat(70);
-  const bytes = Buffer.from([
-    ...[83, 2 << 2, ...utf8('abc'), (1 << 2) | 1, 3, (2 << 2) | 2, 8, 0, (1 << 2) | 3, 2, 0, 0, 0],
-    ...[60 << 2, long.length - 1, ...utf8(long)],
-  ]);
-  t.equal(fromUtf8(uncompressSnappy(bytes)), `abcabcababcbc${long}`);
-  t.end();
 });
 
 t.test('a larger quota makes larger tables, up to a limit', async (t) => {

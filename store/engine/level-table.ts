@@ -18,7 +18,8 @@
 import { copyBytes, viewOf } from '../../base/encoding/bytes';
 import { VarintReader } from '../../base/encoding/varint';
 import { crc32c, levelChecksum } from './level-checksum';
-import { uncompressSnappy } from './snappy';
+
+const snappy = require('snappyjs') as { uncompress(compressed: Uint8Array): Uint8Array };
 
 const TRAILER_BYTES = 5;
 const FOOTER_BYTES = 48;
@@ -105,7 +106,7 @@ function contentOf(bytes: Uint8Array, start: number, block: Block): Uint8Array {
   checkBlock(bytes, viewOf(bytes), start, block);
   const trailerAt = block.end - start - TRAILER_BYTES;
   const content = bytes.subarray(block.offset - start, trailerAt);
-  return bytes[trailerAt] === 0 ? content : uncompressSnappy(content);
+  return bytes[trailerAt] === 0 ? content : snappy.uncompress(content);
 }
 
 /**
