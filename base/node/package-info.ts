@@ -7,7 +7,10 @@ export function packageVersion(): string {
   return (JSON.parse(text) as { readonly version: string }).version;
 }
 
-/** Where the built form of a source file is: what child processes run. */
+/**
+ * Where the built form of a source file is: what child processes run. Pass a literal, from which
+ * the build learns that the package needs the file.
+ */
 export function builtPath(source: string): string {
   return join(packageRoot(), 'dist', source.replace(/\.ts$/, '.js'));
 }

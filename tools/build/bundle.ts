@@ -1,7 +1,7 @@
 /**
  * Bundles the `keelson` command, the test kit's worker thread and the in-memory store, each into
  * one file. They would spend most of their start opening hundreds of modules. The modules stay in
- * `dist/` for programs that import the package.
+ * `dist/` for tests, and for programs that import the package.
  */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

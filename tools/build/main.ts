@@ -12,8 +12,9 @@ import { compileSources } from './compile';
 import { generateObjectTypes } from './object-types';
 import { bundlePageIfChanged } from './page';
 import { generateProtobufIfChanged } from './protobuf';
+import { markShippedFiles } from './shipped';
 import { listSources } from './sources';
-import { importedFiles, runIfChanged } from './steps';
+import { importedFiles, runIfChanged, stampFiles } from './steps';
 import { runTsc } from './tsc';
 
 const { declarations } = new Command('npm run build --')
@@ -51,3 +52,5 @@ if (declarations) {
     runTsc('tsconfig.build.json'),
   );
 }
+const shippedInputs = ['package.json', ...stampFiles(['api', 'image', 'bundle', 'declarations'])];
+runIfChanged('shipped', shippedInputs, markShippedFiles);

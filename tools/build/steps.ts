@@ -40,6 +40,11 @@ export function hashFiles(paths: readonly string[]): string {
   return hash.digest('base64');
 }
 
+/** The records of those steps that have run: the inputs of a step that reads their output. */
+export function stampFiles(names: readonly string[]): readonly string[] {
+  return names.map((name) => join(STAMP_FOLDER, name)).filter(existsSync);
+}
+
 /** What a step recorded at its last run, if it has run. */
 export function readStamp(name: string): string | undefined {
   const path = join(STAMP_FOLDER, name);

@@ -9,7 +9,7 @@ import { npm } from '../../launch/fixtures/cache';
 /** Of `cluster-test`, only what `keelson cluster-test` and `keelson demo` run on ships. */
 const SHIPPED = 'fault-injection';
 const NOT_SHIPPED = new RegExp(
-  `^dist/.+(test-support|conformance|\\.test\\.)|^dist/(\\.|bench|tools|cluster-test/(?!(${SHIPPED})/))`,
+  `^dist/.+(test-support|conformance|\\.test\\.)|^dist/(\\.|bench|cli|tools|cluster-test/(?!(${SHIPPED})/))`,
 );
 /** `ws` works without these. */
 const OPTIONAL_PACKAGES = ['bufferutil', 'utf-8-validate'];
@@ -26,6 +26,9 @@ t.test('the package has the command, the API tables and the licence, and no test
     'dist/testing/index.js',
     'dist/api/resources.json',
     'dist/runtime/cluster/machines/keelson.service',
+    'dist/cluster-test/fault-injection/power/worker.js',
+    'dist/testing/explore/worker.js',
+    'dist/ui/index.html',
     'LICENSE',
   ]) {
     t.ok(paths.includes(path), path);

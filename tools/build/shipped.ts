@@ -1,0 +1,64 @@
+/**
+ * Decides which files of `dist/` go into the package: those that its entry points and their types
+ * reach. The rest is tests, tools, internal declarations, and modules that run only in a bundle.
+ */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, normalize } from 'node:path';
+import { filesBelow } from './sources';
+
+/** Files that no module names in a `require` or `builtPath` with a literal. */
+const OTHER_FILES = [
+  'dist/bin/main.js',
+  'dist/bin/licenses.txt',
+  ...['index.html', 'app.js', 'app.css', 'licenses.txt'].map((name) => `dist/ui/${name}`),
+];
+
+const REQUIRED = /\brequire\(["'](\.[^"']*)/g;
+const LOADED_BY_PATH = /\bbuiltPath\)?\(\s*["']([^"']+)/g;
+const IMPORTED = /\b(?:from |import[ (])["'](\.[^"']*)/g;
+
+interface Manifest {
+  readonly bin: Record<string, string>;
+  readonly exports: Record<string, string | Record<string, string>>;
+}
+
+/** Lists each folder's shipped entries in its `.npmignore`. One long list would make npm slow. */
+export function markShippedFiles(): void {
+  const folders = new Map<string, Set<string>>();
+  for (const file of shippedFiles()) {
+    for (let path = file; dirname(path) !== '.'; path = dirname(path)) {
+      const names = folders.get(dirname(path)) ?? new Set<string>();
+      folders.set(dirname(path), names.add(basename(path)));
+    }
+  }
+  for (const [folder, names] of folders) {
+    const exceptions = [...names].map((name) => `!/${name}\n`);
+    writeFileSync(join(folder, '.npmignore'), `/*\n${exceptions.join('')}`);
+  }
+}
+
+function shippedFiles(): ReadonlySet<string> {
+  const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
+  const entryPoints = [manifest.bin, ...Object.values(manifest.exports)]
+    .flatMap((targets) => (typeof targets === 'string' ? [] : Object.values(targets)))
+    .map(normalize)
+    // A build may skip the declarations.
+    .filter(existsSync);
+  const files = new Set([...entryPoints, ...OTHER_FILES, ...filesBelow('dist/api')]);
+  // The loop also visits what it adds.
+  for (const file of files) for (const needed of filesNeededBy(file)) files.add(needed);
+  return files;
+}
+
+function filesNeededBy(file: string): readonly string[] {
+  const [extension] = /\.(?:js|d\.ts)$/.exec(file) ?? [];
+  if (extension === undefined) return [];
+  const text = readFileSync(file, 'latin1');
+  const find = (pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, at = '']) => at);
+  const modules = find(extension === '.js' ? REQUIRED : IMPORTED).flatMap((specifier) => {
+    const path = join(dirname(file), specifier);
+    return [`${path}${extension}`, join(path, `index${extension}`)].find(existsSync) ?? [];
+  });
+  const byPath = find(LOADED_BY_PATH).map((source) => join('dist', source.replace(/\.ts$/, '.js')));
+  return [...modules, ...byPath];
+}
