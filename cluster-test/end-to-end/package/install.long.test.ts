@@ -57,6 +57,6 @@ t.test('installed from a tarball', async (t) => {
 
 t.test('installed from a git URL, the last commit serves kubectl', async (t) => {
   const project = emptyProject(t);
-  npm(project, 'install', `git+${pathToFileURL(packageRoot()).href}`);
+  npm(project, 'install', '--allow-git=all', `git+${pathToFileURL(packageRoot()).href}`);
   await checkServesKubectl(t, project);
 });
