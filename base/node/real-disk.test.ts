@@ -203,7 +203,9 @@ for (const guard of guards) {
   });
 }
 
-t.test('a lock holds without a shared socket', { skip: guards.length < 2 }, async (t) => {
+const skip = guards.length < 2 && 'this platform has only one kind of lock';
+
+t.test('a lock holds without a shared socket', { skip }, async (t) => {
   const directory = temporaryDirectory(t);
   const first = await lockDirectory(directory, 'abstract');
   t.match(await lockDirectory(directory, 'file'), { heldBy: `process ${process.pid}` });

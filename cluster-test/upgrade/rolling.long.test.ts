@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
-import { isLongRun } from '../../base/test-support/run-size';
+import { isLongRun, LONG_RUN_ONLY } from '../../base/test-support/run-size';
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 import { judgeRevisionOrder } from '../fault-injection/check';
 import { KvLoad } from '../end-to-end/commands/kv-load';
@@ -23,8 +23,7 @@ const FORMATS: Readonly<Record<Release, number>> = {
   '0.4.0': 2,
 };
 
-// `.ci/run` names this file without `--long`, and so upgrades only the last two releases. The last
-// alone may have the current code and formats.
+// CI upgrades the last two releases, since the last alone may have the current code and formats.
 for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-2)) {
   const skip = whyUnavailable(release);
   t.test(`members of ${release} are upgraded one at a time under writes`, { skip }, (t) =>
@@ -151,7 +150,7 @@ async function undoUpgrade(t: Test, release: Release): Promise<void> {
   t.strictSame(rebuilt, [null, null, null], 'no member had its state rebuilt');
 }
 
-const skip = isLongRun ? whyUnavailable('0.1.0') : 'only in a long run';
+const skip = isLongRun ? whyUnavailable('0.1.0') : LONG_RUN_ONLY;
 
 t.test(
   'old followers keep an idle new leader, and replace a stopped one (R15)',

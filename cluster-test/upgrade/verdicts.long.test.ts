@@ -7,12 +7,15 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
+import { isLongRun } from '../../base/test-support/run-size';
 import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../../store/engine';
 import * as current from '../../store/state';
 import { Commands, expectSame, exported } from '../../store/state/sweep/test-support';
 import { at, Bench, CLUSTER } from '../../store/state/test-support';
 import { releaseFolder, whyUnavailable } from './release';
+
+const SEEDS = isLongRun ? 100 : 15;
 
 t.setTimeout(600_000);
 
@@ -56,5 +59,6 @@ async function runSeed(seed: number, released: typeof current): Promise<void> {
 t.test('0.4.0 gives the same results and hashes', { skip: whyUnavailable('0.4.0') }, async (t) => {
   const path = join(releaseFolder('0.4.0'), 'dist/store/state');
   const released = createRequire(__filename)(path) as typeof current;
-  for (let seed = 0; seed < 100; seed++) await t.resolves(runSeed(seed, released), `seed ${seed}`);
+  for (let seed = 0; seed < SEEDS; seed++)
+    await t.resolves(runSeed(seed, released), `seed ${seed}`);
 });

@@ -49,7 +49,7 @@ for (const sharesTerminal of [false, true]) {
   });
 }
 
-const skip = process.platform !== 'linux';
+const skip = process.platform !== 'linux' && 'needs Linux';
 
 void t.test('stop ends a daemon of its command, and no other process', { skip }, async (t) => {
   const { command, pids } = await started(`setsid sh -c 'echo $$; exec sleep 60' &`);

@@ -19,7 +19,7 @@ import {
 // The runs mostly wait.
 t.jobs = 4;
 
-/** Confirming a finding takes ten runs. The full searches in CI find the other bugs. */
+/** Confirming a finding takes ten runs. `search.long.test.ts` finds the other bugs. */
 const QUICK_BUGS = ['kill'];
 const bugs = PLANTED_BUGS.filter(({ bug }) => isLongRun || QUICK_BUGS.includes(bug));
 

@@ -15,10 +15,18 @@ export interface FileResult extends TestCounts {
   readonly stderr: string;
 }
 
+/** How a file is run. */
+export interface RunSettings {
+  readonly env: NodeJS.ProcessEnv;
+  readonly timeoutSeconds: number;
+  /** The Node.js program; by default the one that is running. */
+  readonly node?: string;
+}
+
 /** Runs the compiled form of the source `file`, and keeps its output in `.tap/results/`. */
 export async function runFile(
   file: string,
-  { env, timeoutSeconds }: { readonly env: NodeJS.ProcessEnv; readonly timeoutSeconds: number },
+  { env, timeoutSeconds, node = process.execPath }: RunSettings,
 ): Promise<FileResult> {
   const log = join('.tap', 'results', file);
   mkdirSync(dirname(log), { recursive: true });
@@ -26,7 +34,7 @@ export async function runFile(
   const outputs = [openSync(`${log}.tap`, 'w'), openSync(`${log}.stderr`, 'w')];
   const startMs = performance.now();
   const timeoutMs = timeoutSeconds * 1000;
-  const child = spawn(process.execPath, [join('dist', file.replace(/\.ts$/, '.js'))], {
+  const child = spawn(node, [join('dist', file.replace(/\.ts$/, '.js'))], {
     env: { ...env, TAP: '1', TAP_TIMEOUT: String(timeoutSeconds) },
     stdio: ['ignore', ...outputs],
     timeout: timeoutMs,

@@ -78,7 +78,7 @@ t.test('the files of the full store run last, and one at a time', (t) => {
     'cluster-test': tree('.test.ts', ''),
     dist: { 'cluster-test': tree('.test.js', script) },
   });
-  t.equal(runCommand(cwd, '--jobs', '3').status, 0);
+  t.equal(runCommand(cwd, '.', '--jobs', '3').status, 0);
   t.equal(readFileSync(join(cwd, 'order'), 'utf8'), 'start c, end, start a, end, start b, end, ');
   t.end();
 });
@@ -159,10 +159,9 @@ t.test('paths select files and folders', (t) => {
   t.strictSame(select('./a/', 'a/x.test.ts'), ['a/x.test.ts']);
   t.strictSame(select('c/z.long.test.ts'), ['c/z.long.test.ts']);
   t.equal(selectTests(sources, { paths: [], isLong: true }).length, 3);
-  t.strictSame(selectTests(['a/x.test.ts', 'testing/y.test.ts'], { paths: [], isLong: false }), [
-    'testing/y.test.ts',
-    'a/x.test.ts',
-  ]);
+  const mixed = ['a/x.test.ts', 'testing/cluster/slow.test.ts'];
+  t.strictSame(selectTests(mixed, { paths: [], isLong: false }), ['a/x.test.ts']);
+  t.strictSame(selectTests(mixed, { paths: ['.'], isLong: false }), mixed.toReversed());
   t.throws(() => select('c'), /only long tests/);
   t.throws(() => select('a', 'typo'), /typo is neither/);
   t.end();

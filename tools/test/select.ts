@@ -1,8 +1,6 @@
 /** Which test files a command line selects. */
 import { relative } from 'node:path';
-
-/** The slowest files are here. They start first, so that none is left running alone at the end. */
-const SLOW_FOLDERS = /^(cluster-test|testing)\//;
+import { isAmong, isLongFile, SLOW, slowestFirst } from './slow-files';
 
 /** Whether a file fills gigabytes and checks that no election occurs, so that it must run alone. */
 export function needsWholeMachine(file: string): boolean {
@@ -15,18 +13,17 @@ export class NoTestsError extends Error {
 }
 
 /**
- * The test files at or below `paths`, or all of them if there is no path. A `*.long.test.ts` file
- * runs only in a long run, or when it is named.
+ * The test files at or below `paths`. Without a path, they are all in a long run, and otherwise the
+ * quick ones. A `*.long.test.ts` file runs only in a long run, or when it is named.
  */
 export function selectTests(
   sources: readonly string[],
   { paths, isLong }: { readonly paths: readonly string[]; readonly isLong: boolean },
 ): readonly string[] {
-  const tests = sources
-    .filter((file) => file.endsWith('.test.ts'))
-    .sort((a, b) => Number(SLOW_FOLDERS.test(b)) - Number(SLOW_FOLDERS.test(a)));
-  const eligible = tests.filter((file) => isLong || !file.endsWith('.long.test.ts'));
-  const selected = (paths.length === 0 ? ['.'] : paths).flatMap((given) => {
+  const tests = slowestFirst(sources.filter((file) => file.endsWith('.test.ts')));
+  const eligible = tests.filter((file) => isLong || !isLongFile(file));
+  if (paths.length === 0) return eligible.filter((file) => isLong || !isAmong(file, SLOW));
+  const selected = paths.flatMap((given) => {
     const path = relative('.', given);
     if (tests.includes(path)) return [path];
     const isBelow = (file: string): boolean => path === '' || file.startsWith(`${path}/`);

@@ -4,6 +4,7 @@
  * are gone, every Pod must be ready or have ended.
  */
 import t from 'tap';
+import { isLongRun } from '../../base/test-support/run-size';
 import { SeededRandom, type Random } from '../../base/ports/random';
 import {
   isPodReady,
@@ -16,7 +17,7 @@ import {
 import type { PodRuleSpec } from '../rules';
 import { startPodSimulation } from '../test-support/pods';
 
-const SEEDS = 20;
+const SEEDS = isLongRun ? 20 : 2;
 const STEPS = 80;
 const IMAGES = ['one:1', 'two:1', 'three:1'];
 

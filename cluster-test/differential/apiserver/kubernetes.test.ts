@@ -1,7 +1,7 @@
 /** A short sweep with a fixed seed against the real server, and tests of the comparison itself. */
 import t from 'tap';
 import { featureGatesOf } from '../../../apiserver/features';
-import { isLongRun } from '../../../base/test-support/run-size';
+import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { loadSamples } from './cases/samples';
 import { reachableSuites, servedSuites, sweep } from './cases/sweep';
 import { compare } from './compare';
@@ -73,7 +73,7 @@ for (const kubernetesVersion of isLongRun ? REFERENCE_VERSIONS : ['1.34']) {
 }
 
 const latest = findReference('1.34');
-const skip = isLongRun ? latest.skip : 'only in a long run';
+const skip = isLongRun ? latest.skip : LONG_RUN_ONLY;
 
 t.test('the mutating policies of 1.36 are the beta ones of 1.34', { skip }, async (t) => {
   const keelson = await startKeelson();

@@ -4,7 +4,7 @@
  */
 import t from 'tap';
 import { installNativeCrc32 } from '../../../base/node';
-import { isLongRun } from '../../../base/test-support/run-size';
+import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
 import { runSteps } from './run';
@@ -32,6 +32,6 @@ for (const face of ['wire', 'grpc'] as const) {
 
 t.test(
   'a follower responds to every method as a follower of etcd does',
-  { skip: whyUnusable('etcd') ?? (!isLongRun && 'waits five seconds for etcd') },
+  { skip: whyUnusable('etcd') ?? (!isLongRun && LONG_RUN_ONLY) },
   async (t) => t.same(await compareFollowers('etcd'), []),
 );

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { isLongRun } from '../../../base/test-support/run-size';
+import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { freePorts } from '../../fault-injection/harness/processes';
 import { ManualHosts } from './manual-hosts';
 import { eventually, keelson, ProcessCluster } from '../../launch/process-cluster';
@@ -70,8 +70,7 @@ t.test('a failing backup is visible and harmless, and a later one restores', asy
   t.match((await restored.kv('get', '/a').finally(() => restored.destroy())).stdout, 'backed up');
 });
 
-const skip =
-  (!isLongRun && 'long run only') || (process.platform !== 'linux' && 'needs 127.0.0.0/8');
+const skip = (!isLongRun && LONG_RUN_ONLY) || (process.platform !== 'linux' && 'needs 127.0.0.0/8');
 
 t.test('each machine takes its own backups, and status shows them all', { skip }, async (t) => {
   const [replica, api] = (await freePorts(2)) as [number, number];

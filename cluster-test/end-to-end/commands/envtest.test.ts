@@ -7,7 +7,7 @@ import { connect } from 'node:http2';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createSigningKey } from '../../../base/node';
-import { isLongRun } from '../../../base/test-support/run-size';
+import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { writeAssets } from '../../../testing/envtest/assets';
 import { runKeelson } from '../../fault-injection/harness/command';
 import { freePorts, waitFor } from '../../fault-injection/harness/processes';
@@ -110,7 +110,7 @@ t.test('the stand-ins serve from memory, and fail clearly where that is not enou
   t.match((await start.etcd()).log, /that data is gone/);
 });
 
-const skip = !isLongRun && 'long run only';
+const skip = !isLongRun && LONG_RUN_ONLY;
 
 t.test('--controllers deletes namespaces; the API server exits with etcd', { skip }, async (t) => {
   const { send, ...start } = await standIns(t, '--controllers');

@@ -6,13 +6,13 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
-import { isLongRun } from '../../../base/test-support/run-size';
+import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { findProcess } from '../../../testing/command/process-table';
 import { ProcessTree } from '../../../testing/command/process-tree';
 import { LEVELS, testAt } from '../../../testing/images/test-support';
 
 const KEELSON = [process.execPath, builtPath('bin/keelson.ts')];
-const skip = !isLongRun;
+const skip = !isLongRun && LONG_RUN_ONLY;
 
 /** Starts a program with a temporary folder of its own. Scripts find keelson as `$KEELSON`. */
 function start(folder: string, [program = '', ...words]: readonly string[]) {
@@ -75,7 +75,7 @@ t.test(
 
 t.test(
   'the command keeps the terminal when its output is piped',
-  { skip: skip || process.platform !== 'linux' },
+  { skip: skip || (process.platform !== 'linux' && "needs Linux's script command") },
   async (t) => {
     const line = `$KEELSON run -- sh -c ': </dev/tty && echo opened' | cat`;
     const run = start(t.testdir(), ['script', '--quiet', '--command', line, '/dev/null']);

@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import t from 'tap';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { eventually, ProcessCluster } from '../../launch/process-cluster';
 import {
   missingPrograms,
@@ -11,7 +12,7 @@ import {
 } from '../../launch/programs';
 
 const CONFIG_MAPS = '/api/v1/namespaces/load/configmaps';
-const KILLS = 6;
+const KILLS = isLongRun ? 6 : 2;
 
 interface Item {
   metadata: { name: string; resourceVersion: string };

@@ -1,5 +1,6 @@
 /** The real Helm and kubectl on simulated workloads: what users do with a chart, end to end. */
 import t, { type Test } from 'tap';
+import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import type { Job } from '../../../apiserver/controllers';
 import { startCluster, startKeelson } from '../../../testing';
 import { findHelm, Kubectl, run } from '../../launch/kubectl';
@@ -27,12 +28,14 @@ async function start(t: Test, controllers: 'simulated' | 'real') {
   return k;
 }
 
-for (const [release, controllers] of [
-  ['v27', 'simulated'],
+const PAIRS = [
   ['v36', 'simulated'],
-  ['v27', 'real'],
+  ['v27', 'simulated'],
   ['v36', 'real'],
-] as const) {
+  ['v27', 'real'],
+] as const;
+
+for (const [release, controllers] of isLongRun ? PAIRS : PAIRS.slice(0, 1)) {
   const title = `the chart of \`helm create\` installs, fails and rolls back (${release}, ${controllers})`;
   t.test(title, { skip: controllers === 'real' && missingRealControllers() }, async (t) => {
     const k = await start(t, controllers);
@@ -114,7 +117,9 @@ t.test('a durable cluster carries on after a restart, and has no clock', async (
   await t.rejects(cluster.clock.advance('1m'), /a durable cluster never serves it/);
 });
 
-t.test('a year of a CronJob meets the limit, while the server responds', async (t) => {
+const skip = !isLongRun && LONG_RUN_ONLY;
+
+t.test('a year of a CronJob meets the limit, while the server responds', { skip }, async (t) => {
   await using k = await startKeelson({ workloads: true });
   const kubectl = new Kubectl(k.kubeconfigPath);
   await kubectl.ok(['create', 'cronjob', 'tick', '--image=tick', '--schedule=* * * * *']);

@@ -1,7 +1,7 @@
 /** Tests of the generator and the comparison, and in a long run a fixed seed against real servers. */
 import t from 'tap';
 import { functionNames } from '../../../../apiserver/cel';
-import { isLongRun } from '../../../../base/test-support/run-size';
+import { isLongRun, LONG_RUN_ONLY } from '../../../../base/test-support/run-size';
 import { startKeelson } from '../servers/keelson';
 import { findReference, REFERENCE_VERSIONS, startReference } from '../servers/reference';
 import type { Evaluation } from './batch';
@@ -91,7 +91,7 @@ const PAIRS = [
 for (const [kubernetesVersion, real] of PAIRS) {
   const { command, version, skip } = isLongRun
     ? findReference(real)
-    : { command: '', version: '', skip: 'only in a long run' };
+    : { command: '', version: '', skip: LONG_RUN_ONLY };
   t.test(
     `expressions in ${kubernetesVersion} fare as in kube-apiserver ${real}`,
     { skip },

@@ -1,0 +1,83 @@
+/** CI runs every test that is not listed, and fails on a skip or a process that is left. */
+import { spawnSync } from 'node:child_process';
+import { chmodSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { listSources } from '../../build/sources';
+import { isAmong, isLongFile, SLOW } from '../slow-files';
+import { ALLOWED_SKIPS, NOT_IN_CI } from './exceptions';
+import { failUnlistedSkips, planTests, SENSITIVE_TO_LOAD } from './plan';
+
+const tests = listSources().filter((file) => file.endsWith('.test.ts'));
+const onLinux = { skip: process.platform !== 'linux' && 'needs /proc' };
+
+/** Runs CI's tests on a project with a file for each script, which prints `line` as its result. */
+function runCi(t: Test, scripts: Readonly<Record<string, string>>, grace: number) {
+  const files = (extension: string) =>
+    Object.fromEntries(
+      Object.entries(scripts).map(([name, script]) => [
+        `${name}.test.${extension}`,
+        `let line = 'ok 1'; ${script};
+        console.log(['# Subtest: a', '    ' + line, '    1..1', 'ok 1 - a', '1..1'].join('\\n'))`,
+      ]),
+    );
+  const cwd = t.testdir({
+    'tsconfig.json': '{ "include": ["testing"] }',
+    testing: { explore: files('ts') },
+    dist: { testing: { explore: files('js') } },
+    node: `#!/bin/sh\nIS_NEW=1 exec '${process.execPath}' "$@"`,
+  });
+  chmodSync(join(cwd, 'node'), 0o755);
+  const args = [join(__dirname, '../main.js'), '--ci', '--new-node=node', `--grace=${grace}`];
+  return spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
+}
+
+const detach = (code: string) => `require('node:child_process')
+  .spawn(process.execPath, ['-e', '${code}'], { detached: true, stdio: 'ignore' }).unref()`;
+
+t.test('each test file runs once, or is long and listed with a reason', (t) => {
+  const { sensitive, others } = planTests(tests, []);
+  const listed = tests.filter((file) => isLongFile(file) && isAmong(file, Object.keys(NOT_IN_CI)));
+  t.strictSame([...sensitive, ...others, ...listed].sort(), tests);
+  t.end();
+});
+
+t.test('every listed path has a test', (t) => {
+  const skipping = ALLOWED_SKIPS.map(({ path }) => path);
+  const paths = [...SLOW, ...SENSITIVE_TO_LOAD, ...Object.keys(NOT_IN_CI), ...skipping];
+  const stale = paths.filter((path) => !tests.some((file) => file.startsWith(path)));
+  t.strictSame(stale, []);
+  t.end();
+});
+
+t.test('a skip is allowed only in its file and for its reason', (t) => {
+  const { path, says } = ALLOWED_SKIPS[0]!;
+  const skipped = [`a: ${says}`, 'b: no etcd', 'c'];
+  const result = { passed: 0, failed: 0, skipped, failures: [], seconds: 0, stderr: '' };
+  t.has(failUnlistedSkips({ ...result, file: path }), { failed: 2, skipped: [skipped[0]] });
+  t.has(failUnlistedSkips({ ...result, file: 'other.test.ts' }), { failed: 3 });
+  t.end();
+});
+
+t.test('a skip and a detached process fail their files and the run', onLinux, (t) => {
+  const scripts = {
+    leaks: detach('setTimeout(() => {}, 300000)'),
+    passes: '',
+    skips: `line = 'ok 1 # SKIP no etcd'`,
+  };
+  const { status, stdout } = runCi(t, scripts, 0);
+  t.equal(status, 1);
+  t.strictSame(stdout.match(/(?<=FAILED \S+\/)\w+(?=\.)/g)?.sort(), ['leaks', 'skips']);
+  t.match(stdout, /left running\n.* -e setTimeout/);
+  t.end();
+});
+
+t.test('each file gets its Node.js, and its processes get time to exit', onLinux, (t) => {
+  const scripts = {
+    lingers: detach('setTimeout(() => {}, 500)'),
+    quick: `if (!process.env.IS_NEW) line = 'not ok 1'`,
+    'search.long': `if (process.env.IS_NEW) line = 'not ok 1'`,
+  };
+  t.match(runCi(t, scripts, 120), { status: 0, stdout: /\n3 passed, 0 failed/ });
+  t.end();
+});

@@ -1,0 +1,96 @@
+/** What CI may leave out, and why. It runs every other test, and fails on any other skip. */
+import { LONG_RUN_ONLY } from '../../../base/test-support/run-size';
+
+const DOWNLOADS = 'It installs large packages of its own, and CI starts without a cache.';
+const NO_TIME = "It could run in CI, but the other files use up CI's time.";
+
+/** The long files that only `npm run test:long` runs, by the start of their path. */
+export const NOT_IN_CI: Readonly<Record<string, string>> = {
+  'cluster-test/end-to-end/full-store/': 'The size is the test: 2 GiB, for 30 minutes.',
+  'cluster-test/end-to-end/large-data/':
+    'The size is the test: it must exceed the limit of a response.',
+  'cluster-test/end-to-end/browser/load':
+    'The size is the test: 100,000 objects, changed at full speed.',
+  'cluster-test/end-to-end/raft-library/large-state':
+    'It counts elections while 100 MB move, so it needs idle cores.',
+  'cluster-test/upgrade/large-delete': 'The size is the test: 300 MB exhaust the memory of 0.3.0.',
+  'testing/reset.long': 'A small leak shows only over thousands of resets.',
+  'workloads/pod-limit': 'The size is the test: it fills the real limit on Pods.',
+  'cluster-test/end-to-end/etcd-users/patroni': 'CI does not install Patroni and PostgreSQL.',
+  'cluster-test/end-to-end/etcd-users/tooz': 'CI does not install OpenStack libraries.',
+  'cluster-test/end-to-end/package/install':
+    'It installs and builds everything again. The examples use the tarball.',
+  'cluster-test/end-to-end/operators/operators': DOWNLOADS,
+  'cluster-test/end-to-end/operators/published-definitions': DOWNLOADS,
+  'testing/test-runners': DOWNLOADS,
+  'cluster-test/differential/apiserver/defaults': NO_TIME,
+  'cluster-test/differential/etcd/api-server': NO_TIME,
+  'cluster-test/end-to-end/commands/inspection': NO_TIME,
+  'cluster-test/end-to-end/commands/kubernetes-version': NO_TIME,
+  'cluster-test/end-to-end/commands/pod-rules': NO_TIME,
+  'cluster-test/end-to-end/commands/rotation': NO_TIME,
+  'cluster-test/end-to-end/commands/store-locks': NO_TIME,
+  'cluster-test/end-to-end/commands/workloads': NO_TIME,
+  'cluster-test/end-to-end/control-plane/backup': NO_TIME,
+  'cluster-test/end-to-end/control-plane/controllers': NO_TIME,
+  'cluster-test/end-to-end/control-plane/explore': NO_TIME,
+  'cluster-test/end-to-end/control-plane/scheduler': NO_TIME,
+  'cluster-test/end-to-end/kubectl/images': NO_TIME,
+  'cluster-test/end-to-end/raft-library/sharing': NO_TIME,
+  'cluster-test/end-to-end/raft-library/upgrade': NO_TIME,
+  'cluster-test/fault-injection/power/recovery': NO_TIME,
+  'cluster-test/upgrade/access': NO_TIME,
+  'testing/explore/explore.long': NO_TIME,
+};
+
+/** A skip that may occur. It need not, as on a machine with more programs. */
+export interface AllowedSkip {
+  /** The start of the file's path. */
+  readonly path: string;
+  /** The start of the reason that the test gives. */
+  readonly says: string;
+  readonly why: string;
+}
+
+/** The skips that do not fail CI. */
+export const ALLOWED_SKIPS: readonly AllowedSkip[] = [
+  ...[
+    'cluster-test/differential/apiserver/cel/cel.test.ts',
+    'cluster-test/differential/apiserver/kubernetes.test.ts',
+    'cluster-test/differential/etcd/etcd.test.ts',
+    'cluster-test/end-to-end/commands/backups.test.ts',
+    'cluster-test/end-to-end/commands/envtest.test.ts',
+    'cluster-test/end-to-end/commands/run.test.ts',
+    'cluster-test/upgrade/rolling.long.test.ts',
+  ].map((path) => ({ path, says: LONG_RUN_ONLY, why: 'Each starts further servers.' })),
+  {
+    path: 'cluster-test/end-to-end/kubectl/helm.long.test.ts',
+    says: LONG_RUN_ONLY,
+    why: 'Reaching the limit of 500 clock steps takes longer than the rest of the file.',
+  },
+  {
+    path: 'apiserver/http/server/protocol.test.ts',
+    says: 'older Node.js drops the header',
+    why: 'The file also runs on the new Node.js.',
+  },
+  {
+    path: 'apiserver/schema/protobuf/protobuf.test.ts',
+    says: 'set KEELSON_API_FIXTURES',
+    why: "The fixtures are in Kubernetes' source, which CI does not have.",
+  },
+  ...['no PostgreSQL server', 'not on PATH: patroni'].map((says) => ({
+    path: 'cluster-test/end-to-end/etcd-users/replacing-etcd.long.test.ts',
+    says,
+    why: 'CI does not install Patroni, and makes the same move under kube-apiserver.',
+  })),
+  {
+    path: 'cli/commands/envtest/flags.test.ts',
+    says: 'needs a long run and the real program',
+    why: 'Its result changes with the installed programs, so it is for moving to a new release.',
+  },
+  {
+    path: 'store/etcd/client/etcd-kv.test.ts',
+    says: 'no store that',
+    why: 'etcd lacks these features. The same cases run on the other stores.',
+  },
+];

@@ -1,0 +1,57 @@
+/** The tests that `npm test` leaves to CI unless a path selects them. */
+
+/** Files and folders, roughly slowest first. A file belongs here from about 15 seconds. */
+export const SLOW: readonly string[] = [
+  'cluster-test/end-to-end/',
+  'cluster-test/fault-injection/run/',
+  'cluster-test/simulator/',
+  'runtime/library/lost-directory.test.ts',
+  'runtime/library/store/open-store.test.ts',
+  'testing/cluster/',
+  'cluster-test/differential/',
+  'runtime/etcd/member/start-member.test.ts',
+  'testing/explore/explore.test.ts',
+  'store/replica/large-deletes.test.ts',
+  'store/wire/access/user-leases.test.ts',
+  'runtime/replica/permissions.test.ts',
+  'testing/images/',
+  'runtime/runtime.test.ts',
+  'runtime/etcd/snapshot/',
+  'store/etcd/client/etcd-kv.test.ts',
+  'workloads/apps/sets.test.ts',
+  'store/state/sweep/',
+  'apiserver/controllers/controllers.test.ts',
+  'cli/commands/etcd/tls.test.ts',
+  'store/replica/watch-guarantees.test.ts',
+  'tools/test/runner.test.ts',
+  'testing/control/inspection.test.ts',
+  'workloads/kubelet/processes/',
+  'workloads/findings/findings.test.ts',
+  'workloads/kubelet/admission.test.ts',
+  'store/wire/watch-wire.test.ts',
+  'runtime/library/raft/start-raft-node.test.ts',
+  'apiserver/http/server/slow-clients.test.ts',
+  'workloads/versions.test.ts',
+  'workloads/kubelet/replicas.test.ts',
+  'runtime/admin/rotation.test.ts',
+  'cluster-test/mutants/self-check/',
+  'apiserver/full-store.test.ts',
+  'store/replica/snapshots/snapshot-cluster.test.ts',
+];
+
+/** Whether the path `file` starts with one of `prefixes`. */
+export function isAmong(file: string, prefixes: readonly string[]): boolean {
+  return prefixes.some((prefix) => file.startsWith(prefix));
+}
+
+/** Whether a file runs only in CI, in a long run, or when it is named. */
+export function isLongFile(file: string): boolean {
+  return file.endsWith('.long.test.ts');
+}
+
+/** Long files, then slow ones, then the rest, so that none is left running alone at the end. */
+export function slowestFirst(files: readonly string[]): string[] {
+  const rank = (file: string): number =>
+    isLongFile(file) ? -1 : [...SLOW, ''].findIndex((prefix) => file.startsWith(prefix));
+  return files.toSorted((a, b) => rank(a) - rank(b));
+}
