@@ -7,6 +7,7 @@ import { whenAborted } from '../base/async/abortable';
 import { hasCode } from '../base/error';
 import { describeFailure } from '../base/failure';
 import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../base/node';
+import { throttleWarnings } from '../runtime/apiserver/throttled-logger';
 import type { LogOptions } from '../runtime/options';
 import type { RunningService, ServiceContext } from '../runtime/service';
 import {
@@ -24,6 +25,7 @@ export async function runService(
   name: string,
   flags: LogOptions,
   start: (context: ServiceContext) => Promise<RunningService>,
+  { throttlesWarnings = false } = {},
 ): Promise<never> {
   process.title = `keelson ${name}`;
   const clock = new RealClock();
@@ -31,14 +33,17 @@ export async function runService(
     fd: 2,
     describeDropped: (count) => droppedLine(flags.logFormat, count),
   });
-  const logger = new StderrLogger({
+  const stderr = new StderrLogger({
     writer,
     level: flags.logLevel,
     format: flags.logFormat,
     wallMs: () => clock.wallMs(),
   }).with({ process: name });
+  const throttled = throttlesWarnings ? throttleWarnings(stderr, clock, flags.logLevel) : undefined;
+  const logger = throttled ?? stderr;
   const channel = openChildChannel();
   const end = async (exitCode: number): Promise<never> => {
+    throttled?.close();
     await writer.flush(LAST_LINES_MS);
     process.exit(exitCode);
   };

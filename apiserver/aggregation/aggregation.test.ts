@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import t from 'tap';
 import { createAuthority, issueCertificate, RealClock } from '../../base/node';
+import { nullLogger, type Logger } from '../../base/ports/logger';
 import { aggregatedContentType } from '../http';
 import { objectsAt, textAt } from '../machinery/fields';
 import type { JsonObject } from '../machinery/object';
@@ -22,6 +23,13 @@ const RESOURCES = {
   ],
 };
 
+const causes: unknown[] = [];
+const logger: Logger = {
+  ...nullLogger,
+  with: () => logger,
+  warn: (_, fields) => void causes.push(fields?.['cause']),
+};
+
 let api: TestApi;
 let backend: WebhookServer;
 
@@ -38,6 +46,7 @@ t.before(async () => {
   backend.handle('/openapi/v3', () => ({ paths: { 'apis/birds.io/v1': {}, 'apis/apps/v1': {} } }));
   t.teardown(() => backend.close());
   api = await startTestApi(t, {
+    logger,
     https: confinedHttpsClient(),
     limits: { readRequestsInFlightMax: 1, shutdownWatchSpreadMs: 0 },
     authorizer: () => ({
@@ -95,6 +104,7 @@ t.test('the Available condition follows the Service, its endpoints and TLS', asy
   });
   t.match(await reason('ServiceNotFound'), /is not present .*--service-address default\/birds=/);
   t.has(await api.get(OWLS), { status: 503, text: 'service unavailable\n' });
+  t.match(causes.join(), /APIService v1.birds.io is unavailable: .*is not present/);
   await api.post(SERVICES, { metadata, spec: { ports: [{ port: 1 }] } });
   await reason('ServicePortError');
   await api.patch(`${SERVICES}/birds`, 'merge', { spec: { ports: [{ port }] } });

@@ -6,6 +6,7 @@ import {
   type OpenapiEndpoint,
   type Registration,
 } from '../http';
+import { serviceUnavailable } from '../machinery/status';
 import { apiServiceName, type ResourceDefinition } from '../registry';
 import { availableCondition, registrationOf } from './api-service';
 import { SIMULATED_REASON } from './availability';
@@ -62,11 +63,11 @@ export class Aggregator {
         if (this.#isListed || this.#builtin.has(name)) return local(context);
       } else if (availableCondition(entry.object)['status'] === 'True') {
         return this.#proxy.serve(entry.backend, context);
-      } else if (isSimulated(entry)) {
-        const message = `service unavailable: ${entry.result?.availability.message ?? ''}\n`;
-        return Promise.resolve(textResponse(503, message));
       }
-      return Promise.resolve(textResponse(503, 'service unavailable\n'));
+      const why = entry?.result?.availability.message ?? 'it has not been checked yet';
+      context.record.error = serviceUnavailable(`APIService ${name} is unavailable: ${why}`);
+      const detail = entry?.backend !== undefined && isSimulated(entry) ? `: ${why}` : '';
+      return Promise.resolve(textResponse(503, `service unavailable${detail}\n`));
     };
   }
 

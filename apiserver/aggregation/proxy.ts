@@ -2,7 +2,7 @@
 import { HttpsError, type HttpsResponse } from '../../base/ports/https-client';
 import { textResponse, type RequestContext } from '../http';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
-import { badRequest, timeout } from '../machinery/status';
+import { badRequest, serviceUnavailable, timeout } from '../machinery/status';
 import { serviceHostName, type ServiceResolver, type SlowCalls } from '../webhook';
 import type { Backend } from './api-service';
 import { authorityOf, type BackendClient, type FrontProxy } from './backend-client';
@@ -45,7 +45,9 @@ export class BackendProxy {
       end();
       if (!(error instanceof HttpsError)) throw error;
       if (isLate) throw timeout();
-      return textResponse(503, `error trying to reach service: ${error.message}\n`);
+      const message = `error trying to reach service: ${error.message}`;
+      context.record.error = serviceUnavailable(message);
+      return textResponse(503, `${message}\n`);
     } finally {
       responded();
     }

@@ -25,7 +25,13 @@ export type {
   ResourceRequestContext,
   WatchTap,
 } from './request-context';
-export { CONTROL_PREFIX, isControlPath, isLongRunning, requestInfoOf } from './request-info';
+export {
+  carriesCredentials,
+  CONTROL_PREFIX,
+  isControlPath,
+  isLongRunning,
+  requestInfoOf,
+} from './request-info';
 export { Router, type NonResourceEndpoint, type RoutedResource } from './router';
 export { admitConnect } from './handlers/admit-connect';
 export type { HandlerParts, PodLogRequest, PodLogSource, ServedResource } from './served-resource';

@@ -153,3 +153,8 @@ function selectedName(query: URLSearchParams): string {
   }
   return '';
 }
+
+/** Whether a message about the request may quote a credential from its body. */
+export function carriesCredentials(info: RequestInfo): boolean {
+  return info.kind === 'resource' && ['secrets', 'tokenreviews'].includes(info.resource);
+}

@@ -176,9 +176,14 @@ t.test('a flood across child loggers hides no other warning', (t) => {
   const logger = throttleWarnings(root, clock);
   for (let resource = 0; resource < 100; resource++) logger.with({ resource }).warn('lost');
   logger.warn('other');
-  t.same(lines.splice(0), ['lost', 'lost', 'lost', 'lost', 'lost', 'other']);
+  t.same(lines.splice(0), ['lost', 'other']);
   clock.advance(60_000);
   logger.warn('lost');
-  t.same(lines, ['suppressed repeated warnings lost 95', 'lost']);
+  t.same(lines.splice(0), ['suppressed repeated warnings lost 99', 'lost']);
+  for (let id = 0; id < 20; id++) logger.warn('failed', { id, cause: Math.floor(id / 2) });
+  t.same(lines.splice(0), ['failed 0 0', 'failed 2 1', 'failed 4 2', 'failed 6 3', 'failed 8 4']);
+  logger.close();
+  logger.warn('late');
+  t.same([lines, clock.pending], [['suppressed repeated warnings failed 15', 'late'], 0]);
   t.end();
 });

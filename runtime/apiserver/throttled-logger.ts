@@ -2,19 +2,47 @@
  * Bounds repeated warnings. Without quorum, every watch cache and every request of an API server
  * fails alike, which would bury the replica's few lines about the cause.
  */
-import type { Clock } from '../../base/ports/clock';
-import type { Logger } from '../../base/ports/logger';
+import type { LogLevel } from '../../base/node/stderr-logger';
+import type { Cancel, Clock } from '../../base/ports/clock';
+import type { LogFields, Logger } from '../../base/ports/logger';
 
 const WINDOW_MS = 60_000;
-const LINES_PER_WINDOW = 5;
+const CAUSES_PER_WINDOW = 5;
 
-/** Passes five warnings with the same message a minute, then reports how many it dropped. */
-export function throttleWarnings(root: Logger, clock: Clock): Logger {
-  const counts = new Map<string, number>();
-  const endWindow = (message: string): void => {
-    const count = (counts.get(message) ?? 0) - LINES_PER_WINDOW;
-    counts.delete(message);
+/** A logger that may hold back counts, and has timers while it does. */
+export interface ThrottledLogger extends Logger {
+  /** Logs the counts so far. Later warnings pass unchanged. */
+  close(): void;
+}
+
+/** One message's warnings within a minute. */
+interface Window {
+  readonly causes: Set<string>;
+  readonly cancel: Cancel;
+  suppressed: number;
+}
+
+/** Each minute, passes a warning once for each of up to five causes, and counts the others. */
+export function throttleWarnings(root: Logger, clock: Clock, level?: LogLevel): ThrottledLogger {
+  const windows = new Map<string, Window>();
+  let passesAll = level === 'debug';
+  const end = (message: string, { cancel, suppressed: count }: Window): void => {
+    cancel();
+    windows.delete(message);
     if (count > 0) root.warn('suppressed repeated warnings', { warning: message, count });
+  };
+  const admit = (message: string, fields: LogFields = {}): boolean => {
+    const window: Window = windows.get(message) ?? {
+      causes: new Set(),
+      cancel: clock.after(WINDOW_MS, () => end(message, window)),
+      suppressed: 0,
+    };
+    windows.set(message, window);
+    const cause = JSON.stringify(fields['cause'] ?? fields);
+    const isNew = !window.causes.has(cause) && window.causes.size < CAUSES_PER_WINDOW;
+    if (isNew) window.causes.add(cause);
+    else window.suppressed += 1;
+    return isNew;
   };
   const wrap = (logger: Logger): Logger => ({
     debug: (message, fields) => logger.debug(message, fields),
@@ -22,11 +50,12 @@ export function throttleWarnings(root: Logger, clock: Clock): Logger {
     error: (message, fields) => logger.error(message, fields),
     with: (fields) => wrap(logger.with(fields)),
     warn: (message, fields) => {
-      const count = (counts.get(message) ?? 0) + 1;
-      counts.set(message, count);
-      if (count === 1) clock.after(WINDOW_MS, () => endWindow(message));
-      if (count <= LINES_PER_WINDOW) logger.warn(message, fields);
+      if (passesAll || admit(message, fields)) logger.warn(message, fields);
     },
   });
-  return wrap(root);
+  const close = (): void => {
+    passesAll = true;
+    for (const [message, window] of windows) end(message, window);
+  };
+  return { ...wrap(root), close };
 }

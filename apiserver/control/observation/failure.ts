@@ -1,5 +1,5 @@
 /** Explains why a request failed, without revealing the values of Secrets. */
-import type { RequestContext } from '../../http';
+import { carriesCredentials, type RequestContext } from '../../http';
 import type { ApiError } from '../../machinery/status';
 import type { Failure, FailureClass } from '../inspection/contract';
 
@@ -22,9 +22,6 @@ const WEBHOOK = /(admission|failed calling) webhook "[\w.-]*"|conversion webhook
 const POLICY = /(ValidatingAdmissionPolicy|is forbidden: policy) '[\w.-]*'/;
 const RBAC = /forbidden: User "[^"]*" cannot |is attempting to grant RBAC permissions/;
 
-/** Messages about these may quote a credential from the body. */
-const SENSITIVE_RESOURCES = ['secrets', 'tokenreviews'];
-
 /** Undefined for a successful request. */
 export function failureOf({ info, record }: RequestContext, status: number): Failure | undefined {
   if (status < 400) return undefined;
@@ -35,7 +32,7 @@ export function failureOf({ info, record }: RequestContext, status: number): Fai
     return { failure: 'rbac', reason, message };
   }
   const failure = classify(status, message);
-  const isSensitive = info.kind === 'resource' && SENSITIVE_RESOURCES.includes(info.resource);
+  const isSensitive = carriesCredentials(info);
   const namesOnly =
     failure === 'authentication' || (failure === 'other' && [404, 409, 410].includes(status));
   if (!isSensitive || namesOnly || error === undefined) return { failure, reason, message };

@@ -9,7 +9,12 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import type { ApiMetrics } from './metrics';
 import { observedBody } from './observed-body';
 import type { Handler, Interceptor, RequestContext } from '../request-context';
-import { isLongRunning, type RequestInfo, type ResourceRequestInfo } from '../request-info';
+import {
+  carriesCredentials,
+  isLongRunning,
+  type RequestInfo,
+  type ResourceRequestInfo,
+} from '../request-info';
 
 /** Dependencies of the measuring stage. */
 export interface MeasureParts {
@@ -122,14 +127,18 @@ function logRequest(
     verb: info.verb,
     path: info.path,
     status,
-    seconds,
+    seconds: Math.round(seconds * 1e6) / 1e6,
     user: record.user?.name,
     client: request.remoteAddress,
     userAgent: request.headers['user-agent'],
   };
   const isNews = status >= 500 && status !== 501 && record.user !== API_SERVER_USER;
-  if (isNews) logger.warn('a request failed', fields);
+  if (isNews) logger.warn('a request failed', { cause: causeOf(info, record), ...fields });
   else logger.debug('request completed', fields);
+}
+
+function causeOf(info: RequestInfo, { error }: RequestContext['record']): string | undefined {
+  return carriesCredentials(info) ? error?.reason : error?.message;
 }
 
 /** Metric labels of a request. Clients choose paths, so unserved ones get empty labels. */

@@ -3,15 +3,12 @@ import {
   startApiServer,
   type StartApiServerOptions,
 } from '../../../runtime/apiserver/start-apiserver';
-import { throttleWarnings } from '../../../runtime/apiserver/throttled-logger';
 import type { LogOptions } from '../../../runtime/options';
 import { runService } from '../../run-service';
 
 /** Runs an API server until it is told to stop. */
 export async function runApiServer(flags: StartApiServerOptions & LogOptions): Promise<void> {
-  await runService(flags.name, flags, (context) => {
-    const logger =
-      flags.logLevel === 'debug' ? context.logger : throttleWarnings(context.logger, context.clock);
-    return startApiServer(flags, { ...context, logger });
+  await runService(flags.name, flags, (context) => startApiServer(flags, context), {
+    throttlesWarnings: true,
   });
 }

@@ -22,7 +22,10 @@ export async function runApiServer(args: readonly string[], own: EnvtestFlags): 
   const controllers = own.workloads !== undefined;
   const featureGates = { ...own.featureGates, ...honouredGates(flags, kubernetesVersion, warn) };
   const options = { ...standInOptionsOf(flags, warn), controllers, ...own, featureGates };
-  await runService(options.name, logOptionsOf(flags), (context) =>
-    startApiServerStandIn(options, context),
+  await runService(
+    options.name,
+    logOptionsOf(flags),
+    (context) => startApiServerStandIn(options, context),
+    { throttlesWarnings: true },
   );
 }

@@ -6,6 +6,7 @@ import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '
 import { packageVersion } from '../../../base/node/package-info';
 import { ManifestText } from '../../../runtime/memory/manifests/manifest';
 import type { ManifestSource } from '../../../runtime/memory/manifests/read-manifests';
+import { throttleWarnings } from '../../../runtime/apiserver/throttled-logger';
 import {
   startMemoryCluster,
   type MemoryClusterOptions,
@@ -38,7 +39,10 @@ export async function serveFromMemory(
   const server = await startMemoryCluster(
     { ...flags, manifests, podRuntime: images?.open },
     context,
-  );
+  ).catch(async (error: unknown) => {
+    await flush();
+    throw error;
+  });
   try {
     for (const line of [
       `keelson ${packageVersion()}: in memory, process ${process.pid}`,
@@ -68,7 +72,8 @@ export function loggingContext({ logLevel: level, logFormat: format }: LogOption
 } {
   const clock = new RealClock();
   const writer = new LineWriter({ fd: 2, describeDropped: (count) => droppedLine(format, count) });
-  const logger = new StderrLogger({ writer, level, format, wallMs: () => clock.wallMs() });
+  const stderr = new StderrLogger({ writer, level, format, wallMs: () => clock.wallMs() });
+  const logger = throttleWarnings(stderr, clock, level);
   return {
     context: {
       clock,
@@ -76,7 +81,10 @@ export function loggingContext({ logLevel: level, logFormat: format }: LogOption
       random: systemRandom().random,
       hint: (text) => logger.info(`hint: ${text}`),
     },
-    flush: () => writer.flush(FLUSH_TIMEOUT_MS),
+    flush: () => {
+      logger.close();
+      return writer.flush(FLUSH_TIMEOUT_MS);
+    },
   };
 }
 
