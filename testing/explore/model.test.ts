@@ -187,6 +187,32 @@ t.test('a wait takes a condition as kubectl does, and says what is lacking', (t)
   t.end();
 });
 
+t.test('a wait reads a path as ignore does', (t) => {
+  const conditions = [
+    { type: 'Done', status: 'False' },
+    { type: 'Ready', status: 'True' },
+  ];
+  const object = { data: { mode: 'fast', a: 'x', 'a.yaml': 'y' }, status: { conditions } };
+  const why = (path: string, value: string | null) =>
+    whyUnmet(object, { kind: 'fields', fields: { [path]: value } });
+  const values = {
+    'data.mode': 'fast',
+    'data.a.yaml': 'y',
+    'data["a.yaml"]': 'y',
+    'data.modes': null,
+    'status.conditions[Ready].status': 'True',
+    'status.conditions[type=Done].status': 'False',
+    'status.conditions[*].status': 'True',
+    'status.conditions[1].type': 'Ready',
+  };
+  for (const [path, value] of Object.entries(values)) {
+    t.same([why(path, value), why(path, 'other')], [undefined, `does not have the wanted ${path}`]);
+  }
+  t.ok(why('data.mode', null), 'a field that is there is not absent');
+  t.ok(why('status.conditions[Done].status', 'True'), 'another item does not count');
+  t.end();
+});
+
 t.test('ignore names the field of a finding as the report does, and by kind', (t) => {
   const isIgnored = (field: string, ignored: string, kind = 'hot-loop') =>
     isIgnoredFinding({ kind, field } as never, 'Site', new Set([ignored]));

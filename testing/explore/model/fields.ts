@@ -26,6 +26,11 @@ export function formatPath(path: FieldPath): string {
   return path.join('.').replaceAll('.[', '[');
 }
 
+/** Turns `[type=Ready]` and `["a.io/b"]`, as findings write them, into the form of a report. */
+export function plainPath(written: string): string {
+  return written.replace(/\[(?:name|type)=/g, '[').replace(/\[(["'])(.*?)\1\]/g, '.$2');
+}
+
 /** Whether `path` is one of the ignored fields, or lies below one. */
 export function isIgnored(path: string, ignored: IgnoredFields): boolean {
   return [...ignored].some((each) => {

@@ -2,6 +2,7 @@
 import { numberAt, objectsAt, textAt, textsAt } from '../../../apiserver/machinery/fields';
 import { isJsonArray, isJsonObject, sameJson } from '../../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
+import { plainPath } from './fields';
 import type { WaitCondition } from './scenario';
 
 /** Completes a sentence about the object; undefined if the wait is over. */
@@ -43,13 +44,36 @@ function whyConditionUnmet(
 /** Each wanted item of a list must match some item, in any position. */
 function unmetFields(actual: Json | undefined, wanted: Json | undefined): readonly string[][] {
   if (isJsonObject(wanted) && isJsonObject(actual)) {
-    return Object.entries(wanted).flatMap(([name, value]) =>
-      unmetFields(actual[name], value).map((path) => [name, ...path]),
-    );
+    return Object.entries(wanted).flatMap(([name, value]) => {
+      const found = Object.hasOwn(actual, name)
+        ? [actual[name]]
+        : valuesAt(actual, plainPath(`.${name}`));
+      if (found.some((each) => unmetFields(each, value).length === 0)) return [];
+      return unmetFields(found[0], value).map((path) => [name, ...path]);
+    });
   }
   const isMet =
     isJsonArray(wanted) && isJsonArray(actual)
       ? wanted.every((item) => actual.some((each) => unmetFields(each, item).length === 0))
       : sameJson(actual ?? null, wanted);
   return isMet ? [] : [[]];
+}
+
+/** What a path such as `.status.conditions[Ready].reason` leads to. Keys may hold dots. */
+function valuesAt(value: Json | undefined, path: string): readonly (Json | undefined)[] {
+  if (path === '') return [value];
+  return childrenOf(value).flatMap(([step, child]) =>
+    path.startsWith(step) ? valuesAt(child, path.slice(step.length)) : [],
+  );
+}
+
+/** Each field or item, once for each way in which a path can name it. */
+function childrenOf(value: Json | undefined): readonly (readonly [string, Json | undefined])[] {
+  if (isJsonObject(value)) return Object.entries(value).map(([key, each]) => [`.${key}`, each]);
+  if (!isJsonArray(value)) return [];
+  return value.flatMap((item, index) =>
+    ['*', index, textAt(item, 'name'), textAt(item, 'type')].map(
+      (key) => [`[${key}]`, item] as const,
+    ),
+  );
 }

@@ -1,5 +1,6 @@
 /** Reads `ignore`. An entry that matches nothing would silently leave its noise in the search. */
 import type { ConfigField } from '../../../apiserver/machinery/config-field';
+import { plainPath } from '../model/fields';
 import { objectOf, type Recording } from '../model/recording';
 import type { Scenario } from '../model/scenario';
 import { kindsDefinedBy, type Kinds } from './kinds';
@@ -31,8 +32,7 @@ function entryOf(
     reject(item, `"${text}" is no kind or field of one, such as Pod or Site.status.lastSync`);
   }
   const kind = found.find((each) => each.kind === name)?.kind ?? found[0]?.kind ?? name;
-  // As findings write them: `[type=Ready]` and `["a.io/b"]`.
-  const path = written.replace(/\[(?:name|type)=/g, '[').replace(/\[(["'])(.*?)\1\]/g, '.$2');
+  const path = plainPath(written);
   const problem = kinds.whyNoField(found, path);
   if (problem === undefined) return { kind, path, isKnown: found.length > 0 };
   // `deployments.apps` is a kind with its group.

@@ -6,6 +6,7 @@ import type { Json, JsonObject } from '../../../apiserver/machinery/object';
 import { isApiError } from '../../../apiserver/machinery/status';
 import type { Manifest } from '../../../runtime/memory/manifests/manifest';
 import { parsePodRule } from '../../../workloads/rules';
+import { plainPath } from '../model/fields';
 import type { Step, StepAction, StepTarget, WaitCondition } from '../model/scenario';
 import { durationMs, manifestsOf, oneOrMore, pathIn, reject, type Source } from './values';
 
@@ -132,7 +133,7 @@ function conditionOf(
   { kinds }: Source,
 ): WaitCondition {
   const check = (path: string, at: ConfigField): void => {
-    const problem = kinds.whyNoField(kinds.find(resource), path);
+    const problem = kinds.whyNoField(kinds.find(resource), plainPath(path));
     if (problem !== undefined) reject(at, problem);
   };
   const { value = {} } = field;
