@@ -152,6 +152,7 @@ t.test('a search in which no plan reached a verdict is an error', (t) => {
   const untested = reportOf('skipped', 'unstable', 'unreached', 'unconfirmed');
   const reports = [reportOf('skipped', 'passed'), reportOf('slow'), reportOf('failed'), untested];
   t.same(reports.map(exitCodeFor), [0, 0, 1, 2]);
+  t.equal(exitCodeFor(reportOf()), 2, 'no plan was selected');
   t.equal(exitCodeFor({ ...reportOf('passed', 'unstable'), stopped: 'why' }), 2);
   t.match(formatJunit({ ...untested, stopped: 'Set ready.' }), 'unstable.\nSet ready.</error>');
   t.match(formatJunit(untested), 'tests="6" failures="0" errors="1" skipped="4"');

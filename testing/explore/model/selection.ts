@@ -50,7 +50,7 @@ export function selectPlans(
         (terms.length === 0 || terms.includes(disturbance.kind)) &&
         (causes.length === 0 || causes.includes(step))),
   );
-  // A disturbance that has no plan is only a warning, so that one job can run for each.
+  // A disturbance that has no plan still gets a report, with the findings of the clean runs.
   if (selected.length === 0 && terms.length === 0) {
     const where = steps.length === 0 ? 'the scenario' : `step ${steps.join(', ')}`;
     throw new CommandError(`There is nothing to disturb in ${where}.`);

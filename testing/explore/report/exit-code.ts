@@ -8,14 +8,12 @@ export function lacksVerdict({ status }: { readonly status: PlanStatus }): boole
   return NO_VERDICT.includes(status);
 }
 
-/**
- * Why a search without findings is no pass; undefined if it is one. `--plan` may select a
- * disturbance that the scenario has no plan for, which is only a warning.
- */
+/** Why a search without findings is no pass; undefined if it is one. */
 export function whyInconclusive({ findings, plans, stopped }: ExploreReport): string | undefined {
   if (findings.length > 0) return undefined;
   if (stopped !== undefined) return 'The search has no result, because most plans were unstable.';
-  if (plans.length === 0 || !plans.every(lacksVerdict)) return undefined;
+  if (plans.length === 0) return 'Nothing was tested: the scenario has none of the selected plans.';
+  if (!plans.every(lacksVerdict)) return undefined;
   const statuses = [...new Set(plans.map(({ status }) => status))].join(' or ');
   return `Nothing was tested: every plan was ${statuses}.`;
 }
