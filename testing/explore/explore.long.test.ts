@@ -122,7 +122,10 @@ t.test('with a serviceAccount, the operator has only its permissions', async (t)
   t.match((await run(['configmaps', 'secrets'])).findings, [
     { plans: { length: 0 }, symptoms: [{ message }] },
   ]);
-  await t.rejects(run([]), /changed no object.*\n.*permission to create configmaps/);
+  await t.rejects(
+    run([]),
+    /^.*permission to create configmaps[^]*changed no object(?![^]*patience)/,
+  );
 });
 
 t.test(

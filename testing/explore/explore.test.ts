@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
 import { findProcess } from '../command/process-table';
-import { explore } from './explore';
+import { explore, type Progress } from './explore';
 import { formatJunit } from './report/junit';
 import { formatReport } from './report/text';
 import {
@@ -64,5 +64,14 @@ t.test('an operator that does not start ends in a message', async (t) => {
 t.test('a step that fails in a clean run names its line', async (t) => {
   const scenario = writeScenario(t, '\n  - run: echo broken; false');
   const message = /scenario.yaml:6\.\n +Step 1 .* exited with code 1\n +\| broken/;
-  await t.rejects(explore({ scenario, command: siteOperator(), env }), message);
+  const seen: Progress[] = [];
+  const hooks = {
+    signal: new AbortController().signal,
+    onProgress: (each: Progress) => void seen.push(each),
+  };
+  await t.rejects(explore({ scenario, command: siteOperator(), env }, hooks), message);
+  t.same(seen.slice(1), [
+    { kind: 'step', run: 1, step: 'the start' },
+    { kind: 'step', run: 1, step: 'step 1 (run echo broken; false)' },
+  ]);
 });

@@ -12,7 +12,7 @@ import { CleanRuns } from './clean-runs';
 import { commonFindings } from './model/judge';
 import { makePlans, type Plan } from './model/plans';
 import type { Symptom } from './model/recording';
-import type { Scenario } from './model/scenario';
+import { describeStep, type Scenario } from './model/scenario';
 import { checkSelection, selectPlans, type Selection } from './model/selection';
 import { readScenario } from './read-scenario';
 import { CLEAN_RUNS, recordBaseline } from './record-baseline';
@@ -47,6 +47,7 @@ export interface ExploreOptions extends GivenOptions<typeof VERSION_SETTINGS> {
 /** What an exploration tells as it goes. */
 export type Progress =
   | { readonly kind: 'recording'; readonly total: number }
+  | { readonly kind: 'step'; readonly run: number; readonly step: string }
   | { readonly kind: 'replaying'; readonly id: string; readonly patienceMs: number }
   | {
       readonly kind: 'tried';
@@ -139,7 +140,11 @@ class Exploration {
     const { scenario, selection, options, hooks, pool, clock } = this.#parts;
     hooks.onProgress?.({ kind: 'recording', total: CLEAN_RUNS });
     const { size } = pool;
-    const first = await recordBaseline(scenario, pool, { maySerialize: this.#isOverlapOurs() });
+    const first = await recordBaseline(scenario, pool, {
+      maySerialize: this.#isOverlapOurs(),
+      onStep: (run, step) =>
+        hooks.onProgress?.({ kind: 'step', run, step: describeStep(scenario, step) }),
+    });
     if (pool.size < size) {
       this.#warnings.push(
         'two operators failed at once, as on a fixed port, so runs did not overlap.',

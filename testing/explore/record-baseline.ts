@@ -13,6 +13,12 @@ export const CLEAN_RUNS = 3;
 /** The server's hint names flags that `explore` does not have. */
 const FLAG_HINT = / \(to say where it runs, start keelson with [^)]*\)/g;
 
+interface BaselineOptions {
+  readonly maySerialize: boolean;
+  /** Runs count from 1. */
+  readonly onStep: (run: number, step: number) => void;
+}
+
 /**
  * The first run is alone, and the others overlap as far as the pool lets them. If they then fail
  * and `maySerialize` is set, the pool falls back to one job.
@@ -20,9 +26,11 @@ const FLAG_HINT = / \(to say where it runs, start keelson with [^)]*\)/g;
 export async function recordBaseline(
   scenario: Scenario,
   pool: RunPool,
-  { maySerialize }: { readonly maySerialize: boolean },
+  { maySerialize, onStep }: BaselineOptions,
 ): Promise<Baseline> {
-  const first = await pool.use('check', (run) => run({ scenario }));
+  const first = await pool.use('check', (run) =>
+    run({ scenario, onStep: (step) => onStep(1, step) }),
+  );
   const problems = unknownKindProblems(scenario, first);
   if (hasFailed(first)) {
     throw cleanRunError('The scenario fails without any disturbance', scenario, first, problems);
@@ -32,8 +40,10 @@ export async function recordBaseline(
   const baseline = learnBaseline(scenario, [first, first]);
   const recordOthers = (): Promise<Recording[]> =>
     Promise.all(
-      Array.from({ length: CLEAN_RUNS - 1 }, () =>
-        pool.use('check', (run) => run({ scenario, baseline })),
+      Array.from({ length: CLEAN_RUNS - 1 }, (_, index) =>
+        pool.use('check', (run) =>
+          run({ scenario, baseline, onStep: (step) => onStep(index + 2, step) }),
+        ),
       ),
     );
   let others = await recordOthers();
@@ -52,10 +62,33 @@ export async function recordBaseline(
   if (runs.some(({ operatorWrites }) => operatorWrites.size > 0)) {
     return learnBaseline(scenario, runs);
   }
-  const problem =
-    'The operator changed no object in the clean runs, so there is nothing to compare. If it ' +
-    'acts only after a delay, add a "wait" step or raise "patience" in the scenario.';
-  throw new CommandError([problem, ...first.findings.map(({ message }) => message)].join('\n  '));
+  throw idleOperatorError(first);
+}
+
+/** The advice to wait longer comes last, and only if the server saw no cause. */
+function idleOperatorError({ findings, output }: Recording): CommandError {
+  const denials = denialsAmong(findings);
+  const advice =
+    'If it acts only after a delay, add a "wait" step or raise "patience" in the scenario.';
+  const lines = [
+    ...denials,
+    'The operator changed no object in the clean runs, so there is nothing to compare.',
+    ...findings.map(({ message }) => message),
+  ];
+  return new CommandError(
+    [...new Set(lines), ...outputLines(output), ...(denials.length === 0 ? [advice] : [])].join(
+      '\n  ',
+    ),
+  );
+}
+
+function denialsAmong(findings: Recording['findings']): readonly string[] {
+  return findings.filter(({ kind }) => kind === 'rbac-denied').map(({ message }) => message);
+}
+
+function outputLines(output: readonly string[]): readonly string[] {
+  if (output.length === 0) return [];
+  return ["The operator's last output:", ...output.map((line) => `  | ${line}`)];
 }
 
 function hasFailed({ symptoms }: Recording): boolean {
@@ -69,8 +102,10 @@ function cleanRunError(
   hints: readonly string[] = [],
 ): CommandError {
   const location = scenario.steps[lastStep - 1]?.location ?? scenario.file;
-  const lines = [...symptoms.flatMap(symptomLines), ...findings.map((each) => each.message)].map(
-    (line) => line.replace(FLAG_HINT, ''),
+  const denials = denialsAmong(findings);
+  const others = findings.map(({ message }) => message).filter((each) => !denials.includes(each));
+  const lines = [...denials, ...symptoms.flatMap(symptomLines), ...others].map((line) =>
+    line.replace(FLAG_HINT, ''),
   );
   const isConnected = scenario.webhooks !== undefined || Object.keys(scenario.images).length > 0;
   if (!isConnected && lines.some((line) => line.includes('failed calling webhook'))) {
@@ -78,8 +113,6 @@ function cleanRunError(
       'To connect the webhooks of the operator, add "images" or "webhooks" to the scenario.',
     );
   }
-  if (output.length > 0 && symptoms[0]?.details?.at(-1) !== output.at(-1)) {
-    lines.push("The operator's last output:", ...output.map((line) => `  | ${line}`));
-  }
+  if (symptoms[0]?.details?.at(-1) !== output.at(-1)) lines.push(...outputLines(output));
   return new CommandError([`${heading}, at ${location}.`, ...lines, ...hints].join('\n  '));
 }

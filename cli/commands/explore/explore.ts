@@ -79,6 +79,10 @@ function showProgress(progress: Progress): void {
     );
     return;
   }
+  if (progress.kind === 'step') {
+    show(`  clean run ${progress.run}: ${progress.step}`);
+    return;
+  }
   if (progress.kind === 'replaying') {
     const limit = `${progress.patienceMs / 1000} s`;
     show(

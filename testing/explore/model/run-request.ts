@@ -19,6 +19,8 @@ export interface RunRequest {
   readonly focusStep?: number;
   /** Ends a clean run in this step, after as long a wait as a replay's. */
   readonly lingerStep?: number;
+  /** Called as each step begins, with 0 for the start. */
+  readonly onStep?: (step: number) => void;
 }
 
 /** Runs a scenario once, on one job's server. */

@@ -97,8 +97,9 @@ class Run {
   }
 
   async #runSteps(): Promise<void> {
-    const { scenario, testbed, baseline, lingerStep = Infinity } = this.#options;
+    const { scenario, testbed, baseline, onStep, lingerStep = Infinity } = this.#options;
     this.#monitor.enterStep(0);
+    onStep?.(0);
     await this.#disturber?.arm();
     await this.#operator.start();
     await this.#settle();
@@ -111,6 +112,7 @@ class Run {
       if (this.#disturber?.hidesBeyond(step.number) === true && !isWriting) continue;
       await this.#disturber?.beforeStep(step.number);
       this.#monitor.enterStep(step.number);
+      onStep?.(step.number);
       await this.#disturber?.poll();
       if (step.kind !== 'wait') await this.#recorder.note('step', step.title);
       await this.#perform(step);
