@@ -4,11 +4,14 @@ import { systemCode } from '../base/node';
 import { reportFailure } from './output/failure';
 import { buildProgram } from './program';
 
+/** These print before they know their exit code, so an early end would report a success. */
+const OUTLIVE_READER = ['verify', 'cluster-test', 'up'];
+
 process.stdout.on('error', (error: Error) => {
-  // `keelson kv list | head` ends when its reader does.
   if (systemCode(error) !== 'EPIPE') {
     reportFailure(new CommandError(`Cannot write the output: ${error.message}`));
-  }
+  } else if (OUTLIVE_READER.includes(process.argv[2] ?? '')) return;
+  // `keelson kv list | head` ends when its reader does.
   process.exit();
 });
 

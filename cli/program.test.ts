@@ -50,6 +50,12 @@ async function parseError(args: readonly string[]): Promise<string> {
   return '';
 }
 
+t.test('a request for the version or for help succeeds', async (t) => {
+  const lines = ['-V', 'replica --version', 'up --port 1 -V', 'etcd --name a --version'];
+  lines.push('run -h', 'help run', 'explore s.yaml --help', 'run -- node --version -h');
+  for (const line of lines) t.equal(await parseError(line.split(' ')), '', line);
+});
+
 t.test('a wrong flag is refused in one sentence that names it', async (t) => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['up --bogus', /unknown option '--bogus'/],
@@ -72,6 +78,14 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['serve --data-dir d --backup-interval 0s', /from 1s to 365d/],
     ['up --backup-keep 0', /--backup-keep.*from 1/],
     ['up --memory --backup-dir b', /--memory.*cannot be used with.*--backup-dir/],
+    ['run --version 1.34 -- false', /takes no arguments\n.*--kubernetes-version/],
+    ['--version 1.34 run -- false', /takes no arguments/],
+    ['up -d --version 1.34', /takes no arguments/],
+    ['run pytest -q --version', /takes no arguments/],
+    ['kv put key -V', /takes no arguments/],
+    ['snapshot save file --password -Vx', /a value that starts with -V/],
+    ['run psql -h db', /options first/],
+    ['explore s.yaml ./operator --help', /options first/],
     ['up extra', /too many arguments/],
     ['upp', /unknown command 'upp'/],
     ['transfer-leadership --to R_1', /--to.*lower-case/],

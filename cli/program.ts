@@ -2,7 +2,7 @@
  * The command line. Each `commands/NAME/command.ts` declares flags and help, and loads its
  * implementation only when it runs: `keelson --help` loads neither LevelDB nor an X.509 library.
  */
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { RealClock } from '../base/node';
 import { packageVersion } from '../base/node/package-info';
 import type { StoreOptions } from '../runtime/options';
@@ -37,12 +37,13 @@ import { registerUi } from './commands/ui/command';
 import { registerUp } from './commands/up/command';
 import { registerVerify } from './commands/verify/command';
 import { registerWal } from './commands/wal/command';
+import { VersionedProgram } from './flags/version-flag';
 import { HELP_LAYOUT } from './output/help';
 import { print } from './output/print';
 
 /** The whole command line, ready to parse. */
 export function buildProgram(): Command {
-  const program = new Command('keelson')
+  const program = new VersionedProgram('keelson')
     .description(
       'A Kubernetes-compatible API server on its own replicated store.\n' +
         'It is a control plane only: it runs no containers.',

@@ -4,7 +4,7 @@ import { VERSION_SETTINGS } from '../../../runtime/settings';
 import { outputOption } from '../../flags/flags';
 import { commaList, intervalMs, wholeNumber } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';
-import { requireOptionsFirst } from '../run/options-first';
+import { rejectHelpAfterCommand, requireOptionsFirst } from '../run/options-first';
 import type { ExploreFlags } from './explore';
 
 const DETAILS = `
@@ -68,5 +68,6 @@ export function registerExplore(program: Command): void {
         flags,
       );
     });
+  rejectHelpAfterCommand(explore);
   for (const option of flagsOf(VERSION_SETTINGS)) explore.addOption(option);
 }

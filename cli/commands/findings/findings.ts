@@ -1,5 +1,7 @@
 /** `keelson findings`: reads a server's findings and prints them. */
 import type { FindingPage } from '../../../apiserver/control';
+import { CLIENT_KINDS } from '../../../apiserver/control/findings/finding';
+import { CommandError } from '../../../base/failure';
 import {
   ControlClient,
   ControlError,
@@ -18,7 +20,9 @@ export interface FindingsFlags extends TargetOptions, FindingFlags {
 
 /** Sets the exit code as `--fail-on-findings` asks. */
 export async function runFindings(flags: FindingsFlags): Promise<void> {
-  const page = await fetchFindings(findControlTarget(flags), flags);
+  const target = findControlTarget(flags);
+  const page = await fetchFindings(target, flags);
+  await requireFindable(target, flags);
   if (flags.output === 'json') printJson(page);
   else print(formatFindings(page) || 'No findings.');
   if (isFailure(page, flags)) process.exitCode = 1;
@@ -50,4 +54,20 @@ export function isFailure(page: FindingPage, { failOnFindings = [] }: FindingFla
   const { items, workloads = [] } = page;
   if (failOnFindings === true) return items.length > 0;
   return [...items, ...workloads].some(({ kind }) => failOnFindings.includes(kind));
+}
+
+/** Rejects a `--fail-on-findings` that could never fail on this server. */
+export async function requireFindable(
+  target: ControlTarget,
+  { failOnFindings: kinds }: FindingFlags,
+): Promise<void> {
+  if (typeof kinds !== 'object' || CLIENT_KINDS.some((kind) => kinds.includes(kind))) return;
+  const client = new ControlClient(target);
+  try {
+    const { routes } = await client.call<{ routes: readonly string[] }>('GET', '');
+    if (routes.some((route) => route.endsWith('/pod-rules'))) return;
+    throw new CommandError(`--fail-on-findings=${kinds.join()} needs a server with --workloads.`);
+  } finally {
+    client.close();
+  }
 }

@@ -7,7 +7,7 @@ import { manifestsOption } from '../../flags/flags';
 import { port } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
-import { requireOptionsFirst } from './options-first';
+import { rejectHelpAfterCommand, requireOptionsFirst } from './options-first';
 import type { RunFlags } from './run';
 
 const USAGE = '[options] -- COMMAND [ARGUMENT...]';
@@ -32,6 +32,7 @@ export function registerRun(program: Command): void {
       requireOptionsFirst(command, words);
       await (require('./run') as typeof import('./run')).runRun(words, flags);
     });
+  rejectHelpAfterCommand(command);
   for (const option of flagsOf(SERVING_SETTINGS)) command.addOption(option);
   addOptionGroups(command, {
     Findings: findingOptions(),

@@ -20,7 +20,7 @@ import { DATA_DIR_VARIABLE } from '../../../runtime/cluster-settings';
 import type { ImageOptions } from '../../../runtime/options';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { reportFailure } from '../../output/failure';
-import { fetchFindings, isFailure } from '../findings/findings';
+import { fetchFindings, isFailure, requireFindable } from '../findings/findings';
 import { imagesLine, imagesOf } from '../up/images';
 import { loggingContext, withStandardInput } from '../up/memory';
 import { SignalRelay } from './signal-relay';
@@ -73,6 +73,7 @@ async function runAgainst(server: MemoryCluster, run: Run): Promise<number> {
   const { kubeconfig } = server;
   // Read now, because the command may edit the file.
   const target = findControlTarget({ dataDir, kubeconfig, context: 'keelson' });
+  await requireFindable(target, flags);
   const command = await startCommand(words, {
     env: environmentOf(kubeconfig, dataDir),
     sharesTerminal: relay.sharesTerminal,

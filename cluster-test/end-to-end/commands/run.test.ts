@@ -122,6 +122,14 @@ t.test('a run that fails says what is not Ready', { skip }, async (t) => {
   t.match(await withChart(folder, 'true', '--fail-on-findings=all').ended, { code: 1, stderr });
 });
 
+t.test('a run cannot pass for want of the workloads that it is to judge', { skip }, async (t) => {
+  const folder = t.testdir({ 'chart.yaml': CHART });
+  const flag = '--fail-on-findings=blocked-drain';
+  const stderr = 'needs a server with --workloads';
+  t.match(await start(folder, script('true', flag)).ended, { code: 1, stderr });
+  t.match(await withChart(folder, `$KEELSON findings ${flag}`, flag).ended, { code: 0 });
+});
+
 t.test('other kinds of findings do not fail the run', { skip }, async (t) => {
   const run = start(t.testdir(), script(DENIED, '--fail-on-findings=hot-loop,fight'));
   t.match(await run.ended, { code: 0, stderr: '1 finding\n' });

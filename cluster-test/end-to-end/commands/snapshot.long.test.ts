@@ -4,10 +4,13 @@
  * Method: real processes and files. Bytes are flipped in every LevelDB file, and afterwards
  * `keelson verify` reads all data of every member.
  */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { builtPath } from '../../../base/node/package-info';
 import { SeededRandom } from '../../../base/ports/random';
 import type { SnapshotSummary } from '../../../runtime/admin/snapshot';
 import { KvLoad } from './kv-load';
@@ -49,13 +52,16 @@ t.test('a backup under load, a corrupted member and a restored cluster (S7)', as
 
   await t.test('a corrupted member rebuilds its state from its peers', async (t) => {
     const leader = await cluster.leader();
-    const { name } = cluster.replicas().find((each) => each.name !== leader.name)!;
+    const { name } = cluster.replicas().findLast((each) => each.name !== leader.name)!;
     await cluster.stop();
     damage(join(dataDir, name, 'state', '1'));
     const damaged = await keelson(['verify', dataDir]);
     t.equal(damaged.exitCode, 1);
     t.match(damaged.stdout, new RegExp(`${name}: CORRUPT STATE: .*start the member to rebuild`));
     t.match(damaged.stdout, new RegExp(`${leader.name}: ok, revision`));
+    const unread = spawn(process.execPath, [builtPath('bin/keelson.ts'), 'verify', dataDir]);
+    unread.stdout.destroy();
+    t.same(await once(unread, 'exit'), [1, null], 'also if its reader has left');
     await cluster.up();
     await eventually('it was rebuilt, and takes part', async () =>
       (await cluster.status()).find(

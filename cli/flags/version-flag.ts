@@ -1,0 +1,31 @@
+/** `--version`, which commander honours anywhere on the line, in place of the command. */
+import { Command, type ParseOptionsResult } from 'commander';
+
+const FLAGS = ['-V', '--version'];
+
+/** A program that does not print its version, and succeed, where it was given work to do. */
+export class VersionedProgram extends Command {
+  override parseOptions(args: string[]): ParseOptionsResult {
+    const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+    const flag = own.find((each) => each === '--version' || each.startsWith('-V'));
+    const others = args.filter((each) => !FLAGS.includes(each));
+    if (flag !== undefined) rejectWork(this, flag, others);
+    return super.parseOptions(args);
+  }
+}
+
+function rejectWork(command: Command, flag: string, args: string[]): void {
+  const [name = '', ...rest] = args;
+  const child = command.commands.find((each) => [each.name(), ...each.aliases()].includes(name));
+  if (child !== undefined) return rejectWork(child, flag, rest);
+  if (!FLAGS.includes(flag)) {
+    command.error('error: put a value that starts with -V after --, or write --OPTION=VALUE');
+  }
+  // Commander cannot tell the values of etcd's flags from arguments.
+  if (command.name() === 'etcd') return;
+  const { operands, unknown } = Command.prototype.parseOptions.call(command, args);
+  if (operands.length === 0 && unknown.every((each) => each.startsWith('-'))) return;
+  const hasSimilar = command.options.some(({ long }) => long === '--kubernetes-version');
+  const hint = hasSimilar ? '\n(Did you mean --kubernetes-version?)' : '';
+  command.error(`error: ${flag} only prints keelson's version, and takes no arguments${hint}`);
+}
