@@ -52,6 +52,7 @@ async function parseError(args: readonly string[]): Promise<string> {
 
 t.test('a request for the version or for help succeeds', async (t) => {
   const lines = ['-V', 'replica --version', 'up --port 1 -V', 'etcd --name a --version'];
+  lines.push('--version -o json');
   lines.push('run -h', 'help run', 'explore s.yaml --help', 'run -- node --version -h');
   for (const line of lines) t.equal(await parseError(line.split(' ')), '', line);
 });

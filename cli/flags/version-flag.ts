@@ -24,7 +24,7 @@ function rejectWork(command: Command, flag: string, args: string[]): void {
   // Commander cannot tell the values of etcd's flags from arguments.
   if (command.name() === 'etcd') return;
   const { operands, unknown } = Command.prototype.parseOptions.call(command, args);
-  if (operands.length === 0 && unknown.every((each) => each.startsWith('-'))) return;
+  if (operands.length === 0 && !unknown.includes('--')) return;
   const hasSimilar = command.options.some(({ long }) => long === '--kubernetes-version');
   const hint = hasSimilar ? '\n(Did you mean --kubernetes-version?)' : '';
   command.error(`error: ${flag} only prints keelson's version, and takes no arguments${hint}`);

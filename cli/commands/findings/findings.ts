@@ -1,7 +1,6 @@
 /** `keelson findings`: reads a server's findings and prints them. */
 import type { FindingPage } from '../../../apiserver/control';
 import { CLIENT_KINDS } from '../../../apiserver/control/findings/finding';
-import { CommandError } from '../../../base/failure';
 import {
   ControlClient,
   ControlError,
@@ -22,7 +21,7 @@ export interface FindingsFlags extends TargetOptions, FindingFlags {
 export async function runFindings(flags: FindingsFlags): Promise<void> {
   const target = findControlTarget(flags);
   const page = await fetchFindings(target, flags);
-  await requireFindable(target, flags);
+  await warnIfUnfindable(target, flags);
   if (flags.output === 'json') printJson(page);
   else print(formatFindings(page) || 'No findings.');
   if (isFailure(page, flags)) process.exitCode = 1;
@@ -56,8 +55,8 @@ export function isFailure(page: FindingPage, { failOnFindings = [] }: FindingFla
   return [...items, ...workloads].some(({ kind }) => failOnFindings.includes(kind));
 }
 
-/** Rejects a `--fail-on-findings` that could never fail on this server. */
-export async function requireFindable(
+/** Warns of a `--fail-on-findings` that could never fail on this server. */
+export async function warnIfUnfindable(
   target: ControlTarget,
   { failOnFindings: kinds }: FindingFlags,
 ): Promise<void> {
@@ -66,7 +65,9 @@ export async function requireFindable(
   try {
     const { routes } = await client.call<{ routes: readonly string[] }>('GET', '');
     if (routes.some((route) => route.endsWith('/pod-rules'))) return;
-    throw new CommandError(`--fail-on-findings=${kinds.join()} needs a server with --workloads.`);
+    process.stderr.write(
+      `keelson: warning: --fail-on-findings=${kinds.join()} needs a server with --workloads.\n`,
+    );
   } finally {
     client.close();
   }

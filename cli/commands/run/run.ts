@@ -20,7 +20,7 @@ import { DATA_DIR_VARIABLE } from '../../../runtime/cluster-settings';
 import type { ImageOptions } from '../../../runtime/options';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { reportFailure } from '../../output/failure';
-import { fetchFindings, isFailure, requireFindable } from '../findings/findings';
+import { fetchFindings, isFailure, warnIfUnfindable } from '../findings/findings';
 import { imagesLine, imagesOf } from '../up/images';
 import { loggingContext, withStandardInput } from '../up/memory';
 import { SignalRelay } from './signal-relay';
@@ -73,7 +73,6 @@ async function runAgainst(server: MemoryCluster, run: Run): Promise<number> {
   const { kubeconfig } = server;
   // Read now, because the command may edit the file.
   const target = findControlTarget({ dataDir, kubeconfig, context: 'keelson' });
-  await requireFindable(target, flags);
   const command = await startCommand(words, {
     env: environmentOf(kubeconfig, dataDir),
     sharesTerminal: relay.sharesTerminal,
@@ -109,6 +108,7 @@ async function reportFindings(
 ): Promise<boolean> {
   try {
     const all = await fetchFindings(target, { ...flags, acrossResets: true }, code !== 0);
+    await warnIfUnfindable(target, flags);
     const hasFailed = isFailure(all, flags);
     // A run that passes may have left a Pod failing on purpose.
     const isShown = (kind: string): boolean => kind !== 'not-ready' || code !== 0 || hasFailed;
