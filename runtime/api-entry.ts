@@ -1,4 +1,7 @@
-/** `keelson`: the API server as a library, with defaults, and the parts to replace them. */
+/**
+ * The API server as a library, with defaults, and the parts to replace them.
+ * @module keelson
+ */
 export * from '../apiserver';
 // These two take the place of the functions in `apiserver`, which have no defaults.
 export {

@@ -1,4 +1,7 @@
-/** `keelson/raft`: `startRaftNode`, and the core, WAL, transport and driver with their ports. */
+/**
+ * `startRaftNode`, and the core, WAL, transport and driver with their ports.
+ * @module keelson/raft
+ */
 export * from '../raft';
 export type {
   MemberStatus,

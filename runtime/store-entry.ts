@@ -1,4 +1,7 @@
-/** `keelson/store`: the store's contract, and a client of a cluster or of a store of its own. */
+/**
+ * The store's contract, and a client of a cluster or of a store of its own.
+ * @module keelson/store
+ */
 import type { StoreClient } from '../store/client';
 import type * as Connect from './library/store/connect-store';
 

@@ -1,4 +1,7 @@
-/** `keelson/testing`: a Kubernetes API inside a test. See docs/kubernetes/test-kit.md. */
+/**
+ * A Kubernetes API inside a test. See docs/kubernetes/test-kit.md.
+ * @module keelson/testing
+ */
 export type {
   Change,
   FailureClass,

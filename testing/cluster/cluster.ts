@@ -22,7 +22,7 @@ export interface Cluster extends ApiAccess, ControlApi {
   kill(member: string): Promise<void>;
   /**
    * Kills the member if it runs, starts it, and waits until it is ready, for 30 s by default. An
-   * API server needs a quorum for that.
+   * API server needs a quorum for that, and keeps trying after the timeout. The port is kept.
    */
   restart(member: string, options?: { readonly timeoutMs?: number }): Promise<void>;
   /** Sends SIGSTOP. Its connections stay open. */

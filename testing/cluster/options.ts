@@ -14,7 +14,7 @@ export interface ClusterOptions
   extends ApiOptions, GivenOptions<OfferedBy<typeof API_SETTINGS, 'cluster'>> {
   /** 3 by default. */
   readonly replicas?: 1 | 3 | 5 | 7;
-  /** 1 by default. With more, `url` is that of a load balancer. */
+  /** 1 by default, and at most 16. With several, `url` is that of a load balancer. */
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;

@@ -29,7 +29,7 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   extends RaftStateMachine<Command, Result, State>, NetworkOptions {
   /** See {@link IndexedRaftNodeOptions}. */
   readonly passIndex?: false | undefined;
-  /** This member's key in `members`. */
+  /** This member's key in `members`: lower-case letters, digits, `-` and `.`. */
   readonly id: string;
   /**
    * `host:port` by id. At the first start these are the voters, and must be the same on all of
@@ -42,18 +42,22 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   readonly join?: boolean | undefined;
   /**
    * Whether an empty directory may found a cluster; default true. Pass false after the first
-   * start, so that a lost directory is an error and not a second, empty cluster.
+   * start, so that a lost directory is an error and not a second, empty cluster. `join` ignores
+   * this option.
    */
   readonly bootstrap?: boolean | undefined;
   /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */
   readonly profile?: 'default' | 'up' | 'fast' | undefined;
-  /** How long a request may take, elections included. Default 10 s. */
+  /** How long a request may take, elections included. Default 10 s. `addMember` makes two. */
   readonly requestTimeoutMs?: number | undefined;
-  /** Takes a snapshot and compacts the log after this many entries. Default 10,000. */
+  /**
+   * Takes a snapshot and compacts the log after this many entries, by default 10,000. That also
+   * happens after 16 MiB of commands, once they outweigh the state.
+   */
   readonly snapshotEveryEntries?: number | undefined;
   /** Writes nothing that keelson 0.3.0 cannot open, so that an upgrade can be undone. */
   readonly holdFormat?: boolean | undefined;
-  /** By default, warnings and errors go to stderr. */
+  /** By default, warnings and errors go to stderr, each message at most once a minute. */
   readonly logger?: RaftLogger | undefined;
 }
 
