@@ -34,7 +34,8 @@ const STUBS = {
     setInterval(() => {}, 1000);`,
 };
 
-const pages = readPages();
+/** The blocks of a tutorial depend on each other, so `tutorials.long.test.ts` follows them. */
+const pages = readPages().filter(({ path }) => !path.endsWith('/tutorial.md'));
 
 /** Runs a program in a new project, and stops the clusters that it leaves. Returns its output. */
 async function runInProject(t: Test, files: Record<string, string>, ...command: string[]) {
