@@ -1,8 +1,9 @@
 /**
  * The samples of docs/store/store-client.md, and of that page in each release, compile against the
- * built declarations. `upgrade/samples.long.test.ts` runs them.
+ * built declarations. `upgrade/samples.long.test.ts` runs them. The API reference is generated from
+ * the same declarations.
  */
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
@@ -59,4 +60,16 @@ t.test('the samples compile', async (t) => {
   npm(packageRoot(), 'run', 'build');
   const tsc = await run(process.execPath, [require.resolve('typescript/bin/tsc'), '-p', project]);
   t.equal(tsc.exitCode, 0, tsc.stdout);
+});
+
+t.test('the API reference covers the four exports', async (t) => {
+  const file = join(t.testdir(), 'reference.json');
+  const args = ['node_modules/typedoc/bin/typedoc', '--tsconfig', 'docs', '--json', file];
+  const typedoc = await run(process.execPath, args, { cwd: packageRoot(), ms: 600_000 });
+  t.equal(typedoc.exitCode, 0, typedoc.stderr);
+  const { children } = JSON.parse(readFileSync(file, 'utf8')) as { children: { name: string }[] };
+  t.strictSame(
+    children.map(({ name }) => name),
+    ['keelson', 'keelson/raft', 'keelson/store', 'keelson/testing'],
+  );
 });
