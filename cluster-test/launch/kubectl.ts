@@ -77,7 +77,8 @@ export function run(
         resolve({ stdout, stderr, exitCode });
       },
     );
-    child.stdin?.end(options.input ?? '');
+    // A quick command may have exited already, which is EPIPE here. Its exit code is the result.
+    child.stdin?.on('error', () => undefined).end(options.input ?? '');
   });
 }
 
