@@ -9,13 +9,14 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { build } from 'esbuild';
 import t, { type Test } from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
 import { run } from '../../launch/kubectl';
 import { eventually, KEELSON, keelson } from '../../launch/process-cluster';
 
 const TIMEOUT_MS = 600_000;
-/** The project links to the packages of this checkout, so npm has nothing to do. */
+/** The project gets its packages from this checkout, so npm has nothing to do. */
 const PRELUDE = 'npm() { :; }; npx() { shift; "$NODE" "$KEELSON" "$@"; }';
 
 const read = (...path: string[]) => fs.readFileSync(join(...path), 'utf8');
@@ -48,11 +49,26 @@ function newProject(t: Test): string {
     if (fs.existsSync(join(dataDir, 'up.json'))) await keelson(['down', '--data-dir', dataDir]);
     fs.rmSync(project, { recursive: true, force: true });
   });
-  const modules = join(project, 'node_modules');
-  fs.mkdirSync(modules);
-  fs.symlinkSync(packageRoot(), join(modules, 'keelson'));
-  fs.symlinkSync(join(packageRoot(), 'node_modules/@kubernetes'), join(modules, '@kubernetes'));
+  fs.mkdirSync(join(project, 'node_modules'));
+  fs.symlinkSync(packageRoot(), join(project, 'node_modules', 'keelson'));
   return project;
+}
+
+/** The operator starts dozens of times, and one file loads much faster than hundreds. */
+async function installKubernetesClient(project: string): Promise<void> {
+  const name = '@kubernetes/client-node';
+  await build({
+    absWorkingDir: packageRoot(),
+    entryPoints: [name],
+    outfile: join(project, 'node_modules', name, 'index.js'),
+    platform: 'node',
+    bundle: true,
+    minifyWhitespace: true,
+    format: 'esm',
+    banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+  });
+  const manifest = JSON.stringify({ type: 'module', main: 'index.js' });
+  fs.writeFileSync(join(project, 'node_modules', name, 'package.json'), manifest);
 }
 
 function shell(cwd: string, script: string) {
@@ -74,7 +90,9 @@ t.test('the search finds the bug of the operator, and none after the fix', async
   const [setUp, search, again] = blocksOf(page, 'console').map(stepsOf);
   const [fix, fixInGo] = blocksOf(page, 'diff');
   const script = [...setUp!.map(({ command }) => command), 'pwd'].join('\n');
-  const folder = (await shell(newProject(t), script)).stdout.trim();
+  const project = newProject(t);
+  await installKubernetesClient(project);
+  const folder = (await shell(project, script)).stdout.trim();
   t.strictSame(blocksOf(page, 'yaml'), [read(folder, 'scenario.yaml')]);
 
   const found = await shell(folder, search![0]!.command);
