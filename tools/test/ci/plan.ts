@@ -12,6 +12,7 @@ export const SENSITIVE_TO_LOAD: readonly string[] = [
   'cluster-test/differential/controllers/',
   'cluster-test/end-to-end/control-plane/kube-apiserver',
   'cluster-test/end-to-end/etcd-users/replacing-etcd',
+  'cluster-test/end-to-end/package/tutorials',
   'cluster-test/fault-injection/power/',
   'runtime/library/store/open-store',
   'testing/explore/',
