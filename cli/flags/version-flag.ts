@@ -17,7 +17,10 @@ export class VersionedProgram extends Command {
 function rejectWork(command: Command, flag: string, args: string[]): void {
   const [name = '', ...rest] = args;
   const child = command.commands.find((each) => [each.name(), ...each.aliases()].includes(name));
-  if (child !== undefined) return rejectWork(child, flag, rest);
+  if (child !== undefined) {
+    rejectWork(child, flag, rest);
+    return;
+  }
   if (!FLAGS.includes(flag)) {
     command.error('error: put a value that starts with -V after --, or write --OPTION=VALUE');
   }

@@ -259,7 +259,7 @@ t.test('merged tables are checked without pauses, since they still take space', 
     await engine.checkUsedFiles(noPause);
     await engine.reclaim({ start: utf8('') });
   }
-  const pause = t.captureFn((_bytes: number) => Promise.resolve());
+  const pause = t.captureFn(noPause);
   t.ok((await engine.checkUsedFiles(pause)) > 0);
   t.same(new Set(pause.args().flat()), new Set([0]));
   await engine.close();

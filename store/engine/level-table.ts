@@ -19,6 +19,7 @@ import { copyBytes, viewOf } from '../../base/encoding/bytes';
 import { VarintReader } from '../../base/encoding/varint';
 import { crc32c, levelChecksum } from './level-checksum';
 
+// eslint-disable-next-line @typescript-eslint/no-require-imports -- the package has no types
 const snappy = require('snappyjs') as { uncompress(compressed: Uint8Array): Uint8Array };
 
 const TRAILER_BYTES = 5;
