@@ -267,7 +267,7 @@ t.test('a flag that was left does not split a restored cluster (S62)', async (t)
   const sole = await restore(`${source}-one`, `m0=${urls[0]}`);
   t.equal(await sole.get(), 'kept');
   const { wasForced, formerClusterIds } = requireMemberFile(join(sole.dataDir, 'keelson'));
-  t.same([wasForced, formerClusterIds], [true, undefined], 'a restore dismisses nobody');
+  t.same([wasForced, formerClusterIds], [true, undefined], 'a restore keeps no former ID');
 });
 
 t.test('a recovery leaves a link alone, and a start notices that member is gone', async (t) => {
