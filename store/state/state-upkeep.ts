@@ -33,6 +33,8 @@ export class StateUpkeep {
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
   readonly #options: StateUpkeepOptions;
+  /** What earlier runs removed but did not reclaim, as estimated by the first scrub. */
+  #inheritedBytes: number | undefined;
 
   constructor(options: StateUpkeepOptions) {
     this.#options = options;
@@ -52,6 +54,7 @@ export class StateUpkeep {
     const paced = (bytes: number): Promise<void> => pause(scrub.isHurried ? 0 : bytes);
     const stateBytes = await scrubState(source, engine.location, paced);
     reclaimer.scrub = undefined;
+    this.#inheritedBytes ??= Math.max(0, fileBytes - stateBytes - this.removedBytes());
     return fileBytes + stateBytes;
   }
 
@@ -85,9 +88,10 @@ export class StateUpkeep {
     return this.#options.compactor.compactDone;
   }
 
-  /** An estimate of the bytes that compaction has removed since the state was opened. */
+  /** An estimate of the bytes that compaction has removed. It only grows. */
   removedBytes(): number {
-    return this.#options.compactor.removedBytes + this.#options.sweeper.removedBytes;
+    const { compactor, sweeper } = this.#options;
+    return compactor.removedBytes + sweeper.removedBytes + (this.#inheritedBytes ?? 0);
   }
 
   /** Bytes written since the last flush, which the next start would have to check. */

@@ -50,3 +50,24 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
   await remove(99);
   t.equal(passes().length, 1, 'but once a tenth of that is removed');
 });
+
+t.test('space that an earlier run did not reclaim is found by the first scrub', async (t) => {
+  const cluster = new SimReplicas('inherited', 1, { historyKeptMs: 0 });
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const { kv } = cluster.client();
+  const engine = cluster.members[0]!.engines.current;
+  engine.sizeBytes = engine.checkFiles = () => Promise.resolve(100 * 1_000_000);
+  const passes = t.capture(StateUpkeep.prototype, 'reclaim', () => Promise.resolve());
+  const [key, value] = [utf8('k'), utf8('v')];
+  const success = [{ kind: 'put', key, value, leaseId: NO_ID, withPrevious: false }] as const;
+  const compactAndRun = async (ms: number): Promise<void> => {
+    const written = await simulator.runUntilSettled(kv.txn({ compare: [], success, failure: [] }));
+    await simulator.runUntilSettled(kv.compact(written.revision));
+    await simulator.runFor(ms);
+  };
+  await compactAndRun(20_000);
+  t.equal(passes().length, 1);
+  await compactAndRun(20_000);
+  t.equal(passes().length, 0, 'once');
+});
