@@ -2,6 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode } from '../../../base/error';
+import { systemCode } from '../../../base/node';
+import type { Logger } from '../../../base/ports/logger';
 import { storeError } from '../../../store';
 import { writePrivateFile } from '../../data-dir/data-directory';
 import { updateMemberFile, type MemberFile } from '../../data-dir/member-file';
@@ -10,10 +12,24 @@ import type { ReplicaTuning } from '../../replica/start-replica';
 const MARKER = 'removed';
 const REASON = 'This member was removed, or a recovery has replaced its cluster';
 
+/** Runs a write whose failure, as on a full disk, must not end the member. True if it succeeded. */
+export function tryToRecord(what: string, logger: Logger, write: () => void): boolean {
+  try {
+    write();
+    return true;
+  } catch (error) {
+    if (systemCode(error) === undefined) throw error;
+    logger.warn(`cannot record ${what}`, { cause: String(error) });
+    return false;
+  }
+}
+
 /** Takes the error that ends a member. The dismissing peer may be down at its next start. */
-export function recordDismissal(directory: string, error: unknown): void {
+export function recordDismissal(directory: string, error: unknown, logger: Logger): void {
   if (!hasCode(error, 'STORE_MEMBER_REMOVED')) return;
-  writePrivateFile(join(directory, MARKER), `${REASON}.\n`);
+  tryToRecord('that this member was removed; do not start it again', logger, () =>
+    writePrivateFile(join(directory, MARKER), `${REASON}.\n`),
+  );
 }
 
 /** Throws if the member was ever dismissed. */
@@ -31,15 +47,19 @@ export function rejectDismissed(directory: string): void {
 export function formerClustersOf(
   directory: string,
   identity: MemberFile,
+  logger: Logger,
 ): ReplicaTuning['formerClusters'] {
   let { formerClusterIds = [] } = identity;
+  let isRecorded = true;
   return {
     ids: () => formerClusterIds,
     learn: (ids) => {
       const added = ids.filter((id) => id !== identity.clusterId && !formerClusterIds.includes(id));
-      if (added.length === 0) return;
+      if (added.length === 0 && isRecorded) return;
       formerClusterIds = [...formerClusterIds, ...added];
-      updateMemberFile(directory, { formerClusterIds });
+      isRecorded = tryToRecord('the replaced clusters', logger, () =>
+        updateMemberFile(directory, { formerClusterIds }),
+      );
     },
   };
 }

@@ -1,6 +1,11 @@
+import fs from 'node:fs';
 import { resolve } from 'node:path';
 import t from 'tap';
+import { nullLogger } from '../../../base/ports/logger';
+import { storeError } from '../../../store';
+import { readMemberFile } from '../../data-dir/member-file';
 import { historyOf } from '../../replica/history';
+import { formerClustersOf, recordDismissal } from './dismissal';
 import { etcdIdentityOf, type BootstrapFlags } from './identity';
 
 const A = 'https://10.0.0.1:2380';
@@ -56,5 +61,24 @@ t.test('history is kept by time, by revisions or forever, as etcd reads the sett
   t.throws(() => of('1h', 'revision'), /number of revisions/);
   t.throws(() => historyOf({ autoCompactionMode: 'revision' }), /requires/);
   t.throws(() => historyOf({ autoCompactionRetention: '1', compactionKeepRevisions: 1 }), /both/);
+  t.end();
+});
+
+t.test('on a full disk, a replaced cluster is remembered, and recorded later', (t) => {
+  const identity = { clusterId: 'new', memberId: '1', name: 'a', members: [] };
+  const directory = t.testdir({ 'member.json': JSON.stringify(identity) });
+  const logger = { ...nullLogger };
+  const warnings = t.capture(logger, 'warn');
+  const former = formerClustersOf(directory, identity, logger)!;
+  const fullDisk = t.capture(fs, 'renameSync', () => {
+    throw Object.assign(new Error('no space'), { code: 'ENOSPC', errno: -28, syscall: 'rename' });
+  });
+  former.learn(['old']);
+  recordDismissal(directory, storeError('STORE_MEMBER_REMOVED', 'removed'), logger);
+  fullDisk.restore();
+  t.equal(warnings().length, 2);
+  t.strictSame(former.ids(), ['old']);
+  former.learn(['old']);
+  t.has(readMemberFile(directory), { formerClusterIds: ['old'] });
   t.end();
 });

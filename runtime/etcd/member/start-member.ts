@@ -6,7 +6,7 @@ import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates } from './certificates';
-import { formerClustersOf, recordDismissal, rejectDismissed } from './dismissal';
+import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { establishIdentity, type Bootstrap } from './first-start';
 import { etcdPaths } from './identity';
 import { enterService } from './promotion';
@@ -34,17 +34,19 @@ export async function startEtcdMember(
   }
   if (identity.hasNotice === true) warnIfWiped(dataDir, context.logger);
   retireEtcd(dataDir, context.logger);
-  const formerClusters = formerClustersOf(memberDir, identity);
+  const formerClusters = formerClustersOf(memberDir, identity, context.logger);
   const tuning = { ...options.tuning, formerClusters, announcedName: bootstrap.name };
   const { replica, ...service } = await startReplica(
     { ...options, tuning, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
     context,
   );
   if (identity.hasNotice !== true && hasNotice(dataDir)) {
-    updateMemberFile(memberDir, { hasNotice: true });
+    tryToRecord('the takeover of the data directory', context.logger, () =>
+      updateMemberFile(memberDir, { hasNotice: true }),
+    );
   }
   // This handler precedes the caller's, which ends the process.
-  service.ended?.catch((error: unknown) => recordDismissal(memberDir, error));
+  service.ended?.catch((error: unknown) => recordDismissal(memberDir, error, context.logger));
   const stop = new AbortController();
   // A rejection is a bug, and ends the process.
   void enterService(replica, context, stop.signal).then(() => {
