@@ -2,6 +2,7 @@
 import { realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';
+import type { Command } from 'commander';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
@@ -23,13 +24,22 @@ function exportedValues(root: string, entry: string) {
   });
 }
 
+function sourceOf(root: string, entry: string) {
+  const built = createRequire(join(root, 'package.json')).resolve(entry);
+  return join(root, relative(realpathSync(join(root, 'dist')), built)).replace(/js$/, 'ts');
+}
+
+/** By package root. The entries share most of their sources. */
+const programs = new Map<string, ts.Program>();
+
 /** The exported types with their properties. */
 function exportedTypes(root: string, entry: string) {
-  const built = createRequire(join(root, 'package.json')).resolve(entry);
-  const index = join(root, relative(realpathSync(join(root, 'dist')), built)).replace(/js$/, 'ts');
-  const program = ts.createProgram([index], { module: ts.ModuleKind.NodeNext, types: [] });
+  const sources = ENTRIES.map((each) => sourceOf(root, each));
+  const program =
+    programs.get(root) ?? ts.createProgram(sources, { module: ts.ModuleKind.NodeNext, types: [] });
+  programs.set(root, program);
   const checker = program.getTypeChecker();
-  const source = checker.getSymbolAtLocation(program.getSourceFile(index)!)!;
+  const source = checker.getSymbolAtLocation(program.getSourceFile(sourceOf(root, entry))!)!;
   return checker
     .getExportsOfModule(source)
     .map((symbol) => ({
@@ -44,15 +54,20 @@ function exportedTypes(root: string, entry: string) {
 }
 
 /** Each command and flag that the help pages list: `kv put`, `kv put --lease`. */
-async function commandLines(command: string, path: string[] = []): Promise<string[]> {
-  const help = await outputOf(command, ...path, '--help');
-  const flags = help.match(/(?<=^ {2}(-\w, )?)--?\w[\w-]*/gm) ?? [];
-  const lines = flags.map((flag) => [...path, flag].join(' '));
-  const sections = help.match(/^[\w ]*commands:\n( .*\n)+/gim) ?? [];
-  for (const name of sections.join('').match(/(?<=^ {2})(?!help)\w[\w-]*/gm) ?? []) {
-    lines.push(...(await commandLines(command, [...path, name])));
-  }
-  return lines;
+function commandLines(command: Command, path: string[] = []): string[] {
+  const help = command.createHelp();
+  const flags = help
+    .visibleOptions(command)
+    .flatMap(({ short, long }) => [short ?? [], long ?? []].flat());
+  return [
+    ...flags.map((flag) => [...path, flag].join(' ')),
+    ...help.visibleCommands(command).flatMap((each) => commandLines(each, [...path, each.name()])),
+  ];
+}
+
+function programOf(root: string): Command {
+  const load = createRequire(join(root, 'package.json'));
+  return (load('./dist/cli/program') as typeof import('../../cli/program')).buildProgram();
 }
 
 for (const entry of ENTRIES) {
@@ -66,8 +81,17 @@ for (const entry of ENTRIES) {
   });
 }
 
-t.test('the command line has all commands and flags that it had', async (t) => {
-  const released = await commandLines(releasedCommand(LAST_RELEASE));
+t.test('the command line has all commands and flags that it had', (t) => {
+  const released = commandLines(programOf(releaseFolder(LAST_RELEASE)));
   t.ok(released.includes('kv put --lease'), `${released.length} flags`);
-  t.strictSame(missing(released, await commandLines(KEELSON)), []);
+  t.strictSame(missing(released, commandLines(programOf(packageRoot()))), []);
+  t.end();
+});
+
+t.test('so has keelson etcd, which parses its own flags', async (t) => {
+  const flagsOf = async (command: string): Promise<string[]> =>
+    (await outputOf(command, 'etcd', '--help')).match(/(?<=^ {2})--[\w-]+/gm) ?? [];
+  const released = await flagsOf(releasedCommand(LAST_RELEASE));
+  t.ok(released.includes('--data-dir'), `${released.length} flags`);
+  t.strictSame(missing(released, await flagsOf(KEELSON)), []);
 });
