@@ -110,7 +110,8 @@ export class ManualHosts {
 
   #environment(host: string): { cwd: string; env: NodeJS.ProcessEnv } {
     const PATH = [this.home('bin'), dirname(process.execPath), process.env['PATH']].join(':');
-    return { cwd: this.home(host), env: { PATH, HOME: this.home(host) } };
+    const { KEELSON_TEST_MARK } = process.env;
+    return { cwd: this.home(host), env: { PATH, KEELSON_TEST_MARK, HOME: this.home(host) } };
   }
 
   #localize(line: string): string {

@@ -47,7 +47,8 @@ export class SystemdHost {
     for (const each of [bin, join(this.home, 'etc/default')]) mkdirSync(each, { recursive: true });
     symlinkSync(KEELSON, join(bin, 'keelson'));
     const PATH = [bin, dirname(process.execPath), process.env['PATH']].join(':');
-    this.#environment = { PATH, HOME: this.home, ...environment };
+    const { KEELSON_TEST_MARK } = process.env;
+    this.#environment = { PATH, KEELSON_TEST_MARK, HOME: this.home, ...environment };
     const lines = Object.entries(variables).map(([key, value]) => `${key}="${value}"\n`);
     writeFileSync(join(this.home, 'etc/default/etcd'), this.#localize(lines.join('')));
   }
