@@ -1,6 +1,9 @@
 /** The tests that `npm test` leaves to CI unless a path selects them. */
 
-/** Files and folders, roughly slowest first. A file belongs here from about 15 seconds. */
+/**
+ * Files and folders, roughly slowest first. A file belongs here from about 10 seconds, unless it is
+ * the basic test of a main feature, or of the repository's rules.
+ */
 export const SLOW: readonly string[] = [
   'cluster-test/end-to-end/',
   'cluster-test/fault-injection/run/',
@@ -37,6 +40,38 @@ export const SLOW: readonly string[] = [
   'cluster-test/mutants/self-check/',
   'apiserver/full-store.test.ts',
   'store/replica/snapshots/snapshot-cluster.test.ts',
+  'workloads/apps/deployment.test.ts',
+  'store/replica/cluster.test.ts',
+  'store/etcd/every-call.test.ts',
+  'workloads/batch/batch.test.ts',
+  'runtime/replica/member-keys.test.ts',
+  'apiserver/bad-input.test.ts',
+  'store/migrate/migration.test.ts',
+  'apiserver/cel/cel.test.ts',
+  'raft/wal/rot.test.ts',
+  'apiserver/patches.test.ts',
+  'apiserver/auth/auth.test.ts',
+  'apiserver/registry/resources/workloads/workloads.test.ts',
+  'apiserver/crd/serving/serving.test.ts',
+  'store/state/layout.test.ts',
+  'store/replica/recovery/state-rebuild.test.ts',
+  'testing/workloads.test.ts',
+  'apiserver/controllers/framework/framework.test.ts',
+  'store/state/integrity/bit-flips.test.ts',
+  'raft/wal/damage.test.ts',
+  'raft/test-support/random-schedule.test.ts',
+  'runtime/replica/ports.test.ts',
+  'runtime/library/api/create-api-server.test.ts',
+  'store/replica/continuous-deletes.test.ts',
+  'apiserver/registry/resources/validation/changes.test.ts',
+  'apiserver/conversion-webhooks.test.ts',
+  'apiserver/ownership.test.ts',
+  'apiserver/rights.test.ts',
+  'base/http/http2.test.ts',
+  'apiserver/crd/serving/versions.test.ts',
+  'apiserver/encryption.test.ts',
+  'store/replica/commit-path.test.ts',
+  'store/client/lock.test.ts',
 ];
 
 /** Whether the path `file` starts with one of `prefixes`. */
