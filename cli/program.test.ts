@@ -5,6 +5,7 @@ import { InvariantError } from '../base/assert';
 import { storeError } from '../store';
 import { advertisedAddress } from '../runtime/apiserver/advertised';
 import { byteSize } from './flags/parsers';
+import { unusedReplicaFlags, unusedServeFlags } from './flags/unused-flags';
 import { buildProgram } from './program';
 import { CommandError, describeFailure } from '../base/failure';
 import { renderTable } from '../base/table';
@@ -83,6 +84,10 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['--version 1.34 run -- false', /takes no arguments/],
     ['up -d --version 1.34', /takes no arguments/],
     ['run pytest -q --version', /takes no arguments/],
+    ['run --kubernetes 1.34 pytest --version', /takes no arguments/],
+    ['run --kubernetes=1.34 pytest --version', /takes no arguments/],
+    ['run --bogus --version -- false', /takes no arguments/],
+    ['kv --data-dir d put key -V', /takes no arguments/],
     ['kv put key -V', /takes no arguments/],
     ['snapshot save file --password -Vx', /a value that starts with -V/],
     ['run psql -h db', /options first/],
@@ -153,6 +158,30 @@ t.test('right flags are taken', async (t) => {
     'apiserver --help',
   ];
   for (const line of lines) t.equal(await parseError(line.split(' ')), '', line);
+});
+
+t.test('flags that others make ineffective are named', (t) => {
+  const warningFor = (line: string): string | undefined => {
+    const [name, ...args] = line.split(' ');
+    const command = buildProgram().commands.find((each) => each.name() === name)!;
+    command.parseOptions(args);
+    return name === 'serve' ? unusedServeFlags(command.opts()) : unusedReplicaFlags(command.opts());
+  };
+  const cases = {
+    'replica --member-dir d --cert c --join': /--members is not set: --join, --member-dir, --cert$/,
+    'replica --members a=h:1 --insecure-plaintext --ca c': /--insecure-plaintext is set: --ca$/,
+    'serve --apiservers 0 --api-listen h:1 --anonymous-auth false':
+      /is 0: --api-listen, --anonymous-auth$/,
+  };
+  for (const [line, expected] of Object.entries(cases)) t.match(warningFor(line), expected, line);
+  const effective = [
+    'replica --client-cert-optional',
+    'replica --members a=h:1 --member-dir d --ca c',
+    'serve --apiservers 0 --hold-format',
+    'serve --token-file f',
+  ];
+  for (const line of effective) t.equal(warningFor(line), undefined, line);
+  t.end();
 });
 
 t.test('failures are sentences; only bugs say that they are', (t) => {

@@ -27,7 +27,10 @@ function rejectWork(command: Command, flag: string, args: string[]): void {
   // Commander cannot tell the values of etcd's flags from arguments.
   if (command.name() === 'etcd') return;
   const { operands, unknown } = Command.prototype.parseOptions.call(command, args);
-  if (operands.length === 0 && !unknown.includes('--')) return;
+  // After an unknown option, commander lists the arguments as unknown too. One may be its value.
+  const isArgument = (word: string, i: number): boolean =>
+    word === '--' || (!word.startsWith('-') && !/^-[^=]+$/.test(unknown[i - 1] ?? ''));
+  if (operands.length === 0 && !unknown.some(isArgument)) return;
   const hasSimilar = command.options.some(({ long }) => long === '--kubernetes-version');
   const hint = hasSimilar ? '\n(Did you mean --kubernetes-version?)' : '';
   command.error(`error: ${flag} only prints keelson's version, and takes no arguments${hint}`);

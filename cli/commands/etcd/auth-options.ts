@@ -21,6 +21,9 @@ export function loginOf(flags: GoFlags): { login: LoginOptions; warnings: readon
   if (!isCost) {
     warnings.push(`--bcrypt-cost is not from ${COSTS.min} to ${COSTS.max}: using the default`);
   }
+  if (type === 'jwt' && flags.has('auth-token-ttl')) {
+    warnings.push('--auth-token-ttl does not apply to JWTs: set ttl in --auth-token');
+  }
   // As in etcd, zero selects the default.
   const ttlSeconds = flags.count('auth-token-ttl') ?? 0;
   const login = {

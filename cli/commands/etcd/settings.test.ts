@@ -95,6 +95,9 @@ t.test('a variable stands for a flag, and may not repeat one', (t) => {
   const { options, unused } = translate('-quota-backend-bytes -1', variables);
   t.has(options, { bootstrap: { name: 'a' }, quotaBytes: Number.MAX_SAFE_INTEGER });
   t.strictSame([options.bootstrap.dataDir, unused], [undefined, ['--max-wals', 'ETCD_VERSION']]);
+  for (const line of ['--version=false', '--help=false']) {
+    t.equal(translate(line, variables).options.bootstrap.name, 'a', line);
+  }
   t.throws(() => read('--name b', variables), /ETCD_NAME conflicts with --name/);
   t.throws(() => read('', { ETCD_DEBUG: 'yes' }), /invalid argument "yes" for ETCD_DEBUG/);
   t.throws(() => translate('', { ETCD_PROXY: 'on' }), /cannot honour --proxy/);
@@ -160,6 +163,8 @@ t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t
   };
   for (const [line, error] of Object.entries(cases)) t.throws(() => translate(line), error);
   t.same(translate('--enable-v2=false --auth-token=simple --pre-vote').unused, []);
+  const jwt = `--auth-token=jwt,sign-method=HS256,priv-key=${fileWith('secret')}`;
+  t.match(translate(`${jwt} --auth-token-ttl=9`).warnings, [/does not apply to JWTs/]);
   t.match(translate('--max-request-bytes=10485760 --max-txn-ops=5000').warnings, [
     /--max-request-bytes is lowered from 10485760 to 1572864/,
     /--max-txn-ops is lowered from 5000 to 1024/,

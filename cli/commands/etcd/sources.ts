@@ -22,7 +22,8 @@ const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && nam
 /** Throws a `UsageError` or, for a bad file, a `CommandError`. */
 export function readSettings(args: readonly string[], environment: Environment): GivenSettings {
   const flags = new GoFlags(MEMBER_FLAGS, args);
-  if (flags.has('help') || flags.has('version')) return { flags, isFromFile: false, unread: [] };
+  const onlyPrints = flags.bool('help') === true || flags.bool('version') === true;
+  if (onlyPrints) return { flags, isFromFile: false, unread: [] };
   const variables = Object.keys(environment).filter(
     (key) => key.startsWith('ETCD_') && (environment[key] ?? '') !== '',
   );

@@ -8,4 +8,11 @@ export async function runInit(flags: InitOptions): Promise<void> {
   const cluster = await initCluster(flags);
   print(`Created cluster ${cluster.clusterId} in ${flags.dataDir}.`);
   printBundles(flags.dataDir, cluster);
+  // Not an error, because the store alone still runs.
+  for (const { name, apiPort = 0 } of cluster.members) {
+    if (apiPort <= 65_535) continue;
+    process.stderr.write(
+      `keelson: warning: port ${apiPort} of ${name} is out of range: choose a lower --api-port.\n`,
+    );
+  }
 }

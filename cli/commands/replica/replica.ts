@@ -1,11 +1,16 @@
 /** `keelson replica`: runs one in the foreground. */
 import type { LogOptions } from '../../../runtime/options';
 import { startReplica, type StartReplicaOptions } from '../../../runtime/replica/start-replica';
+import { unusedReplicaFlags } from '../../flags/unused-flags';
 import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
 
 /** Runs a replica until it is told to stop. */
 export async function runReplica(flags: StartReplicaOptions & LogOptions): Promise<void> {
   tuneReplicaProcess();
-  await runService(flags.name, flags, (parts) => startReplica(flags, parts));
+  await runService(flags.name, flags, (context) => {
+    const warning = unusedReplicaFlags(flags);
+    if (warning !== undefined) context.logger.warn(warning);
+    return startReplica(flags, context);
+  });
 }

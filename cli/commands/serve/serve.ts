@@ -2,12 +2,15 @@
 import { startMachineWithBackups } from '../../../runtime/cluster/backups/machine-backups';
 import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
 import { startMachine } from '../../../runtime/cluster/machines/start-machine';
+import { unusedServeFlags } from '../../flags/unused-flags';
 import { runService } from '../../run-service';
 
 /** Runs until it is stopped or its member is removed. */
 export async function runServe(flags: MachineOptions): Promise<void> {
   const nodeArgs = [...process.execArgv, process.argv[1] as string];
-  await runService('serve', flags, (context) =>
-    startMachineWithBackups(flags, context, () => startMachine(flags, nodeArgs, context)),
-  );
+  await runService('serve', flags, (context) => {
+    const warning = unusedServeFlags(flags);
+    if (warning !== undefined) context.logger.warn(warning);
+    return startMachineWithBackups(flags, context, () => startMachine(flags, nodeArgs, context));
+  });
 }

@@ -62,6 +62,15 @@ t.test('members that could not work are rejected', (t) => {
   t.end();
 });
 
+t.test('init warns if the API ports of one host run out', (t) => {
+  const flags = ['--members=a=127.0.0.1:1,b=127.0.0.1:2', '--api-port=65535'];
+  const args = [builtPath('bin/keelson.ts'), 'init', ...flags];
+  const { status, stderr } = spawnSync(process.execPath, args, { cwd: t.testdir() });
+  t.equal(status, 0);
+  t.match(String(stderr), 'port 65536 of b is out of range');
+  t.end();
+});
+
 t.test('listen addresses follow from the advertised ones, unless they are given', async (t) => {
   const { members } = plan('a=one:1,b=one:2,c=[fd00::3]:1');
   t.same(members.map(apiAddressOf), ['one:6443', 'one:6444', '[fd00::3]:6443']);
