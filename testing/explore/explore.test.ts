@@ -63,13 +63,15 @@ t.test('an operator that does not start ends in a message', async (t) => {
 
 t.test('a step that fails in a clean run names its line', async (t) => {
   const scenario = writeScenario(t, '\n  - run: echo broken; false');
-  const message = /scenario.yaml:6\.\n +Step 1 .* exited with code 1\n +\| broken/;
+  const message =
+    /scenario.yaml:6\.\n +Step 1 .* exited with code 1\n +\| broken\n +The operator's last output:\n +\| starting/;
+  const command = ['sh', '-c', 'echo starting; exec "$@" >/dev/null 2>&1', 'sh', ...siteOperator()];
   const seen: Progress[] = [];
   const hooks = {
     signal: new AbortController().signal,
     onProgress: (each: Progress) => void seen.push(each),
   };
-  await t.rejects(explore({ scenario, command: siteOperator(), env }, hooks), message);
+  await t.rejects(explore({ scenario, command, env }, hooks), message);
   t.same(seen.slice(1), [
     { kind: 'step', run: 1, step: 'the start' },
     { kind: 'step', run: 1, step: 'step 1 (run echo broken; false)' },
