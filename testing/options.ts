@@ -42,7 +42,10 @@ export interface KeelsonOptions extends ApiOptions, ImageOptions {
   readonly manifests?: readonly (string | URL | object)[];
   /** Points the manifests' webhooks at a local port, and provides a certificate for it. */
   readonly webhooks?: boolean | WebhookOptions;
-  /** Receives the server's warnings and errors, one line each. They are discarded by default. */
+  /**
+   * Receives the server's warnings and errors, one line each. They are discarded by default.
+   * Repeats are only counted, for a minute or until `reset()` or `stop()`.
+   */
   readonly log?: (line: string) => void;
 }
 

@@ -119,9 +119,12 @@ t.test('options select controllers and admission plugins', async (t) => {
   });
   await send(own, 'DELETE', `${NAMESPACES}/team`);
   t.strictSame(await namesIn(own, `${NAMESPACES}/team/pods`), ['p']);
-  await t.rejects(send(own, 'POST', WIDGETS, widget('x')), /^500/);
+  const fail = () => t.rejects(send(own, 'POST', WIDGETS, widget('x')), /^500/);
+  await Promise.all([fail(), fail(), fail()]);
+  await own.reset();
+  await Promise.all([fail(), fail()]);
   await own.stop();
-  t.match(lines.join('\n'), /widgets/);
+  t.match(lines.join('\n'), /cause=.*widgets.*count=2.*cause=.*widgets.*count=1/s);
 });
 
 t.test('the Kubernetes version can be chosen, but not as a number', async (t) => {

@@ -96,7 +96,7 @@ export class Reflector {
         if (hasCode(error, 'STORE_COMPACTED')) this.#reload();
         logger.warn('watch cache lost its watch of the store', {
           resource: groupResourceName(resource.resource),
-          error: error instanceof Error ? error.message : String(error),
+          cause: error instanceof Error ? error.message : String(error),
           retryMs,
         });
       }

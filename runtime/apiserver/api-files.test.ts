@@ -187,3 +187,17 @@ t.test('a flood across child loggers hides no other warning', (t) => {
   t.same([lines, clock.pending], [['suppressed repeated warnings failed 15', 'late'], 0]);
   t.end();
 });
+
+t.test('repeated errors are counted at their own level', (t) => {
+  const lines: string[] = [];
+  const root: Logger = {
+    ...nullLogger,
+    error: (message, fields = {}) => lines.push([message, ...Object.values(fields)].join(' ')),
+  };
+  const logger = throttleWarnings(root, new ManualClock());
+  logger.warn('failed', { cause: 'a' });
+  for (const cause of 'aaba') logger.error('failed', { cause });
+  logger.close();
+  t.same(lines, ['failed a', 'failed b', 'suppressed repeated errors failed 2']);
+  t.end();
+});

@@ -120,7 +120,7 @@ class AuditFile {
       const { message } = error as Error;
       this.#context.logger.error('audit log rotation failed', {
         path: this.#path,
-        message,
+        cause: message,
       });
     }
   }

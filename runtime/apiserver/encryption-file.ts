@@ -39,7 +39,7 @@ export function openEncryption(
     } catch (error) {
       logger.error('failed to reload the encryption configuration; keeping the previous one', {
         file,
-        error: textOf(error),
+        cause: textOf(error),
       });
     }
     cancel = clock.after(READ_AGAIN_MS, readAgain);

@@ -1,6 +1,6 @@
 /**
- * Bounds repeated warnings. Without quorum, every watch cache and every request of an API server
- * fails alike, which would bury the replica's few lines about the cause.
+ * Bounds repeated warnings and errors. Without quorum, every watch cache and every request of an
+ * API server fails alike, which would bury the replica's few lines about the cause.
  */
 import type { LogLevel } from '../../base/node/stderr-logger';
 import type { Cancel, Clock } from '../../base/ports/clock';
@@ -11,33 +11,44 @@ const CAUSES_PER_WINDOW = 5;
 
 /** A logger that may hold back counts, and has timers while it does. */
 export interface ThrottledLogger extends Logger {
-  /** Logs the counts so far. Later warnings pass unchanged. */
+  /** Logs the counts so far, and forgets which causes it has seen. */
+  flush(): void;
+  /** Logs the counts so far. Later lines pass unchanged. */
   close(): void;
 }
 
-/** One message's warnings within a minute. */
+type Severity = 'warn' | 'error';
+
+/** One message's lines within a minute. */
 interface Window {
+  readonly severity: Severity;
+  readonly message: string;
   readonly causes: Set<string>;
   readonly cancel: Cancel;
   suppressed: number;
 }
 
-/** Each minute, passes a warning once for each of up to five causes, and counts the others. */
+/** Each minute, passes a warning or error once for each of up to five causes; counts the rest. */
 export function throttleWarnings(root: Logger, clock: Clock, level?: LogLevel): ThrottledLogger {
   const windows = new Map<string, Window>();
   let passesAll = level === 'debug';
-  const end = (message: string, { cancel, suppressed: count }: Window): void => {
+  const end = (key: string, { severity, message, cancel, suppressed: count }: Window): void => {
     cancel();
-    windows.delete(message);
-    if (count > 0) root.warn('suppressed repeated warnings', { warning: message, count });
+    windows.delete(key);
+    if (count === 0) return;
+    if (severity === 'error') root.error('suppressed repeated errors', { error: message, count });
+    else root.warn('suppressed repeated warnings', { warning: message, count });
   };
-  const admit = (message: string, fields: LogFields = {}): boolean => {
-    const window: Window = windows.get(message) ?? {
+  const admit = (severity: Severity, message: string, fields: LogFields = {}): boolean => {
+    const key = `${severity} ${message}`;
+    const window: Window = windows.get(key) ?? {
+      severity,
+      message,
       causes: new Set(),
-      cancel: clock.after(WINDOW_MS, () => end(message, window)),
+      cancel: clock.after(WINDOW_MS, () => end(key, window)),
       suppressed: 0,
     };
-    windows.set(message, window);
+    windows.set(key, window);
     const cause = JSON.stringify(fields['cause'] ?? fields);
     const isNew = !window.causes.has(cause) && window.causes.size < CAUSES_PER_WINDOW;
     if (isNew) window.causes.add(cause);
@@ -47,15 +58,20 @@ export function throttleWarnings(root: Logger, clock: Clock, level?: LogLevel): 
   const wrap = (logger: Logger): Logger => ({
     debug: (message, fields) => logger.debug(message, fields),
     info: (message, fields) => logger.info(message, fields),
-    error: (message, fields) => logger.error(message, fields),
+    error: (message, fields) => {
+      if (passesAll || admit('error', message, fields)) logger.error(message, fields);
+    },
     with: (fields) => wrap(logger.with(fields)),
     warn: (message, fields) => {
-      if (passesAll || admit(message, fields)) logger.warn(message, fields);
+      if (passesAll || admit('warn', message, fields)) logger.warn(message, fields);
     },
   });
+  const flush = (): void => {
+    for (const [key, window] of windows) end(key, window);
+  };
   const close = (): void => {
     passesAll = true;
-    for (const [message, window] of windows) end(message, window);
+    flush();
   };
-  return { ...wrap(root), close };
+  return { ...wrap(root), flush, close };
 }

@@ -1,6 +1,7 @@
 /** The servers of the worker thread. */
 import type { JsonObject } from '../../apiserver/machinery/object';
 import { RealClock, StderrLogger, systemRandom, type CertifiedKey } from '../../base/node';
+import { throttleWarnings, type ThrottledLogger } from '../../runtime/apiserver/throttled-logger';
 import { withLocalWebhooks } from '../../runtime/memory/manifests/local-webhooks';
 import { readManifests } from '../../runtime/memory/manifests/read-manifests';
 import { createMemoryPki, issueUserCertificate } from '../../runtime/memory/credentials';
@@ -30,6 +31,7 @@ interface Hosted {
   readonly ca: CertifiedKey;
   readonly info: ServerInfo;
   readonly ui: LazyUi;
+  readonly logger: ThrottledLogger;
   /** Not set for a fork, which shares them. */
   readonly images?: Images | undefined;
 }
@@ -51,6 +53,7 @@ export class ServerHost implements ServerCalls {
     const nowMs = this.#clock.wallMs();
     const pki = await createMemoryPki([], nowMs);
     const webhooks = await webhookServing(options.webhooks, pki.ca, nowMs);
+    const context = this.#context(id);
     const server = await startMemoryServer(
       {
         ...options,
@@ -62,20 +65,28 @@ export class ServerHost implements ServerCalls {
           locate,
         })),
       },
-      this.#context(id),
+      context,
     );
     const admin = credentialsOf(pki.ca, pki.admin);
     const info = { url: server.url, admin, webhooks, imageLevel: images?.level };
-    this.#hosted.set(id, { server, ca: pki.ca, info, ui: new LazyUi(), images });
+    this.#hosted.set(id, {
+      server,
+      ca: pki.ca,
+      info,
+      ui: new LazyUi(),
+      logger: context.logger,
+      images,
+    });
     this.#events.started();
     return info;
   }
 
   async fork(id: number, parentId: number): Promise<ServerInfo> {
     const parent = this.#find(parentId);
-    const server = await parent.server.fork(this.#context(id));
+    const context = this.#context(id);
+    const server = await parent.server.fork(context);
     const info = { ...parent.info, url: server.url };
-    this.#hosted.set(id, { server, ca: parent.ca, info, ui: new LazyUi() });
+    this.#hosted.set(id, { server, ca: parent.ca, info, ui: new LazyUi(), logger: context.logger });
     return info;
   }
 
@@ -91,8 +102,12 @@ export class ServerHost implements ServerCalls {
     return this.#find(id).server.snapshots.take();
   }
 
-  reset(id: number, snapshotId: string | undefined): Promise<unknown> {
-    return this.#find(id).server.snapshots.reset(snapshotId);
+  async reset(id: number, snapshotId: string | undefined): Promise<unknown> {
+    const { server, logger } = this.#find(id);
+    const result = await server.snapshots.reset(snapshotId);
+    // One test's failure must not hide the same failure in the next.
+    logger.flush();
+    return result;
   }
 
   ui(id: number): Promise<string> {
@@ -102,10 +117,11 @@ export class ServerHost implements ServerCalls {
 
   /** Earlier resets and forks finish first; an advance of the clock is cut short. */
   async stop(id: number): Promise<readonly string[]> {
-    const { server, ui, images } = this.#find(id);
+    const { server, ui, logger, images } = this.#find(id);
     this.#hosted.delete(id);
     await ui.close();
     await server.operations.runUrgently(() => server.close());
+    logger.close();
     return images?.unused() ?? [];
   }
 
@@ -115,7 +131,7 @@ export class ServerHost implements ServerCalls {
     return hosted;
   }
 
-  #context(id: number): ServiceContext {
+  #context(id: number): ServiceContext & { readonly logger: ThrottledLogger } {
     const clock = this.#clock;
     const logger = new StderrLogger({
       writer: { write: (line) => this.#events.log(id, line) },
@@ -123,7 +139,7 @@ export class ServerHost implements ServerCalls {
       format: 'human',
       wallMs: () => clock.wallMs(),
     });
-    return { clock, logger, random: systemRandom().random };
+    return { clock, logger: throttleWarnings(logger, clock), random: systemRandom().random };
   }
 }
 
