@@ -6,7 +6,7 @@ const NO_TIME = "It could run in CI, but the other files use up CI's time.";
 
 /** The long files that only `npm run test:long` runs, by the start of their path. */
 export const NOT_IN_CI: Readonly<Record<string, string>> = {
-  'cluster-test/end-to-end/full-store/': 'The size is the test: 2 GiB, for 30 minutes.',
+  'cluster-test/end-to-end/full-store/': 'The size is the test: 2 GiB, for up to an hour.',
   'cluster-test/end-to-end/large-data/':
     'The size is the test: it must exceed the limit of a response.',
   'cluster-test/end-to-end/browser/load':
@@ -24,22 +24,14 @@ export const NOT_IN_CI: Readonly<Record<string, string>> = {
   'cluster-test/end-to-end/operators/published-definitions': DOWNLOADS,
   'testing/test-runners': DOWNLOADS,
   'cluster-test/differential/apiserver/defaults': NO_TIME,
-  'cluster-test/differential/etcd/api-server': NO_TIME,
   'cluster-test/end-to-end/commands/inspection': NO_TIME,
-  'cluster-test/end-to-end/commands/kubernetes-version': NO_TIME,
   'cluster-test/end-to-end/commands/pod-rules': NO_TIME,
   'cluster-test/end-to-end/commands/rotation': NO_TIME,
-  'cluster-test/end-to-end/commands/store-locks': NO_TIME,
   'cluster-test/end-to-end/commands/workloads': NO_TIME,
-  'cluster-test/end-to-end/control-plane/backup': NO_TIME,
   'cluster-test/end-to-end/control-plane/controllers': NO_TIME,
   'cluster-test/end-to-end/control-plane/explore': NO_TIME,
   'cluster-test/end-to-end/control-plane/scheduler': NO_TIME,
   'cluster-test/end-to-end/kubectl/images': NO_TIME,
-  'cluster-test/end-to-end/raft-library/sharing': NO_TIME,
-  'cluster-test/end-to-end/raft-library/upgrade': NO_TIME,
-  'cluster-test/fault-injection/power/recovery': NO_TIME,
-  'cluster-test/upgrade/access': NO_TIME,
   'testing/explore/explore.long': NO_TIME,
 };
 
