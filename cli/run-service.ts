@@ -25,7 +25,7 @@ export async function runService(
   name: string,
   flags: LogOptions,
   start: (context: ServiceContext) => Promise<RunningService>,
-  { throttlesWarnings = false } = {},
+  { throttlesEvents = false } = {},
 ): Promise<never> {
   process.title = `keelson ${name}`;
   const clock = new RealClock();
@@ -39,11 +39,13 @@ export async function runService(
     format: flags.logFormat,
     wallMs: () => clock.wallMs(),
   }).with({ process: name });
-  const throttled = throttlesWarnings ? throttleWarnings(stderr, clock, flags.logLevel) : undefined;
-  const logger = throttled ?? stderr;
+  const logger = throttleWarnings(stderr, clock, {
+    level: flags.logLevel,
+    passesEvents: !throttlesEvents,
+  });
   const channel = openChildChannel();
   const end = async (exitCode: number): Promise<never> => {
-    throttled?.close();
+    logger.close();
     await writer.flush(LAST_LINES_MS);
     process.exit(exitCode);
   };

@@ -96,7 +96,7 @@ export class SnapshotSender {
     const result = await this.#attempt(id, term, signal);
     if (result.kind === 'delivered' || isAborted(signal)) return;
     mark('snapshot not delivered');
-    logger.warn('failed to send a snapshot', { peer: id, reason: result.reason });
+    logger.warn('failed to send a snapshot', { peer: id, cause: result.reason });
     await delay(clock, retryMs, signal);
     if (!isAborted(signal)) onFailed(id);
   }

@@ -201,3 +201,17 @@ t.test('repeated errors are counted at their own level', (t) => {
   t.same(lines, ['failed a', 'failed b', 'suppressed repeated errors failed 2']);
   t.end();
 });
+
+t.test("a replica's failures are counted, but not its events, or errors of other objects", (t) => {
+  const lines: string[] = [];
+  const record = (message: string) => void lines.push(message);
+  const root = { ...nullLogger, warn: record, error: record };
+  const logger = throttleWarnings(root, new ManualClock(), { passesEvents: true });
+  for (const name of ['a', 'b']) {
+    logger.warn('retrying', { name, error: 'no quorum' });
+    logger.warn('alarm');
+    logger.error('broken', { name, cause: 'a bug' });
+  }
+  t.same(lines, ['retrying', 'alarm', 'broken', 'alarm', 'broken']);
+  t.end();
+});

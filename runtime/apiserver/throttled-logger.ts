@@ -17,6 +17,16 @@ export interface ThrottledLogger extends Logger {
   close(): void;
 }
 
+/** Which lines are held back. */
+export interface ThrottleOptions {
+  /** At `debug`, none. */
+  readonly level?: LogLevel | undefined;
+  /** How many causes of one message pass each minute. */
+  readonly causesMax?: number;
+  /** Passes every line without a `cause` or `error`, as when an alarm is raised again. */
+  readonly passesEvents?: boolean;
+}
+
 type Severity = 'warn' | 'error';
 
 /** One message's lines within a minute. */
@@ -28,8 +38,12 @@ interface Window {
   suppressed: number;
 }
 
-/** Each minute, passes a warning or error once for each of up to five causes; counts the rest. */
-export function throttleWarnings(root: Logger, clock: Clock, level?: LogLevel): ThrottledLogger {
+/** Each minute, passes a warning or error once for each cause, and counts the rest. */
+export function throttleWarnings(
+  root: Logger,
+  clock: Clock,
+  { level, causesMax = CAUSES_PER_WINDOW, passesEvents = false }: ThrottleOptions = {},
+): ThrottledLogger {
   const windows = new Map<string, Window>();
   let passesAll = level === 'debug';
   const end = (key: string, { severity, message, cancel, suppressed: count }: Window): void => {
@@ -40,6 +54,8 @@ export function throttleWarnings(root: Logger, clock: Clock, level?: LogLevel): 
     else root.warn('suppressed repeated warnings', { warning: message, count });
   };
   const admit = (severity: Severity, message: string, fields: LogFields = {}): boolean => {
+    const failure = fields['cause'] ?? fields['error'];
+    if (passesEvents && failure === undefined) return true;
     const key = `${severity} ${message}`;
     const window: Window = windows.get(key) ?? {
       severity,
@@ -49,8 +65,9 @@ export function throttleWarnings(root: Logger, clock: Clock, level?: LogLevel): 
       suppressed: 0,
     };
     windows.set(key, window);
-    const cause = JSON.stringify(fields['cause'] ?? fields);
-    const isNew = !window.causes.has(cause) && window.causes.size < CAUSES_PER_WINDOW;
+    // An error about one object may never be logged again.
+    const cause = JSON.stringify([failure ?? fields, severity === 'error' && fields['name']]);
+    const isNew = !window.causes.has(cause) && window.causes.size < causesMax;
     if (isNew) window.causes.add(cause);
     else window.suppressed += 1;
     return isNew;

@@ -139,7 +139,9 @@ export class ServerHost implements ServerCalls {
       format: 'human',
       wallMs: () => clock.wallMs(),
     });
-    return { clock, logger: throttleWarnings(logger, clock), random: systemRandom().random };
+    // Each test may fail in its own way, and there is no level that would show the rest.
+    const throttled = throttleWarnings(logger, clock, { causesMax: Infinity });
+    return { clock, logger: throttled, random: systemRandom().random };
   }
 }
 

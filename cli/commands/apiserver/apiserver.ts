@@ -9,6 +9,6 @@ import { runService } from '../../run-service';
 /** Runs an API server until it is told to stop. */
 export async function runApiServer(flags: StartApiServerOptions & LogOptions): Promise<void> {
   await runService(flags.name, flags, (context) => startApiServer(flags, context), {
-    throttlesWarnings: true,
+    throttlesEvents: true,
   });
 }

@@ -26,6 +26,6 @@ export async function runApiServer(args: readonly string[], own: EnvtestFlags): 
     options.name,
     logOptionsOf(flags),
     (context) => startApiServerStandIn(options, context),
-    { throttlesWarnings: true },
+    { throttlesEvents: true },
   );
 }

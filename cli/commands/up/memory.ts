@@ -73,7 +73,7 @@ export function loggingContext({ logLevel: level, logFormat: format }: LogOption
   const clock = new RealClock();
   const writer = new LineWriter({ fd: 2, describeDropped: (count) => droppedLine(format, count) });
   const stderr = new StderrLogger({ writer, level, format, wallMs: () => clock.wallMs() });
-  const logger = throttleWarnings(stderr, clock, level);
+  const logger = throttleWarnings(stderr, clock, { level });
   return {
     context: {
       clock,

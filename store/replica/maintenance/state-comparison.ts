@@ -102,7 +102,7 @@ export class StateComparison {
       for (const point of points) this.#compare(from, point);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      logger.warn("failed to read a member's state hashes", { from, reason: error.message });
+      logger.warn("failed to read a member's state hashes", { from, cause: error.message });
     }
   }
 
