@@ -67,7 +67,7 @@ function commandLines(command: Command, path: string[] = []): string[] {
 
 function programOf(root: string): Command {
   const load = createRequire(join(root, 'package.json'));
-  return (load('./dist/cli/program') as typeof import('../../cli/program')).buildProgram();
+  return (load('./dist/cli/program') as { buildProgram: () => Command }).buildProgram();
 }
 
 for (const entry of ENTRIES) {
