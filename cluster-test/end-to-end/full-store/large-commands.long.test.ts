@@ -8,7 +8,8 @@ import { FullCluster, noise, skip, STEP_MS, VALUE_BYTES } from './full-cluster';
 t.setTimeout(2 * STEP_MS);
 
 t.test('large transactions, revocations and compactions raise no alarm', { skip }, async (t) => {
-  const full = await FullCluster.start(t);
+  // On a slow disk, the revocation's sweep outlasts the default history, which the watch needs.
+  const full = await FullCluster.start(t, ['--auto-compaction-retention=1h']);
   const { store } = full;
   const { leaseId } = await store.grantLease(3_600);
   const large = Array.from({ length: 128 }, (_, i) => `/large/${i}`);
