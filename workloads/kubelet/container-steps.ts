@@ -42,6 +42,8 @@ export interface Step extends SimulatedContainer {
   /** When time alone causes the next transition. */
   readonly dueMs?: number;
   readonly order?: ProcessOrder;
+  /** Whether its process has just exited to make way for one with a changed spec. */
+  readonly isBeingReplaced?: boolean;
 }
 
 /** What a step depends on besides the container. */
@@ -53,7 +55,9 @@ export interface Surroundings {
 /** Advances a container whose turn to run has come. */
 export function stepContainer(container: SimulatedContainer, around: Surroundings): Step {
   const { state, lastState } = container.status;
-  if (state?.running !== undefined) return keepRunning(container, around);
+  if (state?.running !== undefined) {
+    return showNewRun(container, around.nowMs) ?? keepRunning(container, around);
+  }
   if (state?.terminated !== undefined && !isRestarted(container, state.terminated.exitCode)) {
     return container;
   }
@@ -67,7 +71,11 @@ export function stepContainer(container: SimulatedContainer, around: Surrounding
 
 /** Undefined unless a process has started that the status does not show yet. */
 function showNewRun(container: SimulatedContainer, nowMs: number): Step | undefined {
-  const { state, lastState } = container.status;
+  const { state, lastState, containerID } = container.status;
+  const { exit, containerId: previousId } = container.process?.previousRun ?? {};
+  if (state?.running !== undefined && exit !== undefined && previousId === containerID) {
+    return showNewRun(terminate(container, exit, exit.atMs), nowMs);
+  }
   const last = state?.terminated ?? lastState?.terminated;
   const run = state?.running === undefined ? container.process?.run : undefined;
   if (run?.restartCount !== nextRestartCount(container, last)) return undefined;
@@ -108,7 +116,7 @@ function keepRunning(container: SimulatedContainer, around: Surroundings): Step 
       return { ...container, order: { kind: 'stop', message } };
     const stopped = terminate(container, run?.exit ?? COMPLETED, nowMs);
     const step = start(stopped, stopped.status.state?.terminated, around);
-    if (run !== undefined) return step;
+    if (run !== undefined) return { ...step, isBeingReplaced: true };
     return { ...step, events: [normal('Killing', message), ...(step.events ?? [])] };
   }
   if (run?.exit !== undefined) return terminate(container, run.exit, run.exit.atMs);

@@ -101,7 +101,12 @@ class Kubelet {
       return undefined;
     }
     try {
-      const step = await this.#decide(pod);
+      let step = await this.#decide(pod);
+      if (step?.containers.some(({ isBeingReplaced }) => isBeingReplaced) === true) {
+        // k8s: one sync stops and starts such a container, so no status shows the gap as not Ready.
+        await this.#processes?.carryOut(pod, step);
+        step = await this.#decide(pod);
+      }
       if (step === undefined) return undefined;
       if (isChange(pod, step)) await this.#write(pod, step);
       await this.#processes?.carryOut(pod, step);

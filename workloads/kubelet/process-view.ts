@@ -30,6 +30,7 @@ export interface ProcessView {
   readonly isLost: boolean;
   /** The latest. */
   readonly run: RunView | undefined;
+  readonly previousRun: RunView | undefined;
   /** The number of restarts that count towards the backoff. */
   readonly backoffCount: number;
   /** Why the last attempt to start it failed. */

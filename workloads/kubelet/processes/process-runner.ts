@@ -126,7 +126,7 @@ export class ProcessRunner {
     const wasMapped = runtime.runs(status.image);
     if (!isMapped && !wasMapped) return undefined;
     const { runs = [], exitCount = 0, problem } = this.find(pod)?.containers.get(spec.name) ?? {};
-    const [run] = runs;
+    const [run, previousRun] = runs;
     const isKnown = runs.some(({ containerId }) => containerId === status.containerID);
     // After a change of its image, a container waits with the ID of its simulated run.
     const isShown = status.state?.waiting === undefined || this.find(pod) === undefined;
@@ -134,6 +134,7 @@ export class ProcessRunner {
       isMapped,
       isLost: wasMapped && status.containerID !== undefined && isShown && !isKnown,
       run,
+      previousRun,
       backoffCount: run?.wasKilled === true || run?.spec.image !== spec.image ? 0 : exitCount,
       problem,
     };

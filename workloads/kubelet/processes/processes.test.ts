@@ -265,7 +265,11 @@ t.test('a changed image moves a container between process and simulation', async
   };
   await sim.run('op');
   t.has(await setImage('local/operator:1'), { restartCount: 1, ready: true });
-  t.has(await setImage('local/operator:2'), { restartCount: 2, ready: true });
+  let between: Pod | undefined;
+  runtime.duringStart = async () => (between = await sim.client.get(PODS, 'default/op'));
+  const lastState = { terminated: { exitCode: 0 } };
+  t.has(await setImage('local/operator:2'), { restartCount: 2, ready: true, lastState });
+  t.has(statusOf(between!), { restartCount: 1, ready: true }, 'no status shows the gap');
   t.has(await setImage('shop/app:2'), { restartCount: 3, ready: true });
   t.same(
     runtime.started.map(({ launch, isAlive }) => [launch.image, isAlive]),
