@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { NodeHttpsClient } from '../base/node';
 import { HttpsError } from '../base/ports/https-client';
@@ -199,6 +200,27 @@ t.test('proxy', async (t) => {
     const base = `${CORE}/pods/real/proxy`;
     t.match(await api.get(base), { status: 301, headers: { location: `${base}/` } });
     t.match(await api.get(`${base}/old`), { status: 302, headers: { location: `${base}/new` } });
+  });
+
+  await t.test('makes the links of a page lead through the proxy', async (t) => {
+    const base = `${CORE}/pods/https:real:9443/proxy`;
+    const served = async (body: string | Buffer, headers = {}) => {
+      const all = { 'content-type': 'text/html; charset=utf-8', ...headers };
+      hook.handle('/page', (_, out) => out.writeHead(200, all).end(body));
+      return (await api.get(`${base}/page`)).text;
+    };
+    const page = (prefix: string) =>
+      `<A title="> href=/a" HREF = '${prefix}/ü?b'>é</A><img ismap src=${prefix}/c>` +
+      `<script src="${prefix}/d">'<a href="/e">'</script><!-- <a href="/f"> -->` +
+      `<a href="g"><a href="//example.com/h"><p href="/i"><a href="${base}/j"><a href="`;
+    t.equal(await served(page('')), page(base));
+    t.equal(await served(page(`https://${PROCESS_IP}:9443`)), page(base));
+    t.equal(await served(gzipSync(page('')), { 'content-encoding': 'gzip' }), page(base));
+    t.equal(await served(page(''), { 'content-encoding': 'br' }), page(''));
+    t.equal(await served(page(''), { 'content-type': 'text/plain' }), page(''));
+    for (const large of ['<a '.repeat(340_000), page('').padEnd(2 ** 21)]) {
+      t.ok((await served(large)) === large);
+    }
   });
 
   await t.test('to a Service passes over Ready replicas that have no process', async (t) => {

@@ -2,12 +2,11 @@
 import { HttpsError, type HttpsClient, type HttpsRequest } from '../../base/ports/https-client';
 import { utf8HeaderValue } from '../../base/http';
 import { admitConnect, type HandlerParts, type ResourceRequestContext } from '../http';
-import type { ApiResponse } from '../machinery/api-handler';
 import { textAt } from '../machinery/fields';
 import { resourceNotServed, serviceUnavailable } from '../machinery/status';
-import type { Endpoint } from '../webhook';
 import { authorityOf } from './backend-client';
 import { forwardedHeaders } from './headers';
+import { withLinksBelow } from './proxy-links';
 import { proxyTarget, type ProxyTargetOptions } from './proxy-target';
 import { lifetimeOf, rejectUpgrade, relayed } from './relay';
 
@@ -45,7 +44,8 @@ export function podProxy(
         isIdempotent: request.method === 'GET',
         signal,
       });
-      return withLocationBelow(prefix, endpoint, relayed(response, context, end));
+      const mount = { prefix, authority: authorityOf(endpoint) };
+      return await withLinksBelow(mount, relayed(response, context, end));
     } catch (error) {
       end();
       if (!(error instanceof HttpsError)) throw error;
@@ -61,15 +61,4 @@ function encodedPath(path: string): string {
 function headersFor({ request, auditId }: ResourceRequestContext): HttpsRequest['headers'] {
   const headers = Object.entries({ ...forwardedHeaders(request, undefined), 'audit-id': auditId });
   return Object.fromEntries(headers.map(([name, value]) => [name, utf8HeaderValue(value)]));
-}
-
-/** Makes a redirect within the Pod lead through the proxy. */
-function withLocationBelow(prefix: string, pod: Endpoint, response: ApiResponse): ApiResponse {
-  const { location } = response.headers;
-  if (typeof location !== 'string') return response;
-  const [, host = authorityOf(pod), path] =
-    /^(?:(?:https?:)?\/\/([^/]+))?(.*)$/.exec(location) ?? [];
-  if (host !== authorityOf(pod) || path?.startsWith('/') !== true) return response;
-  const below = path.startsWith(prefix) ? path : prefix + path;
-  return { ...response, headers: { ...response.headers, location: below } };
 }

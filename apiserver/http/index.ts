@@ -37,6 +37,7 @@ export { admitConnect } from './handlers/admit-connect';
 export type { HandlerParts, PodLogRequest, PodLogSource, ServedResource } from './served-resource';
 export { ApiHttpServer, type ApiHttpServerOptions, type ListenOptions } from './server/server';
 export { DEFAULT_PRINTER } from './encoding/default-printer';
+export { wholeIfShort } from './filters/compress';
 export { observedBody } from './filters/observed-body';
 export { fieldManagerOf } from './encoding/write-options';
 export { textResponse } from './encoding/respond';

@@ -22,7 +22,7 @@ export function acceptsGzip({ headers }: ApiRequest): boolean {
 export async function compressed(answer: ApiResponse): Promise<ApiResponse> {
   if (answer.isProxied === true) return answer;
   if (answer.status !== 200 || answer.hasMessages === true) return answer;
-  const body = answer.body instanceof Uint8Array ? answer.body : await wholeIfShort(answer.body);
+  const body = await wholeIfShort(answer.body, GZIP_BYTES_MIN);
   if (body instanceof Uint8Array && body.length <= GZIP_BYTES_MIN) return { ...answer, body };
   const gzip = createGzip({ level: 1 });
   // An error in the source reaches the consumer, and a consumer that stops closes the source.
@@ -51,13 +51,15 @@ function endable(stream: Gzip): AsyncIterable<Uint8Array> {
   };
 }
 
-/** Buffers a stream up to the gzip threshold. Returns the bytes if it ends, else a stream. */
-async function wholeIfShort(
-  stream: AsyncIterable<Uint8Array>,
+/** Buffers a stream up to `bytesMax`. Returns the bytes if it ends, else a stream. */
+export async function wholeIfShort(
+  stream: Uint8Array | AsyncIterable<Uint8Array>,
+  bytesMax: number,
 ): Promise<Uint8Array | AsyncIterable<Uint8Array>> {
+  if (stream instanceof Uint8Array) return stream;
   const chunks = stream[Symbol.asyncIterator]();
   const first: Uint8Array[] = [];
-  for (let bytes = 0; bytes <= GZIP_BYTES_MIN;) {
+  for (let bytes = 0; bytes <= bytesMax;) {
     const next = await chunks.next();
     if (next.done === true) return Buffer.concat(first);
     first.push(next.value);

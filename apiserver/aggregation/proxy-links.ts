@@ -1,0 +1,90 @@
+/** Makes the redirects and links of a Pod's response lead back through the `proxy` subresource. */
+import { unzipSync } from 'node:zlib';
+import { wholeIfShort } from '../http';
+import type { ApiResponse } from '../machinery/api-handler';
+
+/** Where the Pod's paths appear on the API server. */
+export interface ProxyMount {
+  /** The path that ends with `/proxy`. */
+  readonly prefix: string;
+  /** The Pod's own `host:port`. */
+  readonly authority: string;
+}
+
+/** A page is rewritten in memory, so a larger one passes unchanged. */
+const PAGE_BYTES_MAX = 1024 * 1024;
+
+/** k8s: the attributes that are rewritten, each with its elements. */
+const LINK_ATTRIBUTES = new Map([
+  ['action', ['form']],
+  ['background', ['body']],
+  ['cite', ['blockquote', 'del', 'ins', 'q']],
+  ['classid', ['object']],
+  ['codebase', ['applet', 'object']],
+  ['data', ['object']],
+  ['formaction', ['button', 'input']],
+  ['href', ['a', 'area', 'base', 'link']],
+  ['icon', ['command']],
+  ['longdesc', ['frame', 'iframe', 'img']],
+  ['manifest', ['html']],
+  ['poster', ['video']],
+  ['profile', ['head']],
+  ['src', ['audio', 'embed', 'frame', 'iframe', 'img', 'input', 'script', 'source', 'video']],
+  ['usemap', ['img', 'input', 'object']],
+]);
+
+// Each closing delimiter is optional, or an unclosed one would make the search quadratic.
+const COMMENT = /<!--.*?(?:-->|$)/;
+const START_TAG = /<[a-z](?:=\s*"[^"]*"?|=\s*'[^']*'?|[^>])*/;
+const RAW_TEXT_ELEMENT = /(?=<(script|style|textarea|title)[\s>]).*?(?:<\/\1|$)/;
+const MARKUP = new RegExp(
+  `${COMMENT.source}|${RAW_TEXT_ELEMENT.source}|${START_TAG.source}`,
+  'gis',
+);
+const FIRST_TAG = new RegExp(`^${START_TAG.source}`, 'i');
+const ATTRIBUTE = /([^\s=]+)(?:(\s*=\s*)("[^"]*"?|'[^']*'?|\S*))?/g;
+
+/** Rewrites the `Location` of a redirect, or else the links of an HTML page. */
+export async function withLinksBelow(
+  mount: ProxyMount,
+  response: ApiResponse,
+): Promise<ApiResponse> {
+  const { 'content-encoding': encoding, ...headers } = response.headers;
+  const { location, 'content-type': type } = headers;
+  if (typeof location === 'string') {
+    return { ...response, headers: { ...response.headers, location: urlBelow(mount, location) } };
+  }
+  if (!/^text\/html\s*(;|$)/.test(String(type))) return response;
+  const body = await wholeIfShort(response.body, PAGE_BYTES_MAX);
+  const page = body instanceof Uint8Array ? decoded(body, encoding !== undefined) : undefined;
+  if (page === undefined) return { ...response, body };
+  // Latin-1 keeps every byte, whatever the page's charset.
+  const html = page
+    .toString('latin1')
+    .replace(MARKUP, (markup) => markup.replace(FIRST_TAG, (tag) => tagBelow(mount, tag)));
+  return { ...response, headers, body: Buffer.from(html, 'latin1') };
+}
+
+/** Undefined if the page is too large, or compressed with neither gzip nor deflate. */
+function decoded(body: Uint8Array, isCompressed: boolean): Buffer | undefined {
+  try {
+    return isCompressed ? unzipSync(body, { maxOutputLength: PAGE_BYTES_MAX }) : Buffer.from(body);
+  } catch {
+    return undefined;
+  }
+}
+
+function tagBelow(mount: ProxyMount, tag: string): string {
+  const [element = ''] = tag.slice(1).toLowerCase().split(/\s/, 1);
+  return tag.replace(ATTRIBUTE, (attribute, name: string, equals?: string, value?: string) => {
+    const isLink = LINK_ATTRIBUTES.get(name.toLowerCase())?.includes(element) === true;
+    if (!isLink || equals === undefined || value === undefined) return attribute;
+    return name + equals + value.replace(/[^"']+/, (url) => urlBelow(mount, url));
+  });
+}
+
+function urlBelow({ prefix, authority }: ProxyMount, url: string): string {
+  const [, host = authority, path] = /^(?:(?:https?:)?\/\/([^/]+))?(.*)$/s.exec(url) ?? [];
+  if (host !== authority || path?.startsWith('/') !== true) return url;
+  return path.startsWith(prefix) ? path : prefix + path;
+}
