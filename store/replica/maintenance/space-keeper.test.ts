@@ -1,9 +1,14 @@
 /** When a member below its quota rewrites its tables. */
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import type { Revision } from '../../kv';
 import { StateUpkeep } from '../../state/state-upkeep';
 import { SimReplicas } from '../../test-support/sim-replicas';
+import type { AlarmKeeper } from './alarm-keeper';
+import { SpaceKeeper } from './space-keeper';
 
 t.test('a state that only shrinks gets its space back, once', async (t) => {
   const cluster = new SimReplicas('shrinking', 1, { historyKeptMs: 0 });
@@ -49,6 +54,49 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
   t.equal(passes().length, 0, 'not for growth by new data');
   await remove(99);
   t.equal(passes().length, 1, 'but once a tenth of that is removed');
+});
+
+t.test('a state that was filled since its start is rewritten only for waste', async (t) => {
+  const MB = 1_000_000;
+  const clock = new ManualClock();
+  let [diskBytes, removedBytes, compactDone, passes] = [0, 0, 0, 0];
+  const upkeep = {
+    grownBytes: 0,
+    removedBytes: () => removedBytes,
+    compactDone: () => compactDone as Revision,
+    reclaim: () => Promise.resolve(void (passes += 1)),
+    rewrite: () => Promise.reject(new Error('not over the quota')),
+    unpin: () => undefined,
+  };
+  const keeper = new SpaceKeeper({
+    memberId: 'a',
+    clock,
+    quotaBytes: 10_000 * MB,
+    alarms: { alarms: [], set: () => undefined } as unknown as AlarmKeeper,
+    fail: (error) => t.error(error),
+    state: {
+      upkeep,
+      revision: () => 1,
+      sizeBytes: () => Promise.resolve(diskBytes),
+      sweeper: { nextRevision: Infinity, unsweptBytes: () => Promise.resolve(0) },
+    },
+  });
+  t.teardown(() => keeper.stop());
+  const passesAfter = async ({ put = 0, removed = 0, disk = 0 }) => {
+    upkeep.grownBytes += put * MB;
+    removedBytes += removed * MB;
+    diskBytes = disk * MB;
+    compactDone += 1;
+    clock.advance(1_000);
+    await setImmediate();
+    return passes;
+  };
+  await passesAfter({});
+  t.equal(await passesAfter({ put: 1_000, removed: 1, disk: 1_000 }), 0, 'the first compaction');
+  t.equal(await passesAfter({ put: 300, removed: 300, disk: 1_200 }), 0, 'merges keep up');
+  t.equal(await passesAfter({ put: 100, removed: 100, disk: 1_600 }), 1, 'they do not');
+  await passesAfter({ disk: 1_000 });
+  t.equal(await passesAfter({ removed: 600, disk: 1_400 }), 2, 'most is deleted');
 });
 
 t.test('space that an earlier run did not reclaim is found by the first scrub', async (t) => {

@@ -35,9 +35,9 @@ export interface SpaceKeeperOptions {
 const INTERVAL_MS = 1_000;
 /** The alarm clears below this share of the quota, so that it does not flap. */
 const ROOM = 0.9;
-/** Rewriting everything is worth it when the state has grown by half, and is not small. */
+/** Rewriting everything is worth it when the files are half again as large as the data. */
 const GROWTH = 1.5;
-/** Unless less than this share of it was removed: then the growth is new data. */
+/** Unless less than this share was removed: then there is little to free. */
 const BLOAT_SHARE = 0.1;
 /** It is also worth it when half was removed: LevelDB never merges files that no write touches. */
 const REMOVED_SHARE = 0.5;
@@ -66,8 +66,9 @@ export class SpaceKeeper {
   #bytesAfterReclaim = Infinity;
   /** As of the last pass. What an earlier run has compacted may not be reclaimed yet. */
   #compactDone = 0;
-  /** `removedBytes` as of the last pass. */
+  /** The state's counters as of the last pass. */
   #removedBytes = 0;
+  #grownBytes = 0;
   #rewriteAtMs: number;
   #rewriteIntervalMs = REWRITE_SOON_MS;
 
@@ -133,6 +134,7 @@ export class SpaceKeeper {
       const size = new CountedSize(sample, isUp ? Infinity : quotaBytes * ROOM);
       this.#counted = { size, of: state.upkeep };
       this.#removedBytes = 0;
+      this.#grownBytes = 0;
     }
     return this.#counted.size;
   }
@@ -140,16 +142,21 @@ export class SpaceKeeper {
   #duePass(bytes: number, { limit, isUp }: { limit: number; isUp: boolean }): Pass | undefined {
     const { state, clock, quotaBytes } = this.#options;
     const isCompacted = state.upkeep.compactDone() > this.#compactDone;
-    if (isCompacted && bytes > quotaBytes * ROOM) return 'reclaim';
-    const removedBytes = state.upkeep.removedBytes() - this.#removedBytes;
-    const isBloated =
-      bytes > GROWTH * this.#bytesAfterReclaim && removedBytes > BLOAT_SHARE * bytes;
-    // Not a share of `bytes`, which the deletes have raised by copying their values to the history.
-    const isMostlyRemoved = removedBytes > REMOVED_SHARE * this.#bytesAfterReclaim;
-    if (isCompacted && (isBloated || isMostlyRemoved) && bytes > RECLAIM_BYTES_MIN)
-      return 'reclaim';
+    if (isCompacted && (bytes > quotaBytes * ROOM || this.#isWasteful(bytes))) return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
     return isUp ? 'rewrite' : 'reclaim';
+  }
+
+  /** A pass keeps the disk busy for minutes, so new data must not be taken for waste. */
+  #isWasteful(bytes: number): boolean {
+    const { upkeep } = this.#options.state;
+    const removedBytes = upkeep.removedBytes() - this.#removedBytes;
+    const grownBytes = upkeep.grownBytes - this.#grownBytes;
+    const dataBytes = this.#bytesAfterReclaim + Math.max(0, grownBytes - removedBytes);
+    const isBloated = bytes > GROWTH * dataBytes && removedBytes > BLOAT_SHARE * bytes;
+    // Deletes raise `bytes` by copying their values to the history.
+    const heldBytes = Math.min(bytes, this.#bytesAfterReclaim + grownBytes);
+    return bytes > RECLAIM_BYTES_MIN && (isBloated || removedBytes > REMOVED_SHARE * heldBytes);
   }
 
   async #run(pass: Pass): Promise<void> {
@@ -159,6 +166,7 @@ export class SpaceKeeper {
     const isFirst = compactDone > this.#compactDone;
     this.#compactDone = compactDone;
     this.#removedBytes = state.upkeep.removedBytes();
+    this.#grownBytes = state.upkeep.grownBytes;
     this.#pass = 'running';
     await state.upkeep[pass]();
     this.#pass = 'ended';
