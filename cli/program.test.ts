@@ -86,6 +86,7 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['run pytest -q --version', /takes no arguments/],
     ['run --kubernetes 1.34 pytest --version', /takes no arguments/],
     ['run --kubernetes=1.34 pytest --version', /takes no arguments/],
+    ['run --bogus pytest --version', /takes no arguments/],
     ['run --bogus --version -- false', /takes no arguments/],
     ['kv --data-dir d put key -V', /takes no arguments/],
     ['kv put key -V', /takes no arguments/],

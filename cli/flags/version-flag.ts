@@ -27,9 +27,12 @@ function rejectWork(command: Command, flag: string, args: string[]): void {
   // Commander cannot tell the values of etcd's flags from arguments.
   if (command.name() === 'etcd') return;
   const { operands, unknown } = Command.prototype.parseOptions.call(command, args);
-  // After an unknown option, commander lists the arguments as unknown too. One may be its value.
+  // After an unknown option, commander lists the arguments as unknown too. One may be its value,
+  // which is certain only if the command takes no arguments.
+  const isValue = (i: number): boolean =>
+    command.registeredArguments.length === 0 && /^-[^=]+$/.test(unknown[i - 1] ?? '');
   const isArgument = (word: string, i: number): boolean =>
-    word === '--' || (!word.startsWith('-') && !/^-[^=]+$/.test(unknown[i - 1] ?? ''));
+    word === '--' || (!word.startsWith('-') && !isValue(i));
   if (operands.length === 0 && !unknown.some(isArgument)) return;
   const hasSimilar = command.options.some(({ long }) => long === '--kubernetes-version');
   const hint = hasSimilar ? '\n(Did you mean --kubernetes-version?)' : '';
