@@ -22,6 +22,7 @@ import { registerFindings } from './commands/findings/command';
 import { registerHistory } from './commands/history/command';
 import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
+import { registerLoad } from './commands/load/command';
 import { registerMember } from './commands/member/command';
 import { registerMigrate } from './commands/migrate/command';
 import { registerNode } from './commands/node/command';
@@ -62,6 +63,7 @@ export function buildProgram(): Command {
   registerUp(program);
   registerDown(program);
   registerRun(program);
+  registerLoad(program);
   registerDemo(program);
   registerExplore(program);
   registerEnvtest(program);

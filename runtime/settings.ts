@@ -8,7 +8,7 @@
  * option of `createApiServer`.
  */
 import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS } from '../apiserver/features';
-import type { Settings } from '../base/arguments/settings';
+import type { GivenOptions, Settings } from '../base/arguments/settings';
 
 /** The API server's port, as other local clusters have it. */
 export const DEFAULT_API_PORT = 6443;
@@ -151,6 +151,29 @@ export const IMAGE_SETTINGS = {
     help: 'run the containers of this image as a local command; repeatable, implies --workloads',
     requires: 'workloads',
   },
+  /** Each `[NAME=]FILE`, in the format of OCI or `docker save`. Even `[]` allows `loadImage`. */
+  imageArchives: {
+    kind: 'files',
+    flag: 'image-archive',
+    placeholder: '<[name=]file>',
+    help: 'run the images of an OCI or docker save archive; repeatable, implies --workloads',
+    requires: 'workloads',
+  },
+  /** A private folder, through which `keelson load` adds images to the running server. */
+  imageDir: {
+    kind: 'file',
+    placeholder: '<dir>',
+    help: 'private folder through which `keelson load` adds images; implies --workloads',
+    requires: 'workloads',
+  },
+  /** With `fail`, an image that is neither loaded nor mapped fails to pull. */
+  unknownImages: {
+    kind: 'text',
+    placeholder: '<action>',
+    help: 'what images do that are neither loaded nor mapped (default: simulate)',
+    choices: ['simulate', 'fail'],
+    requires: 'workloads',
+  },
   /** By default `isolated` where bubblewrap works. */
   imageLevel: {
     kind: 'text',
@@ -160,6 +183,12 @@ export const IMAGE_SETTINGS = {
     requires: 'images',
   },
 } as const satisfies Settings;
+
+/** Whether the options ask for a server that runs images. */
+export function runsImages(options: GivenOptions<typeof IMAGE_SETTINGS>): boolean {
+  const { images, imageArchives, imageDir, unknownImages } = options;
+  return (images ?? imageArchives ?? imageDir ?? unknownImages) !== undefined;
+}
 
 /** Encryption at rest and the audit log. */
 export const FILE_SETTINGS = {

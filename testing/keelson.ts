@@ -28,8 +28,13 @@ export interface WebhookServing {
 export interface Keelson extends ApiAccess, ControlApi {
   /** Set if the `webhooks` option was. */
   readonly webhooks: WebhookServing | undefined;
-  /** The level at which the commands of `images` run; undefined without that option. */
+  /** The level at which images run; undefined without an option for them. */
   readonly imageLevel: 'isolated' | 'shared' | undefined;
+  /**
+   * Loads `[NAME=]FILE`, an OCI or `docker save` archive, and resolves with its images' names. They
+   * outlast a reset, and forks share them. Needs `imageArchives`, which may be empty, or `images`.
+   */
+  loadImage(source: string): Promise<readonly string[]>;
   /** Issues a client certificate. The user has no permissions until RBAC grants some. */
   addUser(user: UserOptions): Promise<ApiAccess>;
   /** Saves all objects. The snapshot is also valid in forks made later. */

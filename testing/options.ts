@@ -20,7 +20,7 @@ import {
 } from '../base/arguments/settings';
 import { isManifestText } from '../runtime/memory/manifests/manifest';
 import type { ImageOptions } from '../runtime/options';
-import { API_SETTINGS, IMAGE_SETTINGS } from '../runtime/settings';
+import { API_SETTINGS, IMAGE_SETTINGS, runsImages } from '../runtime/settings';
 
 /** Where the test's webhook server will listen. */
 export interface WebhookOptions {
@@ -84,7 +84,9 @@ export function checkRequirements(caller: string, options: ApiOptions): void {
 /** Validates options, and encodes them for the server's thread. Throws a `TypeError`. */
 export function encodeOptions(given: KeelsonOptions): string {
   checkFields('startKeelson', given, OPTION_RULES);
-  const options = given.images ? { ...given, workloads: given.workloads ?? true } : given;
+  const options = runsImages(given)
+    ? { ...given, images: given.images ?? {}, workloads: given.workloads ?? true }
+    : given;
   checkRequirements('startKeelson', options);
   if (typeof options.webhooks === 'object') {
     checkFields('startKeelson webhooks', options.webhooks, { host: STRING, port: PORT });

@@ -1,6 +1,12 @@
 /** Starts an in-memory server in the worker thread, and builds the test's handle to it. */
 import { ControlClient } from '../runtime/client/control/client';
-import { isOptions, isRecord } from '../base/arguments/check-fields';
+import {
+  checkArgument,
+  isOptions,
+  isRecord,
+  required,
+  STRING,
+} from '../base/arguments/check-fields';
 import { readFields } from '../base/arguments/read-fields';
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
@@ -87,6 +93,11 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
     ...controlApi(control, checkRunning, () => thread.call('ui', id)),
     webhooks: withCertDir(info.webhooks, clients.folder),
     imageLevel: info.imageLevel,
+    loadImage: async (source) => {
+      checkRunning('loadImage');
+      checkArgument('loadImage', 'source', source, required(STRING));
+      return thread.call('loadImage', id, source);
+    },
     addUser: async (user) => {
       checkRunning('addUser');
       checkUser(user);

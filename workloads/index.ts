@@ -11,12 +11,15 @@ import { podLimitedClient } from './pod-limit';
 import type { PodRuntime } from './pod-runtime';
 
 export type { WorkloadOptions } from './context';
-export { IMAGE_PATTERN, matchesImage } from './patterns';
+export { IMAGE_PATTERN, IMAGE_REFERENCE, matchesImage } from './patterns';
 export {
+  ContainerStartError,
   ReplicaRunningError,
   type ContainerLaunch,
   type ContainerMount,
   type ContainerProcess,
+  type ContainerSecurity,
+  type ImageStore,
   type PodIdentity,
   type PodRuntime,
   type PodSandbox,

@@ -5,6 +5,14 @@ type Patterns = string | readonly string[] | undefined;
 /** The patterns that can match an image. */
 export const IMAGE_PATTERN = /^[\w.:/@*-]+$/;
 
+const HOST_LABEL = /[A-Za-z\d]+(?:-+[A-Za-z\d]+)*/.source;
+const REGISTRY = String.raw`(?:${HOST_LABEL}(?:\.${HOST_LABEL})*|\[[\dA-Fa-f:]+\])(?::\d+)?`;
+const PATH = /[a-z\d]+(?:(?:[./]|__?|-+)[a-z\d]+)*/.source;
+const TAG = /\w[\w.-]{0,127}/.source;
+const DIGEST = /(?:sha256:[\da-f]{64}|sha384:[\da-f]{96}|sha512:[\da-f]{128})/.source;
+/** A valid image. A missing Helm value typically leaves one of the parts empty. */
+export const IMAGE_REFERENCE = new RegExp(`^(?:${REGISTRY}/)?${PATH}(?::${TAG})?(?:@${DIGEST})?$`);
+
 /** Whether a pattern matches the image as written, without its digest, or without its tag. */
 export function matchesImage(patterns: Patterns, image: string): boolean {
   const [tagged = ''] = image.split('@');

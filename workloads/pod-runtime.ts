@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { ProcessControl } from '../apiserver/workloads';
 
-/** Runs the containers whose image the user mapped to a command. */
+/** Runs the containers whose image the user loaded, or mapped to a command. */
 export interface PodRuntime {
   /** With `isolated`, mounts are at their true paths and each Pod has its own ports. */
   readonly level: 'isolated' | 'shared';
@@ -10,19 +10,38 @@ export interface PodRuntime {
   readonly skipsReadinessDelay?: boolean;
   /** Receives the control of its processes before any of them starts. */
   readonly onControl?: (processes: ProcessControl) => void;
+  readonly images?: ImageStore;
   /** Whether a container with this image runs as a process. */
   runs(image: string): boolean;
   /** Prepares the folder and the network of a Pod. */
   openPod(pod: PodIdentity): Promise<PodSandbox>;
 }
 
-/** Names a Pod. */
+/** The loaded images, and what becomes of those that do not run. */
+export interface ImageStore {
+  /** Whether such an image fails to pull. Otherwise it is simulated. */
+  readonly failsUnknown: boolean;
+  /** Undefined unless a container whose `command` starts with `program` runs a loaded image. */
+  inspect(
+    image: string,
+    program: string | undefined,
+  ): { readonly id: string; readonly user: string } | undefined;
+  onLoad(listener: () => void, signal: AbortSignal): void;
+  /** For the report at the server's end. */
+  noteSimulated(image: string, container: string): void;
+}
+
+/** Names a Pod, and what its containers share. */
 export interface PodIdentity {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** `spec.hostname`, if it is set. */
+  /** Its name by default. */
   readonly hostname?: string | undefined;
+  /** The text of /etc/hosts. */
+  readonly hosts?: string;
+  readonly sharesProcesses?: boolean | undefined;
+  readonly sysctls?: readonly { readonly name: string; readonly value: string }[] | undefined;
   /** `status.podIP`. */
   readonly ip?: string | undefined;
   /**
@@ -54,18 +73,22 @@ export interface VolumeFile {
   readonly path: string;
   readonly content: Uint8Array;
   readonly mode: number;
+  /** Its owner and group in a cluster; root by default. */
+  readonly uid?: number | undefined;
+  readonly gid?: number;
 }
 
 /** A container, with all references of its spec resolved. */
 export interface ContainerLaunch {
   readonly name: string;
   readonly image: string;
-  /** The entry point that the Pod names. The image's command takes the place of its program. */
+  /** The entry point that the Pod names. A mapped command takes the place of its program. */
   readonly command: readonly string[];
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly workingDir: string | undefined;
   readonly mounts: readonly ContainerMount[];
+  readonly security?: ContainerSecurity;
   /** The file in which it may leave a message for its status. */
   readonly terminationMessagePath?: string | undefined;
   /** The TCP ports that the container declares or is probed on. */
@@ -74,12 +97,26 @@ export interface ContainerLaunch {
   readonly onOutput: (chunk: Uint8Array) => void;
 }
 
+/** From the security contexts of a container and its Pod. */
+export interface ContainerSecurity {
+  readonly runAsUser?: number | undefined;
+  readonly runAsGroup?: number | undefined;
+  readonly runAsNonRoot?: boolean | undefined;
+  /** `fsGroup` and `supplementalGroups`. */
+  readonly groups?: readonly number[];
+  /** Those that it has as root, without `CAP_`. */
+  readonly capabilities?: readonly string[];
+  readonly isRootReadOnly?: boolean | undefined;
+}
+
 /** A mount of a volume that {@link PodSandbox.writeVolume} created. */
 export interface ContainerMount {
   readonly volume: string;
   readonly mountPath: string;
   readonly subPath: string | undefined;
   readonly isReadOnly: boolean;
+  /** For an `emptyDir` whose medium is `Memory`. */
+  readonly memory?: { readonly bytesMax: number | undefined };
 }
 
 /** A container that was started. */
@@ -93,6 +130,9 @@ export interface ContainerProcess {
   readonly terminationMessage?: () => string;
   signal(name: 'SIGTERM' | 'SIGKILL'): void;
 }
+
+/** A container was created, but its command could not be executed. That counts as a failed run. */
+export class ContainerStartError extends Error {}
 
 /** At the `shared` level, another Pod already runs this container. */
 export class ReplicaRunningError extends Error {

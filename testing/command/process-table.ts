@@ -38,7 +38,8 @@ function fromProc(pid: string): readonly ProcessEntry[] {
   return [{ pid: Number(pid), parent: Number(parent), group: Number(group), startTime }];
 }
 
-function readProc(path: string): string {
+/** A file below `/proc`; empty if it cannot be read. */
+export function readProc(path: string): string {
   try {
     return readFileSync(`/proc/${path}`, 'latin1');
   } catch {

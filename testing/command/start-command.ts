@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import { closeSync, existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { resolve as resolvePath } from 'node:path';
-import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../base/failure';
 import { openOutputPipe } from './output-pipe';
@@ -26,8 +25,8 @@ export interface CommandOptions {
   readonly sharesTerminal?: boolean;
   /** Removed along with the command's processes if this process is killed. */
   readonly temporaryDirectory?: string;
-  /** With `onOutput`, the number of further pipes, from descriptor 3 on. */
-  readonly pipes?: number;
+  /** Of the output. Latin-1 keeps any bytes. */
+  readonly encoding?: 'utf8' | 'latin1';
   /** With `onOutput`, an unused path. Both streams then go in order through one true pipe. */
   readonly outputPath?: string;
 }
@@ -60,8 +59,6 @@ export class RunningCommand {
   readonly pid: number;
   /** Never rejects. */
   readonly exited: Promise<CommandExit>;
-  /** Those of {@link CommandOptions.pipes}. */
-  readonly pipes: readonly Duplex[];
   readonly #child: ChildProcess;
   /** Delivers the output. */
   readonly #reader: ChildProcess;
@@ -73,7 +70,6 @@ export class RunningCommand {
 
   constructor(child: ChildProcess, root: TreeRoot, watchdog: Watchdog, reader = child) {
     this.pid = root.pid;
-    this.pipes = child.stdio.slice(3) as Duplex[];
     this.#child = child;
     this.#reader = reader;
     this.#isGroupLeader = root.isGroupLeader;
@@ -137,7 +133,6 @@ export async function startCommand(
   const { env = process.env, cwd, onOutput, sharesTerminal = false, temporaryDirectory } = options;
   const pipe = options.outputPath ? await openOutputPipe(options.outputPath) : undefined;
   const output = pipe?.descriptor ?? 'pipe';
-  const pipes = Array.from({ length: options.pipes ?? 0 }, () => 'pipe' as const);
   const marker = `KEELSON_COMMAND_${randomBytes(8).toString('hex')}`;
   // Until the command has a process id, only the marker identifies it.
   const ownStart = findProcess(process.pid)?.startTime ?? 0;
@@ -152,7 +147,7 @@ export async function startCommand(
       cwd,
       env: { ...env, [marker]: '1' },
       detached: !sharesTerminal,
-      stdio: onOutput === undefined ? 'inherit' : ['ignore', output, output, ...pipes],
+      stdio: onOutput === undefined ? 'inherit' : ['ignore', output, output],
     });
     if (child.pid === undefined) await once(child, 'spawn');
   } catch (error) {
@@ -163,7 +158,9 @@ export async function startCommand(
   }
   const reader = pipe?.reader ?? child;
   for (const stream of ['stdout', 'stderr'] as const) {
-    reader[stream]?.setEncoding('utf8').on('data', (text: string) => onOutput?.(text, stream));
+    reader[stream]
+      ?.setEncoding(options.encoding ?? 'utf8')
+      .on('data', (text: string) => onOutput?.(text, stream));
   }
   const pid = child.pid as number;
   // If it has already exited, its descendants are still no older than this process.

@@ -1,7 +1,11 @@
-/** The entry to `--image`: checks the commands, chooses the level, and opens Pod runtimes. */
+/** The entry to images: checks the commands, loads the archives, chooses the level, and opens Pod runtimes. */
+import { resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import type { ImageOptions } from '../../runtime/options';
-import { matchesImage, type PodRuntime } from '../../workloads';
+import type { PodRuntime } from '../../workloads';
+import { cacheArchive } from './archive/image-cache';
+import { ImageDir } from './archive/image-dir';
+import { Catalog } from './catalog';
 import { describeCaller, type Caller, type CallerOptions } from './environment';
 import { findBubblewrap, IsolatedPod } from './isolated/isolated-pod';
 import type { PodLevel, PodSetting } from './level';
@@ -17,22 +21,20 @@ interface Choice {
   readonly open: () => (pod: PodSetting) => PodLevel;
 }
 
-const OTHER_IMAGES_MAX = 8;
-
-/** The mapped images of a server and its forks. */
+/** The mapped and loaded images of a server and its forks. */
 export class Images {
   readonly level: PodRuntime['level'];
   /** Why the level is not `isolated`, unless the options chose it. */
   readonly reason: string | undefined;
-  readonly #mappings: readonly Mapping[];
+  readonly #catalog: Catalog;
   readonly #choice: Choice;
-  readonly #used = new Set<Mapping>();
-  readonly #otherImages = new Set<string>();
+  readonly #caller: CallerOptions;
 
-  constructor(mappings: readonly Mapping[], choice: Choice) {
+  constructor(catalog: Catalog, choice: Choice, caller: CallerOptions) {
     this.level = choice.level;
     this.reason = choice.reason;
-    this.#mappings = mappings;
+    this.#catalog = catalog;
+    this.#caller = caller;
     this.#choice = choice;
   }
 
@@ -41,37 +43,57 @@ export class Images {
     new ProcessRuntime({
       level: this.level,
       apiAddress,
-      mappingOf: (image) => this.#mappingOf(image),
+      images: this.#catalog,
       openLevel: this.#choice.open(),
     });
 
-  /** A sentence for each mapping that no Pod has used. */
-  unused(): readonly string[] {
-    const others = [...this.#otherImages].join(', ');
-    const hint = others === '' ? '' : ` Simulated images include ${others}.`;
-    return this.#mappings
-      .filter((mapping) => !this.#used.has(mapping))
-      .map(({ image }) => `Image "${image}" matched no Pod, so its command never ran.${hint}`);
+  /** Loads `[NAME=]FILE`, and resolves with the names of its images. */
+  async load(source: string): Promise<readonly string[]> {
+    checkLoadable(this);
+    const images = await cacheArchive(source, this.#caller);
+    this.#catalog.add(images);
+    return images.map(({ name }) => name);
   }
 
-  /** As with pod rules, the last that matches applies. */
-  #mappingOf(image: string): Mapping | undefined {
-    const mapping = this.#mappings.findLast((each) => matchesImage(each.image, image));
-    if (mapping !== undefined) this.#used.add(mapping);
-    else if (this.#otherImages.size < OTHER_IMAGES_MAX) this.#otherImages.add(image);
-    return mapping;
+  loadedNames(): readonly string[] {
+    return this.#catalog.loadedNames();
+  }
+
+  runs(image: string): boolean {
+    return this.#catalog.runs(image);
+  }
+
+  /** Sentences about the mappings that no Pod has used, and the images that were only simulated. */
+  unused(): readonly string[] {
+    return this.#catalog.warnings();
   }
 }
 
-/** Rejects with a `CommandError` if a command cannot run, or the chosen level does not work. */
+/** Rejects with a `CommandError` for a bad command or archive, or a level that does not work. */
 export async function loadImages(
-  { images = {}, imageLevel }: ImageOptions,
+  { images = {}, imageLevel, imageArchives, imageDir, unknownImages }: ImageOptions,
   options: CallerOptions = {},
 ): Promise<Images> {
   if (process.platform === 'win32') throw new CommandError('Running images needs Linux or macOS.');
   const caller = describeCaller(options);
   const mappings = Object.entries(images).map(([image, words]) => mappingOf(image, words, caller));
-  return new Images(mappings, await chooseLevel(imageLevel, caller, mappings));
+  const choice = await chooseLevel(imageLevel, caller, mappings);
+  if (imageDir !== undefined) checkLoadable(choice);
+  const catalog = new Catalog({
+    mappings,
+    dir: imageDir === undefined ? undefined : new ImageDir(resolve(caller.cwd, imageDir)),
+    failsUnknown: unknownImages === 'fail',
+    expectsArchives: (imageArchives ?? imageDir) !== undefined,
+  });
+  const loaded = new Images(catalog, choice, options);
+  for (const source of imageArchives ?? []) await loaded.load(source);
+  return loaded;
+}
+
+function checkLoadable({ level, reason }: Images | Choice): void {
+  if (level === 'isolated') return;
+  const why = reason === undefined ? '' : `, but ${reason}`;
+  throw new CommandError(`Loading images needs the level "isolated"${why}.`);
 }
 
 async function chooseLevel(

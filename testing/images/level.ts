@@ -2,13 +2,16 @@
 import type { Duplex } from 'node:stream';
 import type { ContainerLaunch, PodIdentity } from '../../workloads';
 import type { RunningCommand } from '../command/start-command';
-import type { Mapping } from './mappings';
+import type { Origin } from './catalog';
+import type { User } from './isolated/user';
 import type { Mount } from './volumes';
 
 /** What a level knows of a Pod. */
 export interface PodSetting {
   readonly identity: PodIdentity;
   readonly hostname: string;
+  /** Its own. */
+  readonly folder: string;
   /** The folder of all Pods of the server. */
   readonly serverFolder: string;
   /** `host:port`. */
@@ -18,8 +21,9 @@ export interface PodSetting {
 }
 
 /** A container whose volumes are ready. */
-export interface Container extends Omit<ContainerLaunch, 'mounts' | 'command'> {
-  readonly mapping: Mapping;
+export interface Container extends Omit<ContainerLaunch, 'mounts'> {
+  /** For a mapping, `args` are the words that follow its own. */
+  readonly origin: Origin;
   /** Outer mounts come first. */
   readonly mounts: readonly Mount[];
   /** An empty folder of its own. */
@@ -28,9 +32,17 @@ export interface Container extends Omit<ContainerLaunch, 'mounts' | 'command'> {
 
 /** A container that a level has started. */
 export interface Started {
-  readonly command: RunningCommand;
+  readonly command: Pick<RunningCommand, 'exited' | 'processIds' | 'kill'>;
   /** Of the image's command; undefined if that has already exited. */
   readonly pid: number | undefined;
+  /** What a further process of the container needs, at the `isolated` level. */
+  readonly entry?: {
+    /** The words that run a program in the Pod's network, as root above all its namespaces. */
+    readonly enter: readonly string[];
+    readonly env: Readonly<Record<string, string>>;
+    readonly workingDir: string;
+    readonly user: User;
+  };
   readonly warnings: readonly string[];
   /** Called once its processes have ended. */
   readonly release?: () => void;
@@ -39,6 +51,8 @@ export interface Started {
 /** Runs the containers of one Pod. */
 export interface PodLevel {
   start(container: Container): Promise<Started>;
+  /** Puts a volume's folder in memory. Resolves with the path at which this process sees it. */
+  mountMemory?(folder: string, bytesMax: number | undefined): Promise<string>;
   apiAddress(): Promise<string>;
   connect(port: number): Promise<Duplex>;
   /** Called once its containers have ended. */

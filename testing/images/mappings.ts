@@ -1,6 +1,6 @@
 /** Turns the values of `--image` into commands that work from any directory. */
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs';
-import { dirname, extname, resolve } from 'node:path';
+import { basename, dirname, extname, resolve } from 'node:path';
 import { splitWords } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
 import { IMAGE_PATTERN } from '../../workloads';
@@ -11,19 +11,22 @@ import { statOf } from './paths';
 export interface Mapping {
   /** As the `image` of a pod rule. */
   readonly image: string;
+  /** Limits it to the containers whose `command` starts with this path or file name. */
+  readonly program?: string | undefined;
   /** An absolute path, then the arguments. */
   readonly words: readonly [string, ...string[]];
   /** The program, and the arguments that name files or folders. */
   readonly paths: readonly string[];
 }
 
-/** Throws a `CommandError` for a name that can match no image, or a command that cannot run. */
+/** `key` is `IMAGE[#PROGRAM]`. Throws a `CommandError` if it cannot match, or the command cannot run. */
 export function mappingOf(
-  image: string,
+  key: string,
   command: string | readonly string[],
   caller: Caller,
 ): Mapping {
   const { cwd } = caller;
+  const [, image = key, named] = /^([^#]*)#(.+)$/.exec(key) ?? [];
   try {
     if (!IMAGE_PATTERN.test(image)) {
       throw new RangeError('this cannot match an image; "*" is the only wildcard');
@@ -37,11 +40,32 @@ export function mappingOf(
       throw new RangeError(`${resolve(cwd, script)} does not exist`);
     const words = given.map((word) => withAbsolutePath(word, cwd));
     const paths = words.map((word) => splitFlag(word)[1]).filter(isExistingPath);
-    return { image, words: [program, ...words], paths: [program, ...paths] };
+    return { image, program: named, words: [program, ...words], paths: [program, ...paths] };
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new CommandError(`Cannot run image ${JSON.stringify(image)}: ${error.message}.`);
+    throw new CommandError(`Cannot run image ${JSON.stringify(key)}: ${error.message}.`);
   }
+}
+
+/** As the user wrote it. */
+export function keyOf({ image, program }: Mapping): string {
+  return program === undefined ? image : `${image}#${program}`;
+}
+
+/** `named` is the first word of a container's `command`. */
+export function isForProgram({ program }: Mapping, named = ''): boolean {
+  return [undefined, named, basename(named)].includes(program);
+}
+
+/** Sorts last the mapping that names a program, and then the one that spells out the most. */
+export function bySpecificity(a: Mapping, b: Mapping): number {
+  const measures = [
+    ({ program }: Mapping) => Number(program !== undefined),
+    ({ image }: Mapping) => image.replaceAll('*', '').length,
+    ({ image }: Mapping) => Number(!image.includes('*')),
+    ({ program = '' }: Mapping) => program.length,
+  ];
+  return measures.map((measure) => measure(a) - measure(b)).find((order) => order !== 0) ?? 0;
 }
 
 /** The absolute path of a program on the caller's `PATH`. */

@@ -1,6 +1,24 @@
 /** Path operations that keep a Pod's files inside its folder. */
-import { lstatSync, mkdirSync, realpathSync, statSync, writeFileSync, type Stats } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  lstatSync,
+  mkdirSync,
+  realpathSync,
+  statSync,
+  writeFileSync,
+  type Stats,
+} from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+
+/** Linux's flag that opens only a file's place, whatever its type and mode. */
+export const O_PATH = 0o10000000;
+const NO_LINK = constants.O_DIRECTORY | constants.O_NOFOLLOW;
+/** Linux's limit for one path. */
+const LINKS_MAX = 40;
 
 /** Whether `path` is `folder` or lies below it. Both are absolute. */
 export function isWithin(path: string, folder: string): boolean {
@@ -41,16 +59,67 @@ export function realPathOf(path: string): string {
  */
 export function createBelow(root: string, path: string, kind: 'folder' | 'file'): string {
   const names = namesOf(path);
-  let at = root;
-  for (const [index, name] of names.entries()) {
-    at = join(at, name);
-    const stats = lstatSync(at, { throwIfNoEntry: false });
-    if (stats?.isSymbolicLink() === true) {
-      throw new Error(`Cannot mount at ${path} in a volume: ${name} is a symbolic link.`);
+  const opened: number[] = [];
+  try {
+    let at = root;
+    for (const [index, name] of names.entries()) {
+      if (process.platform === 'linux') {
+        // By descriptor, because a running container may replace a folder after its check.
+        opened.unshift(openSync(at, O_PATH | (index === 0 ? 0 : NO_LINK)));
+        at = `/proc/self/fd/${String(opened[0])}`;
+      }
+      at = join(at, name);
+      const stats = lstatSync(at, { throwIfNoEntry: false });
+      if (stats?.isSymbolicLink() === true) {
+        throw new Error(`Cannot mount at ${path} in a volume: ${name} is a symbolic link.`);
+      }
+      if (stats !== undefined) continue;
+      if (kind === 'file' && index === names.length - 1) writeFileSync(at, '', { flag: 'wx' });
+      else mkdirSync(at);
     }
-    if (stats !== undefined) continue;
-    if (kind === 'file' && index === names.length - 1) writeFileSync(at, '', { flag: 'wx' });
-    else mkdirSync(at);
+  } finally {
+    for (const descriptor of opened) closeSync(descriptor);
+  }
+  return join(root, ...names);
+}
+
+/**
+ * Follows the links of a path as a process would whose root is `root`, but none where `isCovered`.
+ * The result is absolute within that root, and need not exist.
+ */
+export function resolveInRoot(
+  root: string,
+  path: string,
+  isCovered: (path: string) => boolean = () => false,
+): string {
+  const names = path.split('/');
+  let [at, links] = ['/', 0];
+  for (let name = names.shift(); name !== undefined; name = names.shift()) {
+    const next = join(at, name);
+    if (isCovered(next) || !isLink(root + next)) {
+      at = next;
+      continue;
+    }
+    if (++links > LINKS_MAX) throw new Error(`${path} has too many levels of symbolic links`);
+    const target = readlinkSync(root + next);
+    if (target.startsWith('/')) at = '/';
+    names.unshift(...target.split('/'));
   }
   return at;
+}
+
+/** The text of a file, as a process with that root would read it. Empty if there is none. */
+export function readInRoot(root: string, path: string): string {
+  const file = root + resolveInRoot(root, path);
+  return statOf(file)?.isFile() === true ? readFileSync(file, 'utf8') : '';
+}
+
+/** Throws if it cannot tell, as for a path that is too long. */
+function isLink(path: string): boolean {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return false;
+    throw error;
+  }
 }

@@ -7,12 +7,13 @@ import { removeFolder } from '../command/remove-folder';
 import { startWatchdog, type Watchdog } from '../command/watchdog';
 import { Sandbox, type RunningContainer, type SandboxOptions } from './sandbox';
 
-type RuntimeOptions = Pick<SandboxOptions, 'apiAddress' | 'mappingOf' | 'openLevel'> &
+type RuntimeOptions = Pick<SandboxOptions, 'apiAddress' | 'images' | 'openLevel'> &
   Pick<PodRuntime, 'level'>;
 
 /** Implements {@link PodRuntime} with local processes. */
 export class ProcessRuntime implements PodRuntime {
   readonly level: PodRuntime['level'];
+  readonly images: RuntimeOptions['images'];
   readonly #options: RuntimeOptions;
   readonly #sandboxes = new Set<Sandbox>();
   #files: { readonly folder: string; readonly watchdog: Watchdog } | undefined;
@@ -21,11 +22,12 @@ export class ProcessRuntime implements PodRuntime {
 
   constructor(options: RuntimeOptions) {
     this.level = options.level;
+    this.images = options.images;
     this.#options = options;
   }
 
   runs(image: string): boolean {
-    return this.#options.mappingOf(image) !== undefined;
+    return this.images.runs(image);
   }
 
   openPod(identity: PodIdentity): Promise<Sandbox> {

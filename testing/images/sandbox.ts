@@ -1,5 +1,6 @@
 /** The folder and the processes of one Pod, at either level. */
 import { mkdirSync } from 'node:fs';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type {
@@ -11,11 +12,11 @@ import type {
 } from '../../workloads';
 import { sendSignal } from '../command/process-tree';
 import { removeFolder } from '../command/remove-folder';
+import type { Catalog, Origin } from './catalog';
 import { podArguments } from './entry-point';
-import type { PodLevel, PodSetting, Started } from './level';
-import type { Mapping } from './mappings';
+import type { Container, PodLevel, PodSetting, Started } from './level';
 import { readTerminationLog, terminationLogMount } from './termination-log';
-import { Volumes } from './volumes';
+import { Volumes, type Mount } from './volumes';
 
 /** A container whose process runs. */
 export interface RunningContainer extends ContainerProcess {
@@ -29,14 +30,10 @@ export interface RunningContainer extends ContainerProcess {
 
 /** What a Pod gets from its runtime. */
 export interface SandboxOptions extends Omit<PodSetting, 'processIds' | 'hostname'> {
-  /** Exists and is empty. */
-  readonly folder: string;
-  readonly mappingOf: (image: string) => Mapping | undefined;
+  readonly images: Catalog;
   readonly openLevel: (pod: PodSetting) => PodLevel;
   readonly onClosed: () => void;
 }
-
-const HOSTNAME_LENGTH_MAX = 63;
 
 /** Implements {@link PodSandbox}. */
 export class Sandbox implements PodSandbox {
@@ -52,7 +49,7 @@ export class Sandbox implements PodSandbox {
   constructor(options: SandboxOptions) {
     const { hostname, name } = options.identity;
     this.#options = options;
-    this.#hostname = (hostname || name).slice(0, HOSTNAME_LENGTH_MAX).replace(/[-.]+$/, '');
+    this.#hostname = hostname ?? name;
     this.#volumes = new Volumes(join(options.folder, 'volumes'));
     this.#level = options.openLevel({
       ...options,
@@ -91,27 +88,38 @@ export class Sandbox implements PodSandbox {
   }
 
   async #start(launch: ContainerLaunch): Promise<RunningContainer> {
-    const mapping = this.#options.mappingOf(launch.image);
-    if (mapping === undefined) throw new Error(`Image ${launch.image} has no command.`);
-    const args = podArguments(mapping, launch);
+    const origin = this.#options.images.originOf(launch.image, launch.command[0]);
+    const args = origin.kind === 'mapped' ? podArguments(origin.mapping, launch) : launch.args;
     const env = { HOSTNAME: this.#hostname, ...launch.env };
     checkTexts({ ...launch, args, env });
-    const mounts = launch.mounts
-      .map((mount) => this.#volumes.resolve(mount))
-      .sort((a, b) => a.target.length - b.target.length);
+    const mounts = await this.#mountsOf(launch);
     const folder = join(this.#options.folder, String(++this.#startCount));
     mkdirSync(folder);
     try {
       mounts.push(...terminationLogMount(folder, launch.terminationMessagePath, mounts));
-      const started = await this.#level.start({ ...launch, args, env, mapping, mounts, folder });
-      return this.#track(launch.name, started, folder);
+      const started = await this.#level.start({ ...launch, args, env, origin, mounts, folder });
+      return this.#track({ name: launch.name, folder, origin }, started);
     } catch (error) {
       removeFolder(folder);
       throw error;
     }
   }
 
-  #track(name: string, started: Started, folder: string): RunningContainer {
+  async #mountsOf(launch: ContainerLaunch): Promise<Mount[]> {
+    const mounts: Mount[] = [];
+    for (const mount of launch.mounts) {
+      const folder = this.#volumes.folderOf(mount.volume);
+      const seenAt =
+        mount.memory && (await this.#level.mountMemory?.(folder, mount.memory.bytesMax));
+      mounts.push(this.#volumes.resolve(mount, seenAt));
+    }
+    return mounts.sort((a, b) => a.target.length - b.target.length);
+  }
+
+  #track(
+    { name, folder, origin }: Pick<Container, 'name' | 'folder' | 'origin'>,
+    started: Started,
+  ): RunningContainer {
     const { command, pid, warnings, release } = started;
     let hasExited = false;
     let message = '';
@@ -124,7 +132,8 @@ export class Sandbox implements PodSandbox {
       processIds: () => command.processIds(),
       signal: (signal) => {
         if (hasExited) return;
-        if (pid !== undefined) sendSignal(pid, signal);
+        if (pid !== undefined)
+          sendSignal(pid, signal === 'SIGTERM' ? stopSignalOf(origin) : signal);
       },
       // A container ends with its first process.
       exited: command.exited.then(async ({ code }) => {
@@ -155,6 +164,15 @@ export class Sandbox implements PodSandbox {
   }
 }
 
+/** An image names its signal with or without `SIG`, or by number. */
+function stopSignalOf(origin: Origin): NodeJS.Signals {
+  const named = origin.kind === 'loaded' ? origin.image.config.stopSignal.toUpperCase() : '';
+  const found = Object.entries(constants.signals).find(([name, number]) =>
+    [name, name.slice(3), String(number)].includes(named),
+  );
+  return (found?.[0] ?? 'SIGTERM') as NodeJS.Signals;
+}
+
 /** NUL also separates the options of bubblewrap, so a value with one could add options. */
 function checkTexts(launch: ContainerLaunch): void {
   const { args, env, workingDir = '', terminationMessagePath: messagePath = '', mounts } = launch;
@@ -163,7 +181,13 @@ function checkTexts(launch: ContainerLaunch): void {
       throw new Error(`The variable ${JSON.stringify(name)} has an invalid name or a NUL byte.`);
     }
   }
-  const texts = [...args, workingDir, messagePath, ...mounts.map((each) => each.mountPath)];
+  const texts = [
+    ...launch.command,
+    ...args,
+    workingDir,
+    messagePath,
+    ...mounts.map((each) => each.mountPath),
+  ];
   if (texts.some((text) => text.includes('\0'))) {
     throw new Error('An argument or a path of the container has a NUL byte.');
   }

@@ -8,7 +8,7 @@ const NAME = 'termination-log';
 /** The kubelet's limit. */
 const BYTES_MAX = 4096;
 
-/** Creates the file in the container's folder. It never takes the place of a volume's file. */
+/** Creates the file in the container's folder. It never hides a mount or a read-only file. */
 export function terminationLogMount(
   folder: string,
   path: string | undefined,
@@ -16,7 +16,7 @@ export function terminationLogMount(
 ): readonly Mount[] {
   const target = resolve('/', path ?? '');
   const overlaps = (other: Mount): boolean =>
-    isWithin(target, other.target) || isWithin(other.target, target);
+    (other.isReadOnly && isWithin(target, other.target)) || isWithin(other.target, target);
   // Nor that of a folder, or of a device such as /dev/stdout.
   if (mounts.some(overlaps) || statOf(target)?.isFile() === false) return [];
   writeFileSync(join(folder, NAME), '');

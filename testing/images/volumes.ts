@@ -30,6 +30,10 @@ export interface Mount {
   readonly source: string;
   readonly isFile: boolean;
   readonly isReadOnly: boolean;
+  /** For a `subPath` that containers can change: the volume's folder, which it must not leave. */
+  readonly confinedTo?: string | undefined;
+  /** Those that it shows of a volume with files. */
+  readonly files?: readonly VolumeFile[] | undefined;
 }
 
 interface Volume {
@@ -56,6 +60,7 @@ export class Volumes {
     if (previous !== undefined && isDeepStrictEqual(previous.files, files)) return;
     const names = topNamesOf(files);
     const folder = createBelow(this.#folder, name, 'folder');
+    if (previous === undefined) chmodSync(folder, 0o777);
     const version = (previous?.version ?? 0) + 1;
     if (files !== undefined) {
       publish(folder, `..${version}`, files);
@@ -67,19 +72,26 @@ export class Volumes {
     this.#volumes.set(name, { version, files });
   }
 
-  /** Creates a missing `subPath` as a folder, as the kubelet does. Throws if it leads outside. */
-  resolve({ volume, mountPath, subPath = '', isReadOnly }: ContainerMount): Mount {
+  folderOf(volume: string): string {
+    return join(this.#folder, volume);
+  }
+
+  /**
+   * Creates a missing `subPath` as a folder, as the kubelet does. Throws if it leads outside.
+   * `seenAt` leads to a volume that is mounted only in the Pod.
+   */
+  resolve({ volume, mountPath, subPath = '', isReadOnly }: ContainerMount, seenAt?: string): Mount {
     const written = this.#volumes.get(volume);
     if (written === undefined) throw new Error(`The volume ${volume} does not exist.`);
     const target = resolve('/', mountPath);
     if (target === '/') throw new Error(`The volume ${volume} cannot be mounted at /.`);
-    const folder = join(this.#folder, volume);
-    const source = join(folder, ...namesOf(subPath));
+    const folder = this.folderOf(volume);
+    const source = join(seenAt ?? folder, ...namesOf(subPath));
     if (!isWithin(realPathOf(source), folder)) {
       throw new Error(`The subPath ${subPath} leads out of the volume ${volume}.`);
     }
     const stats = statOf(source);
-    if (stats === undefined) createBelow(folder, subPath, 'folder');
+    if (stats === undefined) createBelow(seenAt ?? folder, subPath, 'folder');
     const isFile = stats?.isDirectory() === false;
     // k8s: a `subPath` file does not follow its source. A link to it would.
     const copy = isFile && written.files && join(this.#folder, '..copies', volume, subPath);
@@ -95,6 +107,8 @@ export class Volumes {
       source: copy || source,
       isFile,
       isReadOnly: isReadOnly || written.files !== undefined,
+      confinedTo: subPath === '' || written.files ? undefined : folder,
+      files: written.files?.filter(({ path }) => isWithin(`/${path}`, join('/', subPath))),
     };
   }
 }
@@ -116,7 +130,7 @@ function publish(folder: string, version: string, files: readonly VolumeFile[]):
     const file = join(folder, version, path);
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, content);
-    // The caller owns the file, so a mode that counts on `fsGroup` would make it unreadable.
+    // The caller owns the file, so a mode that counts on root or a group would make it unreadable.
     chmodSync(file, (mode & 0o777) | 0o400);
   }
   link(version, join(folder, `${DATA}_tmp`));

@@ -16,6 +16,7 @@ export interface ServerCalls {
   start(id: number, optionsJson: string): Promise<ServerInfo>;
   fork(id: number, parentId: number): Promise<ServerInfo>;
   addUser(id: number, user: UserOptions): Promise<TlsCredentials>;
+  loadImage(id: number, source: string): Promise<readonly string[]>;
   snapshot(id: number): Promise<Snapshot>;
   reset(id: number, snapshotId: string | undefined): Promise<unknown>;
   ui(id: number): Promise<string>;

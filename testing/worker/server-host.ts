@@ -32,8 +32,9 @@ interface Hosted {
   readonly info: ServerInfo;
   readonly ui: LazyUi;
   readonly logger: ThrottledLogger;
-  /** Not set for a fork, which shares them. */
-  readonly images?: Images | undefined;
+  /** A fork shares those of its original. */
+  readonly images: Images | undefined;
+  readonly isFork?: true;
 }
 
 /** A server's fatal error is left unhandled: it ends the thread, and so reaches the test. */
@@ -86,7 +87,14 @@ export class ServerHost implements ServerCalls {
     const context = this.#context(id);
     const server = await parent.server.fork(context);
     const info = { ...parent.info, url: server.url };
-    this.#hosted.set(id, { server, ca: parent.ca, info, ui: new LazyUi(), logger: context.logger });
+    this.#hosted.set(id, {
+      ...parent,
+      isFork: true,
+      server,
+      info,
+      ui: new LazyUi(),
+      logger: context.logger,
+    });
     return info;
   }
 
@@ -96,6 +104,13 @@ export class ServerHost implements ServerCalls {
       ca,
       await issueUserCertificate(ca, { name, groups }, this.#clock.wallMs()),
     );
+  }
+
+  async loadImage(id: number, source: string): Promise<readonly string[]> {
+    const { images } = this.#find(id);
+    if (images === undefined)
+      throw new Error('loadImage: start the server with "imageArchives: []"');
+    return images.load(source);
   }
 
   snapshot(id: number): Promise<Snapshot> {
@@ -117,12 +132,12 @@ export class ServerHost implements ServerCalls {
 
   /** Earlier resets and forks finish first; an advance of the clock is cut short. */
   async stop(id: number): Promise<readonly string[]> {
-    const { server, ui, logger, images } = this.#find(id);
+    const { server, ui, logger, images, isFork } = this.#find(id);
     this.#hosted.delete(id);
     await ui.close();
     await server.operations.runUrgently(() => server.close());
     logger.close();
-    return images?.unused() ?? [];
+    return isFork ? [] : (images?.unused() ?? []);
   }
 
   #find(id: number): Hosted {

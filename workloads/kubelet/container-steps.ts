@@ -79,7 +79,13 @@ function showNewRun(container: SimulatedContainer, nowMs: number): Step | undefi
   const last = state?.terminated ?? lastState?.terminated;
   const run = state?.running === undefined ? container.process?.run : undefined;
   if (run?.restartCount !== nextRestartCount(container, last)) return undefined;
-  return begin(container, last, run, nowMs);
+  const begun = begin(container, last, run, nowMs);
+  if (run.exit?.reason !== 'StartError') return begun;
+  const message = `Error: ${run.exit.message ?? ''}`;
+  const events = (begun.events ?? []).map((event): PodEvent =>
+    event.reason === 'Started' ? { type: 'warning', reason: 'Failed', message } : event,
+  );
+  return { ...terminate(begun, run.exit, run.exit.atMs), events };
 }
 
 /** Ends a container for good, because its Pod ends. `exit` applies if it is running. */
@@ -283,12 +289,12 @@ function begin(
 ): Step {
   const { spec, rule } = container;
   const { name, image = '' } = spec;
+  const digest =
+    container.image?.kind === 'loaded' ? container.image.id : `sha256:${digestOf(image)}`;
   const status: ContainerStatus = {
     name,
     image,
-    imageID: image.includes('@')
-      ? image
-      : `${image.replace(/:[^:/]*$/, '')}@sha256:${digestOf(image)}`,
+    imageID: image.includes('@') ? image : `${image.replace(/:[^:/]*$/, '')}@${digest}`,
     containerID: run.containerId,
     restartCount: run.restartCount,
     state: { running: { startedAt: formatTime(run.startedMs) } },
@@ -299,6 +305,9 @@ function begin(
     normal('Pulled', `Container image "${image}" already present on machine`),
     normal('Created', `Created container: ${name}`),
     normal('Started', `Started container ${name}`),
+    ...(container.image?.kind === 'simulated'
+      ? [normal('Simulated', `Nothing runs: image "${image}" is neither loaded nor mapped`)]
+      : []),
     ...(rule?.action === 'never-ready' ? [UNHEALTHY] : []),
   ];
   return { ...probe({ ...container, status }, nowMs), events };

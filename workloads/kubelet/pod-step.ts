@@ -13,7 +13,6 @@ import { containerConditions, hasInitialized, hasRun } from './conditions';
 import { stepContainer, stopContainer, type Step, type Surroundings } from './container-steps';
 import { reportedStatus } from './normalized-status';
 import { withoutLostRuns } from './lost-processes';
-import type { ProcessView } from './process-view';
 import { volumeProblem } from './references';
 import {
   COMPLETED,
@@ -36,7 +35,8 @@ export interface PodSurroundings extends Surroundings {
   /** What the Node lacks to start the Pod. */
   readonly unmetNeed: () => Refusal | AccessProblem | undefined;
   /** Undefined unless some containers run as processes. */
-  readonly processOf?: ((container: SimulatedContainer) => ProcessView | undefined) | undefined;
+  readonly processOf?:
+    ((container: SimulatedContainer) => Pick<SimulatedContainer, 'process' | 'image'>) | undefined;
 }
 
 /** The result of {@link stepPod}. */
@@ -81,7 +81,7 @@ function withProcesses(
   { processOf }: PodSurroundings,
 ): readonly SimulatedContainer[] {
   if (processOf === undefined) return containers;
-  return withoutLostRuns(containers.map((each) => ({ ...each, process: processOf(each) })));
+  return withoutLostRuns(containers.map((each) => ({ ...each, ...processOf(each) })));
 }
 
 /** A Pod ends only after its processes. */

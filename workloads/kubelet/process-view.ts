@@ -37,6 +37,12 @@ export interface ProcessView {
   readonly problem: string | undefined;
 }
 
+/** What a server that runs images knows of one that is not mapped. */
+export type ImageView =
+  | { readonly kind: 'loaded'; readonly id: string; readonly user: string }
+  | { readonly kind: 'simulated' }
+  | { readonly kind: 'missing' };
+
 /** To be carried out once the status is written. It is repeated until it has taken effect. */
 export type ProcessOrder =
   | { readonly kind: 'start'; readonly restartCount: number }

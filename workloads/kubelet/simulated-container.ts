@@ -8,7 +8,7 @@ import {
 } from '../../apiserver/controllers';
 import { parseTime } from '../../apiserver/machinery/time';
 import type { PodRules, PodRuleSpec } from '../rules';
-import type { ProcessView } from './process-view';
+import type { ImageView, ProcessView } from './process-view';
 
 /** A sidecar is an init container with the restart policy `Always`. */
 export type Role = 'init' | 'sidecar' | 'app' | 'ephemeral';
@@ -24,6 +24,7 @@ export interface SimulatedContainer {
   readonly status: ContainerStatus;
   /** Undefined for a container that is only simulated. */
   readonly process?: ProcessView | undefined;
+  readonly image?: ImageView | undefined;
 }
 
 /** An Event about a Pod, or about the container at `fieldPath`. */

@@ -1,5 +1,6 @@
 /** Why a container cannot be created: its image or its configuration. Pure. */
 import { amountsAt, pieces } from '../../apiserver/machinery/amounts';
+import { IMAGE_REFERENCE } from '../patterns';
 import { fieldValue } from './downward-api';
 import { escapeProblem, expand } from './expansion';
 import { environmentProblem, type Referenced } from './references';
@@ -11,14 +12,6 @@ export interface StartProblem {
   readonly message: string;
   readonly events: readonly PodEvent[];
 }
-
-const HOST_LABEL = /[A-Za-z\d]+(?:-+[A-Za-z\d]+)*/.source;
-const REGISTRY = String.raw`(?:${HOST_LABEL}(?:\.${HOST_LABEL})*|\[[\dA-Fa-f:]+\])(?::\d+)?`;
-const PATH = /[a-z\d]+(?:(?:[./]|__?|-+)[a-z\d]+)*/.source;
-const TAG = /\w[\w.-]{0,127}/.source;
-const DIGEST = /(?:sha256:[\da-f]{64}|sha384:[\da-f]{96}|sha512:[\da-f]{128})/.source;
-/** A missing Helm value typically leaves one of the parts empty. */
-const IMAGE_REFERENCE = new RegExp(`^(?:${REGISTRY}/)?${PATH}(?::${TAG})?(?:@${DIGEST})?$`);
 
 /** The variables that a kubelet adds for Services, such as `KUBERNETES_SERVICE_HOST`. */
 const SERVICE_VARIABLE = /_SERVICE_(?:HOST|PORT)|^KUBERNETES_PORT|_PORT_\d+_/;
@@ -39,7 +32,12 @@ export function startProblem(
   return { reason: 'CreateContainerConfigError', message, events: [failed(`Error: ${message}`)] };
 }
 
-function imageProblem({ spec, rule, status }: SimulatedContainer): StartProblem | undefined {
+function imageProblem({
+  spec,
+  rule,
+  status,
+  image: known,
+}: SimulatedContainer): StartProblem | undefined {
   const image = JSON.stringify(spec.image);
   const problem = (reason: string, message: string, ...events: PodEvent[]): StartProblem => ({
     reason,
@@ -56,13 +54,17 @@ function imageProblem({ spec, rule, status }: SimulatedContainer): StartProblem 
       message,
     });
   }
-  if (rule?.action !== 'pull-error') return undefined;
+  if (rule?.action !== 'pull-error' && known?.kind !== 'missing') return undefined;
   if (spec.imagePullPolicy === 'Never') {
     const reason = 'ErrImageNeverPull';
     const message = `Container image ${image} is not present with pull policy of Never`;
     return problem(reason, message, { type: 'warning', reason, message });
   }
-  const cause = rule.message ?? `failed to pull and unpack image ${image}: not found`;
+  const notFound = `failed to pull and unpack image ${image}: not found`;
+  const cause =
+    rule?.action === 'pull-error'
+      ? (rule.message ?? notFound)
+      : `${notFound}: it is neither loaded nor mapped`;
   const hasTried = ['ErrImagePull', 'ImagePullBackOff'].includes(
     status.state?.waiting?.reason ?? '',
   );
@@ -119,10 +121,16 @@ function expandedPathProblem({ pod, spec }: SimulatedContainer): string | undefi
   return expressions.flatMap((each) => escapeProblem(expand(each, known)) ?? [])[0];
 }
 
-function userProblem({ pod, spec }: SimulatedContainer): string | undefined {
+function userProblem({ pod, spec, image }: SimulatedContainer): string | undefined {
   const { runAsNonRoot, runAsUser } = { ...pod.spec.securityContext, ...spec.securityContext };
-  if (runAsNonRoot !== true || runAsUser !== 0) return undefined;
-  return `container's runAsUser breaks non-root policy (pod: "${podLabel(pod)}", container: ${spec.name})`;
+  if (runAsNonRoot !== true) return undefined;
+  const subject = `(pod: "${podLabel(pod)}", container: ${spec.name})`;
+  if (runAsUser === 0) return `container's runAsUser breaks non-root policy ${subject}`;
+  if (runAsUser !== undefined || image?.kind !== 'loaded') return undefined;
+  const [user = ''] = image.user.split(':');
+  if (/^0*$/.test(user)) return `container has runAsNonRoot and image will run as root ${subject}`;
+  if (/^\d+$/.test(user)) return undefined;
+  return `container has runAsNonRoot and image has non-numeric user (${user}), cannot verify user is non-root ${subject}`;
 }
 
 function failed(message: string): PodEvent {

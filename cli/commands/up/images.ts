@@ -3,13 +3,14 @@ import { CommandError } from '../../../base/failure';
 import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
 import type { ImageOptions } from '../../../runtime/options';
+import { runsImages } from '../../../runtime/settings';
 import type { Images } from '../../../testing/images/images';
 
 type ImageFlags = ImageOptions & Pick<MemoryClusterOptions, 'dataDir' | 'kubeconfig' | 'tokenFile'>;
 
 /** Undefined without `--image`, and then none of its code is loaded. */
 export async function imagesOf(flags: ImageFlags): Promise<Images | undefined> {
-  if (flags.images === undefined) {
+  if (!runsImages(flags)) {
     if (flags.imageLevel === undefined) return undefined;
     throw new CommandError('--image-level requires --image.');
   }
@@ -26,5 +27,5 @@ export function imagesLine({ level, reason }: Images): string {
     level === 'isolated'
       ? 'Each Pod has its own mounts and ports.'
       : "Pods use this machine's paths and ports, and one replica runs.";
-  return `Mapped images run as local processes at the level "${level}"${why}. ${effect}`;
+  return `Images run as local processes at the level "${level}"${why}. ${effect}`;
 }

@@ -9,6 +9,7 @@ import { prepareCluster } from '../../../runtime/cluster/start-cluster';
 import { undecodableObjects } from '../../../runtime/client/control/undecodable';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
 import type { ImageOptions } from '../../../runtime/options';
+import { runsImages } from '../../../runtime/settings';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { undecodableLines } from '../../output/undecodable';
 import { workloadsLine } from '../../output/workloads';
@@ -30,7 +31,7 @@ export async function runUp(flags: UpFlags): Promise<void> {
       '--manifests requires --memory. Use kubectl apply on a durable cluster.',
     );
   }
-  if ((flags.images ?? flags.imageLevel) !== undefined && flags.memory !== true) {
+  if ((runsImages(flags) || flags.imageLevel !== undefined) && flags.memory !== true) {
     throw new CommandError(
       '--image requires --memory: a durable cluster runs no processes for Pods.',
     );

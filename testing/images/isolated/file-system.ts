@@ -5,7 +5,7 @@
  * bound into it piece by piece: a folder as a whole, unless something below it is added or
  * hidden, and otherwise entry by entry.
  */
-import { lstatSync, readdirSync, readlinkSync, realpathSync, type Dirent } from 'node:fs';
+import { lstatSync, readdirSync, readlinkSync, type Dirent } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { createBelow, isWithin, realPathOf, statOf } from '../paths';
@@ -15,6 +15,8 @@ import type { Mount } from '../volumes';
 export interface View {
   /** Outer mounts come first. */
   readonly mounts: readonly Mount[];
+  /** The options for one of them. */
+  readonly bind: (mount: Mount) => readonly string[];
   /** Of the host. No mount may replace them. */
   readonly required: readonly string[];
   /** Of the host. They stay visible in a folder that the container has to itself. */
@@ -62,7 +64,9 @@ export function fileSystemOptions(view: View): readonly string[] {
   return [
     ...entryOptions('/', omitted),
     ...['--proc', '/proc', '--dev', '/dev', ...own.flatMap((each) => ['--dir', each])],
-    ...layers.flatMap((layer, index) => layerOptions(layer, layers.slice(0, index), omitted)),
+    ...layers.flatMap((layer, index) =>
+      layerOptions(layer, layers.slice(0, index), { ...view, omitted }),
+    ),
     ...folders.flatMap((folder) => (createInVolume(folder, layers) ? [] : ['--dir', folder])),
   ];
 }
@@ -104,14 +108,12 @@ function entriesLeadingTo(path: string, folders: readonly string[]): readonly st
 function layerOptions(
   layer: Layer,
   earlier: readonly Layer[],
-  omitted: readonly string[],
+  { bind, omitted }: View & { readonly omitted: readonly string[] },
 ): readonly string[] {
   const { target } = layer;
   const isFile = layer.source === undefined ? !statOf(target)?.isDirectory() : layer.isFile;
   const isInVolume = createInVolume(target, earlier, isFile ? 'file' : 'folder');
-  if (layer.source !== undefined) {
-    return [layer.isReadOnly ? '--ro-bind' : '--bind', realpathSync(layer.source), target];
-  }
+  if (layer.source !== undefined) return bind(layer);
   if (lstatSync(target).isSymbolicLink() && !isInVolume) {
     return ['--symlink', readlinkSync(target), target];
   }
@@ -123,7 +125,7 @@ function layerOptions(
  * Creates `path` if it is in a volume, and returns whether it is. bubblewrap would follow a link in
  * the volume, and cannot write to a read-only one.
  */
-function createInVolume(
+export function createInVolume(
   path: string,
   layers: readonly Layer[],
   kind: 'file' | 'folder' = 'folder',

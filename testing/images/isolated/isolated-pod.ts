@@ -1,40 +1,24 @@
-/**
- * The `isolated` level. A container joins the network of its Pod, and gets its other namespaces
- * from bubblewrap:
- *
- *     nsenter, then bwrap      exits with the command's code
- *      └─ bwrap                process 1 of the container; all others end with it
- *          └─ the command      receives the signals
- */
-import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+/** The `isolated` level. A container's namespaces lie in its Pod's, and those in its network's. */
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { basename, delimiter, join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
-import { listProcesses } from '../../command/process-table';
-import { startCommand, type RunningCommand } from '../../command/start-command';
-import { environmentOf, homeOf, type Caller } from '../environment';
+import { SERVICE_NAMES } from '../../../runtime/pki/profiles';
+import type { Caller } from '../environment';
 import type { Container, PodLevel, PodSetting, Started } from '../level';
 import { findOnPath } from '../mappings';
-import { SERVICE_NAMES } from '../../../runtime/pki/profiles';
 import { isWithin } from '../paths';
+import type { Mount } from '../volumes';
+import { startContainer } from './container-process';
 import { fileSystemOptions } from './file-system';
+import { loadedRecipe } from './loaded-recipe';
+import { mappedRecipe } from './mapped-recipe';
+import { enterWords, PodNamespaces, runWords, type Bubblewrap } from './pod-namespaces';
 import { API_HOST, PodNetwork } from './pod-network';
+import { ProcessPlanner } from './process-plan';
+import { accessOf, type User } from './user';
 
-/** The paths of the programs that the level needs. */
-export interface Bubblewrap {
-  readonly bwrap: string;
-  readonly nsenter: string;
-}
-
-const NAMESPACE_OPTIONS = [
-  ...['--unshare-user', '--unshare-pid', '--unshare-ipc', '--unshare-uts'],
-  ...['--cap-drop', 'ALL', '--die-with-parent'],
-];
-const POLL_MS = 15;
-const TRIAL_TIMEOUT_MS = 20_000;
+/** As container runtimes have it. */
+const SHARED_MEMORY_BYTES = 64 * 2 ** 20;
 
 /**
  * Rejects with the reason if the level does not work with the `paths` of the commands. A system may
@@ -48,24 +32,29 @@ export async function findBubblewrap(
   const [bwrap, nsenter] = [findOnPath('bwrap', caller), findOnPath('nsenter', caller)];
   if (bwrap === undefined) throw new Error('bubblewrap is not installed');
   if (nsenter === undefined) throw new Error('nsenter, of util-linux, is not installed');
+  const env = { PATH: ['/usr/bin', '/bin', ...caller.searchPath].join(delimiter) };
+  const programs = { bwrap, nsenter, env, bindsDescriptors: false };
   const network = new PodNetwork(bwrap, () => '');
+  let namespaces: PodNamespaces | undefined;
   try {
     const files = fileSystemOptions({
       mounts: [],
+      bind: () => [],
       required: [bwrap, ...paths],
       wanted: [caller.cwd, ...caller.searchPath],
       hidden: caller.hidden,
       folders: [],
     });
-    const trial = [bwrap, ...NAMESPACE_OPTIONS, ...files, '--', bwrap, '--version'];
-    const words = [...enterOptions((await network.ready).pid), ...trial];
-    await promisify(execFile)(nsenter, words, { cwd: '/', env: {}, timeout: TRIAL_TIMEOUT_MS });
-    return { bwrap, nsenter };
+    const { pid } = await network.ready;
+    namespaces = await PodNamespaces.open(programs, enterWords(nsenter, pid, ['--net']));
+    const trial = [bwrap, '--unshare-user', '--unshare-pid', '--unshare-uts', ...files];
+    const help = await runWords([...namespaces.enter, ...trial, '--', bwrap, '--help'], programs);
+    return { ...programs, bindsDescriptors: help.includes('--bind-fd') };
   } catch (cause) {
-    const { stderr, message } = cause as Error & { readonly stderr?: string };
-    const [firstLine] = (stderr ?? message).trim().split('\n');
+    const [firstLine] = (cause as Error).message.trim().split('\n');
     throw new Error(`bubblewrap does not work here (${firstLine || 'no message'})`, { cause });
   } finally {
+    await namespaces?.close();
     await network.close();
   }
 }
@@ -76,6 +65,8 @@ export class IsolatedPod implements PodLevel {
   readonly #caller: Caller;
   readonly #programs: Bubblewrap;
   #network: PodNetwork | undefined;
+  #namespaces: Promise<PodNamespaces> | undefined;
+  #warnings: readonly string[] = [];
 
   constructor(pod: PodSetting, caller: Caller, programs: Bubblewrap) {
     this.#pod = pod;
@@ -83,44 +74,44 @@ export class IsolatedPod implements PodLevel {
     this.#programs = programs;
   }
 
-  async start(container: Container): Promise<Started> {
-    const { bwrap, nsenter } = this.#programs;
+  async start(given: Container): Promise<Started> {
+    const { enter } = await this.#openNamespaces();
     const network = this.#openNetwork();
     const { pid: holder, port } = await network.ready;
-    network.vacate(container.ports);
-    const options = [...this.#fileOptions(container), ...this.#processOptions(container, port)];
-    const words = [
-      ...[nsenter, ...enterOptions(holder), bwrap, '--args', '3', '--json-status-fd', '4', '--'],
-      ...container.mapping.words,
-      ...container.args,
-    ];
-    // Until the command runs, any output is a complaint of bubblewrap.
-    let early: string | undefined = '';
-    const command = await startCommand(words, {
-      cwd: '/',
-      env: {},
-      pipes: 2,
-      temporaryDirectory: this.#pod.serverFolder,
-      outputPath: join(container.folder, 'output'),
-      onOutput: (output) => {
-        if (early === undefined) container.onOutput(Buffer.from(output));
-        else early += output;
+    network.vacate(given.ports);
+    const container = {
+      ...given,
+      mounts: await this.#withPodMounts(given),
+      env: {
+        ...given.env,
+        KUBERNETES_SERVICE_HOST: '127.0.0.1',
+        KUBERNETES_SERVICE_PORT: String(port),
+        KUBERNETES_SERVICE_PORT_HTTPS: String(port),
       },
-    });
-    const [input, status] = command.pipes as [Duplex, Duplex];
-    // Through a pipe, because any user can read a command line, and variables may hold Secrets.
-    input.on('error', () => undefined).end(options.map((each) => `${each}\0`).join(''));
-    const report = text(status).catch(() => '');
-    const pid = await findProgram(command);
-    if (pid === undefined && !(await report).includes('"exit-code"')) {
-      await command.kill();
-      throw new Error(`The container could not be started: ${early.trim()}`);
+    };
+    const planner = new ProcessPlanner(this.#pod, this.#programs);
+    try {
+      const { origin } = container;
+      const parts = { container, serverFolder: this.#pod.serverFolder, bind: planner.bind };
+      const recipe =
+        origin.kind === 'loaded'
+          ? loadedRecipe(origin.image, parts)
+          : mappedRecipe(origin.mapping, this.#caller, parts);
+      const started = await startContainer(planner.plan(recipe, container, enter), container);
+      const { env, workingDir, user } = recipe;
+      const above = enterWords(this.#programs.nsenter, holder, ['--net']);
+      return {
+        ...started,
+        entry: { enter: above, env, workingDir, user },
+        warnings: [...this.#warnings, ...unreadableFiles(container, user)],
+      };
+    } finally {
+      planner.close();
     }
-    if (early !== '') container.onOutput(Buffer.from(early));
-    early = undefined;
-    // Without its network it is of no use. Its restart opens a new one.
-    void network.ended.then(() => command.signal('SIGKILL'));
-    return { command, pid, warnings: [] };
+  }
+
+  async mountMemory(folder: string, bytesMax: number | undefined): Promise<string> {
+    return (await this.#openNamespaces()).mountMemory(folder, bytesMax);
   }
 
   async apiAddress(): Promise<string> {
@@ -132,6 +123,7 @@ export class IsolatedPod implements PodLevel {
   }
 
   async close(): Promise<void> {
+    await (await this.#namespaces)?.close();
     await this.#network?.close();
   }
 
@@ -144,55 +136,63 @@ export class IsolatedPod implements PodLevel {
     return this.#network;
   }
 
-  #fileOptions({ mapping, mounts, folder, env, workingDir = '' }: Container): readonly string[] {
-    const { cwd, searchPath, hidden } = this.#caller;
-    const hosts = { target: '/etc/hosts', source: join(folder, 'hosts') };
-    writeFileSync(
-      hosts.source,
-      `127.0.0.1 localhost ${this.#pod.hostname}\n::1 localhost\n` +
-        `${API_HOST} ${SERVICE_NAMES.join(' ')}\n`,
+  #openNamespaces(): Promise<PodNamespaces> {
+    if (this.#namespaces === undefined) {
+      const forget = (): void => (this.#namespaces = undefined);
+      this.#namespaces = this.#newNamespaces();
+      this.#namespaces.then(({ ended }) => ended).then(forget, forget);
+    }
+    return this.#namespaces;
+  }
+
+  async #newNamespaces(): Promise<PodNamespaces> {
+    const network = this.#openNetwork();
+    const enter = enterWords(this.#programs.nsenter, (await network.ready).pid, ['--net']);
+    const namespaces = await PodNamespaces.open(this.#programs, enter);
+    // Without its network a container is of no use. Its restart opens a new one.
+    void network.ended.then(() => namespaces.close());
+    this.#warnings = await namespaces.setSysctls(this.#pod.identity.sysctls ?? []);
+    return namespaces;
+  }
+
+  /** Adds what each container gets, unless a volume takes its place. */
+  async #withPodMounts({ mounts, folder, security }: Container): Promise<readonly Mount[]> {
+    const memory = join(this.#pod.folder, 'shm');
+    mkdirSync(memory, { recursive: true });
+    const shared = await this.mountMemory(memory, SHARED_MEMORY_BYTES);
+    const added = [{ target: '/dev/shm', source: shared, isFile: false, isReadOnly: false }];
+    for (const [target, text] of Object.entries(this.#etcFiles())) {
+      const source = join(folder, basename(target));
+      writeFileSync(source, text);
+      chmodSync(source, 0o644);
+      added.push({ target, source, isFile: true, isReadOnly: security?.isRootReadOnly === true });
+    }
+    const isFree = (own: Mount): boolean =>
+      !mounts.some((each) => isWithin(own.target, each.target));
+    return [...mounts, ...added.filter(isFree)];
+  }
+
+  #etcFiles(): Readonly<Record<string, string>> {
+    const { hostname, identity } = this.#pod;
+    const { hosts = `127.0.0.1\tlocalhost ${hostname}\n` } = identity;
+    return {
+      '/etc/hostname': `${hostname}\n`,
+      '/etc/hosts': `${hosts}${API_HOST}\t${SERVICE_NAMES.join(' ')}\n`,
+    };
+  }
+}
+
+/** In a cluster, root owns the files of a Secret. Here the container does. */
+function unreadableFiles({ mounts, security, origin }: Container, user: User): readonly string[] {
+  const isKnown = origin.kind === 'loaded' || (security?.runAsUser ?? security?.runAsNonRoot);
+  return mounts.flatMap(({ target, files = [] }) => {
+    const file = files.find(
+      ({ mode, uid = 0, gid = 0 }) => accessOf(user, { mode, uid, gid }) < 0o4,
     );
-    const hasOwnHosts = mounts.some(({ target }) => isWithin(hosts.target, target));
-    return fileSystemOptions({
-      mounts: hasOwnHosts ? mounts : [...mounts, { ...hosts, isFile: true, isReadOnly: true }],
-      required: mapping.paths,
-      wanted: [cwd, ...searchPath],
-      hidden: [...hidden, this.#pod.serverFolder],
-      folders: [homeOf(env), resolve('/', workingDir)],
-    });
-  }
-
-  /** The variables are options, so that `LD_PRELOAD` cannot act on bubblewrap itself. */
-  #processOptions({ env, workingDir = '' }: Container, apiPort: number): readonly string[] {
-    const variables = environmentOf(this.#caller, {
-      ...env,
-      HOME: homeOf(env),
-      KUBERNETES_SERVICE_HOST: '127.0.0.1',
-      KUBERNETES_SERVICE_PORT: String(apiPort),
-      KUBERNETES_SERVICE_PORT_HTTPS: String(apiPort),
-    });
-    return [
-      ...NAMESPACE_OPTIONS,
-      ...['--hostname', this.#pod.hostname, '--chdir', resolve('/', workingDir)],
-      ...Object.entries(variables).flatMap((variable) => ['--setenv', ...variable]),
-    ];
-  }
-}
-
-function enterOptions(holder: number): readonly string[] {
-  return ['--target', String(holder), '--user', '--net', '--preserve-credentials', '--'];
-}
-
-/** Resolves with the id of the command once it runs, or undefined once bubblewrap has exited. */
-async function findProgram(command: RunningCommand): Promise<number | undefined> {
-  const exited = command.exited.then(() => true);
-  while (!(await Promise.race([exited, sleep(POLL_MS, false)]))) {
-    const all = listProcesses();
-    const init = all.find(({ parent }) => parent === command.pid);
-    // Orphans are its children too, but they are younger.
-    const children = all.filter(({ parent }) => parent === init?.pid);
-    const [first] = children.sort((a, b) => a.startTime - b.startTime);
-    if (first !== undefined) return first.pid;
-  }
-  return undefined;
+    if (file === undefined || !isKnown) return [];
+    return (
+      `In a cluster, user ${user.uid} could not read ${file.path} of the mount at ${target}: it ` +
+      `belongs to another and has the mode 0${file.mode.toString(8)}. Set fsGroup or another mode`
+    );
+  });
 }

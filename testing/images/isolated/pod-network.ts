@@ -28,7 +28,7 @@ export const API_HOST = '127.0.0.2';
 
 const HOLDER_OPTIONS = [
   ...['--unshare-user', '--unshare-net', '--die-with-parent', '--dev-bind', '/', '/'],
-  ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_ADMIN'],
+  ...['--uid', '0', '--gid', '0', '--cap-drop', 'ALL', '--cap-add', 'CAP_NET_ADMIN'],
 ];
 
 /** A namespace and its holder. */

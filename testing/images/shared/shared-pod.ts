@@ -1,6 +1,7 @@
 /** The `shared` level: a container is an ordinary process, with this machine's paths and ports. */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { assert } from '../../../base/assert';
 import { ReplicaRunningError } from '../../../workloads';
 import { startCommand } from '../../command/start-command';
 import { environmentOf, homeOf, type Caller } from '../environment';
@@ -64,7 +65,9 @@ export class SharedHost {
   }
 
   async #spawn(pod: PodSetting, container: Container): Promise<Started> {
-    const { folder, mapping, mounts, workingDir = '' } = container;
+    const { folder, origin, mounts, workingDir = '' } = container;
+    assert(origin.kind === 'mapped', 'no image is loaded at this level');
+    const { mapping } = origin;
     const root = createBelow(folder, 'root', 'folder');
     const paths = new MountPaths(root, mounts);
     // Few programs write this file, so it needs no warning.
@@ -96,7 +99,8 @@ export class SharedHost {
       cwd: paths.folder(resolve('/', workingDir)),
       temporaryDirectory: pod.serverFolder,
       outputPath: join(folder, 'output'),
-      onOutput: (output) => container.onOutput(Buffer.from(output)),
+      encoding: 'latin1',
+      onOutput: (output) => container.onOutput(Buffer.from(output, 'latin1')),
     });
     const warnings = [...warningsOf(paths, words), ...addressWarnings(pod, container)];
     return { command, pid: command.pid, warnings };

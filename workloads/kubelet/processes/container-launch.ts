@@ -7,9 +7,12 @@ import {
   type Volume,
   type VolumeMount,
 } from '../../../apiserver/controllers';
+import { amountsAt, pieces } from '../../../apiserver/machinery/amounts';
 import type { ContainerLaunch, ContainerMount, PodIdentity } from '../../pod-runtime';
 import { escapeProblem, expand } from '../expansion';
 import { environmentOf, type EnvironmentParts } from './environment';
+import { hostnameOf, hostsOf } from './pod-names';
+import { securityOf } from './security';
 import { projectionsOf } from './volume-files';
 
 const PROBES = ['startupProbe', 'readinessProbe', 'livenessProbe'] as const;
@@ -17,7 +20,16 @@ const PROBES = ['startupProbe', 'readinessProbe', 'livenessProbe'] as const;
 /** Names the Pod, and the workload of which it is a replica. */
 export function identityOf(pod: Pod): PodIdentity {
   const { namespace = '', name, uid, labels } = pod.metadata;
-  const identity = { namespace, name, uid, hostname: pod.spec.hostname, ip: pod.status.podIP };
+  const identity = {
+    namespace,
+    name,
+    uid,
+    hostname: hostnameOf(pod),
+    hosts: hostsOf(pod),
+    ip: pod.status.podIP,
+    sharesProcesses: pod.spec.shareProcessNamespace,
+    sysctls: pod.spec.securityContext?.sysctls,
+  };
   const owner = pod.spec.restartPolicy === 'Always' ? controllerOf(pod) : undefined;
   const suffix = `-${labels?.['pod-template-hash'] ?? ''}`;
   if (owner?.kind === 'ReplicaSet' && owner.name.endsWith(suffix))
@@ -39,7 +51,9 @@ export function launchOf(
     if (volume === undefined) return [];
     const isReadOnly = mount.readOnly === true || projectionsOf(volume) !== undefined;
     const subPath = subPathOf(mount, variables);
-    return [{ volume: mount.name, mountPath: mount.mountPath, subPath, isReadOnly }];
+    return [
+      { volume: mount.name, mountPath: mount.mountPath, subPath, isReadOnly, ...memoryOf(volume) },
+    ];
   });
   return {
     name,
@@ -51,6 +65,7 @@ export function launchOf(
     mounts,
     terminationMessagePath: container.terminationMessagePath,
     ports: portsOf(container),
+    security: securityOf(pod, container),
   };
 }
 
@@ -99,6 +114,12 @@ function volumeOmissions(volume: Volume): readonly string[] {
 
 function volumesOf({ spec }: Pod, { volumeMounts = [] }: Container): readonly Volume[] {
   return (spec.volumes ?? []).filter(({ name }) => volumeMounts.some((use) => use.name === name));
+}
+
+function memoryOf({ emptyDir }: Volume): Pick<ContainerMount, 'memory'> {
+  if (emptyDir?.medium !== 'Memory') return {};
+  const limit = amountsAt({ limits: { size: emptyDir.sizeLimit ?? '0' } }, 'limits').get('size');
+  return { memory: { bytesMax: Number((limit?.nanos ?? 0n) / pieces(1).nanos) || undefined } };
 }
 
 function subPathOf(

@@ -13,6 +13,7 @@ import type {
 import type { SimulationContext } from '../../context';
 import { normal, warning, type Notice } from '../../notices';
 import {
+  ContainerStartError,
   ReplicaRunningError,
   type ContainerProcess,
   type PodRuntime,
@@ -144,6 +145,8 @@ export class PodProcesses {
         const text = `${message.replace(/\.$/, '')}. ${STANDBY}`;
         log.write(utf8(`keelson: ${text}\n`));
         this.#recordOnce(normal('ProcessStandby', text), container);
+      } else if (error instanceof ContainerStartError) {
+        run().kill({ exitCode: 128, reason: 'StartError', message });
       } else {
         standby?.kill({ exitCode: 128, reason: 'StartError', message });
         this.#retryLater();

@@ -28,7 +28,7 @@ import type { PodRuntime } from '../../pod-runtime';
 import { hasFailed } from '../../simulated-node';
 import type { Step } from '../container-steps';
 import type { PodStep } from '../pod-step';
-import type { ProcessView } from '../process-view';
+import type { ImageView, ProcessView } from '../process-view';
 import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
 import type { ContainerRun } from './container-run';
 import { PodProcesses, type PodParts } from './pod-processes';
@@ -83,6 +83,9 @@ export class ProcessRunner {
         [...this.pods.values()].filter(({ pod, hasEnded }) => !hasEnded && !this.#hasLostNode(pod)),
       );
     }
+    host.runtime.images?.onLoad(() => {
+      for (const pod of this.#lister.all()) context.queue.add(keyOf(pod));
+    }, context.signal);
     this.watches = [
       watch(SECRETS, (secret) => this.#usersOf('Secret', secret)),
       watch(CONFIG_MAPS, (configMap) => this.#usersOf('ConfigMap', configMap)),
@@ -119,8 +122,28 @@ export class ProcessRunner {
     await known.refreshVolumes();
   }
 
+  readonly viewOf = (
+    container: SimulatedContainer,
+  ): Pick<SimulatedContainer, 'process' | 'image'> => ({
+    process: this.#processOf(container),
+    image: this.#imageOf(container),
+  });
+
+  #imageOf({ pod, spec, status }: SimulatedContainer): ImageView | undefined {
+    const { runtime } = this.#host;
+    const { image = '', command, name } = spec;
+    if (runtime.images === undefined) return undefined;
+    if (runtime.runs(image)) {
+      const loaded = runtime.images.inspect(image, command?.[0]);
+      return loaded && { kind: 'loaded', ...loaded };
+    }
+    if (runtime.images.failsUnknown) return { kind: 'missing' };
+    if (status.state?.running) runtime.images.noteSimulated(image, `${name} in ${keyOf(pod)}`);
+    return { kind: 'simulated' };
+  }
+
   /** Undefined for a container that is only simulated. */
-  readonly viewOf = ({ pod, spec, status }: SimulatedContainer): ProcessView | undefined => {
+  #processOf({ pod, spec, status }: SimulatedContainer): ProcessView | undefined {
     const { runtime } = this.#host;
     const isMapped = runtime.runs(spec.image ?? '');
     const wasMapped = runtime.runs(status.image);
@@ -138,7 +161,7 @@ export class ProcessRunner {
       backoffCount: run?.wasKilled === true || run?.spec.image !== spec.image ? 0 : exitCount,
       problem,
     };
-  };
+  }
 
   /** Carries out the orders of a step, whose status has been written. */
   async carryOut(before: Pod, { status, containers: steps }: PodStep): Promise<void> {

@@ -2,6 +2,7 @@
 import { utf8 } from '../../../base/encoding/bytes';
 import type {
   ConfigMapProjection,
+  Pod,
   ServiceAccountTokenProjection,
   Volume,
   VolumeProjection,
@@ -37,12 +38,17 @@ export function volumeFiles(volume: Volume, parts: VolumeParts): readonly Volume
     volume.projected ?? volume.secret ?? volume.configMap ?? volume.downwardAPI ?? {};
   // Of two sources with the same path, the later one wins.
   const byPath = new Map(contents.map((each) => [each.path, each]));
-  return [...byPath.values()].map((each) => ({ ...each, mode: each.mode ?? defaultMode }));
+  const files = [...byPath.values()].map((each) => ({ ...each, mode: each.mode ?? defaultMode }));
+  const gid = parts.pod.spec.securityContext?.fsGroup;
+  return gid === undefined
+    ? files
+    : files.map((each) => ({ ...each, gid, mode: each.mode | 0o440 }));
 }
 
 function contentsOf(projection: VolumeProjection, parts: VolumeParts): readonly Content[] {
   const { secret, configMap, downwardAPI, serviceAccountToken: token } = projection;
-  if (token !== undefined) return [{ path: token.path, content: utf8(parts.tokenOf(token)) }];
+  if (token !== undefined)
+    return [{ path: token.path, content: utf8(parts.tokenOf(token)), ...tokenAccess(parts.pod) }];
   if (secret !== undefined) {
     const object = parts.sources.Secret(secret.name ?? '');
     return selected('secret', secret, object && decoded(object.data, 'base64'));
@@ -62,6 +68,15 @@ function contentsOf(projection: VolumeProjection, parts: VolumeParts): readonly 
         : resourceValue(parts, resourceFieldRef);
     return { path, mode, content: utf8(text) };
   });
+}
+
+/** k8s: a token is private to `fsGroup`, or to the user of all containers. */
+function tokenAccess({ spec }: Pod): Pick<Content, 'mode' | 'uid'> {
+  const { runAsUser, fsGroup } = spec.securityContext ?? {};
+  const containers = [...(spec.initContainers ?? []), ...spec.containers];
+  const users = new Set(containers.map((each) => each.securityContext?.runAsUser ?? runAsUser));
+  const [uid] = users.size === 1 ? users : [];
+  return (uid ?? fsGroup) === undefined ? {} : { mode: 0o600, uid };
 }
 
 function decoded(

@@ -1,0 +1,75 @@
+/**
+ * The folder through which another process loads images into a running server. It holds one file,
+ * to which each load appends a line. So loading takes the owner's access to the machine, and no
+ * request to the API can do it.
+ */
+import { appendFileSync, mkdirSync, readFileSync, statSync, unwatchFile, watchFile } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { CommandError } from '../../../base/failure';
+import type { CallerOptions } from '../environment';
+import { statOf } from '../paths';
+import { cacheArchive, type LoadedImage } from './image-cache';
+
+const LIST = 'images.jsonl';
+const POLL_MS = 100;
+
+/** Loads `[NAME=]FILE` into the servers that follow `imageDir`. Throws a `CommandError`. */
+export async function loadArchive(
+  source: string,
+  options: CallerOptions & { readonly imageDir: string },
+): Promise<readonly LoadedImage[]> {
+  const list = resolve(options.imageDir, LIST);
+  if (statOf(list) === undefined) {
+    throw new CommandError(`No server was started with --image-dir ${options.imageDir}.`);
+  }
+  const images = await cacheArchive(source, options);
+  appendFileSync(list, images.map((image) => `${JSON.stringify(image)}\n`).join(''));
+  return images;
+}
+
+/** The server's side. */
+export class ImageDir {
+  readonly #list: string;
+  #readBytes = 0;
+
+  /** Creates the folder. Throws a `CommandError` if another user could write to it. */
+  constructor(folder: string) {
+    this.#list = join(folder, LIST);
+    try {
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+      const { uid, gid, mode } = statSync(folder);
+      // Many systems give each user a group of their own, and let it write.
+      const others = gid === uid ? 0o002 : 0o022;
+      if (uid !== process.getuid?.() || (mode & others) !== 0) {
+        throw new Error('other users can write to it');
+      }
+      appendFileSync(this.#list, '', { mode: 0o600 });
+    } catch (cause) {
+      throw new CommandError(`Cannot load images from ${folder}: ${(cause as Error).message}.`);
+    }
+  }
+
+  /** The images that were loaded since the last call. */
+  readNew(): readonly LoadedImage[] {
+    if ((statOf(this.#list)?.size ?? 0) <= this.#readBytes) return [];
+    const bytes = readFileSync(this.#list);
+    const end = bytes.lastIndexOf('\n') + 1;
+    const lines = bytes.toString('utf8', this.#readBytes, end).split('\n');
+    this.#readBytes = end;
+    return lines.flatMap((line) => {
+      try {
+        return JSON.parse(line) as LoadedImage;
+      } catch {
+        // The end, or what a full disk has left of a load that failed.
+        return [];
+      }
+    });
+  }
+
+  /** Calls `onChange` after each load, until `signal` aborts. */
+  follow(onChange: () => void, signal: AbortSignal): void {
+    // Not inotify, of which a user has only 128 instances.
+    watchFile(this.#list, { persistent: false, interval: POLL_MS }, onChange);
+    signal.addEventListener('abort', () => unwatchFile(this.#list, onChange));
+  }
+}

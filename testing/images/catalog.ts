@@ -1,0 +1,118 @@
+/** Which images run, and as what: a mapped command, or the content of an archive. */
+import { matchesImage, type ImageStore } from '../../workloads';
+import type { LoadedImage } from './archive/image-cache';
+import type { ImageDir } from './archive/image-dir';
+import { aliasesOf, fullName } from './archive/names';
+import { bySpecificity, isForProgram, keyOf, type Mapping } from './mappings';
+
+/** What a container is made from. */
+export type Origin =
+  | { readonly kind: 'mapped'; readonly mapping: Mapping }
+  | { readonly kind: 'loaded'; readonly image: LoadedImage };
+
+/** Options of a {@link Catalog}. */
+export interface CatalogOptions {
+  readonly mappings: readonly Mapping[];
+  readonly dir: ImageDir | undefined;
+  readonly failsUnknown: boolean;
+  /** Whether the user means to load images, and so may forget one. */
+  readonly expectsArchives: boolean;
+}
+
+const SIMULATED_IMAGES_MAX = 20;
+
+/** The images of a server and its forks. */
+export class Catalog implements ImageStore {
+  readonly failsUnknown: boolean;
+  readonly #options: CatalogOptions;
+  /** By each of their aliases. */
+  readonly #loaded = new Map<string, LoadedImage>();
+  readonly #listeners = new Set<() => void>();
+  readonly #matched = new Set<Mapping>();
+  readonly #used = new Set<Mapping>();
+  /** By image, the first container that had it. */
+  readonly #simulated = new Map<string, string>();
+
+  constructor(options: CatalogOptions) {
+    this.failsUnknown = options.failsUnknown;
+    this.#options = options;
+  }
+
+  /** Adds those of the folder, then these. A name that was loaded before now leads to the new image. */
+  add(images: readonly LoadedImage[]): void {
+    for (const image of [...(this.#options.dir?.readNew() ?? []), ...images]) {
+      for (const alias of aliasesOf(image.name, image.digests)) this.#loaded.set(alias, image);
+      for (const listener of this.#listeners) listener();
+    }
+  }
+
+  loadedNames(): readonly string[] {
+    return [...new Set([...this.#current().values()].map(({ name }) => name))];
+  }
+
+  runs(image: string): boolean {
+    return this.#mappingsOf(image).length > 0 || this.#current().has(fullName(image));
+  }
+
+  /** Throws if the image is mapped only for other programs. */
+  originOf(image: string, program: string | undefined): Origin {
+    const origin = this.#find(image, program);
+    if (origin !== undefined) return origin;
+    const key = program === undefined ? image : `${image}#${program}`;
+    throw new Error(`Image ${image} is mapped only for other programs. Add a mapping for ${key}.`);
+  }
+
+  inspect(image: string, program: string | undefined): ReturnType<ImageStore['inspect']> {
+    const origin = this.#find(image, program);
+    if (origin?.kind !== 'loaded') return undefined;
+    return { id: origin.image.id, user: origin.image.config.user };
+  }
+
+  onLoad(listener: () => void, signal: AbortSignal): void {
+    this.#listeners.add(listener);
+    signal.addEventListener('abort', () => this.#listeners.delete(listener));
+    this.#options.dir?.follow(() => this.#current(), signal);
+  }
+
+  noteSimulated(image: string, container: string): void {
+    if (this.#simulated.size >= SIMULATED_IMAGES_MAX || this.#simulated.has(image)) return;
+    this.#simulated.set(image, container);
+  }
+
+  /** Sentences about what may have made a test pass without running what it meant to. */
+  warnings(): readonly string[] {
+    const { mappings, expectsArchives } = this.#options;
+    const unused = mappings
+      .filter((mapping) => !this.#used.has(mapping))
+      .map((mapping) => {
+        const why = this.#matched.has(mapping) ? ' without a more specific image' : '';
+        return `Image "${keyOf(mapping)}" matched no Pod${why}, so its command never ran.`;
+      });
+    const isWanted = expectsArchives || this.#loaded.size > 0 || unused.length > 0;
+    if (!isWanted || this.#simulated.size === 0) return unused;
+    const list = [...this.#simulated].map(([image, container]) => `${image} (${container})`);
+    return [...unused, `Simulated images include ${list.join(', ')}. Their containers never ran.`];
+  }
+
+  #find(name: string, program: string | undefined): Origin | undefined {
+    const fitting = this.#mappingsOf(name).filter((each) => isForProgram(each, program));
+    for (const each of fitting) this.#matched.add(each);
+    const mapping = fitting.sort(bySpecificity).at(-1);
+    const image = this.#current().get(fullName(name));
+    if (mapping === undefined || (image !== undefined && mapping.image.includes('*'))) {
+      return image && { kind: 'loaded', image };
+    }
+    this.#used.add(mapping);
+    return { kind: 'mapped', mapping };
+  }
+
+  #mappingsOf(image: string): readonly Mapping[] {
+    return this.#options.mappings.filter((each) => matchesImage(each.image, image));
+  }
+
+  /** A Pod that is created after a load must not get ahead of it. */
+  #current(): ReadonlyMap<string, LoadedImage> {
+    this.add([]);
+    return this.#loaded;
+  }
+}

@@ -1,0 +1,47 @@
+/** The container of a mapped command, which sees this machine's files. */
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { environmentOf, homeOf, type Caller } from '../environment';
+import type { Mapping } from '../mappings';
+import { isWithin, readInRoot } from '../paths';
+import { fileSystemOptions } from './file-system';
+import type { Recipe, RecipeParts } from './recipe';
+import { userOf } from './user';
+
+/** The user of distroless images, on which most operators are built. */
+const NON_ROOT = '65532:65532';
+const PASSWD = '/etc/passwd';
+
+/** Without `runAsUser` it has the caller's ids, since the image's are unknown. */
+export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipeParts): Recipe {
+  const { container, serverFolder, bind } = parts;
+  const { env, folder, security = {} } = container;
+  const own = `${process.getuid?.() ?? 0}:${process.getgid?.() ?? 0}`;
+  const passwd = readInRoot('', PASSWD);
+  const named = security.runAsNonRoot === true && own.startsWith('0:') ? NON_ROOT : own;
+  const user = userOf(named, { passwd, group: '' }, security);
+  const [HOME, workingDir] = [homeOf(env), resolve('/', container.workingDir ?? '')];
+  const mounts = [...container.mounts];
+  // The image may well have an entry for its user, and some programs fail without one.
+  if (user.home === undefined && !mounts.some(({ target }) => isWithin(PASSWD, target))) {
+    const source = join(folder, 'passwd');
+    writeFileSync(source, `${passwd}nonroot:x:${user.uid}:${user.gid}::${HOME}:/bin/sh\n`);
+    mounts.push({ target: PASSWD, source, isFile: true, isReadOnly: true });
+  }
+  return {
+    wrapper: [],
+    fileOptions: fileSystemOptions({
+      mounts,
+      bind,
+      required: mapping.paths,
+      wanted: [caller.cwd, ...caller.searchPath],
+      hidden: [...caller.hidden, serverFolder],
+      folders: [HOME, workingDir],
+    }),
+    user,
+    feigned: user.capabilities.filter((each) => each === 'CHOWN'),
+    command: [...mapping.words, ...container.args],
+    env: environmentOf(caller, { ...env, HOME }),
+    workingDir,
+  };
+}

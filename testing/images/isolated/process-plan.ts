@@ -1,0 +1,95 @@
+/** Turns a container's recipe into the options and descriptors of bubblewrap. */
+import { closeSync, openSync, readlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Container, PodSetting } from '../level';
+import { isWithin, O_PATH } from '../paths';
+import type { Mount } from '../volumes';
+import { FIRST_DESCRIPTOR, type ProcessPlan } from './container-process';
+import type { Bubblewrap } from './pod-namespaces';
+import type { Recipe } from './recipe';
+import { rootCallFilter } from './root-calls';
+
+/** bubblewrap takes 9,000 words, which the variables of 400 Services would exceed. */
+const SERVICE_LINK = /^[A-Z\d_]+_(SERVICE_HOST|PORT)(_\w+)?$/;
+/** What a shell adds to the variables. */
+const OF_SHELL = ['OLDPWD', 'SHLVL', '_'];
+
+/** Plans one start. Close it afterwards. */
+export class ProcessPlanner {
+  readonly #pod: PodSetting;
+  readonly #programs: Bubblewrap;
+  readonly #descriptors: number[] = [];
+
+  constructor(pod: PodSetting, programs: Bubblewrap) {
+    this.#pod = pod;
+    this.#programs = programs;
+  }
+
+  /**
+   * Another container may replace a part of a `subPath` with a link at any time. So this checks
+   * what it has opened, and bubblewrap fails unless it has mounted that same file.
+   */
+  readonly bind = ({ source, target, isReadOnly, confinedTo }: Mount): readonly string[] => {
+    const option = isReadOnly ? '--ro-bind' : '--bind';
+    const descriptor = openSync(source, O_PATH);
+    const path = readlinkSync(`/proc/self/fd/${descriptor}`);
+    if (confinedTo === undefined) {
+      closeSync(descriptor);
+      return [option, path, target];
+    }
+    const number = this.#pass(descriptor);
+    if (!isWithin(path, confinedTo)) {
+      throw new Error(`The subPath of the mount at ${target} leads out of its volume.`);
+    }
+    if (this.#programs.bindsDescriptors) return [`${option}-fd`, number, target];
+    closeSync(this.#descriptors.pop() as number);
+    return [option, path, target];
+  };
+
+  /** `enter` is the words that enter the Pod's namespaces. */
+  plan(recipe: Recipe, container: Container, enter: readonly string[]): ProcessPlan {
+    const { hostname, identity } = this.#pod;
+    const { uid, gid, capabilities } = recipe.user;
+    const hasOwnPids = identity.sharesProcesses !== true;
+    const hasInit = hasOwnPids && container.origin.kind === 'mapped';
+    const variables = Object.entries(recipe.env);
+    const isInherited = ([name]: readonly [string, string]): boolean =>
+      SERVICE_LINK.test(name) && !/^\d/.test(name);
+    const options = [
+      ...['--unshare-user', '--uid', String(uid), '--gid', String(gid), '--die-with-parent'],
+      ...['--cap-drop', 'ALL', ...capabilities.flatMap((each) => ['--cap-add', `CAP_${each}`])],
+      ...this.#filterOptions(recipe, container),
+      ...['--unshare-uts', '--hostname', hostname, '--chdir', recipe.workingDir],
+      ...(hasOwnPids ? ['--unshare-pid', ...(hasInit ? [] : ['--as-pid-1'])] : []),
+      ...recipe.fileOptions,
+      ...(container.security?.isRootReadOnly === true ? ['--remount-ro', '/'] : []),
+      ...OF_SHELL.flatMap((name) => ['--unsetenv', name]),
+      // As options, so that `LD_PRELOAD` cannot act on the launcher.
+      ...variables.flatMap((each) => (isInherited(each) ? [] : ['--setenv', ...each])),
+    ];
+    return {
+      launcher: [...enter, ...recipe.wrapper, this.#programs.bwrap],
+      env: { ...this.#programs.env, ...Object.fromEntries(variables.filter(isInherited)) },
+      options,
+      descriptors: this.#descriptors,
+      command: recipe.command,
+      hasInit,
+    };
+  }
+
+  close(): void {
+    for (const descriptor of this.#descriptors) closeSync(descriptor);
+  }
+
+  #filterOptions({ feigned }: Recipe, { folder }: Container): readonly string[] {
+    const filter = rootCallFilter(feigned, process.arch);
+    if (filter === undefined) return [];
+    writeFileSync(join(folder, 'seccomp'), filter);
+    return ['--seccomp', this.#pass(openSync(join(folder, 'seccomp'), 'r'))];
+  }
+
+  /** Returns the number that the descriptor has in bubblewrap. */
+  #pass(descriptor: number): string {
+    return String(FIRST_DESCRIPTOR + this.#descriptors.push(descriptor) - 1);
+  }
+}

@@ -1,0 +1,29 @@
+/** Merges the security contexts of a Pod and its container. Pure. */
+import type { Container, Pod } from '../../../apiserver/controllers';
+import type { ContainerSecurity } from '../../pod-runtime';
+
+/** Those that containerd gives to root. No other can be added. */
+export const DEFAULT_CAPABILITIES: readonly string[] = [
+  ...['AUDIT_WRITE', 'CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'KILL', 'MKNOD'],
+  ...['NET_BIND_SERVICE', 'NET_RAW', 'SETFCAP', 'SETGID', 'SETPCAP', 'SETUID', 'SYS_CHROOT'],
+];
+
+/** The container's fields take precedence. */
+export function securityOf(pod: Pod, container: Container): ContainerSecurity {
+  const context = { ...pod.spec.securityContext, ...container.securityContext };
+  const { runAsUser, runAsGroup, runAsNonRoot, fsGroup = [], supplementalGroups = [] } = context;
+  const has = (list: 'add' | 'drop', name: string): boolean =>
+    context.capabilities?.[list]?.some((each) => each.toUpperCase() === name) === true;
+  const isKept = (name: string): boolean =>
+    !has('drop', name) && (has('add', name) || !has('drop', 'ALL'));
+  return {
+    runAsUser,
+    runAsGroup,
+    runAsNonRoot,
+    groups: [fsGroup, supplementalGroups].flat(),
+    capabilities: DEFAULT_CAPABILITIES.filter(
+      (name) => context.privileged === true || isKept(name),
+    ),
+    isRootReadOnly: context.readOnlyRootFilesystem,
+  };
+}
