@@ -10,6 +10,14 @@ import { checkNodeOptions } from './node-options';
 import { podLimitedClient } from './pod-limit';
 import type { PodRuntime } from './pod-runtime';
 
+export {
+  GATEWAY_IP,
+  type ClusterNetwork,
+  type ClusterView,
+  type PodNetworking,
+  type Route,
+  type Target,
+} from './cluster-network';
 export type { WorkloadOptions } from './context';
 export { IMAGE_PATTERN, IMAGE_REFERENCE, matchesImage } from './patterns';
 export {
@@ -123,6 +131,12 @@ function loadControllers(
       retryMsMax: RETRY_MS_MAX,
       ...create({ ...context, ...host, workloads, client: podLimitedClient(context) }),
     }));
+  }
+  const podNetwork = workloads.runtime?.network;
+  if (podNetwork !== undefined) {
+    factories.set('service-proxy', (context) =>
+      network().serviceProxyController(context, podNetwork),
+    );
   }
   const { certManager: pki } = workloads;
   if (pki !== undefined) {

@@ -1,11 +1,14 @@
 /** What the kubelet needs to run containers as local processes. */
 import type { Duplex } from 'node:stream';
 import type { ProcessControl } from '../apiserver/workloads';
+import type { ClusterNetwork, PodNetworking } from './cluster-network';
 
 /** Runs the containers whose image the user loaded, or mapped to a command. */
 export interface PodRuntime {
   /** With `isolated`, mounts are at their true paths and each Pod has its own ports. */
   readonly level: 'isolated' | 'shared';
+  /** Undefined at the `shared` level. */
+  readonly network?: ClusterNetwork | undefined;
   /** Lets startup and readiness probes pass before their `initialDelaySeconds`. */
   readonly skipsReadinessDelay?: boolean;
   /** Receives the control of its processes before any of them starts. */
@@ -44,6 +47,8 @@ export interface PodIdentity {
   readonly sysctls?: readonly { readonly name: string; readonly value: string }[] | undefined;
   /** `status.podIP`. */
   readonly ip?: string | undefined;
+  /** Without it, the Pod reaches only the API server. */
+  readonly networking?: PodNetworking | undefined;
   /**
    * The same for all replicas, also across a rolling update, such as `Deployment/web`. Undefined
    * for a Pod that must run itself, as a Job's does.

@@ -9,6 +9,8 @@ const VALID_DAYS = 365;
 export interface MemoryPki {
   readonly ca: CertifiedKey;
   readonly serving: CertifiedKey;
+  /** What `serving` is valid for, besides loopback. */
+  readonly hosts: readonly string[];
   /** A client certificate in the group `system:masters`. */
   readonly admin: CertifiedKey;
 }
@@ -20,7 +22,7 @@ export async function createMemoryPki(hosts: readonly string[], nowMs: number): 
     issueServingCertificate(ca, hosts, nowMs),
     issueCertificate(ca, { ...ADMIN_PROFILE, validDays: VALID_DAYS, nowMs }),
   ]);
-  return { ca, serving, admin };
+  return { ca, serving, hosts, admin };
 }
 
 /** Generates a front-proxy CA. Its client certificate is issued when an APIService needs it. */

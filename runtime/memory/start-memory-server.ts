@@ -7,12 +7,13 @@ import { ServiceAccountTokens, type ServiceAccountTokensOptions } from '../../ap
 import type { BootstrapStep } from '../../apiserver/bootstrap';
 import type { ControlParts, ControlRoute } from '../../apiserver/control';
 import type { ApiServerLimits } from '../../apiserver/limits';
+import { parseClusterIpRanges } from '../../apiserver/registry';
 import type { ProcessControl } from '../../apiserver/workloads';
 import { defaultsOf } from '../../base/arguments/settings';
 import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
 import { createSigningKey, isLoopback, parseAddress, type HostPort } from '../../base/node';
-import type { PodRuntime } from '../../workloads';
+import { GATEWAY_IP, type PodRuntime } from '../../workloads';
 import { checkApiFeatures, checkVersion } from '../apiserver/check-options';
 import { controllersOf } from '../apiserver/selected-controllers';
 import {
@@ -28,7 +29,12 @@ import { API_SETTINGS, SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import { loadBootstrapImage } from './bootstrap-image';
 import { ClusterClock } from './clock/cluster-clock';
 import { clockRoutes } from './clock/routes';
-import { createFrontProxyPki, createMemoryPki, type MemoryPki } from './credentials';
+import {
+  createFrontProxyPki,
+  createMemoryPki,
+  issueServingCertificate,
+  type MemoryPki,
+} from './credentials';
 import { MemoryStore } from './memory-store';
 import { Operations } from './operations';
 import { resetRoutes } from './reset/routes';
@@ -170,7 +176,13 @@ async function assemble(
       control: { faults: true, routes, onWrite: (signal) => fence.enter(signal) },
     },
   };
-  const { api, address, processes } = await serveApi(options, backend, context, defer);
+  const endpoint = podRuntime?.network && { advertise: `${GATEWAY_IP}:443` };
+  const { api, address, processes } = await serveApi(
+    { ...options, ...endpoint },
+    backend,
+    context,
+    defer,
+  );
   assert(controls !== undefined, 'an API server builds its routes when it is created');
   const { parts, operations, snapshots } = controls;
   const installer = { ...parts, settle: () => operations.settle() };
@@ -246,7 +258,17 @@ async function credentialsOf(options: Recipe['options'], nowMs: number): Promise
   const pki = options.pki ?? (await createMemoryPki([host], nowMs));
   const ca = pki.ca.certificate;
   const frontProxy = await createFrontProxyPki(nowMs);
-  return { tokens, serving: { ...pki.serving, clientCa: ca, servingCa: ca }, pki, frontProxy };
+  const pair =
+    options.podRuntime === undefined
+      ? pki.serving
+      : await issueServingCertificate(pki.ca, [...pki.hosts, ...inClusterIps(options)], nowMs);
+  return { tokens, serving: { ...pair, clientCa: ca, servingCa: ca }, pki, frontProxy };
+}
+
+/** The cluster IP and the endpoint of the Service `kubernetes`, at which Pods reach the server. */
+function inClusterIps({ serviceClusterIpRange }: Recipe['options']): readonly string[] {
+  const [range] = parseClusterIpRanges(serviceClusterIpRange);
+  return [range.nameOf(range.lowest), GATEWAY_IP];
 }
 
 /** Fills in the defaults. Throws a `CommandError` for an unusable key. */

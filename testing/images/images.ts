@@ -8,9 +8,9 @@ import { ImageDir } from './archive/image-dir';
 import { Catalog } from './catalog';
 import { describeCaller, type Caller, type CallerOptions } from './environment';
 import { findBubblewrap, IsolatedPod } from './isolated/isolated-pod';
-import type { PodLevel, PodSetting } from './level';
 import { mappingOf, type Mapping } from './mappings';
-import { ProcessRuntime } from './process-runtime';
+import { ServerNetwork } from './network/server-network';
+import { ProcessRuntime, type RuntimeOptions } from './process-runtime';
 import { SharedHost } from './shared/shared-pod';
 
 interface Choice {
@@ -18,7 +18,7 @@ interface Choice {
   /** Why the level is not `isolated`, unless the options chose it. */
   readonly reason?: string;
   /** Called once for each server. */
-  readonly open: () => (pod: PodSetting) => PodLevel;
+  readonly open: (apiAddress: () => string) => Pick<RuntimeOptions, 'openLevel' | 'network'>;
 }
 
 /** The mapped and loaded images of a server and its forks. */
@@ -44,7 +44,7 @@ export class Images {
       level: this.level,
       apiAddress,
       images: this.#catalog,
-      openLevel: this.#choice.open(),
+      ...this.#choice.open(apiAddress),
     });
 
   /** Loads `[NAME=]FILE`, and resolves with the names of its images. */
@@ -101,14 +101,21 @@ async function chooseLevel(
   caller: Caller,
   mappings: readonly Mapping[],
 ): Promise<Choice> {
-  const shared: Choice = { level: 'shared', open: () => new SharedHost(caller).openPod };
+  const shared: Choice = {
+    level: 'shared',
+    open: () => ({ openLevel: new SharedHost(caller).openPod }),
+  };
   if (wanted === 'shared') return shared;
   try {
     const programs = await findBubblewrap(
       caller,
       mappings.flatMap(({ paths }) => paths),
     );
-    return { level: 'isolated', open: () => (pod) => new IsolatedPod(pod, caller, programs) };
+    const open: Choice['open'] = (apiAddress) => {
+      const network = new ServerNetwork(caller, apiAddress);
+      return { network, openLevel: (pod) => new IsolatedPod(pod, caller, programs, network) };
+    };
+    return { level: 'isolated', open };
   } catch (error) {
     const reason = (error as Error).message;
     if (wanted === undefined) return { ...shared, reason };

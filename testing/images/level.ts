@@ -54,7 +54,7 @@ export interface PodLevel {
   /** Puts a volume's folder in memory. Resolves with the path at which this process sees it. */
   mountMemory?(folder: string, bytesMax: number | undefined): Promise<string>;
   apiAddress(): Promise<string>;
-  connect(port: number): Promise<Duplex>;
+  connect(port: number, host?: string): Promise<Duplex>;
   /** Called once its containers have ended. */
   close(): Promise<void>;
 }

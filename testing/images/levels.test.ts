@@ -190,7 +190,7 @@ testAt(t, 'isolated', 'each Pod has its own ports and hostname, and reaches the 
   for (const pod of pods) await (await start(pod, greeter(9443))).printed(/port/);
   const greetings = pods.map(async (pod) => text(await pod.connect(9443)));
   t.same(await Promise.all(greetings), ['a', 'b']);
-  const script = `const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
+  const script = `const [host, port] = '${await pods[1]!.apiAddress()}'.split(':');
     const print = (...to) => net.connect(...to).on('data', (data) => console.log(String(data)));
     print(port, host).on('end', () => print(9443, os.hostname()));`;
   const client = await start(pods[1]!, { name: 'client', image: 'node', args: ['-e', script] });

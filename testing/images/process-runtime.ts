@@ -5,15 +5,18 @@ import { join } from 'node:path';
 import type { PodIdentity, PodRuntime } from '../../workloads';
 import { removeFolder } from '../command/remove-folder';
 import { startWatchdog, type Watchdog } from '../command/watchdog';
+import type { ServerNetwork } from './network/server-network';
 import { Sandbox, type RunningContainer, type SandboxOptions } from './sandbox';
 
-type RuntimeOptions = Pick<SandboxOptions, 'apiAddress' | 'images' | 'openLevel'> &
-  Pick<PodRuntime, 'level'>;
+/** The runtime closes `network`. */
+export type RuntimeOptions = Pick<SandboxOptions, 'apiAddress' | 'images' | 'openLevel'> &
+  Pick<PodRuntime, 'level'> & { readonly network?: ServerNetwork };
 
 /** Implements {@link PodRuntime} with local processes. */
 export class ProcessRuntime implements PodRuntime {
   readonly level: PodRuntime['level'];
   readonly images: RuntimeOptions['images'];
+  readonly network: ServerNetwork | undefined;
   readonly #options: RuntimeOptions;
   readonly #sandboxes = new Set<Sandbox>();
   #files: { readonly folder: string; readonly watchdog: Watchdog } | undefined;
@@ -23,6 +26,7 @@ export class ProcessRuntime implements PodRuntime {
   constructor(options: RuntimeOptions) {
     this.level = options.level;
     this.images = options.images;
+    this.network = options.network;
     this.#options = options;
   }
 
@@ -53,6 +57,7 @@ export class ProcessRuntime implements PodRuntime {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#sandboxes].map((each) => each.close()));
+    await this.network?.close();
     if (this.#files === undefined) return;
     removeFolder(this.#files.folder);
     this.#files.watchdog.dismiss();

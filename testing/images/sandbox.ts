@@ -78,9 +78,9 @@ export class Sandbox implements PodSandbox {
     return this.#level.apiAddress();
   }
 
-  async connect(port: number): Promise<Duplex> {
+  async connect(port: number, host?: string): Promise<Duplex> {
     this.#checkOpen();
-    return this.#level.connect(port);
+    return this.#level.connect(port, host);
   }
 
   close(): Promise<void> {

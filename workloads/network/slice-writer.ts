@@ -18,7 +18,8 @@ import { sameJson } from '../../apiserver/machinery/json';
 import { TRIGGER_TIME } from './backends';
 import { hasContent, packSlices, type SliceContent } from './packing';
 
-const SERVICE_NAME = 'kubernetes.io/service-name';
+/** The label that names the Service of a slice. */
+export const SERVICE_NAME = 'kubernetes.io/service-name';
 const MANAGED_BY = 'endpointslice.kubernetes.io/managed-by';
 
 /** What the slices of one Service or Endpoints object should be. */

@@ -82,7 +82,7 @@ for (const imageLevel of LEVELS) {
     const script = 'script=kubectl create secret generic cert --from-literal=key=PEM';
     t.has(await install('retries=0', script), { exitCode: 0 });
     t.match(await kubectl.ok(['logs', 'job/hook']), /^secret\/cert created/);
-    t.match(await kubectl.ok(['logs', 'deployment/op']), /^PEM at 127\.0\.0\.1/);
+    t.match(await kubectl.ok(['logs', 'deployment/op']), /^PEM at (127\.0|10\.96)\.0\.1/);
   });
 }
 

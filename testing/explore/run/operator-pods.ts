@@ -55,6 +55,7 @@ export function heldRuntime(
     const sandboxes = new Map<string, PodSandbox>();
     return {
       level: runtime.level,
+      network: runtime.network,
       skipsReadinessDelay: true,
       onControl: (processes) => {
         PODS_BY_CONTROL.set(processes, new OperatorPods(processes, sandboxes));

@@ -2,10 +2,11 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { SERVICE_NAMES } from '../../../runtime/pki/profiles';
 import type { Caller } from '../environment';
 import type { Container, PodLevel, PodSetting, Started } from '../level';
 import { findOnPath } from '../mappings';
+import type { PodLink } from '../network/pod-link';
+import { ServerNetwork } from '../network/server-network';
 import { isWithin } from '../paths';
 import type { Mount } from '../volumes';
 import { startContainer } from './container-process';
@@ -13,7 +14,6 @@ import { fileSystemOptions } from './file-system';
 import { loadedRecipe } from './loaded-recipe';
 import { mappedRecipe } from './mapped-recipe';
 import { enterWords, PodNamespaces, runWords, type Bubblewrap } from './pod-namespaces';
-import { API_HOST, PodNetwork } from './pod-network';
 import { ProcessPlanner } from './process-plan';
 import { accessOf, type User } from './user';
 
@@ -34,7 +34,7 @@ export async function findBubblewrap(
   if (nsenter === undefined) throw new Error('nsenter, of util-linux, is not installed');
   const env = { PATH: ['/usr/bin', '/bin', ...caller.searchPath].join(delimiter) };
   const programs = { bwrap, nsenter, env, bindsDescriptors: false };
-  const network = new PodNetwork(bwrap, () => '');
+  let link: PodLink | undefined;
   let namespaces: PodNamespaces | undefined;
   try {
     const files = fileSystemOptions({
@@ -45,8 +45,8 @@ export async function findBubblewrap(
       hidden: caller.hidden,
       folders: [],
     });
-    const { pid } = await network.ready;
-    namespaces = await PodNamespaces.open(programs, enterWords(nsenter, pid, ['--net']));
+    link = await new ServerNetwork(caller, () => '').join({});
+    namespaces = await PodNamespaces.open(programs, enterWords(nsenter, link.pid, ['--net']));
     const trial = [bwrap, '--unshare-user', '--unshare-pid', '--unshare-uts', ...files];
     const help = await runWords([...namespaces.enter, ...trial, '--', bwrap, '--help'], programs);
     return { ...programs, bindsDescriptors: help.includes('--bind-fd') };
@@ -55,7 +55,7 @@ export async function findBubblewrap(
     throw new Error(`bubblewrap does not work here (${firstLine || 'no message'})`, { cause });
   } finally {
     await namespaces?.close();
-    await network.close();
+    await link?.close();
   }
 }
 
@@ -64,11 +64,13 @@ export class IsolatedPod implements PodLevel {
   readonly #pod: PodSetting;
   readonly #caller: Caller;
   readonly #programs: Bubblewrap;
-  #network: PodNetwork | undefined;
+  readonly #network: ServerNetwork;
+  #link: Promise<PodLink> | undefined;
   #namespaces: Promise<PodNamespaces> | undefined;
   #warnings: readonly string[] = [];
 
-  constructor(pod: PodSetting, caller: Caller, programs: Bubblewrap) {
+  constructor(pod: PodSetting, caller: Caller, programs: Bubblewrap, network: ServerNetwork) {
+    this.#network = network;
     this.#pod = pod;
     this.#caller = caller;
     this.#programs = programs;
@@ -76,19 +78,9 @@ export class IsolatedPod implements PodLevel {
 
   async start(given: Container): Promise<Started> {
     const { enter } = await this.#openNamespaces();
-    const network = this.#openNetwork();
-    const { pid: holder, port } = await network.ready;
-    network.vacate(given.ports);
-    const container = {
-      ...given,
-      mounts: await this.#withPodMounts(given),
-      env: {
-        ...given.env,
-        KUBERNETES_SERVICE_HOST: '127.0.0.1',
-        KUBERNETES_SERVICE_PORT: String(port),
-        KUBERNETES_SERVICE_PORT_HTTPS: String(port),
-      },
-    };
+    const link = await this.#openLink();
+    link.vacate?.(given.ports);
+    const container = { ...given, mounts: await this.#withPodMounts(given, link) };
     const planner = new ProcessPlanner(this.#pod, this.#programs);
     try {
       const { origin } = container;
@@ -99,11 +91,11 @@ export class IsolatedPod implements PodLevel {
           : mappedRecipe(origin.mapping, this.#caller, parts);
       const started = await startContainer(planner.plan(recipe, container, enter), container);
       const { env, workingDir, user } = recipe;
-      const above = enterWords(this.#programs.nsenter, holder, ['--net']);
+      const above = enterWords(this.#programs.nsenter, link.pid, ['--net']);
       return {
         ...started,
         entry: { enter: above, env, workingDir, user },
-        warnings: [...this.#warnings, ...unreadableFiles(container, user)],
+        warnings: [...link.warnings, ...this.#warnings, ...unreadableFiles(container, user)],
       };
     } finally {
       planner.close();
@@ -115,53 +107,58 @@ export class IsolatedPod implements PodLevel {
   }
 
   async apiAddress(): Promise<string> {
-    return `127.0.0.1:${(await this.#openNetwork().ready).port}`;
+    return (await this.#openLink()).apiAddress;
   }
 
-  connect(port: number): Promise<Duplex> {
-    return this.#openNetwork().connect(port);
+  async connect(port: number, host?: string): Promise<Duplex> {
+    return (await this.#openLink()).connect(port, host);
   }
 
   async close(): Promise<void> {
     await (await this.#namespaces)?.close();
-    await this.#network?.close();
+    await (await this.#link?.catch(() => undefined))?.close();
   }
 
-  #openNetwork(): PodNetwork {
-    if (this.#network === undefined) {
-      const { apiAddress, identity } = this.#pod;
-      this.#network = new PodNetwork(this.#programs.bwrap, apiAddress, identity.ip);
-      void this.#network.ended.then(() => (this.#network = undefined));
+  #openLink(): Promise<PodLink> {
+    if (this.#link === undefined) {
+      const forget = (): void => (this.#link = undefined);
+      this.#link = this.#network.join(this.#pod.identity);
+      this.#link.then(({ ended }) => ended).then(forget, forget);
     }
-    return this.#network;
+    return this.#link;
   }
 
   #openNamespaces(): Promise<PodNamespaces> {
     if (this.#namespaces === undefined) {
       const forget = (): void => (this.#namespaces = undefined);
       this.#namespaces = this.#newNamespaces();
-      this.#namespaces.then(({ ended }) => ended).then(forget, forget);
+      Promise.all([this.#namespaces, this.#openLink()])
+        .then((both) => Promise.race(both.map(({ ended }) => ended)))
+        .then(forget, forget);
     }
     return this.#namespaces;
   }
 
   async #newNamespaces(): Promise<PodNamespaces> {
-    const network = this.#openNetwork();
-    const enter = enterWords(this.#programs.nsenter, (await network.ready).pid, ['--net']);
+    const link = await this.#openLink();
+    const enter = enterWords(this.#programs.nsenter, link.pid, ['--net']);
     const namespaces = await PodNamespaces.open(this.#programs, enter);
     // Without its network a container is of no use. Its restart opens a new one.
-    void network.ended.then(() => namespaces.close());
+    void link.ended.then(() => namespaces.close());
     this.#warnings = await namespaces.setSysctls(this.#pod.identity.sysctls ?? []);
     return namespaces;
   }
 
   /** Adds what each container gets, unless a volume takes its place. */
-  async #withPodMounts({ mounts, folder, security }: Container): Promise<readonly Mount[]> {
+  async #withPodMounts(
+    { mounts, folder, security }: Container,
+    link: PodLink,
+  ): Promise<readonly Mount[]> {
     const memory = join(this.#pod.folder, 'shm');
     mkdirSync(memory, { recursive: true });
     const shared = await this.mountMemory(memory, SHARED_MEMORY_BYTES);
     const added = [{ target: '/dev/shm', source: shared, isFile: false, isReadOnly: false }];
-    for (const [target, text] of Object.entries(this.#etcFiles())) {
+    for (const [target, text] of Object.entries(this.#etcFiles(link))) {
       const source = join(folder, basename(target));
       writeFileSync(source, text);
       chmodSync(source, 0o644);
@@ -172,12 +169,13 @@ export class IsolatedPod implements PodLevel {
     return [...mounts, ...added.filter(isFree)];
   }
 
-  #etcFiles(): Readonly<Record<string, string>> {
+  #etcFiles(link: PodLink): Readonly<Record<string, string>> {
     const { hostname, identity } = this.#pod;
     const { hosts = `127.0.0.1\tlocalhost ${hostname}\n` } = identity;
     return {
       '/etc/hostname': `${hostname}\n`,
-      '/etc/hosts': `${hosts}${API_HOST}\t${SERVICE_NAMES.join(' ')}\n`,
+      '/etc/hosts': hosts + link.hosts,
+      '/etc/resolv.conf': identity.networking?.resolvConf ?? '',
     };
   }
 }

@@ -11,6 +11,7 @@ import type {
   Service,
 } from '../../../apiserver/controllers';
 import type { SimulationContext } from '../../context';
+import { networkingOf } from '../../network/pod-networking';
 import { normal, warning, type Notice } from '../../notices';
 import {
   ContainerStartError,
@@ -228,7 +229,10 @@ export class PodProcesses {
 
   async #open(): Promise<{ readonly sandbox: PodSandbox; readonly volumes: PodVolumes }> {
     const { context, runtime, onChange } = this.#parts;
-    const sandbox = await runtime.openPod(identityOf(this.pod));
+    const sandbox = await runtime.openPod({
+      ...identityOf(this.pod),
+      networking: networkingOf(this.pod),
+    });
     return { sandbox, volumes: new PodVolumes(context, sandbox, () => onChange(this)) };
   }
 

@@ -1,0 +1,66 @@
+/** The system's programs that build networks. */
+import { execFile } from 'node:child_process';
+import { delimiter } from 'node:path';
+import type { Caller } from '../environment';
+import { findOnPath } from '../mappings';
+
+/** The `PATH` of a user without root often lacks them. */
+const SYSTEM_FOLDERS = ['/usr/sbin', '/sbin', '/usr/bin', '/bin'];
+const PACKAGES = { ip: 'iproute2', nft: 'nftables', unshare: 'util-linux' };
+const RUN_MS_MAX = 60_000;
+
+/** A line of a script that changes a setting of its network namespace. */
+export function sysctl(name: string, value: string | number): string {
+  return `echo ${value} > /proc/sys/net/ipv4/${name}`;
+}
+
+/** As in containerd, low ports and ping need no capability. A read-only `/proc/sys` prevents it. */
+export const POD_SYSCTLS = [
+  `${sysctl('ip_unprivileged_port_start', 0)} || :`,
+  `${sysctl('ping_group_range', '0 0')} || :`,
+];
+
+/** The words that run the lines of a script, up to the first that fails. */
+export function shell(lines: readonly string[]): readonly string[] {
+  return ['/bin/sh', '-ec', lines.join('\n')];
+}
+
+/** The words before a command that runs as root of the network of process `pid`. */
+export function inNetworkOf(pid: number): readonly string[] {
+  return ['nsenter', '--target', String(pid), '--user', '--net', '--preserve-credentials', '--'];
+}
+
+/** The words before a command that gets a network with only a loopback interface. */
+export const IN_NEW_NETWORK = [
+  ...['bwrap', '--unshare-user', '--unshare-net', '--uid', '0', '--gid', '0'],
+  ...['--die-with-parent', '--dev-bind', '/', '/'],
+  ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_BIND_SERVICE', '--'],
+];
+
+/** Finds and runs the programs. */
+export class Programs {
+  readonly env: { readonly PATH: string };
+  /** The packages that a cluster's network needs, and that are not installed. */
+  readonly missing: readonly string[];
+
+  constructor(caller: Caller) {
+    const searchPath = [...caller.searchPath, ...SYSTEM_FOLDERS];
+    this.env = { PATH: searchPath.join(delimiter) };
+    this.missing = Object.entries(PACKAGES)
+      .filter(([program]) => findOnPath(program, { ...caller, searchPath }) === undefined)
+      .map(([, name]) => name);
+  }
+
+  /** Runs a script in the network of process `pid`. Rejects with its first line of complaint. */
+  run(pid: number, lines: readonly string[], input = ''): Promise<void> {
+    const [program = '', ...words] = [...inNetworkOf(pid), ...shell(lines)];
+    const options = { cwd: '/', env: this.env, timeout: RUN_MS_MAX };
+    return new Promise((resolve, reject) => {
+      const { stdin } = execFile(program, words, options, (error, _, complaint) => {
+        if (error === null) resolve();
+        else reject(new Error((complaint.trim() || error.message).replace(/\n.*/s, '')));
+      });
+      stdin?.on('error', () => undefined).end(input);
+    });
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * The network of one server. No interface leads out of it.
+ *
+ *     Pod ────────────────────── veth ──┐
+ *     Pod ────────────────────── veth ──┼── router: nftables, and the server's sockets
+ *     Node's hostNetwork Pods ── veth ──┘           for DNS, the API and probes
+ *
+ * It routes and has no bridge, because replies across a bridge pass NAT only with `br_netfilter`,
+ * which needs root to load.
+ */
+import { isIPv4, type Socket } from 'node:net';
+import { GATEWAY_IP, type ClusterView, type PodNetworking, type Route } from '../../../workloads';
+import { serveTcp, serveUdp } from './dns';
+import { Host } from './host';
+import type { PodLink } from './pod-link';
+import { IN_NEW_NETWORK, sysctl, type Programs } from './programs';
+import { RuleTable } from './rule-table';
+import { ANY_NODE, DEAD_END } from './rules';
+import { Connections, SocketMaker } from './socket-maker';
+
+/** A host, and the Pods that use it. Only a Node has several, and rules of its own. */
+interface Member {
+  readonly host: Host;
+  readonly pods: Set<PodNetworking>;
+  readonly table: RuleTable | undefined;
+}
+
+const API_PORT = 443;
+const DNS_PORT = 53;
+
+const SETUP = [
+  // Where `/proc/sys` is read-only, the namespace may have inherited the setting.
+  `grep -q 1 /proc/sys/net/ipv4/ip_forward || ${sysctl('ip_forward', 1)}`,
+  // A refusal that is withheld leaves its client waiting.
+  `${sysctl('icmp_ratemask', 0)} || :`,
+  'ip -batch -',
+];
+const LINKS = `link add ${DEAD_END} up type veth peer name unused
+link set unused up
+address add ${GATEWAY_IP} dev ${DEAD_END}
+route add default dev ${DEAD_END}
+`;
+
+/** The router's namespace, and the hosts that are attached to it. */
+export class Router {
+  readonly ended: Promise<void>;
+  readonly #programs: Programs;
+  readonly #view: () => ClusterView;
+  readonly #maker: SocketMaker;
+  readonly #table: RuleTable;
+  readonly #connections = new Connections();
+  /** By address. */
+  readonly #members = new Map<string, Member>();
+  /** A link whose two ends have the same index takes up to a second to come up. */
+  #lastIndex = 100;
+
+  constructor(programs: Programs, view: () => ClusterView) {
+    this.#programs = programs;
+    this.#view = view;
+    this.#maker = new SocketMaker(programs, IN_NEW_NETWORK);
+    this.#table = new RuleTable(programs, this.#maker.pid, () => this.#routes());
+    this.ended = this.#maker.ended.then(async () => {
+      this.#connections.destroy();
+      await Promise.all([...this.#members.values()].map(({ host }) => host.close()));
+    });
+  }
+
+  /** Rejects with the complaint of the step that this system forbids. */
+  async start(apiAddress: () => string): Promise<void> {
+    const [maker, connections] = [this.#maker, this.#connections];
+    const lookup: ClusterView['recordsOf'] = (name) => this.#view().recordsOf(name);
+    await Promise.all([this.#programs.run(await maker.pid, SETUP, LINKS), this.#table.update()]);
+    await maker.listen(GATEWAY_IP, API_PORT, (each) => connections.relay(each, apiAddress()));
+    await maker.listen(GATEWAY_IP, DNS_PORT, (each) => serveTcp(connections.add(each), lookup));
+    serveUdp(await maker.bind(GATEWAY_IP, DNS_PORT), lookup);
+  }
+
+  /** Resolves once the current routes are in effect. */
+  async update(): Promise<void> {
+    const ofNodes = [...this.#members.values()].map(async ({ table, pods }) =>
+      table?.update().catch((error: unknown) => {
+        // The namespace ends with its last Pod, also during an update.
+        if (pods.size > 0) throw error;
+      }),
+    );
+    await Promise.all([this.#table.update(), ...ofNodes]);
+  }
+
+  /** Attaches a Pod with the IPv4 address `ip`. */
+  async attach(ip: string, networking: PodNetworking): Promise<PodLink> {
+    const routerPid = await this.#maker.pid;
+    const pod = { ...networking };
+    const { host, pods } = this.#members.get(ip) ?? this.#addHost(routerPid, ip, pod.nodeIp);
+    pods.add(pod);
+    const connections = new Connections();
+    const close = async (): Promise<void> => {
+      connections.destroy();
+      if (!pods.delete(pod) || pods.size > 0) return;
+      this.#members.delete(ip);
+      // The next update makes up for one that fails.
+      await Promise.allSettled([host.close(), this.update()]);
+    };
+    const connect = async (port: number, to = ip): Promise<Socket> => {
+      const isInside = to === 'localhost' || (ip === pod.nodeIp && /^127\.|^::1$/.test(to));
+      return connections.add(
+        await (isInside ? host.connectInside(to, port) : this.connect(to, port)),
+      );
+    };
+    try {
+      const [pid] = await Promise.all([host.pid, this.update()]);
+      const ended = host.ended.then(() => void close());
+      const apiAddress = `${this.#apiIp()}:${API_PORT}`;
+      return { pid, apiAddress, hosts: '', warnings: [], ended, connect, close };
+    } catch (error) {
+      await close();
+      throw error;
+    }
+  }
+
+  /** Connects to any address of the cluster. */
+  async connect(ip: string, port: number): Promise<Socket> {
+    return this.#connections.add(await this.#maker.connect(ip, port));
+  }
+
+  async close(): Promise<void> {
+    await this.#maker.close();
+    await this.ended;
+  }
+
+  #addHost(routerPid: number, ip: string, nodeIp: string): Member {
+    const host = new Host(this.#programs, { routerPid, index: ++this.#lastIndex, ip, nodeIp });
+    const table =
+      ip === nodeIp ? new RuleTable(this.#programs, host.pid, () => this.#ownPorts(ip)) : undefined;
+    const member = { host, table, pods: new Set<PodNetworking>() };
+    this.#members.set(ip, member);
+    return member;
+  }
+
+  /** Pods have no IPv6 address, so they could not reach such a cluster IP. */
+  #apiIp(): string {
+    const ip = this.#view().apiIp() ?? '';
+    return isIPv4(ip) ? ip : GATEWAY_IP;
+  }
+
+  #routes(): readonly Route[] {
+    const targets = [{ ip: GATEWAY_IP, port: API_PORT }];
+    return [
+      ...this.#pods().flatMap((pod) => hostPortsAt(pod.nodeIp, pod)),
+      ...this.#serviceRoutes(),
+      { ip: this.#apiIp(), protocol: 'TCP', port: API_PORT, targets },
+    ];
+  }
+
+  /** What a Node sends to itself would never pass the router. */
+  #ownPorts(nodeIp: string): readonly Route[] {
+    const nodePorts = this.#serviceRoutes().filter(({ ip }) => ip === undefined);
+    const pods = this.#pods().filter((pod) => pod.nodeIp === nodeIp);
+    return [nodeIp, '127.0.0.1'].flatMap((ip) => [
+      ...pods.flatMap((pod) => hostPortsAt(ip, pod)),
+      ...nodePorts.map(({ protocol, port }) => ({
+        ip,
+        protocol,
+        port,
+        targets: [{ ip: ANY_NODE, port }],
+      })),
+    ]);
+  }
+
+  /** A simulated Pod could not answer, so it gets no traffic. */
+  #serviceRoutes(): readonly Route[] {
+    return this.#view()
+      .routes()
+      .map((route) => ({
+        ...route,
+        targets: route.targets.filter(({ ip }) => this.#members.has(ip)),
+      }));
+  }
+
+  #pods(): readonly PodNetworking[] {
+    return [...this.#members.values()].flatMap(({ pods }) => [...pods]);
+  }
+}
+
+function hostPortsAt(ip: string, { hostPorts }: PodNetworking): readonly Route[] {
+  return hostPorts.filter((each) => (each.ip ?? ip) === ip).map((each) => ({ ...each, ip }));
+}

@@ -1,0 +1,146 @@
+/** Routes as nftables rules: a map leads from each address and port to a chain of its own. Pure. */
+import { createHash } from 'node:crypto';
+import { isIPv4 } from 'node:net';
+import type { Route, Target } from '../../../workloads';
+
+/** The commands that add and remove each route, by the name of its chain. */
+export type Rules = ReadonlyMap<string, Readonly<Record<'add' | 'remove', readonly string[]>>>;
+
+/** The interface of the router's default route. */
+export const DEAD_END = 'outside';
+/** No Node has this address, but it has the node ports. */
+export const ANY_NODE = '198.19.0.0';
+
+const TABLE = 'ip keelson';
+/** Where a Service without endpoints or a simulated Pod may be. */
+const CLUSTER = '{ 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 198.18.0.0/15, 203.0.113.0/24 }';
+/** Without root, a transaction must fit a socket's default buffer of about 200 KB. */
+const COMMANDS_MAX = 150;
+
+/** Replaces all rules with those that need no route. */
+export const BASE_RULES = `flush ruleset
+table ${TABLE} {
+  ${dispatch('nat')}
+  ${dispatch('zone')}
+  set hairpins { type ipv4_addr . ipv4_addr; }
+  set affinity { type ipv4_addr . mark; flags dynamic, timeout; size 65535; }
+  chain refuse {
+    ip daddr ${CLUSTER} reject with tcp reset
+    ip daddr ${CLUSTER} reject
+    reject with icmp type net-unreachable
+  }
+  chain required_features { numgen random mod 2 0 ct original zone set 1; }
+  chain zone_in { type filter hook prerouting priority -300; jump zone_lookup; }
+  chain zone_out { type filter hook output priority -300; jump zone_lookup; }
+  chain nat_in { type nat hook prerouting priority -100; jump nat_lookup; }
+  chain nat_out { type nat hook output priority -100; jump nat_lookup; }
+  chain refuse_in { type filter hook forward priority 0; oifname "${DEAD_END}" jump refuse; }
+  chain refuse_out {
+    type filter hook output priority 0
+    oifname "${DEAD_END}" ct status & dnat == 0 jump refuse
+  }
+  chain sources {
+    type nat hook postrouting priority 100
+    ct status dnat ip saddr . ip daddr @hairpins masquerade
+    ct status dnat ip saddr 127.0.0.0/8 masquerade
+  }
+}
+`;
+
+function dispatch(stage: string): string {
+  return `map ${stage}_addresses { type ipv4_addr . inet_proto . inet_service : verdict; }
+  map ${stage}_nodes { type inet_proto . inet_service : verdict; }
+  chain ${stage}_lookup {
+    ip daddr . meta l4proto . th dport vmap @${stage}_addresses
+    ip daddr ${ANY_NODE}/17 meta l4proto . th dport vmap @${stage}_nodes
+  }`;
+}
+
+/** By number, because a small system has no `/etc/protocols`. */
+const PROTOCOLS = new Map(Object.entries({ TCP: 6, UDP: 17, SCTP: 132 }));
+
+/** The interface group of the Pods of a Node. */
+export function groupOf(nodeIp: string): number {
+  return numberOf(nodeIp) >>> 1;
+}
+
+/** Of two routes for one address and port, the later applies. Those that cannot work are left out. */
+export function rulesOf(routes: readonly Route[]): Rules {
+  const usable = routes
+    .map((route) => ({ ...route, targets: route.targets.filter(isValid) }))
+    .filter(({ ip = ANY_NODE, port, targets }) => isValid({ ip, port }) && targets.length > 0);
+  return new Map(usable.map((route) => [nameOf(route), commandsOf(route)]));
+}
+
+/** The transactions that lead from `before` to `after`. A route changes at once if it fits one. */
+export function transactions(before: Rules, after: Rules): readonly string[] {
+  const batches: string[][] = [];
+  for (const name of new Set([...before.keys(), ...after.keys()])) {
+    const [old, { add = [] } = {}] = [before.get(name), after.get(name)];
+    if (old?.add.join() === add.join()) continue;
+    const commands = [...(old?.remove ?? []), ...add];
+    const last = batches.at(-1);
+    if (last !== undefined && last.length + commands.length <= COMMANDS_MAX) last.push(...commands);
+    else while (commands.length > 0) batches.push(commands.splice(0, COMMANDS_MAX));
+  }
+  return batches.map((commands) => `${commands.join('\n')}\n`);
+}
+
+function isValid({ ip, port }: Target): boolean {
+  return isIPv4(ip) && port > 0 && port < 65_536;
+}
+
+function nameOf({ ip = 'nodes', protocol, port }: Route): string {
+  return `${ip}_${PROTOCOLS.get(protocol)}_${port}`;
+}
+
+function commandsOf(route: Route): Record<'add' | 'remove', readonly string[]> {
+  const { ip, protocol, port, targets } = route;
+  const key = [ip ?? [], PROTOCOLS.get(protocol), port].flat().join(' . ');
+  const stages = new Map([['nat', natRules(route)]]);
+  if (protocol === 'UDP') {
+    // A flow would keep a lost target for as long as it sends. In another zone it starts anew.
+    const zone = 1 + (numberOf(JSON.stringify(targets)) % 65_535);
+    stages.set('zone', [`ct original zone set ${zone}`]);
+  }
+  // A Pod would discard a packet that came back to it with its own address as the source.
+  const hairpins = new Set(targets.map((target) => `${target.ip} . ${target.ip}`));
+  const add = [`add element ${TABLE} hairpins { ${[...hairpins].join(', ')} }`];
+  const remove = [];
+  for (const [stage, rules] of stages) {
+    const chain = `${stage}_${nameOf(route)}`;
+    const map = `${stage}_${ip === undefined ? 'nodes' : 'addresses'}`;
+    add.push(
+      `add chain ${TABLE} ${chain}`,
+      `add element ${TABLE} ${map} { ${key} : goto ${chain} }`,
+      ...rules.map((rule) => `add rule ${TABLE} ${chain} ${rule}`),
+    );
+    remove.push(`delete element ${TABLE} ${map} { ${key} }`, `delete chain ${TABLE} ${chain}`);
+  }
+  return { add, remove };
+}
+
+/** Each target takes its share of what the earlier ones left. A known client skips the draw. */
+function natRules({ protocol, targets, affinitySeconds }: Route): readonly string[] {
+  const known: string[] = [];
+  const drawn: string[] = [];
+  for (const [index, { ip, port, onlyFrom }] of targets.entries()) {
+    const from = onlyFrom === undefined ? '' : `iifgroup ${groupOf(onlyFrom)} `;
+    const match = `${from}meta l4proto ${PROTOCOLS.get(protocol)}`;
+    const remaining = targets.slice(index).filter((each) => each.onlyFrom === onlyFrom).length;
+    const draw = `numgen random mod ${remaining} 0`;
+    const send = `dnat to ${ip}:${port}`;
+    if (affinitySeconds === undefined) drawn.push(`${match} ${draw} ${send}`);
+    else {
+      const mark = `meta mark set ${numberOf(`${protocol} ${send}`)}`;
+      const remember = `update @affinity { ip saddr . meta mark timeout ${affinitySeconds}s }`;
+      known.push(`${match} ${mark} ip saddr . meta mark @affinity ${remember} ${send}`);
+      drawn.push(`${match} ${draw} ${mark} ${remember} ${send}`);
+    }
+  }
+  return [...known, ...drawn];
+}
+
+function numberOf(text: string): number {
+  return createHash('sha256').update(text).digest().readUInt32BE();
+}

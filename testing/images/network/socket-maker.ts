@@ -1,0 +1,100 @@
+/**
+ * Sockets in another network namespace. A socket stays in the namespace in which it was made, so
+ * `bin/pod-network.ts` only makes them there, and passes them here.
+ */
+import type { Socket as UdpSocket } from 'node:dgram';
+import { connect, isIP, type Server, type Socket } from 'node:net';
+import { pipeline } from 'node:stream';
+import { parseAddress, type HostPort } from '../../../base/node';
+import { builtPath } from '../../../base/node/package-info';
+import { Holder } from './holder';
+import type { Programs } from './programs';
+
+/** `bind` asks for a UDP socket, and the others for TCP. */
+export interface SocketRequest extends HostPort {
+  readonly id: number;
+  readonly kind: 'connect' | 'listen' | 'bind';
+}
+
+/** Comes with the socket, or has the code of an error. */
+export interface SocketReply {
+  readonly id: number;
+  readonly code?: string;
+}
+
+/** Open connections. Each would keep its namespace alive. */
+export class Connections {
+  readonly #sockets = new Set<Socket>();
+
+  add(socket: Socket): Socket {
+    this.#sockets.add(socket);
+    socket.on('error', () => undefined);
+    return socket.setNoDelay().once('close', () => this.#sockets.delete(socket));
+  }
+
+  /** Joins `inner` to `address`, a `host:port` of this machine. */
+  relay(inner: Socket, address: string): void {
+    const outer = this.add(connect(parseAddress(address) as HostPort));
+    pipeline(this.add(inner), outer, inner, () => undefined);
+  }
+
+  destroy(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+}
+
+/** One such process. Its listeners close when it ends, but connections outlast it. */
+export class SocketMaker extends Holder {
+  readonly #pending = new Map<number, (result: object | string) => void>();
+  #lastId = 0;
+
+  /** `prefix` are the words that lead into the namespace. */
+  constructor(programs: Programs, prefix: readonly string[]) {
+    super(programs, [...prefix, process.execPath, builtPath('bin/pod-network.ts')], 'ipc');
+    this.child.on('message', ({ id, code = 'ECONNRESET' }: SocketReply, handle) => {
+      this.#pending.get(id)?.(handle ?? code);
+    });
+    void this.ended.then(() => {
+      for (const settle of this.#pending.values()) settle('ECONNREFUSED');
+    });
+  }
+
+  /** `host` is an IP address or `localhost`. */
+  async connect(host: string, port: number): Promise<Socket> {
+    if (host !== 'localhost') return this.#request('connect', host, port);
+    return this.connect('127.0.0.1', port).catch((error: Error) =>
+      this.connect('::1', port).catch(() => Promise.reject(error)),
+    );
+  }
+
+  async listen(host: string, port: number, accept: (socket: Socket) => void): Promise<Server> {
+    const server = await this.#request<Server>('listen', host, port);
+    void this.ended.then(() => server.close());
+    return server.on('connection', accept).on('error', () => undefined);
+  }
+
+  async bind(host: string, port: number): Promise<UdpSocket> {
+    const socket = await this.#request<UdpSocket>('bind', host, port);
+    void this.ended.then(() => socket.close());
+    return socket.on('error', () => undefined);
+  }
+
+  async #request<T>(kind: SocketRequest['kind'], host: string, port: number): Promise<T> {
+    await this.pid;
+    const id = ++this.#lastId;
+    const result = await new Promise<object | string>((resolve) => {
+      this.#pending.set(id, resolve);
+      // This machine's resolver could carry a name outside.
+      if (isIP(host) === 0) resolve('ENOTFOUND');
+      else if (!Number.isInteger(port) || port < 0 || port > 65_535) resolve('EINVAL');
+      else {
+        this.child.send({ id, kind, host, port } satisfies SocketRequest, (error) => {
+          if (error !== null) resolve('ECONNREFUSED');
+        });
+      }
+    });
+    this.#pending.delete(id);
+    if (typeof result !== 'string') return result as T;
+    throw Object.assign(new Error(`${kind} ${result} ${host}:${port}`), { code: result });
+  }
+}

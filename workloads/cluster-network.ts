@@ -1,0 +1,58 @@
+/** What the network of running Pods needs to know of the cluster. */
+
+/** Carries the traffic of the Pods that have processes. */
+export interface ClusterNetwork {
+  /** Called whenever the routes may have changed. Resolves once they are in effect. */
+  follow(view: ClusterView): Promise<void>;
+}
+
+/** Reads the current Services and their endpoints. */
+export interface ClusterView {
+  /** The cluster IP of the Service `kubernetes`. */
+  apiIp(): string | undefined;
+  routes(): readonly Route[];
+  /** All records of a name in lower case, without a final dot. Undefined if it does not exist. */
+  recordsOf(name: string): readonly DnsRecord[] | undefined;
+}
+
+/** An address and port whose connections go to one of several targets. */
+export interface Route {
+  /** Undefined for a node port, which every Node has. */
+  readonly ip: string | undefined;
+  readonly protocol: string;
+  readonly port: number;
+  readonly targets: readonly Target[];
+  /** For how long an idle client keeps its target. */
+  readonly affinitySeconds?: number | undefined;
+}
+
+/** Where a {@link Route} leads. */
+export interface Target {
+  readonly ip: string;
+  readonly port: number;
+  /** The address of a Node, if the target serves only the clients there. */
+  readonly onlyFrom?: string | undefined;
+}
+
+/** The type and data of a resource record. */
+export type DnsRecord =
+  | { readonly type: 'A' | 'AAAA' | 'CNAME' | 'PTR' | 'TXT'; readonly data: string }
+  | {
+      readonly type: 'SRV';
+      readonly data: { readonly target: string; readonly port: number; readonly weight: number };
+    };
+
+/** What a Pod asks of the network. With `hostNetwork`, its own address is `nodeIp`. */
+export interface PodNetworking {
+  readonly nodeIp: string;
+  /** Without an `ip`, a host port is on all addresses of the Node. */
+  readonly hostPorts: readonly Route[];
+  /** The text of `/etc/resolv.conf`. */
+  readonly resolvConf: string;
+}
+
+/** The DNS zone of Services and Pods. */
+export const CLUSTER_DOMAIN = 'cluster.local';
+
+/** The router of the Pods. It is also their name server, and the source of probes. */
+export const GATEWAY_IP = '198.19.128.1';

@@ -1,0 +1,65 @@
+/** Where the addresses and node ports of a Service lead, as kube-proxy decides it. Pure. */
+import type { Endpoint, EndpointSlice, Service } from '../../apiserver/controllers';
+import type { Route, Target } from '../cluster-network';
+import { nodeIp } from '../kubelet/addresses';
+
+type Candidate = Endpoint & Target;
+
+const PROXY_NAME = 'service.kubernetes.io/service-proxy-name';
+
+/** None for a headless or ExternalName Service. */
+export function clusterIpsOf({ spec }: Service): readonly string[] {
+  return (spec.clusterIPs ?? []).filter((ip) => ip !== 'None');
+}
+
+/** k8s: an endpoint whose state is unknown counts as ready. */
+export function isReady({ conditions }: Endpoint): boolean {
+  return conditions?.ready !== false;
+}
+
+/** `externalTrafficPolicy` has no effect, as every client is inside the cluster. */
+export function routesOf(service: Service, slices: readonly EndpointSlice[]): readonly Route[] {
+  const { metadata, spec, status } = service;
+  const clusterIps = clusterIpsOf(service);
+  if (clusterIps.length === 0 || metadata.labels?.[PROXY_NAME] !== undefined) return [];
+  const externalIps = [
+    ...(spec.externalIPs ?? []),
+    ...(status.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []),
+  ];
+  const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
+  return (spec.ports ?? []).flatMap(({ name = '', protocol = 'TCP', port, nodePort }) => {
+    const candidates = slices.flatMap((slice) => candidatesOf(slice, name, protocol));
+    const route = { protocol, port, affinitySeconds, targets: targetsOf(candidates) };
+    const targets = spec.internalTrafficPolicy === 'Local' ? byNode(candidates) : route.targets;
+    return [
+      ...clusterIps.map((ip) => ({ ...route, ip, targets })),
+      ...externalIps.map((ip) => ({ ...route, ip })),
+      ...(nodePort === undefined ? [] : [{ ...route, ip: undefined, port: nodePort }]),
+    ];
+  });
+}
+
+function candidatesOf(slice: EndpointSlice, name: string, protocol: string): readonly Candidate[] {
+  const { port } =
+    slice.ports?.find((each) => (each.name ?? '') === name && each.protocol === protocol) ?? {};
+  if (port === undefined) return [];
+  return (slice.endpoints ?? []).map((each) => ({ ...each, ip: each.addresses[0] ?? '', port }));
+}
+
+/** k8s: if no endpoint is ready, those that still serve while they terminate take the traffic. */
+function targetsOf(candidates: readonly Candidate[]): readonly Target[] {
+  const usable = candidates.some(isReady)
+    ? candidates.filter(isReady)
+    : candidates.filter(({ conditions: is }) => is?.terminating === true && is.serving !== false);
+  // An endpoint may be in two slices.
+  const unique = new Map(usable.map(({ ip, port }) => [`${ip}:${port}`, { ip, port }]));
+  return [...unique].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, target]) => target);
+}
+
+function byNode(candidates: readonly Candidate[]): readonly Target[] {
+  const nodes = new Set(candidates.flatMap(({ nodeName }) => nodeName ?? []));
+  return [...nodes].sort().flatMap((node) => {
+    const local = targetsOf(candidates.filter(({ nodeName }) => nodeName === node));
+    return local.map((target) => ({ ...target, onlyFrom: nodeIp(node) }));
+  });
+}
