@@ -7,7 +7,7 @@ import {
   type KeyPairKeyObjectResult,
 } from 'node:crypto';
 import { promisify } from 'node:util';
-import type { CertificateIssuer, KeySpec } from '../ports/certificate-issuer';
+import type { CertificateIssuer, Chain, KeySpec } from '../ports/certificate-issuer';
 import { certificateEndMs, signer } from './certificates';
 
 const OWN_FORMATS = { RSA: 'pkcs1', ECDSA: 'sec1', Ed25519: 'pkcs8' } as const;
@@ -29,7 +29,19 @@ export const certificateIssuer: CertificateIssuer = {
     try {
       const parsed = new X509Certificate(certificate);
       if (!parsed.checkPrivateKey(createPrivateKey(key))) return undefined;
-      return { isCa: parsed.ca, notAfterMs: certificateEndMs(certificate) };
+      return {
+        isCa: parsed.ca,
+        notBeforeMs: Date.parse(parsed.validFrom),
+        notAfterMs: certificateEndMs(certificate),
+      };
+    } catch {
+      return undefined;
+    }
+  },
+
+  chain(certificates) {
+    try {
+      return chainOf(certificates.map((each) => new X509Certificate(each)));
     } catch {
       return undefined;
     }
@@ -46,6 +58,22 @@ export const certificateIssuer: CertificateIssuer = {
     }
   },
 };
+
+function chainOf(certificates: readonly X509Certificate[]): Chain | undefined {
+  const unplaced = new Map(certificates.map((each) => [each.fingerprint256, each]));
+  const issuerOf = (child: X509Certificate): X509Certificate | undefined =>
+    [...unplaced.values()].find(
+      (each) => each.subject === child.issuer && child.verify(each.publicKey),
+    );
+  const ordered = [];
+  for (let next = certificates[0]; next !== undefined; next = issuerOf(next)) {
+    ordered.push(next);
+    unplaced.delete(next.fingerprint256);
+  }
+  const top = ordered.at(-1)?.toString();
+  if (top === undefined || unplaced.size > 0) return undefined;
+  return { top, intermediates: ordered.filter((each) => !each.verify(each.publicKey)).map(String) };
+}
 
 function generateKeys({ algorithm, size }: KeySpec): Promise<KeyPairKeyObjectResult> {
   const generate = promisify(generateKeyPair);

@@ -107,10 +107,12 @@ export function signSpec(
     ...spec.uris.map((uri) => new x509.GeneralName({ uniformResourceIdentifier: uri })),
     ...spec.emailAddresses.map((rfc822Name) => new x509.GeneralName({ rfc822Name })),
   ]);
+  // RFC 5280, 4.2.1.6.
+  const critical = subject.length === 0;
   return signed(ca === undefined ? keys.privateKey : createPrivateKey(ca.key), {
     subject,
     issuer: issuer?.subject ?? subject,
-    validity: validityOf(spec),
+    validity: validityOf(spec, 0),
     subjectPublicKeyInfo: keyInfo,
     extensions: new x509.Extensions([
       extension(x509.id_ce_basicConstraints, constraints, { critical: true }),
@@ -118,7 +120,7 @@ export function signSpec(
       extension(x509.id_ce_subjectKeyIdentifier, keyIdOf(keyInfo)),
       ...authorityKeyOf(issuer),
       ...(purposes.length === 0 ? [] : [extension(x509.id_ce_extKeyUsage, purposes)]),
-      ...(names.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, names)]),
+      ...(names.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, names, { critical })]),
     ]),
   });
 }
@@ -178,12 +180,12 @@ function attribute(type: string, text: string): x509.RelativeDistinguishedName {
   return new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type, value })]);
 }
 
-function validityOf({
-  nowMs,
-  validDays,
-}: Pick<AuthorityRequest, 'nowMs' | 'validDays'>): x509.Validity {
+function validityOf(
+  { nowMs, validDays }: Pick<AuthorityRequest, 'nowMs' | 'validDays'>,
+  backdateMs = BACKDATE_MS,
+): x509.Validity {
   return new x509.Validity({
-    notBefore: new Date(nowMs - BACKDATE_MS),
+    notBefore: new Date(nowMs - backdateMs),
     notAfter: new Date(nowMs + validDays * DAY_MS),
   });
 }

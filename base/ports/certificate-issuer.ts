@@ -31,12 +31,24 @@ export interface CertificateSpec {
   readonly nowMs: number;
 }
 
+/** When a certificate is valid. */
+export type Validity = Readonly<Record<'notBeforeMs' | 'notAfterMs', number>>;
+
+/** PEM certificates, each issued by the next. */
+export interface Chain {
+  /** All that are not self-signed. */
+  readonly intermediates: readonly string[];
+  readonly top: string;
+}
+
 /** Generates keys and signs certificates. */
 export interface CertificateIssuer {
   /** Certifies `key`, or else a new one. The certificate is self-signed unless there is a CA. */
   issue(spec: CertificateSpec, ca: KeyPair | undefined, key?: string): Promise<KeyPair>;
   /** Undefined unless both parts can be read and belong together. */
-  inspect(pair: KeyPair): { readonly isCa: boolean; readonly notAfterMs: number } | undefined;
+  inspect(pair: KeyPair): (Validity & { readonly isCa: boolean }) | undefined;
+  /** Orders certificates upwards from the first. Undefined unless they form a single chain. */
+  chain(certificates: readonly string[]): Chain | undefined;
   /** Whether a private key has this algorithm and size. Undefined if it cannot be read. */
   fits(key: string, spec: KeySpec): boolean | undefined;
 }

@@ -77,7 +77,7 @@ t.test('the stand-in for cert-manager', async (t) => {
     });
     await create(`${GROUP}/clusterissuers`, 'ClusterIssuer', 'self', { selfSigned: {} });
     t.match(await ready(`${GROUP}/clusterissuers/root`), { reason: 'ErrGetKeyPair' });
-    await addCertificate('middle', { isCA: true, issuerRef });
+    await addCertificate('middle', { isCA: true, commonName: 'middle', issuerRef });
     await addIssuer('middle', { ca: { secretName: 'middle' } });
     await addCertificate('leaf', { issuerRef: { name: 'middle' }, usages: ['server auth'] });
     const root = { isCA: true, issuerRef: { ...issuerRef, name: 'self' } };
@@ -92,6 +92,74 @@ t.test('the stand-in for cert-manager', async (t) => {
     const namesake = await parsed('namesake');
     t.ok(namesake.checkIssued(middle));
     t.ok(namesake.raw.includes(Buffer.from('0603551d23', 'hex')), "it names the CA's key");
+  });
+
+  await t.test(
+    'tls.crt has every intermediate and no root, however the CA is stored',
+    async (t) => {
+      const [middle, root, other] = [
+        await file('middle'),
+        await file('middle', 'ca.crt'),
+        await file('web'),
+      ];
+      const cases = [
+        [middle + root, '', root],
+        [middle + root, root, root],
+        [middle, root + other, root],
+        [middle, '', middle],
+        [middle + other, '', ''],
+      ] as const;
+      for (const [index, [chain, ca, top]] of cases.entries()) {
+        const name = `stored-${index}`;
+        const stringData = {
+          'tls.crt': chain,
+          'ca.crt': ca,
+          'tls.key': await file('middle', 'tls.key'),
+        };
+        await send('POST', SECRET_PATH, { metadata: { name: `${name}-ca` }, stringData });
+        await addIssuer(name, { ca: { secretName: `${name}-ca` } });
+        await addCertificate(name, { issuerRef: { name } });
+        t.equal(await file(name, 'ca.crt'), top);
+        if (top === '')
+          t.match(await ready(`${CERTIFICATES}/${name}`), { message: /no single chain/ });
+        else t.equal(await file(name), (await parsed(name)).toString() + middle);
+      }
+    },
+  );
+
+  await t.test('the Secret and the status describe the current certificate', async (t) => {
+    const path = `${CERTIFICATES}/told`;
+    const annotation = async (key: string) =>
+      (await client.get(SECRETS, 'default/told'))?.metadata.annotations?.[`cert-manager.io/${key}`];
+    const status = async () => {
+      const fields = objectAt(await client.find(path), 'status');
+      const hours = (field: string) =>
+        (Date.parse(textAt(fields, field)) - Date.parse(textAt(fields, 'notBefore'))) / 3_600_000;
+      return [fields['revision'], hours('renewalTime'), hours('notAfter')];
+    };
+    await addCertificate('told', {
+      duration: '30h',
+      subject: { organizations: ['a, b', 'c'] },
+      dnsName: 'x',
+    });
+    t.notOk('dnsName' in objectAt(await client.find(path), 'spec'), 'a misspelt field is unknown');
+    const keys = ['issuer-name', 'alt-names', 'common-name', 'email-sans', 'subject-organizations'];
+    t.strictSame(await Promise.all(keys.map(annotation)), [
+      'self',
+      'told.default.svc',
+      '',
+      undefined,
+      '"a, b",c',
+    ]);
+    t.same(await status(), [1, 20, 30]);
+    await send('PATCH', path, { spec: { renewBeforePercentage: 10 } });
+    t.same(await status(), [1, 27, 30]);
+    await send('PATCH', path, {
+      spec: { subject: null, renewBeforePercentage: null, renewBefore: '1d' },
+    });
+    await send('PATCH', path, { spec: { renewBefore: '1h' } });
+    t.same(await status(), [2, 29, 30]);
+    t.equal(await annotation('subject-organizations'), undefined);
   });
 
   await t.test(
@@ -112,7 +180,7 @@ t.test('the stand-in for cert-manager', async (t) => {
       });
       const { subject, keyUsage, subjectAltName } = await parsed('full');
       t.equal(subjectAltName, 'DNS:full.default.svc, IP Address:1.2.3.4');
-      t.equal(subject, 'C=DE\nO=o\nOU=db\nCN=full\nserialNumber=7');
+      t.equal(subject, 'C=DE\nO=o\nOU=db\nserialNumber=7');
       t.same(keyUsage, ['1.3.6.1.5.5.7.3.2', '2.5.29.37.0']);
       await t.rejects(addCertificate('typo', { usages: ['server-auth'] }), /Unsupported value/);
     },
@@ -130,7 +198,10 @@ t.test('the stand-in for cert-manager', async (t) => {
       privateKey: { rotationPolicy: 'Never' },
     });
     t.equal(await file('kept'), certificate);
-    t.same((await client.get(SECRETS, 'default/kept'))?.metadata.labels, { chart: 'v2' });
+    t.same((await client.get(SECRETS, 'default/kept'))?.metadata.labels, {
+      chart: 'v2',
+      'controller.cert-manager.io/fao': 'true',
+    });
     t.match(await ready(`${CERTIFICATES}/kept`), { status: 'True', observedGeneration: 2 });
     await change({ dnsNames: ['other'] });
     t.equal((await parsed('kept')).subjectAltName, 'DNS:other');

@@ -6,7 +6,7 @@ import { dnsSubdomainProblems } from '../../apiserver/machinery/name-validation'
 import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
 import { quoted } from '../../apiserver/machinery/status';
 import { parseDurationNanos } from '../../base/encoding/go-duration';
-import type { CertificateSpec, KeySpec } from '../../base/ports/certificate-issuer';
+import type { CertificateSpec, KeySpec, Validity } from '../../base/ports/certificate-issuer';
 import { PURPOSES, SUBJECT_TYPES } from './certificate-terms';
 
 /** A certificate without these would not be the one that was asked for. */
@@ -25,7 +25,6 @@ const COMMON_NAME_BYTES_MAX = 64;
 
 /** What to issue, or a message that says what is wrong with the spec. */
 export function certificateSpecOf({
-  metadata,
   spec,
 }: KubernetesObject): Omit<CertificateSpec, 'nowMs'> | string {
   const unsupported = UNSUPPORTED.find((field) => isSet(valueAt(spec, field)));
@@ -66,13 +65,22 @@ export function certificateSpecOf({
     ...names,
     // The ASN.1 library misreads an IPv6 address that ends in dotted decimals.
     ipAddresses: names.ipAddresses.map((ip) => ipaddr.process(ip).toString()),
-    // OpenSSL cannot build a chain to an issuer with an empty name.
-    subject: subjectOf(valueAt(spec, 'subject'), commonName || (metadata.name ?? '')),
+    subject: subjectOf(valueAt(spec, 'subject'), commonName),
     purposes: [...new Set(textsAt(spec, 'usages').flatMap((usage) => PURPOSES[usage] ?? []))],
     isCa: isTrueAt(spec, 'isCA'),
     key,
     validDays: hours / 24,
   };
+}
+
+/** When cert-manager would issue it again: by default after two thirds of its life. */
+export function renewalMsOf(
+  { spec }: KubernetesObject,
+  { notBeforeMs, notAfterMs }: Validity,
+): number {
+  const givenMs = Number(parseDurationNanos(textAt(spec, 'renewBefore')) ?? 0) / 1e6;
+  const percent = numberAt(spec, 'renewBeforePercentage') ?? 100 / 3;
+  return notAfterMs - Math.round(givenMs || ((notAfterMs - notBeforeMs) * percent) / 100);
 }
 
 /** Templates leave empty values behind, and keystores with `create: false`. */

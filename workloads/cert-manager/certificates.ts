@@ -3,31 +3,38 @@
  * a new certificate, a changed CA does not, and the Secret outlives its Certificate.
  */
 import { SECRETS } from '../../apiserver/controllers';
-import { objectAt, textAt } from '../../apiserver/machinery/fields';
-import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
+import { numberAt, textAt } from '../../apiserver/machinery/fields';
+import type { KubernetesObject } from '../../apiserver/machinery/object';
 import { isApiError, quoted } from '../../apiserver/machinery/status';
 import { formatTime } from '../../apiserver/machinery/time';
-import { hexDigest } from '../../base/digest';
-import type { CertificateSpec, KeyPair } from '../../base/ports/certificate-issuer';
-import { certificateSpecOf } from './certificate-spec';
+import type { Chain } from '../../base/ports/certificate-issuer';
+import { certificateSpecOf, renewalMsOf } from './certificate-spec';
 import { CERTIFICATES, CLUSTER_ISSUERS, ISSUERS } from './definitions';
-import { signerOf, type Signer } from './issuers';
+import { issuerRefOf, signerOf, type Signer } from './issuers';
+import {
+  CERTIFICATE_NAME,
+  hasMetadata,
+  ISSUED_FOR,
+  metadataPatch,
+  secretMetadata,
+  type SecretMetadata,
+} from './secret-metadata';
 import { keyPairOf, notReady, secretText, writeStatus, type Readiness, type Step } from './step';
 
-const CERTIFICATE_NAME = 'cert-manager.io/certificate-name';
-/** A hash of the spec that a Secret was issued for. */
-const ISSUED_FOR = 'keelson.dev/issued-for';
+/** Carries the number of an issuance to the status. */
+const REVISION = 'keelson.dev/revision';
+const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
+const BROKEN_CHAIN = notReady(
+  'Failed',
+  "The certificates in the issuer's Secret form no single chain",
+);
 const READY: Readiness = { status: 'True', reason: 'Ready', message: 'The Secret is up to date' };
 
 const OTHER_KEY = notReady(
   'CannotRegenerateKey',
   "The Secret's key differs from spec.privateKey, whose rotationPolicy is Never",
 );
-
-type SecretMetadata = Readonly<
-  Record<'namespace' | 'name', string> & Record<'labels' | 'annotations', Record<string, string>>
->;
 
 /** Issues a certificate if the Secret needs one, and writes the status. */
 export async function reconcileCertificate(step: Step, object: KubernetesObject): Promise<void> {
@@ -42,12 +49,22 @@ export async function reconcileCertificate(step: Step, object: KubernetesObject)
     return writeStatus(step, subject, notReady('IncorrectCertificate', message));
   }
   const nowMs = step.realClock.wallMs();
-  const notAfterMs = step.pki.inspect(keyPairOf(secret))?.notAfterMs ?? 0;
+  const validity = step.pki.inspect(keyPairOf(secret));
   const metadata = secretMetadata(object, spec);
-  const issuedFor = secret?.metadata.annotations?.[ISSUED_FOR];
-  if (secret && issuedFor === metadata.annotations[ISSUED_FOR] && notAfterMs > nowMs) {
+  const { [ISSUED_FOR]: issuedFor, [REVISION]: revision } = secret?.metadata.annotations ?? {};
+  if (
+    secret &&
+    validity &&
+    issuedFor === metadata.annotations[ISSUED_FOR] &&
+    validity.notAfterMs > nowMs
+  ) {
     if (!hasMetadata(secret, metadata)) return writeSecret(step, object, secret, { metadata });
-    return writeStatus(step, subject, READY, { notAfter: formatTime(notAfterMs) });
+    return writeStatus(step, subject, READY, {
+      notBefore: formatTime(validity.notBeforeMs),
+      notAfter: formatTime(validity.notAfterMs),
+      renewalTime: formatTime(renewalMsOf(object, validity)),
+      revision: Number(revision) || 1,
+    });
   }
   const { readiness, ca } = await issuerOf(step, object);
   if (readiness.status === 'False') return writeStatus(step, subject, readiness);
@@ -55,8 +72,18 @@ export async function reconcileCertificate(step: Step, object: KubernetesObject)
   const { key } = keyPairOf(secret);
   const fits = keepsKey ? step.pki.fits(key, spec.key) : undefined;
   if (fits === false) return writeStatus(step, subject, OTHER_KEY);
+  const chain = ca && chainOf(step, ca);
+  if (ca && !chain) return writeStatus(step, subject, BROKEN_CHAIN);
   const pair = await step.pki.issue({ ...spec, nowMs }, ca && keyPairOf(ca), fits && key);
-  await writeSecret(step, object, secret, { metadata, stringData: filesOf(pair, ca) });
+  const next = String((numberAt(object, 'status', 'revision') ?? 0) + 1);
+  await writeSecret(step, object, secret, {
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [REVISION]: next } },
+    stringData: {
+      'tls.crt': [pair.certificate, ...(chain?.intermediates ?? [])].join(''),
+      'tls.key': pair.key,
+      'ca.crt': chain?.top ?? pair.certificate,
+    },
+  });
 }
 
 /** Two Certificates with one Secret would replace each other's content forever. */
@@ -69,14 +96,6 @@ async function otherOwner(
   if (owner === undefined || owner === name) return undefined;
   const other = await step.read(CERTIFICATES, namespace, owner);
   return textAt(other, 'spec', 'secretName') === secret?.metadata.name ? owner : undefined;
-}
-
-function issuerRefOf(spec: Json | undefined): Record<'name' | 'kind' | 'group', string> {
-  return {
-    name: textAt(spec, 'issuerRef', 'name'),
-    kind: textAt(spec, 'issuerRef', 'kind') || ISSUERS.kind,
-    group: textAt(spec, 'issuerRef', 'group') || ISSUERS.group,
-  };
 }
 
 async function issuerOf(step: Step, { metadata, spec }: KubernetesObject): Promise<Signer> {
@@ -93,14 +112,11 @@ async function issuerOf(step: Step, { metadata, spec }: KubernetesObject): Promi
   return status === 'True' ? signer : pending(`is not Ready: ${message}`);
 }
 
-/** `ca.crt` is the root, and `tls.crt` the chain without it. */
-function filesOf(
-  { certificate, key }: KeyPair,
-  ca: KubernetesObject | undefined,
-): Record<string, string> {
-  const chain = secretText(ca, 'tls.crt');
-  const root = secretText(ca, 'ca.crt') || chain || certificate;
-  return { 'tls.crt': certificate + (chain === root ? '' : chain), 'tls.key': key, 'ca.crt': root };
+/** Of `ca.crt`, which may be a bundle, cert-manager reads only the first certificate. */
+function chainOf({ pki }: Step, ca: KubernetesObject): Chain | undefined {
+  const blocks = (key: string): readonly string[] =>
+    secretText(ca, key).match(PEM_CERTIFICATE) ?? [];
+  return pki.chain([...blocks('tls.crt'), ...blocks('ca.crt').slice(0, 1)]);
 }
 
 /** This write causes another reconcile, which makes the Certificate Ready. */
@@ -113,7 +129,10 @@ async function writeSecret(
   try {
     await (existing === undefined
       ? step.client.create(SECRETS, { ...content, type: 'kubernetes.io/tls' })
-      : step.client.patch(SECRETS, existing, content));
+      : step.client.patch(SECRETS, existing, {
+          ...content,
+          metadata: metadataPatch(existing, content.metadata),
+        }));
   } catch (error) {
     const isFinal = isApiError(error, 'Invalid');
     if (isFinal || isApiError(error, 'Forbidden')) {
@@ -122,26 +141,4 @@ async function writeSecret(
     }
     if (!isFinal) throw error;
   }
-}
-
-/** The hash covers only what is certified, since a new key would break a running server's trust. */
-function secretMetadata(
-  { metadata: { namespace = '', name = '' }, spec }: KubernetesObject,
-  certified: Omit<CertificateSpec, 'nowMs'>,
-): SecretMetadata {
-  const template = (field: string): Record<string, string> =>
-    objectAt(spec, 'secretTemplate', field) as Record<string, string>;
-  const hash = hexDigest('sha256', JSON.stringify([certified, issuerRefOf(spec)])).slice(0, 16);
-  return {
-    namespace,
-    name: textAt(spec, 'secretName'),
-    labels: template('labels'),
-    annotations: { ...template('annotations'), [CERTIFICATE_NAME]: name, [ISSUED_FOR]: hash },
-  };
-}
-
-function hasMetadata({ metadata }: KubernetesObject, wanted: SecretMetadata): boolean {
-  return (['labels', 'annotations'] as const).every((field) =>
-    Object.entries(wanted[field]).every(([key, value]) => metadata[field]?.[key] === value),
-  );
 }

@@ -1,4 +1,4 @@
-/** The kinds of cert-manager that the stand-in serves. Their schemas cover what it reads. */
+/** The kinds of cert-manager that the stand-in serves. What it does not read has no inner schema. */
 import { kindOf, type Kind } from '../../apiserver/controllers';
 import type { JsonObject, KubernetesObject } from '../../apiserver/machinery/object';
 import { SUBJECT_TYPES, USAGES } from './certificate-terms';
@@ -15,17 +15,32 @@ export const CLUSTER_NAMESPACE = 'cert-manager';
 const TEXT = { type: 'string' };
 const TEXTS = { type: 'array', items: TEXT };
 const TEXT_MAP = { type: 'object', additionalProperties: TEXT };
+const ANY = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
 
-const ISSUER_SPEC = open({ selfSigned: open({}), ca: open({ secretName: TEXT }, ['secretName']) });
+const ISSUER_SPEC = object({
+  selfSigned: object({ crlDistributionPoints: TEXTS }),
+  ca: object(
+    {
+      secretName: TEXT,
+      crlDistributionPoints: TEXTS,
+      ocspServers: TEXTS,
+      issuingCertificateURLs: TEXTS,
+    },
+    ['secretName'],
+  ),
+  acme: ANY,
+  vault: ANY,
+  venafi: ANY,
+});
 
 const SUBJECT_LISTS = Object.keys(SUBJECT_TYPES).filter((field) => field.endsWith('s'));
 
-const CERTIFICATE_SPEC = open(
+const CERTIFICATE_SPEC = object(
   {
     secretName: TEXT,
-    issuerRef: open({ name: TEXT, kind: TEXT, group: TEXT }, ['name']),
+    issuerRef: object({ name: TEXT, kind: TEXT, group: TEXT }, ['name']),
     commonName: TEXT,
-    subject: open({
+    subject: object({
       ...Object.fromEntries(SUBJECT_LISTS.map((field) => [field, TEXTS])),
       serialNumber: TEXT,
     }),
@@ -37,13 +52,23 @@ const CERTIFICATE_SPEC = open(
     duration: TEXT,
     renewBefore: TEXT,
     isCA: { type: 'boolean' },
-    privateKey: open({
+    privateKey: object({
       algorithm: { ...TEXT, enum: ['RSA', 'ECDSA', 'Ed25519'] },
       encoding: { ...TEXT, enum: ['PKCS1', 'PKCS8'] },
       rotationPolicy: { ...TEXT, enum: ['Never', 'Always'] },
       size: { type: 'integer' },
     }),
-    secretTemplate: open({ labels: TEXT_MAP, annotations: TEXT_MAP }),
+    secretTemplate: object({ labels: TEXT_MAP, annotations: TEXT_MAP }),
+    renewBeforePercentage: { type: 'integer', minimum: 1, maximum: 99 },
+    revisionHistoryLimit: { type: 'integer' },
+    encodeUsagesInRequest: { type: 'boolean' },
+    signatureAlgorithm: TEXT,
+    literalSubject: TEXT,
+    renewal: ANY,
+    keystores: ANY,
+    nameConstraints: ANY,
+    otherNames: { type: 'array', items: ANY },
+    additionalOutputFormats: { type: 'array', items: ANY },
   },
   ['secretName', 'issuerRef'],
 );
@@ -55,9 +80,8 @@ export const DEFINITIONS: readonly KubernetesObject[] = [
   definitionOf(CLUSTER_ISSUERS, ISSUER_SPEC, ['ciss']),
 ];
 
-/** An object that may have other fields too. */
-function open(properties: JsonObject, required?: readonly string[]): JsonObject {
-  return { type: 'object', 'x-kubernetes-preserve-unknown-fields': true, properties, required };
+function object(properties: JsonObject, required?: readonly string[]): JsonObject {
+  return { type: 'object', properties, required };
 }
 
 function definitionOf(served: Kind, spec: JsonObject, shortNames: string[]): KubernetesObject {
@@ -68,7 +92,7 @@ function definitionOf(served: Kind, spec: JsonObject, shortNames: string[]): Kub
     served: true,
     storage: true,
     subresources: { status: {} },
-    schema: { openAPIV3Schema: { type: 'object', properties: { spec, status: open({}) } } },
+    schema: { openAPIV3Schema: { type: 'object', properties: { spec, status: ANY } } },
     additionalPrinterColumns: [
       { name: 'Ready', type: 'string', jsonPath: `${ready}.status` },
       { name: 'Status', type: 'string', jsonPath: `${ready}.message` },

@@ -1,9 +1,9 @@
 /** Issuers and ClusterIssuers. Only self-signed and CA issuers become Ready. */
 import { SECRETS, type Kind } from '../../apiserver/controllers';
 import { textAt, valueAt } from '../../apiserver/machinery/fields';
-import type { KubernetesObject } from '../../apiserver/machinery/object';
+import type { Json, KubernetesObject } from '../../apiserver/machinery/object';
 import { quoted } from '../../apiserver/machinery/status';
-import { CLUSTER_NAMESPACE } from './definitions';
+import { CLUSTER_NAMESPACE, ISSUERS } from './definitions';
 import { keyPairOf, notReady, writeStatus, type Readiness, type Step } from './step';
 
 /** Whether an issuer can sign, and with what. */
@@ -11,6 +11,15 @@ export interface Signer {
   readonly readiness: Readiness;
   /** The Secret of a CA issuer. */
   readonly ca?: KubernetesObject;
+}
+
+/** The issuer that a Certificate's spec names, with the defaults. */
+export function issuerRefOf(spec: Json | undefined): Record<'name' | 'kind' | 'group', string> {
+  return {
+    name: textAt(spec, 'issuerRef', 'name'),
+    kind: textAt(spec, 'issuerRef', 'kind') || ISSUERS.kind,
+    group: textAt(spec, 'issuerRef', 'group') || ISSUERS.group,
+  };
 }
 
 /** Judges an issuer by its spec and Secret, since its status may lag. */

@@ -1,6 +1,6 @@
 /** What the reconciles of issuers, Certificates and injection targets share. */
 import type { Client, Kind } from '../../apiserver/controllers';
-import { objectsAt, textAt } from '../../apiserver/machinery/fields';
+import { numberAt, objectsAt, textAt } from '../../apiserver/machinery/fields';
 import { sameJson } from '../../apiserver/machinery/json';
 import type { JsonObject, KubernetesObject } from '../../apiserver/machinery/object';
 import { formatTime } from '../../apiserver/machinery/time';
@@ -40,7 +40,7 @@ export function keyPairOf(secret: KubernetesObject | undefined): KeyPair {
   return { certificate: secretText(secret, 'tls.crt'), key: secretText(secret, 'tls.key') };
 }
 
-/** Writes the Ready condition and these other fields, unless the status has them. */
+/** Writes the Ready condition and these other fields, unless the status has them. A revision stays. */
 export async function writeStatus(
   { client, clock }: Step,
   { kind, object }: { readonly kind: Kind; readonly object: KubernetesObject },
@@ -55,7 +55,12 @@ export async function writeStatus(
     observedGeneration: object.metadata.generation,
     lastTransitionTime: isTransition ? formatTime(clock.wallMs()) : stored['lastTransitionTime'],
   };
-  const status = { ...fields, conditions: [condition] };
+  const revision = numberAt(object, 'status', 'revision');
+  const status = {
+    ...(revision !== undefined && { revision }),
+    ...fields,
+    conditions: [condition],
+  };
   if (sameJson(object['status'], status)) return;
   const draft = { ...object, status };
   await client.updateStatus(kind, draft);
