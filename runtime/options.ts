@@ -1,5 +1,6 @@
 /** Options shared by replicas, API servers and clusters. Each field is named after its CLI flag. */
 import type { GivenOptions, OptionsOf } from '../base/arguments/settings';
+import type { NamedNode } from '../workloads';
 import type { LOG_SETTINGS } from './cluster-settings';
 import type {
   ACCESS_SETTINGS,
@@ -42,7 +43,10 @@ export interface NamedMember {
 export type ApiFileOptions = OptionsOf<typeof FILE_SETTINGS>;
 
 /** Whether workloads are simulated, and on which Nodes. */
-export type WorkloadSettings = OptionsOf<typeof WORKLOAD_SETTINGS>;
+export type WorkloadSettings = OptionsOf<typeof WORKLOAD_SETTINGS> & {
+  /** From kind's configuration; it has no flag. */
+  readonly namedNodes?: readonly NamedNode[];
+};
 
 /** Which images run as local processes, and at which level. */
 export type ImageOptions = GivenOptions<typeof IMAGE_SETTINGS>;

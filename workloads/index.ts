@@ -18,6 +18,7 @@ export {
   type Route,
   type Target,
 } from './cluster-network';
+export type { NamedNode } from './node-options';
 export type { WorkloadOptions } from './context';
 export { IMAGE_PATTERN, IMAGE_REFERENCE, matchesImage } from './patterns';
 export {

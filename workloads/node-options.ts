@@ -1,9 +1,20 @@
 /** The number and size of the simulated Nodes. */
+import type { Taint } from '../apiserver/controllers';
 import { parseQuantity } from '../apiserver/machinery/quantity';
+import { nodeName } from './simulated-node';
+
+/** A Node that has its own name, and no zone or role besides what its labels say. */
+export interface NamedNode {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly taints: readonly Taint[];
+}
 
 /** Sizes are per Node. */
 export interface NodeOptions {
   readonly count?: number | undefined;
+  /** Registered in place of the numbered Nodes. */
+  readonly named?: readonly NamedNode[] | undefined;
   /** A quantity, such as `4` or `500m`. */
   readonly cpu?: string | undefined;
   /** A quantity, such as `16Gi`. */
@@ -16,6 +27,14 @@ export const NODE_DEFAULTS = { count: 3, cpu: '32', memory: '128Gi', pods: 250 }
 
 /** The scheduler examines every Node for every Pod. */
 export const NODES_MAX = 1000;
+
+/** The Nodes that the simulation registers. */
+export function nodeNames({
+  count = NODE_DEFAULTS.count,
+  named,
+}: NodeOptions = {}): readonly string[] {
+  return named?.map(({ name }) => name) ?? Array.from({ length: count }, (_, i) => nodeName(i + 1));
+}
 
 /** Throws a `RangeError` that names the invalid option. */
 export function checkNodeOptions({ count, cpu, memory, pods }: NodeOptions): void {

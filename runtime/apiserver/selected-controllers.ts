@@ -31,7 +31,7 @@ export function workloadsOf(
   return simulatedWorkloads({
     controllers,
     certManager,
-    nodes: { count, cpu, memory, pods },
+    nodes: { count, cpu, memory, pods, named: options.namedNodes },
     runtime,
   });
 }

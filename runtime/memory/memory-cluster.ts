@@ -19,7 +19,7 @@ import { startMemoryServer, type MemoryServerOptions } from './start-memory-serv
 
 /** The options of `keelson up`. Those of replicas have no effect. */
 export interface MemoryClusterOptions
-  extends ClusterOptions, Pick<MemoryServerOptions, 'podRuntime'> {
+  extends ClusterOptions, Pick<MemoryServerOptions, 'podRuntime' | 'namedNodes'> {
   /** What to install at start. */
   readonly manifests?: readonly ManifestSource[];
 }

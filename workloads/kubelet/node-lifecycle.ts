@@ -28,10 +28,10 @@ import {
 import { formatTime, parseTime } from '../../apiserver/machinery/time';
 import type { SimulationContext } from '../context';
 import { withConditions, withGatedGeneration } from '../pod-conditions';
-import { hasFailed, isSimulated, nodeNumber } from '../simulated-node';
+import { hasFailed, isSimulated } from '../simulated-node';
 import { nodeIp } from './addresses';
 import { HEALTHY_CONDITIONS, withNodeConditions } from './node-objects';
-import { NODE_DEFAULTS } from '../node-options';
+import { nodeNames } from '../node-options';
 import { currentTaints, evictionMs } from './node-taints';
 import { REPLICA_LIFE_MS_MIN } from './simulated-container';
 
@@ -162,8 +162,7 @@ class NodeLifecycle {
   }
 
   async #collectOrphan(pod: Pod, name: string, timers: Timers): Promise<Requeue | undefined> {
-    const { count = NODE_DEFAULTS.count } = this.#context.workloads.nodes ?? {};
-    const registersAgain = (nodeNumber(name) ?? Infinity) <= count;
+    const registersAgain = nodeNames(this.#context.workloads.nodes).includes(name);
     // Only the address shows that the Node was a simulated one.
     const isGone = !registersAgain && pod.status.hostIP === nodeIp(name);
     const nowMs = this.#context.clock.wallMs();

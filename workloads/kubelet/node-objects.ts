@@ -10,7 +10,7 @@ import { canonicalQuantity } from '../../apiserver/machinery/quantity';
 import { nodeName, SIMULATED_LABEL, ZONE_LABEL } from '../simulated-node';
 import { nodeIp } from './addresses';
 import { digestOf } from './container-id';
-import { NODE_DEFAULTS, type NodeOptions } from '../node-options';
+import { NODE_DEFAULTS, type NamedNode, type NodeOptions } from '../node-options';
 
 const ZONES = ['zone-a', 'zone-b', 'zone-c'];
 /** The same on every machine, so that a test's outcome does not depend on where it runs. */
@@ -53,7 +53,7 @@ export interface NodeFacts {
 
 /** The Node with this number, counted from 1. */
 export function newNode(number: number, facts: NodeFacts): Draft<Node> {
-  const name = nodeName(number);
+  const { name, labels: own, taints } = facts.options.named?.[number - 1] ?? numberedNode(number);
   const labels = {
     [SIMULATED_LABEL]: 'true',
     'kubernetes.io/hostname': name,
@@ -61,12 +61,24 @@ export function newNode(number: number, facts: NodeFacts): Draft<Node> {
     'kubernetes.io/arch': PLATFORM.architecture,
     'beta.kubernetes.io/os': PLATFORM.operatingSystem,
     'beta.kubernetes.io/arch': PLATFORM.architecture,
+    ...own,
+  };
+  const spec = taints.length === 0 ? undefined : { taints };
+  return {
+    metadata: { name, labels },
+    ...(spec && { spec }),
+    status: healthyStatus(name, {}, facts),
+  };
+}
+
+function numberedNode(number: number): NamedNode {
+  const labels = {
     'topology.kubernetes.io/region': 'keelson',
     [ZONE_LABEL]: ZONES[(number - 1) % ZONES.length] as string,
     // Without its taint, as on a cluster of one Node.
     ...(number === 1 && { 'node-role.kubernetes.io/control-plane': '' }),
   };
-  return { metadata: { name, labels }, status: healthyStatus(name, {}, facts) };
+  return { name: nodeName(number), labels, taints: [] };
 }
 
 /** The size of every Node that the simulation registers. */

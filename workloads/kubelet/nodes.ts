@@ -13,23 +13,23 @@ import {
 } from '../../apiserver/controllers';
 import { formatTime } from '../../apiserver/machinery/time';
 import type { SimulationContext } from '../context';
-import { hasFailed, isSimulated, nodeName, nodeNumber } from '../simulated-node';
+import { hasFailed, isSimulated, nodeNumber } from '../simulated-node';
 import { LEASE_NAMESPACE, NodeLeases } from './node-leases';
 import { healthyStatus, newNode, nodeSize, type NodeFacts } from './node-objects';
-import { NODE_DEFAULTS } from '../node-options';
+import { nodeNames } from '../node-options';
 
 export function nodesController(context: SimulationContext): Controller {
   const { client, clock, gates } = context;
   const { nodes: options = {} } = context.workloads;
-  const { count = NODE_DEFAULTS.count } = options;
+  const numbers = new Map(nodeNames(options).map((name, index) => [name, index + 1]));
   const nodes = context.lister(NODES);
   const events = context.recorder('kubelet');
   const leases = new NodeLeases(context);
-  for (let number = 1; number <= count; number++) context.queue.add(nodeName(number));
+  for (const name of numbers.keys()) context.queue.add(name);
 
   async function report(node: Node, facts: NodeFacts): Promise<void> {
     const { name } = node.metadata;
-    const size = nodeNumber(name) === undefined ? {} : nodeSize(options);
+    const size = numbers.has(name) ? nodeSize(options) : {};
     const known = { ...node.status, capacity: { ...node.status.capacity, ...size } };
     const status = healthyStatus(name, known, facts);
     if (sameStatus(status, node.status)) return;
@@ -47,11 +47,11 @@ export function nodesController(context: SimulationContext): Controller {
     ],
     async reconcile(name) {
       const node = nodes.get(name);
-      const number = nodeNumber(name);
-      const isSurplus = number !== undefined && number > count;
+      const number = numbers.get(name);
+      const isSurplus = number === undefined && nodeNumber(name) !== undefined;
       const facts = { options, gates, now: formatTime(clock.wallMs()) };
       if (node === undefined) {
-        if (number !== undefined && !isSurplus) await client.create(NODES, newNode(number, facts));
+        if (number !== undefined) await client.create(NODES, newNode(number, facts));
       } else if (isSimulated(node) && isSurplus) {
         await client.delete(NODES, node);
       } else if (isSimulated(node) && !hasFailed(node)) {
