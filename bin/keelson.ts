@@ -9,7 +9,7 @@ const { enableCompileCache } = nodeModule as { readonly enableCompileCache?: () 
 const BUNDLE = join(__dirname, 'main.js');
 
 /** What a cluster consists of; all other commands are short, and alike. */
-const PROCESSES = ['up', 'replica', 'apiserver', 'envtest-kube-apiserver'];
+const PROCESSES = ['up', 'replica', 'apiserver', 'envtest-kube-apiserver', 'kind-server'];
 
 /** The first run fills a cache, and Go's envtest runs `--help` before each start. */
 function cacheNameOf([command = '', ...flags]: readonly string[]): string {

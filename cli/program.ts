@@ -20,6 +20,7 @@ import { registerFault } from './commands/fault/command';
 import { registerFeatureGates } from './commands/feature-gates/command';
 import { registerFindings } from './commands/findings/command';
 import { registerHistory } from './commands/history/command';
+import { registerKind } from './commands/kind/command';
 import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
 import { registerLoad } from './commands/load/command';
@@ -67,6 +68,7 @@ export function buildProgram(): Command {
   registerDemo(program);
   registerExplore(program);
   registerEnvtest(program);
+  registerKind(program);
   registerFeatureGates(program);
   registerInit(program);
   registerServe(program);

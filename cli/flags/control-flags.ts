@@ -12,6 +12,6 @@ export function controlOptions(): readonly Option[] {
     new Option('--kubeconfig <file>', 'kubeconfig of the server, instead of --data-dir').conflicts(
       'dataDir',
     ),
-    new Option('--context <name>', 'kubeconfig context (default: the current one)'),
+    new Option('--context <name>', 'kubeconfig context (default: the current one), or kind-NAME'),
   ];
 }

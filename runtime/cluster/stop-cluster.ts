@@ -54,7 +54,8 @@ function rejectOtherMachines(paths: DataPaths): void {
   );
 }
 
-async function holderOf(directory: string): Promise<string | undefined> {
+/** Describes the process that has locked a data directory, if any. */
+export async function holderOf(directory: string): Promise<string | undefined> {
   const lock = await lockDirectory(directory);
   if ('heldBy' in lock) return lock.heldBy ?? 'unknown process';
   await lock.release();

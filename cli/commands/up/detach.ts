@@ -25,13 +25,17 @@ export function reportStart(event: StartEvent): void {
 }
 
 /** Resolves when the background process is ready; rejects once it has exited. */
-export function startDetached(dataDir: string): Promise<void> {
+export function startDetached(
+  dataDir: string,
+  args = process.argv.slice(2),
+  show: (line: string) => void = print,
+): Promise<void> {
   const { logs } = dataPaths(dataDir);
   makePrivateDirectory(logs);
   const logFile = join(logs, 'up.log');
   const log = openSync(logFile, 'a', 0o600);
-  const readsInput = process.argv.some((argument) => STANDARD_INPUT.test(argument));
-  const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
+  const readsInput = args.some((argument) => STANDARD_INPUT.test(argument));
+  const child = spawn(process.execPath, [...process.execArgv, process.argv[1] as string, ...args], {
     detached: true,
     stdio: [readsInput ? 'inherit' : 'ignore', log, log, 'ipc'],
     env: { ...process.env, [DETACHED_VARIABLE]: '1' },
@@ -42,7 +46,7 @@ export function startDetached(dataDir: string): Promise<void> {
     child.on('error', reject);
     child.on('close', () => reject(new CommandError(failure)));
     child.on('message', (event: StartEvent) => {
-      if (event.kind === 'line') print(event.line);
+      if (event.kind === 'line') show(event.line);
       else if (event.kind === 'failed') failure = event.message;
       else {
         child.disconnect();

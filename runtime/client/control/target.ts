@@ -5,6 +5,7 @@ import { CommandError } from '../../../base/failure';
 import { loadConfigFile } from '../../apiserver/config-file';
 import { readUpFile } from '../../cluster/up-file';
 import { dataPaths } from '../../data-dir/data-directory';
+import { folderOfContext } from '../../data-dir/kind-folders';
 import type { ControlTarget } from './client';
 import { connectionOf } from './kubeconfig/connection';
 import { parseSection, type Section } from './kubeconfig/section';
@@ -28,6 +29,8 @@ const PROXY_HINT = "keelson connects directly, and ignores the kubeconfig's prox
 
 /** Throws a `CommandError` if there is no usable kubeconfig. */
 export function findControlTarget(options: TargetOptions): FoundTarget {
+  const ofKind = options.kubeconfig === undefined ? folderOfContext(options.context) : undefined;
+  if (ofKind !== undefined) return findControlTarget({ dataDir: ofKind });
   const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
   return loadConfigFile('kubeconfig', file, (text) => {
     const config = parseSection(text);

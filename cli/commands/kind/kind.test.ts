@@ -1,0 +1,139 @@
+/** What the stand-in for kind reads: its command line, its configuration and the kubeconfig. */
+import { existsSync, lstatSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { parse } from 'yaml';
+import { RealClock } from '../../../base/node';
+import { renamedKubeconfig, UserKubeconfig } from '../../../testing/kind/kubeconfig';
+import { planCluster, type Overrides } from '../../../testing/kind/plan';
+import { parseCommandLine } from './command-line';
+
+const plan = (text: string, overrides: Overrides = {}) =>
+  planCluster(`kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\n${text}`, overrides);
+
+t.test('flags stand anywhere, and are empty or false as in Go', async (t) => {
+  const read = (line: string) => parseCommandLine(line.split(' '));
+  t.strictSame(read('-v=3 create -n a cluster --retain=false --image='), {
+    command: 'create cluster',
+    operands: [],
+    flags: { verbosity: '3', name: 'a', retain: undefined, image: undefined },
+  });
+  const wrong = {
+    'delete cluster a': 'unknown command "a"',
+    'delete cluster --all': 'unknown flag: --all',
+    'delete cluster --name': 'flag needs an argument',
+    'create cluster --wait 5': 'invalid argument "5"',
+    'build node-image': 'unknown command "build node-image"',
+    'load docker-image': 'IMAGE...',
+  };
+  for (const [line, message] of Object.entries(wrong)) t.throws(() => read(line), { message });
+});
+
+t.test("Nodes have kind's names, labels and taints", async (t) => {
+  const role = 'node-role.kubernetes.io/control-plane';
+  t.strictSame(plan('').nodes, [
+    { name: 'kind-control-plane', labels: { [role]: '' }, taints: [] },
+  ]);
+  const { nodes } = plan('name: a\nnodes: [&w {role: worker, labels: {v: 1.10}}, {}, {<<: *w}]', {
+    name: 'b',
+  });
+  t.strictSame(
+    nodes.map(({ name, labels, taints }) => [name, labels['v'], taints[0]?.key]),
+    [
+      ['b-worker', '1.10', undefined],
+      ['b-control-plane', undefined, role],
+      ['b-worker2', '1.10', undefined],
+    ],
+  );
+});
+
+t.test('patches apply by their kind and version, and the rest is named', async (t) => {
+  const config = `
+featureGates: {NoSuchGate: yes}
+networking: {podSubnet: 10.1.0.0/16, apiServerAddress: 0.0.0.0, apiServerPort: 7443}
+nodes: [{}, {role: worker}]
+kubeadmConfigPatches:
+- "{kind: InitConfiguration, nodeRegistration: {taints: [], kubeletExtraArgs: {v: 3, node-labels: 'a=b,c=d'}}}"
+- |
+  kind: JoinConfiguration
+  apiVersion: kubeadm.k8s.io/v1beta4
+  nodeRegistration: {kubeletExtraArgs: [{name: register-with-taints, value: "gpu=1:NoSchedule"}]}
+- |
+  kind: ClusterConfiguration
+  apiServer: {extraArgs: {oidc-client-id: a, enable-admission-plugins: "NodeRestriction,AlwaysPullImages"}}`;
+  const { nodes, server, warnings } = plan(config, {
+    image: 'localhost:5000/node:v1.36.1@sha256:1',
+  });
+  t.strictSame(
+    nodes.map(({ labels, taints }) => [labels['c'], taints]),
+    [
+      ['d', []],
+      [undefined, [{ key: 'gpu', value: '1', effect: 'NoSchedule' }]],
+    ],
+  );
+  t.has(server, {
+    bindAddress: '127.0.0.1',
+    port: 7443,
+    enableAdmissionPlugins: ['AlwaysPullImages'],
+  });
+  t.match(
+    warnings.join('\n'),
+    /^.*apiServerAddress.*\n.*NoSuchGate.*\n.*podSubnet.*\n.*oidc-client-id.*$/,
+  );
+  t.strictSame(plan(config, { image: 'kindest/node:v1.35.0' }).nodes[1]?.taints, []);
+});
+
+t.test('a cluster that cannot be is an error', async (t) => {
+  const wrong = {
+    'nodes: [{role: worker}]': 'at least one control-plane',
+    'nodes: [{role: master}]': 'nodes[0].role must be',
+    'nodes: [{label: {a: b}}]': 'nodes[0].label is not a field',
+    'nodes: [{labels: {a: b c}}]': 'a=b c',
+    'nodes: [{image: "kindest/node:v1.21.1"}]': 'unknown Kubernetes version "1.21"',
+    'networking: {ipFamily: dual}': 'only IPv4',
+    'networking: {apiServerPort: x}': 'must be a port',
+    'name: ../a': 'Node "../a-control-plane"',
+    'name: a\nname: b': 'line 4',
+  };
+  for (const [text, message] of Object.entries(wrong)) t.throws(() => plan(text), { message });
+});
+
+t.test("the user's kubeconfig keeps everything else", async (t) => {
+  const own = renamedKubeconfig(
+    '{clusters: [{cluster: {server: a}}], users: [{user: {}}]}',
+    'kind-a',
+  );
+  const theirs = {
+    clusters: null,
+    users: [{ name: 'true', user: { exec: { provideClusterInfo: true } } }],
+  };
+  const folder = t.testdir({
+    real: JSON.stringify(theirs),
+    link: t.fixture('symlink', 'real'),
+    'link.lock': '',
+  });
+  const filesOf = (...names: string[]) =>
+    new UserKubeconfig(
+      undefined,
+      { KUBECONFIG: names.map((name) => join(folder, name)).join(':') },
+      new RealClock(),
+    );
+  const content = (name: string) => parse(readFileSync(join(folder, name), 'utf8')) as unknown;
+  const files = filesOf('absent', 'link', 'new/last');
+  const added = Promise.all([files.add(own, 'kind-a'), files.add(own, 'kind-a')]);
+  await filesOf('absent', 'new/last').add(own, 'kind-a');
+  t.equal(statSync(join(folder, 'new/last')).mode & 0o777, 0o600);
+  t.strictSame(content('real'), theirs, 'it waits for the lock');
+  rmSync(join(folder, 'link.lock'));
+  await added;
+  t.match(content('real'), {
+    'current-context': 'kind-a',
+    users: { length: 2 },
+    clusters: [{ cluster: { server: 'a' } }],
+  });
+  await files.remove('kind-a');
+  t.strictSame(content('real'), { ...theirs, clusters: [], contexts: [] });
+  t.notMatch(JSON.stringify(content('new/last')), 'kind-a');
+  t.ok(lstatSync(join(folder, 'link')).isSymbolicLink());
+  t.notOk(existsSync(join(folder, 'absent')));
+});

@@ -1,0 +1,25 @@
+/** `keelson kind`: writes the stand-in and prints its folder. */
+import { checkApiFeatures } from '../../../runtime/apiserver/check-options';
+import type { ApiFeatureOptions, ImageOptions } from '../../../runtime/options';
+import { writeStandIns } from '../../../testing/command/stand-ins';
+import { print } from '../../output/print';
+
+/** What the executable is written with, as JSON. */
+export interface KindSettings extends ApiFeatureOptions, ImageOptions {
+  readonly preload?: readonly string[];
+  /** The base of relative paths, if there may be any. */
+  readonly cwd?: string;
+}
+
+/** The flags of the command. */
+export interface KindFlags extends KindSettings {
+  readonly dir?: string;
+}
+
+/** Prints nothing but the folder, for use in `$(…)`. */
+export function runKind({ dir, ...flags }: KindFlags): void {
+  checkApiFeatures({ ...flags, workloads: true });
+  const hasPaths = (flags.images ?? flags.imageArchives) !== undefined;
+  const args = [JSON.stringify({ ...flags, ...(hasPaths && { cwd: process.cwd() }) })];
+  print(writeStandIns('kind', ['kind'], { directory: dir, args, env: process.env }));
+}

@@ -1,0 +1,29 @@
+/** The background process that `kind create cluster` starts. */
+import { describeFailure } from '../../../base/failure';
+import { LOCAL_DEFAULTS } from '../../../runtime/cluster/options';
+import { KindCluster } from '../../../testing/kind/cluster';
+import { startKindServer } from '../../../testing/kind/start-server';
+import { reportStart } from '../up/detach';
+import { imagesLine } from '../up/images';
+import { loggingContext } from '../up/memory';
+import { onStopRequest } from '../up/stopping';
+
+/** Serves until a signal stops it. */
+export async function runServer(name: string): Promise<void> {
+  const { context, flush } = loggingContext(LOCAL_DEFAULTS);
+  let isReady = false;
+  const stopRequested = new Promise<void>((resolve) => onStopRequest({}, resolve, () => isReady));
+  try {
+    const server = await startKindServer(new KindCluster(name), context);
+    for (const line of [imagesLine(server.images), ...server.notices])
+      reportStart({ kind: 'line', line });
+    isReady = true;
+    reportStart({ kind: 'ready' });
+    await Promise.race([stopRequested, server.ended]).finally(() => server.close());
+  } catch (error) {
+    reportStart({ kind: 'failed', message: describeFailure(error) });
+    throw error;
+  } finally {
+    await flush();
+  }
+}

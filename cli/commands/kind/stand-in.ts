@@ -1,0 +1,86 @@
+/** The stand-in for kind. As there, results go to standard output and the rest to standard error. */
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { escapeLines } from '../../../base/encoding/escape-controls';
+import { CommandError, describeFailure } from '../../../base/failure';
+import { RealClock } from '../../../base/node';
+import { packageVersion } from '../../../base/node/package-info';
+import { KindCluster } from '../../../testing/kind/cluster';
+import { exportLogs } from '../../../testing/kind/export-logs';
+import { UserKubeconfig } from '../../../testing/kind/kubeconfig';
+import { print } from '../../output/print';
+import { exportKubeconfig, kubeconfigOf, type Call } from './call';
+import { parseCommandLine, USAGE } from './command-line';
+import type { KindSettings } from './kind';
+import { createCluster, deleteCluster, deleteClusters } from './lifecycle';
+import { load } from './load';
+
+/** The release whose commands these are. Scripts compare it with the oldest that they accept. */
+const KIND_VERSION = '0.32.0';
+
+const COMMANDS: Readonly<Record<Call['command'], (call: Call) => Promise<void> | void>> = {
+  'create cluster': createCluster,
+  'delete cluster': deleteCluster,
+  'delete clusters': deleteClusters,
+  'export kubeconfig': exportKubeconfig,
+  'export logs': writeLogs,
+  'get clusters': printClusters,
+  'get kubeconfig': async (call) => print(await kubeconfigOf(call)),
+  'get nodes': printNodes,
+  'load docker-image': load,
+  'load image-archive': load,
+  help: () => print(USAGE),
+  version: printVersion,
+};
+
+/** Sets the exit code. `settings` is what `keelson kind` wrote into the executable. */
+export async function runStandIn(settings: string, args: readonly string[]): Promise<void> {
+  const say = (text: string): void => void process.stderr.write(`${escapeLines(text)}\n`);
+  try {
+    const line = parseCommandLine(args);
+    const name = line.flags.name ?? (process.env['KIND_CLUSTER_NAME'] || undefined);
+    await COMMANDS[line.command]({
+      ...line,
+      flags: { ...line.flags, name },
+      settings: JSON.parse(settings) as KindSettings,
+      cluster: new KindCluster(name ?? 'kind'),
+      kubeconfig: new UserKubeconfig(line.flags.kubeconfig, process.env, new RealClock()),
+      say: line.flags.quiet ? () => undefined : say,
+    });
+  } catch (error) {
+    say(`ERROR: ${describeFailure(error)}`);
+    process.exitCode = 1;
+  }
+}
+
+async function printClusters({ say }: Call): Promise<void> {
+  const names = [];
+  for (const each of KindCluster.list()) if (await each.isRunning()) names.push(each.name);
+  if (names.length > 0) print(names.join('\n'));
+  else say('No kind clusters found.');
+}
+
+async function printNodes({ cluster, flags, say }: Call): Promise<void> {
+  const names = [];
+  for (const each of flags.all ? KindCluster.list() : [cluster])
+    names.push(...(await each.nodeNames()));
+  if (names.length > 0) print(names.join('\n'));
+  else if (flags.all) say('No kind nodes for any cluster.');
+  else say(`No kind nodes found for cluster "${cluster.name}".`);
+}
+
+async function writeLogs({ cluster, operands, say }: Call): Promise<void> {
+  if (!(await cluster.isRunning())) throw new CommandError(`unknown cluster "${cluster.name}"`);
+  const directory = operands[0] ?? mkdtempSync(join(tmpdir(), 'kind-logs-'));
+  say(`Exporting logs for cluster "${cluster.name}" to:`);
+  print(directory);
+  await exportLogs(cluster, directory);
+}
+
+function printVersion({ flags }: Call): void {
+  const platform = `${process.platform}/${process.arch.replace('x64', 'amd64')}`;
+  if (flags.version) print(`kind version ${KIND_VERSION}`);
+  else if (flags.quiet) print(KIND_VERSION);
+  else print(`kind v${KIND_VERSION} keelson${packageVersion()} ${platform}`);
+}

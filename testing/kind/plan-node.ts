@@ -1,0 +1,90 @@
+/** A Node of kind's configuration: its labels and taints. Pure. */
+import {
+  dnsSubdomainProblems,
+  labelKeyProblems,
+  labelValueProblems,
+} from '../../apiserver/machinery/name-validation';
+import type { Section } from '../../runtime/client/control/kubeconfig/section';
+import type { NamedNode } from '../../workloads';
+import { choiceAt } from './config-file';
+import type { KubeadmPatches } from './kubeadm-patches';
+
+/** One entry of `nodes`, and its place in the cluster. */
+export interface NodeEntry {
+  readonly section: Section;
+  readonly name: string;
+  readonly step: 'Init' | 'Join';
+  readonly patches: KubeadmPatches;
+  readonly isAlone: boolean;
+}
+
+const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
+const NOT_BALANCED = 'node.kubernetes.io/exclude-from-external-load-balancers';
+const EFFECTS = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'] as const;
+
+/** Throws for an unknown role. */
+export function roleOf(node: Section): string {
+  return choiceAt(node, 'role', ['control-plane', 'worker']);
+}
+
+/** Throws for what the API would reject, since such a Node would never register. */
+export function planNode(entry: NodeEntry): NamedNode {
+  const node = { name: entry.name, labels: labelsOf(entry), taints: taintsOf(entry) };
+  const pairs = [
+    ...Object.entries({ 'kubernetes.io/hostname': node.name, ...node.labels }),
+    ...node.taints.map(({ key, value = '' }) => [key, value] as const),
+  ];
+  const [problem] = [
+    ...dnsSubdomainProblems(node.name),
+    ...pairs.flatMap(([key, value]) =>
+      [...labelKeyProblems(key), ...labelValueProblems(value)].map(
+        (why) => `${key}=${value}: ${why}`,
+      ),
+    ),
+  ];
+  if (problem !== undefined) throw new Error(`Node "${node.name}": ${problem}`);
+  return node;
+}
+
+function labelsOf({ section, patches, step, isAlone }: NodeEntry): NamedNode['labels'] {
+  const given = section.section('labels');
+  const labels = new Map(given.names.map((key) => [key, given.text(key)]));
+  for (const pair of patches.takeList(
+    `${step}Configuration.nodeRegistration.kubeletExtraArgs.node-labels`,
+  )) {
+    const [key = '', ...value] = pair.split('=');
+    labels.set(key, value.join('='));
+  }
+  if (roleOf(section) === 'control-plane') {
+    labels.set(CONTROL_PLANE, '');
+    if (!isAlone) labels.set(NOT_BALANCED, '');
+  }
+  return Object.fromEntries(labels);
+}
+
+function taintsOf({ section, patches, step, isAlone }: NodeEntry): NamedNode['taints'] {
+  const registration = `${step}Configuration.nodeRegistration`;
+  const usual =
+    roleOf(section) === 'worker' ? [] : [{ key: CONTROL_PLANE, value: '', effect: 'NoSchedule' }];
+  const listed = patches.takeSections(`${registration}.taints`)?.map((each) => ({
+    key: each.text('key'),
+    value: each.text('value'),
+    effect: each.text('effect'),
+  }));
+  const flagged = patches
+    .takeList(`${registration}.kubeletExtraArgs.register-with-taints`)
+    .map((text) => {
+      const [, key = text, value = '', effect = ''] = /^([^=]*)(?:=(.*))?:(.*)$/.exec(text) ?? [];
+      return { key, value, effect };
+    });
+  const taints = new Map(
+    [...(listed ?? usual), ...flagged].map((each) => [`${each.key}:${each.effect}`, each]),
+  );
+  return [...taints.values()]
+    .filter(({ key }) => !isAlone || key !== CONTROL_PLANE)
+    .map((taint) => {
+      const effect = EFFECTS.find((each) => each === taint.effect);
+      if (effect !== undefined) return { ...taint, effect };
+      throw new Error(`the effect of the taint ${taint.key} must be ${EFFECTS.join(' or ')}`);
+    });
+}

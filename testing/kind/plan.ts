@@ -1,0 +1,181 @@
+/** Turns kind's configuration into a server's options, and names what has no effect. Pure. */
+import {
+  DEFAULT_KUBERNETES_VERSION,
+  gateProblem,
+  parseKubernetesVersion,
+  type FeatureSettings,
+  type KubernetesVersion,
+} from '../../apiserver/features';
+import { isIpv4 } from '../../apiserver/machinery/addresses';
+import { Section } from '../../runtime/client/control/kubeconfig/section';
+import type { ClusterOptions } from '../../runtime/cluster/options';
+import type { NamedNode } from '../../workloads';
+import { booleanAt, choiceAt, parseConfig, portAt } from './config-file';
+import { KubeadmPatches } from './kubeadm-patches';
+import { planNode, roleOf, type NodeEntry } from './plan-node';
+
+/** A port of this machine that leads to a port of a Node. */
+export interface PortMapping {
+  readonly host: string;
+  readonly port: number;
+  readonly node: string;
+  readonly nodePort: number;
+}
+
+/** What to start. */
+export interface ClusterPlan {
+  readonly name: string;
+  readonly nodes: readonly NamedNode[];
+  readonly ports: readonly PortMapping[];
+  readonly server: Partial<ClusterOptions>;
+  readonly warnings: readonly string[];
+}
+
+/** What takes precedence over the file. */
+export interface Overrides extends FeatureSettings {
+  readonly name?: string | undefined;
+  /** Of all Nodes. */
+  readonly image?: string | undefined;
+}
+
+type Warn = (message: string) => void;
+
+const API_SERVER = 'ClusterConfiguration.apiServer';
+const NO_EFFECT = [
+  ...['runtimeConfig', 'kubeadmConfigPatchesJSON6902', 'extraMounts', 'podSubnet', 'dnsSearch'],
+  ...['containerdConfigPatches', 'containerdConfigPatchesJSON6902'],
+];
+
+/** Throws for an invalid file, and for a cluster that keelson cannot be. */
+export function planCluster(text: string, overrides: Overrides): ClusterPlan {
+  const config = parseConfig(text);
+  const warnings = new Set<string>();
+  const warn: Warn = (message) => void warnings.add(message);
+  const name = overrides.name ?? (config.text('name') || 'kind');
+  const listed = config.sections('nodes');
+  const sections = listed.length > 0 ? listed : [new Section({}, '')];
+  const version = versionOf(sections, overrides, warn);
+  const entries = entriesOf(config, sections, { name, version });
+  const patches = entries.find(({ step }) => step === 'Init')?.patches;
+  if (patches === undefined) throw new Error('must have at least one control-plane node');
+  const nodes = entries.map(planNode);
+  const ports = entries.flatMap((entry) => portsOf(entry, warn));
+  const server = {
+    ...networkOf(config.section('networking'), warn),
+    kubernetesVersion: version,
+    featureGates: { ...gatesOf(config, patches, version, warn), ...overrides.featureGates },
+    ...pluginsOf(patches),
+    tlsSan: patches.takeList(`${API_SERVER}.certSANs`),
+  };
+  for (const section of [config, config.section('networking'), ...sections]) {
+    const ignored = NO_EFFECT.filter((field) => Object.keys(section.value(field) ?? {}).length > 0);
+    for (const field of ignored) warn(section.error(field, 'has no effect').message);
+  }
+  for (const path of entries.flatMap((entry) => entry.patches.remaining))
+    warn(`the patch of ${path} has no effect`);
+  return { name, nodes, ports, server, warnings: [...warnings] };
+}
+
+function entriesOf(
+  config: Section,
+  sections: readonly Section[],
+  cluster: { readonly name: string; readonly version: KubernetesVersion },
+): readonly NodeEntry[] {
+  const counts = new Map<string, number>();
+  return sections.map((section) => {
+    const role = roleOf(section);
+    const number = (counts.get(role) ?? 0) + 1;
+    counts.set(role, number);
+    const step = role === 'control-plane' && number === 1 ? 'Init' : 'Join';
+    const texts = [config, section].flatMap((each) => each.texts('kubeadmConfigPatches'));
+    return {
+      section,
+      step,
+      name: `${cluster.name}-${role}${number === 1 ? '' : number}`,
+      patches: new KubeadmPatches(texts, cluster.version, step),
+      isAlone: sections.length === 1,
+    };
+  });
+}
+
+/** That of the first control-plane Node's image, such as `kindest/node:v1.34.0@sha256:…`. */
+function versionOf(nodes: readonly Section[], overrides: Overrides, warn: Warn): KubernetesVersion {
+  const imageOf = (node?: Section): string => overrides.image ?? node?.text('image') ?? '';
+  const minorOf = (image: string): string | undefined => /:v?(1\.\d+)[^/]*$/.exec(image)?.[1];
+  const first = imageOf(nodes.find((node) => roleOf(node) === 'control-plane'));
+  const version = parseKubernetesVersion(
+    overrides.kubernetesVersion ?? minorOf(first) ?? DEFAULT_KUBERNETES_VERSION,
+  );
+  for (const image of nodes.map(imageOf)) {
+    if (image === '' || minorOf(image) === version) continue;
+    warn(`the image ${image} has no effect: all Nodes have Kubernetes ${version}`);
+  }
+  return version;
+}
+
+function networkOf(networking: Section, warn: Warn): Partial<ClusterOptions> {
+  if (choiceAt(networking, 'ipFamily', ['ipv4', 'ipv6', 'dual']) !== 'ipv4') {
+    throw networking.error('ipFamily', "cannot work: keelson's Pods have only IPv4");
+  }
+  if (booleanAt(networking, 'disableDefaultCNI'))
+    warn("networking.disableDefaultCNI has no effect: Pods use keelson's network");
+  const mode = choiceAt(networking, 'kubeProxyMode', ['iptables', 'nftables', 'ipvs', 'none']);
+  if (mode === 'ipvs' || mode === 'none') warn('networking.kubeProxyMode has no effect');
+  return {
+    bindAddress: loopbackAt(networking, 'apiServerAddress', warn),
+    port: portAt(networking, 'apiServerPort'),
+    serviceClusterIpRange: networking.text('serviceSubnet') || '10.96.0.0/16',
+  };
+}
+
+/** Whoever reaches the cluster may run code as its owner, so nothing listens beyond loopback. */
+function loopbackAt(section: Section, name: string, warn: Warn): string {
+  const address = section.text(name);
+  if (isIpv4(address) && address.startsWith('127.')) return address;
+  if (address !== '')
+    warn(section.error(name, 'has no effect: keelson listens on 127.0.0.1').message);
+  return '127.0.0.1';
+}
+
+function portsOf({ section, name: node }: NodeEntry, warn: Warn): readonly PortMapping[] {
+  return section.sections('extraPortMappings').flatMap((each) => {
+    const host = loopbackAt(each, 'listenAddress', warn);
+    const ports = { port: portAt(each, 'hostPort'), nodePort: portAt(each, 'containerPort') };
+    if (/^(tcp)?$/i.test(each.text('protocol'))) return { host, node, ...ports };
+    warn(each.error('protocol', 'is not TCP, so the port is not mapped').message);
+    return [];
+  });
+}
+
+function gatesOf(
+  config: Section,
+  patches: KubeadmPatches,
+  version: KubernetesVersion,
+  warn: Warn,
+): Readonly<Record<string, boolean>> {
+  const pairs = patches
+    .takeList(`${API_SERVER}.extraArgs.feature-gates`)
+    .map((pair) => pair.split(/\s*=\s*/) as [string, string]);
+  const gates: Record<string, boolean> = {};
+  for (const section of [
+    config.section('featureGates'),
+    new Section(Object.fromEntries(pairs), 'feature-gates'),
+  ]) {
+    for (const name of section.names) {
+      const isOn = booleanAt(section, name);
+      const problem = gateProblem(name, isOn, version);
+      if (problem === undefined) gates[name] = isOn;
+      else warn(`the feature gate ${name} has no effect: it ${problem}`);
+    }
+  }
+  return gates;
+}
+
+function pluginsOf(patches: KubeadmPatches): Partial<ClusterOptions> {
+  const enabled = patches.takeList(`${API_SERVER}.extraArgs.enable-admission-plugins`);
+  return {
+    // Patches repeat this default of kubeadm. It restricts only real kubelets.
+    enableAdmissionPlugins: enabled.filter((name) => name !== 'NodeRestriction'),
+    disableAdmissionPlugins: patches.takeList(`${API_SERVER}.extraArgs.disable-admission-plugins`),
+  };
+}

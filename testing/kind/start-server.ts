@@ -1,0 +1,87 @@
+/** The server of a kind cluster: in memory, with workloads and images, and kind's add-ons. */
+import { writeFileSync } from 'node:fs';
+import type { Duplex } from 'node:stream';
+import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
+import { kindRoot } from '../../runtime/data-dir/kind-folders';
+import { startMemoryCluster } from '../../runtime/memory/memory-cluster';
+import { startService, type RunningService, type ServiceContext } from '../../runtime/service';
+import { nodeIp } from '../../workloads/kubelet/addresses';
+import { loadImages, type Images } from '../images/images';
+import type { ProcessRuntime } from '../images/process-runtime';
+import type { KindCluster } from './cluster';
+import type { PortMapping } from './plan';
+import { mapPort } from './port-mappings';
+
+/** A server whose Nodes are Ready. */
+export interface KindServer extends RunningService {
+  readonly images: Images;
+  /** Sentences for whoever created it. */
+  readonly notices: readonly string[];
+  readonly ended: Promise<void>;
+}
+
+/** kind gives no address to a load balancer or an Ingress, and has its own class. */
+const WORKLOADS = ['-load-balancer', '-ingress-address', '-storage-class'];
+
+const STORAGE_CLASS = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: {
+    name: 'standard',
+    annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' },
+  },
+  provisioner: 'volumes.keelson.dev',
+  volumeBindingMode: 'WaitForFirstConsumer',
+};
+
+const CERT_MANAGER_NOTICE =
+  'A stand-in for cert-manager is installed, unless `keelson kind` has --no-cert-manager.';
+
+/** Starts what the cluster's record says. */
+export async function startKindServer(
+  cluster: KindCluster,
+  context: ServiceContext,
+): Promise<KindServer> {
+  const { paths, record } = cluster;
+  const images = await imagesOf(cluster);
+  let runtime: ProcessRuntime | undefined;
+  const dial = ({ node, nodePort }: PortMapping): Promise<Duplex> =>
+    runtime?.network?.connect(nodeIp(node), nodePort) ?? Promise.reject(new Error('no network'));
+  return startService(context.logger, async (defer) => {
+    const server = await startMemoryCluster(
+      {
+        ...LOCAL_DEFAULTS,
+        ...record.server,
+        dataDir: paths.root,
+        workloads: WORKLOADS,
+        namedNodes: record.nodes,
+        manifests: [STORAGE_CLASS],
+        podRuntime: (apiAddress) => (runtime = images.open(apiAddress)),
+      },
+      context,
+    );
+    defer(() => server.close());
+    defer(() => writeFileSync(cluster.notesFile, images.unused().join('\n')));
+    const notices = record.server.certManager === true ? [CERT_MANAGER_NOTICE] : [];
+    for (const port of record.ports) {
+      notices.push(
+        images.level === 'isolated'
+          ? await mapPort(port, () => dial(port), defer)
+          : `warning: hostPort ${port.port} is not mapped, which needs the level "isolated"`,
+      );
+    }
+    return { ...server, images, notices };
+  });
+}
+
+/** At the level `shared` nothing can be loaded, but mapped and simulated images still work. */
+async function imagesOf({ imageDir, record }: KindCluster): Promise<Images> {
+  const caller = { cwd: record.cwd, hidden: [kindRoot(), ...record.kubeconfigs] };
+  try {
+    return await loadImages({ ...record.server, imageDir }, caller);
+  } catch (error) {
+    const images = await loadImages({ imageArchives: [], ...record.server }, caller);
+    if (images.level === 'shared') return images;
+    throw error;
+  }
+}
