@@ -157,7 +157,6 @@ async function followVersion(
   }: { state: { isSuperseded: boolean }; controllers: Controllers; types: BuiltinTypes },
   signal: AbortSignal,
 ): Promise<void> {
-  if (types.newest === undefined) return;
   const version = await whenSuperseded(source, types.gates.kubernetesVersion, signal);
   if (version === undefined) return;
   state.isSuperseded = true;
@@ -287,8 +286,8 @@ function openStorages(
 ): Storages {
   const { clock, logger } = options;
   const { kv, keyPrefix, types } = facts;
-  // Storage is the same in every version, also for the resources that this one does not serve.
-  const stored = types.newest === undefined ? facts.definitions : builtinResources(types.newest);
+  // An older version has the default one's storage, also for the resources that it does not serve.
+  const stored = types.stored === undefined ? facts.definitions : builtinResources(types.stored);
   const forStorage = storageMetrics(facts.metrics);
   const storages = new Storages(stored, {
     kv,

@@ -207,3 +207,26 @@ void t.test('a move from 1.32 to 1.36 rolls nothing out again', async (t) => {
   const { status } = (await client.get(kinds.DEPLOYMENTS, 'default/web'))!;
   t.match(status, { observedGeneration: 2, terminatingReplicas: 0, updatedReplicas: 1 });
 });
+
+void t.test('in 1.37, claims report their use, and a StatefulSet has maxUnavailable', async (t) => {
+  const sim = await start(t, { kubernetesVersion: '1.37' });
+  const updateStrategy = { rollingUpdate: { maxUnavailable: '50%' } };
+  const spec = { replicas: 5, podManagementPolicy: 'Parallel', updateStrategy };
+  await create(sim, [
+    manifests.claim(),
+    manifests.workload('StatefulSet', manifests.withClaim, spec),
+  ]);
+  const unused = async () =>
+    conditionOf(await first(sim, kinds.PERSISTENT_VOLUME_CLAIMS), 'Unused')?.status;
+  const pendingAfter = async (change: object): Promise<string[]> => {
+    await sim.client.patch(kinds.STATEFUL_SETS, named('web'), { spec: { ...change } });
+    await sim.advance(60_000);
+    const pods = await sim.client.list(PODS, { fieldSelector: 'status.phase=Pending' });
+    return pods.map(({ metadata }) => metadata.name);
+  };
+  t.equal(await unused(), 'False');
+  t.same(await pendingAfter({ template: { spec: sized('100') } }), ['web-3', 'web-4']);
+  t.same(await pendingAfter({ template: { spec: sized('1m') } }), [], 'stuck Pods are replaced');
+  await pendingAfter({ replicas: 0 });
+  t.equal(await unused(), 'True');
+});

@@ -35,7 +35,7 @@ const PLUGINS = {
   RuntimeClass: 'default',
   CertificateApproval: 'default',
   CertificateSigning: 'default',
-  ClusterTrustBundleAttest: 'inactive',
+  ClusterTrustBundleAttest: 'default',
   CertificateSubjectRestriction: 'default',
   DefaultIngressClass: 'default',
   DenyServiceExternalIPs: 'unsupported',

@@ -10,7 +10,7 @@ import {
   certificateSubjectRestriction,
   type CertificateReader,
 } from './plugins/certificate-content';
-import { certificateSigners } from './plugins/certificate-signers';
+import { certificateSigners, trustBundleAttest } from './plugins/certificate-signers';
 import { ClaimResize } from './plugins/claim-resize';
 import {
   DEFAULT_INGRESS_CLASS,
@@ -24,6 +24,7 @@ import { NamespaceLifecycle } from './plugins/namespace-lifecycle';
 import { nodeDeclaredFeatureValidator } from './plugins/node-features';
 import { taintNodesByCondition } from './plugins/node-taint';
 import { OwnerPermissions } from './plugins/owner-permissions';
+import { podCertificates } from './plugins/pod-certificates';
 import { podResizeValidator } from './plugins/pod-resize';
 import { PodSecurity } from './plugins/pod-security';
 import { podTopologyLabels } from './plugins/pod-topology-labels';
@@ -41,6 +42,7 @@ export interface StandardPluginsParts extends AdmissionParts {
 
 /** The plugins that do nothing, or do not exist, without a gate. */
 const PLUGIN_GATES: Readonly<Partial<Record<PluginName, FeatureGate>>> = {
+  ClusterTrustBundleAttest: 'ClusterTrustBundle',
   NodeDeclaredFeatureValidator: 'NodeDeclaredFeatures',
   PodResizeValidator: 'PodResizeValidator',
   PodTopologyLabels: 'PodTopologyLabelsAdmission',
@@ -55,6 +57,7 @@ export function standardPlugins(
   return [
     // Kubernetes makes these checks in its registry, so no flag turns them off.
     certificateContent(parts.certificates),
+    ...(parts.gates.isEnabled('PodCertificateRequest') ? [podCertificates(parts)] : []),
     new RbacEscalation(parts),
     deviceAccess(parts.storageOf({ group: '', resource: 'namespaces' }), parts),
     ...selectPlugins(selection)
@@ -88,6 +91,7 @@ function pluginsByName(parts: StandardPluginsParts): Record<PluginName, Admissio
     RuntimeClass: new RuntimeClass(storage('runtimeclasses', 'node.k8s.io')),
     CertificateApproval: signers.approval,
     CertificateSigning: signers.signing,
+    ClusterTrustBundleAttest: trustBundleAttest(parts.authorizer),
     CertificateSubjectRestriction: certificateSubjectRestriction(parts.certificates),
     DefaultIngressClass: new DefaultClass(DEFAULT_INGRESS_CLASS, ingressClasses),
     PodTopologyLabels: podTopologyLabels(storage('nodes')),

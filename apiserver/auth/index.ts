@@ -40,5 +40,6 @@ export { ServiceAccountTokens, type ServiceAccountTokensOptions } from './servic
 export { API_SERVER_USER, WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';
 export { parseTokenFile } from './token-file';
+export { pemBlocks, requestedKey } from './pem';
 export { hasCertificate, keyPairProblem } from './tls-key-pair';
 export { requestHeaderData, type RequestHeaderConfig } from './request-header';

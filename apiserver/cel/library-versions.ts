@@ -28,7 +28,6 @@ const ADDED_LIBRARIES: readonly AddedLibrary[] = [
       '.transformList/2 .transformMap/2 .transformMapEntry/2',
     gateIfNew: 'CelTwoVariableMacrosInNewExpressions',
   },
-  { names: '.existsOne', gate: 'CelOneVariableExistsOne', gateIfNew: 'CelOneVariableExistsOne' },
   {
     names: 'semver isSemver .major .minor .patch',
     gate: 'CelSemverLibrary',
@@ -43,10 +42,12 @@ const ADDED_LIBRARIES: readonly AddedLibrary[] = [
 
 /** The names that a new expression, or else one that an update keeps, cannot use. */
 export function missingNames(gates: FeatureGates, isNew: boolean): readonly string[] {
-  return ADDED_LIBRARIES.flatMap((library) => {
+  const later = ADDED_LIBRARIES.flatMap((library) => {
     const gate = isNew ? library.gateIfNew : library.gate;
     return gate === undefined || gates.isEnabled(gate) ? [] : library.names.split(' ');
   });
+  // No version has `existsOne(v, …)`, but keelson 0.4.0 stored expressions with it.
+  return isNew ? [...later, '.existsOne'] : later;
 }
 
 interface OlderFunction extends Pick<Overload, 'name' | 'run'> {

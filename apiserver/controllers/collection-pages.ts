@@ -8,12 +8,19 @@ import { UNCONVERTED } from './resource-table';
 /** An object can have 1.5 MiB. The registry deletes this many at once. */
 const PAGE_SIZE = 64;
 
+type TakePage = (objects: readonly KubernetesObject[]) => Promise<void> | void;
+
 /** Calls `take` with the metadata of each object at a collection's path. */
 export function readMetadata(
   client: Client,
   path: string,
   take: (object: KubernetesObject) => void,
 ): Promise<void> {
+  return readPages(client, path, (page) => page.forEach(take));
+}
+
+/** The same by pages. The next one is read once `take` has settled. */
+export function readPages(client: Client, path: string, take: TakePage): Promise<void> {
   return inPages(client, { method: 'GET', path, query: UNCONVERTED }, take);
 }
 
@@ -33,12 +40,12 @@ export function deleteInPages(
 async function inPages(
   client: Client,
   request: Parameters<Client['send']>[0],
-  take: (object: KubernetesObject) => void,
+  take: TakePage,
 ): Promise<void> {
   for (let token = ''; ;) {
     const query = { ...request.query, limit: String(PAGE_SIZE), continue: token };
     const page = await client.send({ ...request, query, isMetadataOnly: true });
-    (objectsAt(page, 'items') as KubernetesObject[]).forEach(take);
+    await take(objectsAt(page, 'items') as KubernetesObject[]);
     const next = textAt(page, 'metadata', 'continue');
     if (next === '') return;
     token = atNewestRevision(decodeContinueToken(next));

@@ -12,6 +12,7 @@ import { sameJson } from '../machinery/json';
 import { kubernetesEndpoints, type KeptObject } from '../registry';
 import type { BuiltinTypes } from '../schema';
 import { apiServices } from './api-services';
+import { claimUsage } from './claim-usage';
 import { clusterRoleAggregation } from './cluster-role-aggregation';
 import { definitionNames } from './definition-names';
 import { definitionRemoval } from './definition-removal';
@@ -34,6 +35,7 @@ import { podRemoval } from './pod-removal';
 import { policyStatus } from './policy-status/policy-status';
 import { quotaUsage } from './quota-usage';
 import type { ResourceTable } from './resource-table';
+import { storageMigration } from './storage-migration';
 import { storageProtection } from './storage-protection';
 import { tokenSecrets } from './token-secrets';
 
@@ -60,6 +62,8 @@ const CONTROLLERS = {
   'cluster-role-aggregation': clusterRoleAggregation,
   'node-taints': nodeTaints,
   'storage-protection': storageProtection,
+  'claim-usage': claimUsage,
+  'storage-migration': storageMigration,
   'disruption-budgets': disruptionBudgets,
   'policy-status': policyStatus,
 } as const satisfies Readonly<Record<string, BuiltinController>>;

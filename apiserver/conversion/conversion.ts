@@ -14,6 +14,8 @@ export interface StorageConversion {
    * A result in another version than the served one goes on to `webhook`.
    */
   fromStorage(object: KubernetesObject): KubernetesObject;
+  /** Whether `fromStorage` would change nothing for now, so that objects need not be parsed. */
+  readonly isIdle?: () => boolean;
   /** Adds what `fromStorage` left out of the stored object to the one that replaces it. */
   readonly restore?: (object: KubernetesObject, stored: KubernetesObject) => KubernetesObject;
   /** Undefined if objects are written as they are. */

@@ -93,6 +93,7 @@ export class VersionReader {
 
   /** Converts an object of a resource without a webhook. */
   readLocally(source: Source): StoredObject {
+    if (this.conversion.isIdle?.() === true) return source.stored;
     return (
       this.#cached(source) ??
       this.#keepLocal(source, this.conversion.fromStorage(source.stored.object))

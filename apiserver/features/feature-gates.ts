@@ -1,6 +1,6 @@
 /**
  * What a server does differently by its Kubernetes version. Code asks for a gate, never for a
- * version number. A gate that no table lists has no branch: keelson implements its default.
+ * version number. A gate of `other-gates.ts` has no branch: keelson implements its default.
  */
 import { isOn, stateIn, type GateHistory } from './gate-history';
 import {
@@ -12,6 +12,7 @@ import {
 import { CLUSTER_CHANGES, CLUSTER_GATES } from './tables/cluster';
 import { CONTROLLER_CHANGES, CONTROLLER_GATES } from './tables/controllers';
 import { EXTENSION_CHANGES, EXTENSION_GATES } from './tables/extensions';
+import { LACKED_GATES, otherGateHistory } from './tables/other-gates';
 import { SERVER_CHANGES, SERVER_GATES } from './tables/server';
 import { WORKLOAD_CHANGES, WORKLOAD_GATES } from './tables/workloads';
 
@@ -47,7 +48,7 @@ export interface FeatureGates {
 
 /** What a user chooses. */
 export interface FeatureSettings {
-  /** Such as `1.34`, `v1.34`, `1.34.3` or `1.34.x`; `1.36` by default. */
+  /** Such as `1.34`, `1.34.x`, `v1.34.3+k3s1` or `latest`; `1.36` by default. */
   readonly kubernetesVersion?: string | undefined;
   /** The gates that differ from that version's defaults. */
   readonly featureGates?: Readonly<Record<string, boolean>> | undefined;
@@ -98,11 +99,12 @@ export function gateProblem(
   value: boolean,
   version: KubernetesVersion,
 ): string | undefined {
-  const history = HISTORIES.get(name);
+  const history = HISTORIES.get(name) ?? otherGateHistory(name);
   if (history === undefined) return 'is not one that keelson can set; see `keelson feature-gates`';
   const state = stateIn(history, version);
   if (state === undefined) return `does not exist in Kubernetes ${version}`;
   if (state === 'on' || state === 'off' || value === isOn(state)) return undefined;
+  if (!value && LACKED_GATES.includes(name)) return undefined;
   if (state === 'locked') return `is locked to true in Kubernetes ${version}`;
   return `is implemented only as ${String(!value)} for Kubernetes ${version}`;
 }

@@ -13,6 +13,7 @@ export {
   DEFAULT_KUBERNETES_VERSION,
   isAtLeast,
   KUBERNETES_VERSIONS,
+  LATEST_KUBERNETES_VERSION,
   parseKubernetesVersion,
   type KubernetesVersion,
 } from './kubernetes-versions';

@@ -1,6 +1,7 @@
 /**
- * Objects are stored in the form of the newest Kubernetes version. A server of an older one reads
- * and writes them through this conversion, so that the rest of it knows only its own types.
+ * A server reads and writes objects through this conversion, so that the rest of it knows only its
+ * own types. They differ from the stored ones before the default version, whose form is stored, and
+ * in any version once a later server shares the store.
  */
 import { withNewerFields, withoutNewerFields, type MergeType } from '../apply';
 import type { StorageConversion } from '../conversion';
@@ -9,23 +10,27 @@ import { KindCodec, type BuiltinTypes } from '../schema';
 import type { ResourceDefinition } from './resource';
 import type { ResourceVersions } from './versions';
 
-/** The conversion of a built-in resource; undefined for a server of the newest version. */
+/** The conversion of a built-in resource. */
 export function olderVersionConversion(
   versions: ResourceVersions,
   parts: { readonly types: BuiltinTypes; typeOf(definition: ResourceDefinition): MergeType },
 ): StorageConversion | undefined {
   const hub = versions.all.find(({ conversion }) => conversion === undefined);
-  if (parts.types.newest === undefined || hub?.builtin === undefined) return undefined;
+  if (hub?.builtin === undefined) return undefined;
   const { format, stored: own } = hub.builtin;
-  const newest = new KindCodec(parts.types.newest, hub);
+  const { types } = parts;
+  const storedCodec = new KindCodec(types.stored ?? types, hub);
   return {
     apiVersion: apiVersionOf(hub),
     format,
+    isIdle: () => types.stored === undefined && !types.gates.isSuperseded(),
     fromStorage: (object) => {
-      const stored = newest.persist(object);
+      const stored = storedCodec.persist(object);
       const shown = own.persist(withoutNewerFields(parts.typeOf(hub), stored));
       return shown === stored ? object : shown;
     },
-    restore: (object, stored) => withNewerFields(parts.typeOf(hub), own.normalize(object), stored),
+    // Also while idle: a later server's write may arrive before the news of its version.
+    restore: (object, stored) =>
+      withNewerFields(parts.typeOf(hub), types.stored ? own.normalize(object) : object, stored),
   };
 }

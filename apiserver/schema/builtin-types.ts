@@ -5,7 +5,9 @@
  */
 import { assert } from '../../base/assert';
 import {
+  DEFAULT_KUBERNETES_VERSION,
   featureGatesOf,
+  isAtLeast,
   type FeatureGate,
   type FeatureGates,
   type KubernetesVersion,
@@ -98,8 +100,8 @@ export interface BuiltinTypes {
   /** `1.36` */
   readonly kubernetesVersion: string;
   readonly gates: FeatureGates;
-  /** The types of the newest version, in which objects are stored. Undefined if these are they. */
-  readonly newest: BuiltinTypes | undefined;
+  /** For a version before the default one: the types of that, in which objects are stored. */
+  readonly stored: BuiltinTypes | undefined;
   readonly resources: readonly BuiltinResource[];
   readonly openapi: readonly BuiltinOpenapiDocument[];
   /** The definition with this name, as `$ref` gives it. */
@@ -126,35 +128,36 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
   return typesOf(source, gates, gates.kubernetesVersion);
 }
 
-/** A file as an older version has it, or without `version` as the newest has it. */
+/** A file as another version has it, or without `version` as the default one has it. */
 function inVersion(file: unknown, version: KubernetesVersion | undefined): unknown {
-  const { older, ...newest } = file as JsonObject & { older: Record<string, JsonObject> };
-  return version === undefined ? newest : applyMergePatch(newest, older[version] ?? {});
+  const { others, ...base } = file as JsonObject & { others: Record<string, JsonObject> };
+  return version === undefined ? base : applyMergePatch(base, others[version] ?? {});
 }
 
 function typesOf(
   source: BuiltinTypesSource,
   gates: FeatureGates,
-  older?: KubernetesVersion,
+  other?: KubernetesVersion,
 ): BuiltinTypes {
-  const file = inVersion(source.resources, older) as BuiltinResourcesFile;
+  const file = inVersion(source.resources, other) as BuiltinResourcesFile;
   const resources = Object.values(file.resources).map((each) => withEnabled(each, gates));
   let schemas: BuiltinSchemasFile | undefined;
   const loadSchemas = (): BuiltinSchemasFile =>
-    (schemas ??= inVersion(source.schemas(), older) as BuiltinSchemasFile);
+    (schemas ??= inVersion(source.schemas(), other) as BuiltinSchemasFile);
   let messages: BuiltinMessagesFile | undefined;
   const loadMessages = (): BuiltinMessagesFile =>
-    (messages ??= inVersion(source.messages(), older) as BuiltinMessagesFile);
+    (messages ??= inVersion(source.messages(), other) as BuiltinMessagesFile);
   let goTypes: GoTypes | undefined;
   const struct = (name: string): StructType =>
     (goTypes ??= new GoTypes(loadMessages().types)).struct(name);
   const byDefinition = new Map<string, StructType>();
   const byKind = new Map(Object.entries(file.subresourceSchemas));
   for (const each of resources) byKind.set(kindKey(each), each.schema);
+  const isOlder = other !== undefined && !isAtLeast(other, DEFAULT_KUBERNETES_VERSION);
   return {
     kubernetesVersion: file.kubernetesVersion,
     gates,
-    newest: older && typesOf(source, gates),
+    stored: isOlder ? typesOf(source, gates) : undefined,
     resources,
     openapi: file.openapi,
     definition: (name) => loadSchemas().definitions[name],

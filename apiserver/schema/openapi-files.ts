@@ -1,4 +1,5 @@
-/** The generated OpenAPI documents of a server's version. The build has only the newest in full. */
+/** The generated OpenAPI documents of a server's version. Only the default's are built in full. */
+import { DEFAULT_KUBERNETES_VERSION } from '../features';
 import { objectAt } from '../machinery/fields';
 import { applyMergePatch } from '../machinery/merge-patch';
 import type { JsonObject } from '../machinery/object';
@@ -13,9 +14,9 @@ export const OPENAPI_V2_FILES = {
 
 type ReadFile = (name: string) => string;
 
-/** Reads OpenAPI files as the version of `types` has them. An older one is derived on each read. */
+/** Reads OpenAPI files as the version of `types` has them. Any other is derived on each read. */
 export function openapiFilesOf(types: BuiltinTypes, readApiFile: ReadFile): ReadFile {
-  if (types.newest === undefined) return readApiFile;
+  if (types.kubernetesVersion === DEFAULT_KUBERNETES_VERSION) return readApiFile;
   const parsed = (name: string): JsonObject => JSON.parse(readApiFile(name)) as JsonObject;
   const derived = (name: string): JsonObject => {
     const patches = parsed(`openapi/${types.kubernetesVersion}.json`);

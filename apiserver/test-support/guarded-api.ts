@@ -70,8 +70,12 @@ const tokens = new ServiceAccountTokens({
 });
 
 /** Starts a server with RBAC, which is closed at the end of the test. */
-export function startGuarded(test: Parameters<typeof startTestApi>[0]): Promise<TestApi> {
+export function startGuarded(
+  test: Parameters<typeof startTestApi>[0],
+  options: Parameters<typeof startTestApi>[1] = {},
+): Promise<TestApi> {
   return startTestApi(test, {
+    ...options,
     authenticators: ({ storageOf, clock }) => [
       byHeader,
       new ServiceAccountAuthenticator({ tokens, storageOf, clock }),

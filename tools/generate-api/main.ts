@@ -1,14 +1,14 @@
 /**
  * Generates `dist/api` at build time (K92). Types and resources come from the committed tables,
- * descriptions from `@kubernetes/client-node`. The files describe the newest version. The first
- * three have a merge patch for each older one under `older`.
+ * descriptions from `@kubernetes/client-node`. The files describe the default version. The first
+ * three have a merge patch for each other one under `others`.
  *
  *   resources.json         names, scope, verbs, kinds, the index of OpenAPI documents
  *   proto.json             the Go types, for the JSON and protobuf codecs
  *   schemas.json           definitions without descriptions, for patches and field ownership
  *   openapi/<gv>.json      the response to GET /openapi/v3/<gv>
  *   openapi/v2.*           the response to GET /openapi/v2, protobuf in base64
- *   openapi/<version>.json an older version's merge patches of the OpenAPI documents
+ *   openapi/<version>.json another version's merge patches of the OpenAPI documents
  *   NOTICE, LICENSE        where the data comes from
  */
 import { createHash } from 'node:crypto';
@@ -16,6 +16,7 @@ import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';
 import {
+  DEFAULT_KUBERNETES_VERSION,
   featureGatesOf,
   KUBERNETES_VERSIONS,
   type KubernetesVersion,
@@ -42,7 +43,6 @@ import { mergePatchOf } from './merge-patch';
 import { noticeText } from './notice';
 import { readResources, type FoundResource } from './resources';
 import { reachable, type Definitions, type SchemaJson } from './schema-json';
-import { NEWEST } from './table-lines';
 import { readTypeTable, type TypeTable } from './type-table';
 
 const OUTPUT = join(packageRoot(), 'dist', 'api');
@@ -70,17 +70,20 @@ type Files = Readonly<Record<string, JsonObject>>;
 
 function main(): void {
   const clientNode = readClientNode(CLIENT_NODE);
-  const { tables, documents } = filesOf(NEWEST, clientNode);
+  const { tables, documents } = filesOf(DEFAULT_KUBERNETES_VERSION, clientNode);
   rmSync(OUTPUT, { recursive: true, force: true });
   mkdirSync(join(OUTPUT, 'openapi'), { recursive: true });
-  const older = KUBERNETES_VERSIONS.slice(0, -1).map((version) => {
+  const versions = KUBERNETES_VERSIONS.filter((each) => each !== DEFAULT_KUBERNETES_VERSION);
+  const others = versions.map((version) => {
     const files = filesOf(version, clientNode);
     writeJson(`openapi/${version}.json`, mergePatchOf(documents, files.documents));
+    // The document of a group that the default version lacks is a patch of an empty one.
+    for (const name of Object.keys(files.documents)) if (!(name in documents)) writeJson(name, {});
     return [version, mergePatchOf(tables, files.tables)] as const;
   });
   for (const [name, table] of Object.entries(tables)) {
-    const patches = older.map(([version, all]) => [version, all[name]] as const);
-    writeJson(name, { ...table, older: Object.fromEntries(patches) });
+    const patches = others.map(([version, all]) => [version, all[name]] as const);
+    writeJson(name, { ...table, others: Object.fromEntries(patches) });
   }
   for (const [name, document] of Object.entries(documents)) writeJson(name, document);
   const protobuf = encodeOpenapiV2(documents[OPENAPI_V2_FILES.json] ?? {});

@@ -1,4 +1,4 @@
-/** Describes an older version's file by its difference from the newest one's. */
+/** Describes a version's file by its difference from the default one's. */
 import { isJsonObject, sameJson } from '../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../apiserver/machinery/object';
 

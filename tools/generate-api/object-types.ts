@@ -15,6 +15,7 @@ const PACKAGES: readonly string[] = [
   'rbac.v1',
   'scheduling.v1',
   'storage.v1',
+  'storagemigration.v1',
   'autoscaling.v2',
 ];
 
@@ -94,11 +95,15 @@ class TypeWriter {
     return `{\n${members.map((member) => `  readonly ${member};\n`).join('')}}`;
   }
 
-  #member({ name, type, required }: TableField, isInObject: boolean): string {
+  #member({ name, type, required, omitempty }: TableField, isInObject: boolean): string {
     if (isInObject && name === 'metadata') return 'metadata: StoredMeta';
     const reference = this.#reference(type);
     const isSerialized = /^(apiVersion|kind|spec|status)$/.test(name) && !type.startsWith('*');
-    if (required === true || (isInObject && isSerialized)) return `${name}: ${reference}`;
+    // Go always writes these, whether or not a release marks them as required.
+    const isWritten =
+      omitempty !== true && /^(type|status|revision)$/.test(name) && !type.startsWith('*');
+    if (required === true || isWritten || (isInObject && isSerialized))
+      return `${name}: ${reference}`;
     // Go writes a zero time as null.
     const orNull = /^meta\.v1\.(Micro)?Time$/.test(type) ? ' | null' : '';
     return `${name}?: ${reference}${orNull} | undefined`;

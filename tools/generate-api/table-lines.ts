@@ -3,10 +3,7 @@
  * name for true. A line holds from the version `since` and up to, but not in, the version `before`.
  */
 import { readFileSync } from 'node:fs';
-import { isAtLeast, KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
-
-/** The version that `dist/api` describes in full. */
-export const NEWEST = KUBERNETES_VERSIONS.reduce((_, later) => later);
+import { isAtLeast, type KubernetesVersion } from '../../apiserver/features';
 
 /** The versions in which a line holds. A missing bound is open. */
 export interface Lifetime {

@@ -13,10 +13,14 @@
  * `since` and `before` as in `table-lines.ts`.
  */
 import { join } from 'node:path';
-import { KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
+import {
+  KUBERNETES_VERSIONS,
+  LATEST_KUBERNETES_VERSION,
+  type KubernetesVersion,
+} from '../../apiserver/features';
 import type { FieldFacts, TypeFacts } from '../../apiserver/schema/go-types';
 import { packageRoot } from '../../base/node/package-info';
-import { formatAttributes, holdsIn, NEWEST, parseAttributes, readLines } from './table-lines';
+import { formatAttributes, holdsIn, parseAttributes, readLines } from './table-lines';
 
 /** How lists and maps are merged. */
 export interface MergeAttributes {
@@ -124,7 +128,7 @@ function formatLine({ text, versions }: Line): string {
 }
 
 /** Reads one version from the committed table. */
-export function readTypeTable(version = NEWEST): TypeTable {
+export function readTypeTable(version = LATEST_KUBERNETES_VERSION): TypeTable {
   const packages = new Map<string, TablePackage>();
   const types = new Map<string, TableType>();
   let current = '';

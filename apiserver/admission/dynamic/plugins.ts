@@ -2,6 +2,7 @@
  * The four plugins that users configure through the API. They decide here whether there is anything
  * to do; the code that calls webhooks and evaluates policies loads on first use.
  */
+import type { FeatureGates } from '../../features';
 import type { AdmissionParts } from '../parts';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import { Reinvocation } from '../reinvocation';
@@ -9,12 +10,20 @@ import { ADMISSION_GROUP, readConfigurations, type Configurations } from './conf
 import type { Dispatchers } from './dispatchers';
 
 /** A broken webhook or policy must not prevent its own repair. */
-function isExemptFromWebhooks({ resource }: AdmissionAttributes): boolean {
-  return resource.group === ADMISSION_GROUP;
+function isExemptFromWebhooks(
+  { resource: { group } }: AdmissionAttributes,
+  gates: FeatureGates,
+): boolean {
+  if (isReviewGroup(group)) return gates.isEnabled('ExcludeAdmissionWebhookVirtualResources');
+  return group === ADMISSION_GROUP;
 }
 
 function isExemptFromPolicies({ resource: { group, resource } }: AdmissionAttributes): boolean {
   if (group === ADMISSION_GROUP) return !resource.endsWith('webhookconfigurations');
+  return isReviewGroup(group);
+}
+
+function isReviewGroup(group: string): boolean {
   return group === 'authentication.k8s.io' || group === 'authorization.k8s.io';
 }
 
@@ -81,7 +90,7 @@ function configurationsFor(
   name: Name,
   attributes: AdmissionAttributes,
 ): Promise<Configurations> | undefined {
-  if (PLUGINS[name].isExempt(attributes) || parts.isEssential?.(attributes) === true)
+  if (PLUGINS[name].isExempt(attributes, parts.gates) || parts.isEssential?.(attributes) === true)
     return undefined;
   const request = attributes.request ?? attributes;
   let current = byRequest.get(request);

@@ -9,6 +9,7 @@ import { sameJson } from '../../machinery/json';
 import type { KubernetesObject } from '../../machinery/object';
 import { forbidden } from '../../machinery/status';
 import type { AdmissionPlugin } from '../plugin';
+import { isForCollector } from './rbac-escalation';
 
 const GROUP = 'certificates.k8s.io';
 
@@ -25,7 +26,7 @@ export function certificateSigners(
       if (verb === 'sign' && !isSigned(object, oldObject)) return;
       // Taken from the stored object, because the client controls the new one.
       const signer = textAt(oldObject, 'spec', 'signerName');
-      if (await may(authorizer, user, { verb, signer })) return;
+      if (await mayUseSigner(authorizer, user, { verb, signer })) return;
       const which = `requests with signerName ${JSON.stringify(signer)}`;
       throw forbidden(resource, write.name, `user not permitted to ${verb} ${which}`);
     },
@@ -33,6 +34,20 @@ export function certificateSigners(
   return {
     approval: guard('CertificateApproval', 'approval', 'approve'),
     signing: guard('CertificateSigning', 'status', 'sign'),
+  };
+}
+
+/** The plugin that guards the ClusterTrustBundles of a signer. */
+export function trustBundleAttest(authorizer: Authorizer): AdmissionPlugin {
+  return {
+    name: 'ClusterTrustBundleAttest',
+    resources: ['clustertrustbundles.certificates.k8s.io'],
+    async validate({ resource, name, user, object, oldObject }) {
+      const signer = textAt(object, 'spec', 'signerName');
+      if (signer === '' || (object && oldObject && isForCollector(object, oldObject))) return;
+      if (await mayUseSigner(authorizer, user, { verb: 'attest', signer })) return;
+      throw forbidden(resource, name, `user not permitted to attest for signerName "${signer}"`);
+    },
   };
 }
 
@@ -45,7 +60,8 @@ function isSigned(
   );
 }
 
-async function may(
+/** Whether the user has a verb on the signer, or on all signers of its domain. */
+export async function mayUseSigner(
   authorizer: Authorizer,
   user: UserInfo,
   { verb, signer }: { readonly verb: string; readonly signer: string },

@@ -115,7 +115,7 @@ export class RbacEscalation implements AdmissionPlugin {
 }
 
 /** Whether an update changes only garbage collection fields and managedFields. */
-function isForCollector(object: KubernetesObject, old: KubernetesObject): boolean {
+export function isForCollector(object: KubernetesObject, old: KubernetesObject): boolean {
   return sameJson(withoutOwnership(object), withoutOwnership(old));
 }
 

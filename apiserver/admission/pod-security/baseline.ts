@@ -218,6 +218,7 @@ const SYSCTLS: readonly (readonly [minor: number, names: readonly string[]])[] =
       .concat('net.ipv4.tcp_fin_timeout'),
   ],
   [32, ['net.ipv4.tcp_rmem', 'net.ipv4.tcp_wmem']],
+  [37, ['net.ipv4.tcp_slow_start_after_idle', 'net.ipv4.tcp_notsent_lowat']],
 ];
 
 function sysctls(minor: number): Judge {

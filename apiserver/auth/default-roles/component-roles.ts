@@ -17,7 +17,8 @@ const node = clusterRole('system:node', [
   rule(`create ${READ}`, '', 'nodes'),
   rule('patch update', '', 'nodes/status'),
   rule('patch update', '', 'nodes'),
-  rule('create patch update', '', 'events'),
+  onlyWith('EventsGroupInRoles', rule('create patch update', '', 'events'), false),
+  onlyWith('EventsGroupInRoles', EVENTS),
   rule(READ, '', 'pods'),
   rule('create delete', '', 'pods'),
   rule('patch update', '', 'pods/status'),
@@ -36,6 +37,8 @@ const node = clusterRole('system:node', [
   onlyWith(DRA, rule('get', 'resource.k8s.io', 'resourceclaims')),
   onlyWith(DRA, rule('deletecollection', 'resource.k8s.io', 'resourceslices')),
   onlyWith('KubeletServiceAccountTokenForCredentialProviders', rule('get', '', 'serviceaccounts')),
+  onlyWith('ClusterTrustBundle', rule(READ, CERTIFICATES, 'clustertrustbundles')),
+  onlyWith('PodCertificateRequest', rule(`create ${READ}`, CERTIFICATES, 'podcertificaterequests')),
 ]);
 
 const scheduler = clusterRole('system:kube-scheduler', [
@@ -68,6 +71,7 @@ const scheduler = clusterRole('system:kube-scheduler', [
   ),
   onlyWith(DRA, rule('update', '', 'pods/finalizers')),
   onlyWith(DRA, rule(READ, 'resource.k8s.io', 'resourceslices')),
+  onlyWith('DRADeviceTaintRules', rule(READ, 'resource.k8s.io', 'devicetaintrules')),
   onlyWith('DRAExtendedResource', rule('create delete', 'resource.k8s.io', 'resourceclaims')),
 ]);
 

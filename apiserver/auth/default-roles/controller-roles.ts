@@ -70,6 +70,19 @@ export const CONTROLLER_RULES: Readonly<Record<string, readonly JsonObject[]>> =
     rule(READ_UPDATE, '', 'pods'),
     EVENTS,
   ],
+  'device-taint-eviction-controller': [
+    rule(`delete ${READ}`, '', 'pods'),
+    rule('patch update', '', 'pods/status'),
+    rule(READ, 'resource.k8s.io', 'resourceclaims'),
+    rule(READ, 'resource.k8s.io', 'resourceslices'),
+    rule(READ, 'resource.k8s.io', 'deviceclasses'),
+    EVENTS,
+    onlyWith(
+      'DRADeviceTaintRules',
+      rule('patch update', 'resource.k8s.io', 'devicetaintrules/status'),
+    ),
+    onlyWith('DRADeviceTaintRules', rule(READ, 'resource.k8s.io', 'devicetaintrules')),
+  ],
   'disruption-controller': [
     inGroups(APPS, rule(READ, '', 'deployments')),
     inGroups(APPS, rule(READ, '', 'replicasets')),
@@ -111,7 +124,7 @@ export const CONTROLLER_RULES: Readonly<Record<string, readonly JsonObject[]>> =
     rule('patch update', '', 'persistentvolumeclaims/status'),
     rule(READ, '', 'persistentvolumeclaims'),
     EVENTS,
-    rule('get', '', 'services'),
+    onlyWith('RevisedVolumeRoles', rule('get', '', 'services'), false),
   ],
   'generic-garbage-collector': [rule(`delete patch ${READ_UPDATE}`, '*', '*'), EVENTS],
   'horizontal-pod-autoscaler': [
@@ -129,6 +142,11 @@ export const CONTROLLER_RULES: Readonly<Record<string, readonly JsonObject[]>> =
     rule('update', 'batch', 'jobs/status'),
     rule('update', 'batch', 'jobs/finalizers'),
     PODS_OF_WORKLOADS,
+    EVENTS,
+  ],
+  'kube-apiserver-serving-clustertrustbundle-publisher': [
+    named('kubernetes.io/kube-apiserver-serving', rule('attest', CERTIFICATES, 'signers')),
+    rule('create delete list update watch', CERTIFICATES, 'clustertrustbundles'),
     EVENTS,
   ],
   'legacy-service-account-token-cleaner': [
@@ -157,16 +175,18 @@ export const CONTROLLER_RULES: Readonly<Record<string, readonly JsonObject[]>> =
     rule('list watch', '', 'nodes'),
     EVENTS,
     rule('watch', '', 'events'),
-    rule('get', '', 'services'),
+    onlyWith('RevisedVolumeRoles', rule('get', '', 'services'), false),
   ],
   'pod-garbage-collector': [
     rule('delete list watch', '', 'pods'),
     rule(READ, '', 'nodes'),
     rule('patch', '', 'pods/status'),
   ],
+  podcertificaterequestcleaner: [rule(`delete ${READ}`, CERTIFICATES, 'podcertificaterequests')],
   'pv-protection-controller': [rule(READ_UPDATE, '', 'persistentvolumes'), EVENTS],
   'pvc-protection-controller': [
     rule(READ_UPDATE, '', 'persistentvolumeclaims'),
+    onlyWith('RevisedVolumeRoles', rule('update', '', 'persistentvolumeclaims/status')),
     rule(READ, '', 'pods'),
     EVENTS,
   ],
@@ -235,6 +255,12 @@ export const CONTROLLER_RULES: Readonly<Record<string, readonly JsonObject[]>> =
     rule('delete update', '', 'persistentvolumeclaims'),
     rule('update', '', 'pods/finalizers'),
     EVENTS,
+  ],
+  'storage-version-migrator-controller': [
+    rule('create list patch', '*', '*'),
+    rule('get', 'apiextensions.k8s.io', 'customresourcedefinitions'),
+    rule('patch', 'apiextensions.k8s.io', 'customresourcedefinitions/status'),
+    rule('update', 'storagemigration.k8s.io', 'storageversionmigrations/status'),
   ],
   'ttl-after-finished-controller': [rule(`delete ${READ}`, 'batch', 'jobs'), EVENTS],
   'ttl-controller': [rule('list patch update watch', '', 'nodes'), EVENTS],

@@ -18,9 +18,13 @@ const { authenticatedGroup, mastersGroup, serviceAccountsGroup, unauthenticatedG
 const controllers = Object.entries(CONTROLLER_RULES);
 
 const CONTROLLER_GATES: Readonly<Record<string, FeatureGate>> = {
+  'device-taint-eviction-controller': 'DRADeviceTaints',
+  'kube-apiserver-serving-clustertrustbundle-publisher': 'ClusterTrustBundle',
+  podcertificaterequestcleaner: 'PodCertificateRequest',
   'resource-claim-controller': 'DynamicResourceAllocation',
   'selinux-warning-controller': 'SELinuxChangePolicy',
   'service-cidrs-controller': 'MultiCIDRServiceAllocator',
+  'storage-version-migrator-controller': 'StorageVersionMigrator',
   'volumeattributesclass-protection-controller': 'VolumeAttributesClass',
 };
 
@@ -48,6 +52,10 @@ export const BOOTSTRAP_CLUSTER_ROLE_BINDINGS: readonly KubernetesObject[] = [
     group(unauthenticatedGroup),
   ]),
   clusterRoleBinding('system:service-account-issuer-discovery', [group(serviceAccountsGroup)]),
+  onlyWith(
+    'ClusterTrustBundle',
+    clusterRoleBinding('system:cluster-trust-bundle-discovery', [group(serviceAccountsGroup)]),
+  ),
   clusterRoleBinding('system:node-proxier', [user('system:kube-proxy')]),
   clusterRoleBinding('system:kube-controller-manager', [user('system:kube-controller-manager')]),
   clusterRoleBinding('system:kube-dns', [systemAccount('kube-dns')]),

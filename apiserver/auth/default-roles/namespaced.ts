@@ -1,4 +1,5 @@
 /** Default Roles and RoleBindings in the system namespaces (K73). */
+import { onlyWith } from '../../features';
 import type { KubernetesObject } from '../../machinery/object';
 import { EVENTS, named, READ, role, roleBinding, rule, systemAccount, user } from './objects';
 
@@ -11,8 +12,8 @@ const SCHEDULER = 'system:kube-scheduler';
 
 function leaderLocking(component: string): KubernetesObject {
   return role(SYSTEM, `system::leader-locking-${component}`, [
-    rule('watch', '', 'configmaps'),
-    named(component, rule('get update', '', 'configmaps')),
+    onlyWith('LeaseOnlyLeaderRoles', rule('watch', '', 'configmaps'), false),
+    onlyWith('LeaseOnlyLeaderRoles', named(component, rule('get update', '', 'configmaps')), false),
     rule(`create ${READ} update`, 'coordination.k8s.io', 'leases'),
     rule(`create ${READ} update`, 'coordination.k8s.io', 'leasecandidates'),
   ]);

@@ -3,8 +3,8 @@
  * their label, so an operator can add its own kinds by labelling a role.
  */
 import { onlyWith } from '../../features';
-import type { KubernetesObject } from '../../machinery/object';
-import { aggregatedRole, clusterRole, paths, READ, rule, WRITE } from './objects';
+import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import { aggregatedRole, clusterRole, inGroups, paths, READ, rule, WRITE } from './objects';
 
 const AGGREGATE = 'rbac.authorization.k8s.io/aggregate-to-';
 const TO_ADMIN = `${AGGREGATE}admin`;
@@ -18,6 +18,15 @@ const OLD_WORKLOADS =
 
 const CLAIMS = 'resourceclaims resourceclaimtemplates';
 const ACCESS_TO_PODS = 'pods/attach pods/exec pods/portforward pods/proxy';
+
+/** The rules for some resources of the core group, and for Events. */
+function withEvents(verbs: string, resources: string): readonly JsonObject[] {
+  return [
+    onlyWith('EventsGroupInRoles', rule(verbs, '', `events ${resources}`), false),
+    onlyWith('EventsGroupInRoles', rule(verbs, '', resources)),
+    onlyWith('EventsGroupInRoles', inGroups(['', 'events.k8s.io'], rule(verbs, '', 'events'))),
+  ];
+}
 
 /** Permissions to manage RBAC, which `admin` has beyond `edit`. */
 const toAdmin = clusterRole(
@@ -37,10 +46,9 @@ const toEdit = clusterRole(
     rule('impersonate', '', 'serviceaccounts'),
     rule(WRITE, '', `pods ${ACCESS_TO_PODS}`),
     rule('create', '', 'pods/eviction'),
-    rule(
+    ...withEvents(
       WRITE,
-      '',
-      'configmaps events persistentvolumeclaims replicationcontrollers ' +
+      'configmaps persistentvolumeclaims replicationcontrollers ' +
         'replicationcontrollers/scale secrets serviceaccounts services services/proxy',
     ),
     rule('create', '', 'serviceaccounts/token'),
@@ -71,10 +79,9 @@ const toView = clusterRole(
         'replicationcontrollers replicationcontrollers/scale serviceaccounts services ' +
         'services/status',
     ),
-    rule(
+    ...withEvents(
       READ,
-      '',
-      'bindings events limitranges namespaces/status pods/log pods/status ' +
+      'bindings limitranges namespaces/status pods/log pods/status ' +
         'replicationcontrollers/status resourcequotas resourcequotas/status',
     ),
     // Within a namespace this is the namespace itself.
@@ -105,6 +112,7 @@ const toView = clusterRole(
 );
 
 const HEALTH = '/healthz /livez /readyz';
+const MONITORED = `${HEALTH} /healthz/* /livez/* /metrics /metrics/slis /readyz/*`;
 
 /** The roles for users and their tools. */
 export const USER_ROLES: readonly KubernetesObject[] = [
@@ -120,15 +128,22 @@ export const USER_ROLES: readonly KubernetesObject[] = [
   ]),
   clusterRole('system:public-info-viewer', [paths(`${HEALTH} /version /version/`)]),
   clusterRole('system:monitoring', [
-    paths(`${HEALTH} /healthz/* /livez/* /metrics /metrics/slis /readyz/*`),
+    onlyWith('SingleMonitoringRule', paths(MONITORED), false),
+    onlyWith('SingleMonitoringRule', paths(`${MONITORED} /flagz /statusz`)),
     onlyWith('MonitoringOfKubelets', rule('get', '', 'nodes/metrics')),
-    onlyWith('ComponentFlagz', paths('/flagz')),
-    onlyWith('ComponentStatusz', paths('/statusz')),
+    onlyWith('ComponentFlagz', onlyWith('SingleMonitoringRule', paths('/flagz'), false)),
+    onlyWith('ComponentStatusz', onlyWith('SingleMonitoringRule', paths('/statusz'), false)),
   ]),
   clusterRole('system:basic-user', [
     rule('create', 'authorization.k8s.io', 'selfsubjectaccessreviews selfsubjectrulesreviews'),
     rule('create', 'authentication.k8s.io', 'selfsubjectreviews'),
   ]),
+  onlyWith(
+    'ClusterTrustBundle',
+    clusterRole('system:cluster-trust-bundle-discovery', [
+      rule(READ, 'certificates.k8s.io', 'clustertrustbundles'),
+    ]),
+  ),
   clusterRole('system:service-account-issuer-discovery', [
     paths(
       '/.well-known/openid-configuration /.well-known/openid-configuration/ ' +

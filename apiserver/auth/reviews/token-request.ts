@@ -94,7 +94,7 @@ function completeRequest(
       creationTimestamp: formatTime(nowMs),
     },
     spec: {
-      ...objectAt(object, 'spec'),
+      ...withoutFields(objectAt(object, 'spec'), 'attestations'),
       audiences: given.length === 0 ? audiences : given,
       expirationSeconds: lifetimeOf(object),
     },

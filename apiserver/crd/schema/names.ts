@@ -15,6 +15,7 @@ export interface DefinitionCondition {
     | 'KubernetesAPIApprovalPolicyConformant'
     | 'NamesAccepted'
     | 'NonStructuralSchema'
+    | 'StorageMigrating'
     | 'Terminating';
   readonly status: 'False' | 'True';
   readonly reason: string;

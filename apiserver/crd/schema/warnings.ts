@@ -5,19 +5,30 @@ import type { Json, KubernetesObject } from '../../machinery/object';
 import { subschemasOf } from './subschemas';
 import { laterFormats, usedFormat } from './values';
 
-/** Warns of unrecognized formats, which are not enforced, unless `old` already had them. */
+/** The warnings that `old` did not have already. */
 export function definitionWarnings(
   gates: FeatureGates,
   definition: KubernetesObject,
   old?: KubernetesObject,
 ): readonly string[] {
   if (!gates.isEnabled('CrdFormatWarnings')) return [];
-  const known = new Set(old === undefined ? [] : unknownFormats(schemasOf(old), gates));
-  const schemas = schemasOf(definition);
-  const formats = [...new Set(unknownFormats(schemas, gates))].filter(
-    (format) => !known.has(format),
-  );
-  return formats.map((format) => `unrecognized format ${JSON.stringify(format)}`);
+  const known = new Set(old === undefined ? [] : warningsOf(schemasOf(old), gates));
+  return [...new Set(warningsOf(schemasOf(definition), gates))].filter((each) => !known.has(each));
+}
+
+function warningsOf(schemas: readonly Json[], gates: FeatureGates): readonly string[] {
+  return [
+    ...unknownFormats(schemas, gates).map((each) => `unrecognized format ${JSON.stringify(each)}`),
+    ...(gates.isEnabled('CrdSetWarnings') ? schemas.flatMap(setWarnings).sort() : []),
+  ];
+}
+
+function setWarnings(schema: Json): readonly string[] {
+  const type = textAt(schema, 'items', 'type');
+  if (textAt(schema, 'x-kubernetes-list-type') !== 'set' || !['array', 'object'].includes(type))
+    return [];
+  const detail = 'is not supported by server-side apply or CEL validation rules';
+  return [`x-kubernetes-list-type: set for items of type "${type}" ${detail}`];
 }
 
 function schemasOf(definition: KubernetesObject): readonly Json[] {

@@ -1,6 +1,6 @@
 /**
  * How CEL, CRDs and admission differ by version of Kubernetes. A scenario sends these samples to
- * kube-apiserver up to 1.34; the later results follow its source.
+ * kube-apiserver up to 1.36; the later results follow its source.
  */
 import t, { type Test } from 'tap';
 import { KUBERNETES_VERSIONS, type KubernetesVersion } from '../../features';
@@ -75,6 +75,7 @@ for (const kubernetesVersion of KUBERNETES_VERSIONS) {
         t.match(await tryOut(WEBHOOKS, webhooksOf(expression)), wanted, expression);
         if (since('1.34')) t.match(await tryOut(CLASSES, classOf(expression)), wanted, expression);
       }
+      t.match(await tryOut(POLICIES, policyOf('[1].existsOne(v, v == 1)')), /undeclared reference/);
       const surrogate = await tryOut(POLICIES, policyOf("'\\ud800' != ''"));
       t.match(surrogate, since('1.33') ? /Syntax error/ : /^$/);
     });
@@ -92,6 +93,9 @@ for (const kubernetesVersion of KUBERNETES_VERSIONS) {
       const warningOf = (type: string, format: string) => tryOut(CRDS, crdOf({ type, format }));
       t.equal((await warningOf('string', 'other')) !== '', since('1.34'));
       t.equal((await warningOf('string', 'k8s-long-name')) !== '', since('1.34') && !since('1.35'));
+      const items = { type: 'object', 'x-kubernetes-map-type': 'atomic' };
+      const set = crdOf({ type: 'array', 'x-kubernetes-list-type': 'set', items });
+      t.match(await tryOut(CRDS, set), since('1.37') ? /set for items of type/ : /^$/);
       t.equal((await warningOf('integer', 'uint8')) !== '', since('1.36'));
       t.equal(
         (await tryOut(WEBHOOKS, webhooksOf('true', 'a.static.k8s.io'))) !== '',

@@ -4,6 +4,7 @@ import type { ChangeTable, GateTable } from '../gate-history';
 /** Kubernetes' own gates. */
 export const EXTENSION_GATES = {
   CRDValidationRatcheting: { '1.32': 'fixedOn', '1.33': 'locked' },
+  ExcludeAdmissionWebhookVirtualResources: { '1.37': 'on' },
 } as const satisfies GateTable;
 
 /** Changes without a gate in Kubernetes. */
@@ -17,8 +18,6 @@ export const EXTENSION_CHANGES = {
   /** `sort`, `distinct`, `slice` and the like. */
   CelListLibrary: '1.34',
   CelListLibraryInNewExpressions: '1.35',
-  /** `existsOne(v, …)`. Kubernetes has only `exists_one(v, …)`, but keelson's default has both. */
-  CelOneVariableExistsOne: '1.36',
   /** Costs follow sizes through optionals, `dyn()`, literals and macros (cel-go 0.23). */
   CelSizeTracking: '1.33',
   /** An escape of a surrogate code point is a syntax error, and not U+FFFD. */
@@ -51,4 +50,10 @@ export const EXTENSION_CHANGES = {
   UndecodablePatchFailsWebhook: '1.34',
   /** Warns of the names that are reserved for admission configurations in files. */
   StaticAdmissionNameWarning: '1.36',
+  /** The estimated size of `metadata.name` is at most 253 characters. */
+  CelBoundedNames: '1.37',
+  /** The table of CRDs shows their scope and versions. */
+  CrdColumns: '1.37',
+  /** Warns of a set whose items are objects or lists. */
+  CrdSetWarnings: '1.37',
 } as const satisfies ChangeTable;

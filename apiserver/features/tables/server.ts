@@ -14,11 +14,19 @@ export const SERVER_GATES = {
 
 /** Changes without a gate in Kubernetes. */
 export const SERVER_CHANGES = {
+  /** `view`, `edit` and `system:node` cover the Events of `events.k8s.io`. */
+  EventsGroupInRoles: '1.35',
   /** The flow schemas for leader election by Endpoints and ConfigMaps are gone. */
   LeaseOnlyFlowSchemas: '1.34',
+  /** The roles for leader locks have no rules for ConfigMaps. */
+  LeaseOnlyLeaderRoles: '1.35',
   /** `system:monitoring` may read `nodes/metrics`. */
   MonitoringOfKubelets: '1.34',
   PodResizeValidator: '1.36',
+  /** Volume controllers cannot read Services, and claim protection writes a claim's status. */
+  RevisedVolumeRoles: '1.36',
+  /** `system:monitoring` has `/flagz` and `/statusz` in the rule of its other paths. */
+  SingleMonitoringRule: '1.36',
   /** `/version` has the emulated and the minimum compatible version. */
   VersionCompatibilityFields: '1.33',
 } as const satisfies ChangeTable;

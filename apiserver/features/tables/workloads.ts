@@ -3,36 +3,51 @@ import type { ChangeTable, GateTable } from '../gate-history';
 
 /** Kubernetes' own gates. */
 export const WORKLOAD_GATES = {
+  AtomicWriteVolumeUserFields: { '1.37': 'fixedOff' },
   ClearingNominatedNodeNameAfterBinding: { '1.34': 'off', '1.35': 'on' },
-  ClusterTrustBundleProjection: { '1.32': 'fixedOff' },
+  ClusterTrustBundleProjection: { '1.32': 'fixedOff', '1.37': 'on' },
   ContainerRestartRules: { '1.34': 'off', '1.35': 'on' },
   ContainerStopSignals: { '1.33': 'fixedOff' },
   DeploymentReplicaSetTerminatingReplicas: { '1.33': 'off', '1.35': 'on' },
   DRAConsumableCapacity: { '1.34': 'off', '1.36': 'on' },
+  DRADerivedAttributes: { '1.37': 'fixedOff' },
   DRADeviceBindingConditions: { '1.34': 'off', '1.36': 'on' },
-  DRADeviceTaints: { '1.33': 'fixedOff', '1.34': 'off', '1.36': 'on' },
-  DRAExtendedResource: { '1.34': 'off', '1.36': 'on' },
+  DRADeviceCompatibilityGroups: { '1.37': 'fixedOff' },
+  DRADeviceTaintRules: { '1.35': 'fixedOff', '1.37': 'fixedOn' },
+  DRADeviceTaints: { '1.33': 'fixedOff', '1.34': 'off', '1.36': 'on', '1.37': 'fixedOn' },
+  DRAExtendedResource: { '1.34': 'off', '1.36': 'on', '1.37': 'locked' },
   DRAListTypeAttributes: { '1.36': 'fixedOff' },
   DRANodeAllocatableResources: { '1.36': 'fixedOff' },
+  DRAOptionalNodeOperations: { '1.37': 'fixedOff' },
   DRAPartitionableDevices: { '1.33': 'fixedOff', '1.34': 'off', '1.36': 'on' },
+  DRAPartitionableDevicesType: { '1.37': 'fixedOff' },
   DynamicResourceAllocation: { '1.32': 'fixedOff', '1.34': 'fixedOn', '1.35': 'locked' },
+  EmptyDirVolumeMode: { '1.37': 'fixedOff' },
   EnvFiles: { '1.34': 'off', '1.35': 'on' },
+  EvictionRequestAPI: { '1.37': 'fixedOff' },
   GenericWorkload: { '1.35': 'fixedOff' },
-  HostnameOverride: { '1.34': 'off', '1.35': 'on' },
-  HPAConfigurableTolerance: { '1.33': 'off', '1.35': 'on' },
+  GRPCContainerProbeTLS: { '1.37': 'fixedOff' },
+  H2CContainerProbe: { '1.37': 'fixedOff' },
+  HostnameOverride: { '1.34': 'off', '1.35': 'on', '1.37': 'locked' },
+  HPAConfigurableTolerance: { '1.33': 'off', '1.35': 'on', '1.37': 'locked' },
+  HPAGeneration: { '1.37': 'on' },
+  HPAScaleToZero: { '1.32': 'off', '1.37': 'on' },
   ImageVolume: { '1.32': 'off', '1.35': 'on', '1.36': 'locked' },
   ImageVolumeWithDigest: { '1.35': 'fixedOff' },
   InPlacePodLevelResourcesVerticalScaling: { '1.35': 'off', '1.36': 'on' },
   InPlacePodVerticalScaling: { '1.32': 'off', '1.33': 'on', '1.35': 'locked' },
-  InPlacePodVerticalScalingInitContainers: { '1.36': 'on' },
+  InPlacePodVerticalScalingInitContainers: { '1.36': 'on', '1.37': 'locked' },
+  InPlacePodVerticalScalingSchedulerPreemption: { '1.37': 'fixedOff' },
   JobManagedBy: { '1.32': 'fixedOn', '1.35': 'locked' },
   JobSuccessPolicy: { '1.32': 'fixedOn', '1.33': 'locked' },
   MatchLabelKeysInPodTopologySpreadSelectorMerge: { '1.34': 'on' },
-  MaxUnavailableStatefulSet: { '1.32': 'fixedOff' },
+  MaxUnavailableStatefulSet: { '1.32': 'fixedOff', '1.37': 'on' },
   MutablePodResourcesForSuspendedJobs: { '1.35': 'off', '1.36': 'on' },
   MutableSchedulingDirectivesForSuspendedJobs: { '1.35': 'off', '1.36': 'on' },
-  PodCertificateRequest: { '1.34': 'fixedOff' },
+  PodCertificateRequest: { '1.34': 'fixedOff', '1.37': 'fixedOn' },
   PodLevelResources: { '1.32': 'off', '1.34': 'on' },
+  PodLevelResourcesFixDefaulting: { '1.37': 'on' },
+  PodLevelResourcesFixKubeletQOSClass: { '1.37': 'fixedOn' },
   PodLifecycleSleepActionAllowZero: { '1.32': 'off', '1.33': 'on', '1.34': 'locked' },
   PodObservedGenerationTracking: { '1.33': 'off', '1.34': 'on', '1.35': 'locked' },
   PodTopologyLabelsAdmission: { '1.33': 'fixedOff', '1.35': 'on' },
@@ -41,9 +56,11 @@ export const WORKLOAD_GATES = {
   ResourceHealthStatus: { '1.32': 'off', '1.36': 'on' },
   RestartAllContainersOnContainerExits: { '1.35': 'off', '1.36': 'on' },
   SELinuxChangePolicy: { '1.32': 'off', '1.33': 'on', '1.36': 'locked' },
-  SELinuxMount: { '1.32': 'off' },
+  SELinuxMount: { '1.32': 'off', '1.37': 'on' },
   SupplementalGroupsPolicy: { '1.32': 'off', '1.33': 'on', '1.35': 'locked' },
   UserNamespacesSupport: { '1.32': 'off', '1.33': 'on', '1.36': 'locked' },
+  VolumeBindMountOptions: { '1.37': 'fixedOff' },
+  WorkloadWithJob: { '1.36': 'fixedOff' },
 } as const satisfies GateTable;
 
 /** Changes without a gate in Kubernetes. */
@@ -63,6 +80,8 @@ export const WORKLOAD_CHANGES = {
   DRADriverCaseWarning: '1.35',
   /** An invalid name of an attribute, capacity or counter is reported at its map. */
   DRAKeyErrorsAtMap: '1.36',
+  /** The field selector `spec.pool.name` of ResourceSlices. */
+  DRAPoolSelector: '1.37',
   /** A ResourceSlice has either devices or counter sets, with other limits. */
   DRASeparateCounterSlices: '1.35',
   /** The status of a ResourceClaim owns no metadata in `managedFields`. */
@@ -94,6 +113,8 @@ export const WORKLOAD_CHANGES = {
   MutableStatefulSetHistoryLimit: '1.33',
   /** The values in a required node affinity must be label values. */
   NodeSelectorValueValidation: '1.33',
+  /** A write through `pods/status` that omits the status of the Pod's claims keeps it. */
+  PodClaimStatusKept: '1.37',
   /** Invalid conditions of a Pod are reported under `status`, and not `metadata`. */
   PodConditionPath: '1.33',
   /** Pods have a `metadata.generation`. */
@@ -112,7 +133,11 @@ export const WORKLOAD_CHANGES = {
   StatefulSetServiceNameValidation: '1.33',
   /** The pod spec and the claim templates of a StatefulSet are validated. */
   StatefulSetTemplateValidation: '1.34',
+  /** An image volume needs its `reference` in a template too. */
+  TemplateImageReferenceRequired: '1.37',
   UnlimitedHistoryWarning: '1.33',
+  /** The user in a container's status may have any unsigned 32-bit id. */
+  UnsignedContainerUid: '1.37',
   /** A Pod with `hostUsers: false` cannot have `volumeDevices`. */
   UserNamespacesWithoutDevices: '1.34',
 } as const satisfies ChangeTable;

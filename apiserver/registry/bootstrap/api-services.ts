@@ -35,6 +35,7 @@ const GROUP_PRIORITIES: Readonly<Record<string, number>> = {
   'discovery.k8s.io': 16_200,
   'flowcontrol.apiserver.k8s.io': 16_100,
   'resource.k8s.io': 16_200,
+  'storagemigration.k8s.io': 15_800,
 };
 
 const VERSION_PRIORITIES: Readonly<Record<string, number>> = {

@@ -41,6 +41,8 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
 
   /** Applied when a request is decoded, so the client's field manager owns the results. */
   readonly defaults?: Fill;
+  /** Defaults that came with a gate. Objects that were stored without them get them when read. */
+  readonly addedDefaults?: Fill;
   /** The status of a new object; empty by default. */
   readonly initialStatus?: (object: KubernetesObject, context: StrategyContext) => JsonObject;
   /** Runs after admission and the reset of the status. `old` is undefined on create. */
@@ -124,7 +126,7 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
         (path) => !sameJson(valueAt(counted, ...path), valueAt(old, ...path)),
       );
     },
-    applyDefaults: ofObject(defaults),
+    applyDefaults: ofObject(all(defaults, kind.addedDefaults ?? all())),
     prepareForCreate(object, context) {
       const status = initialStatus?.(object, context) ?? {};
       return prepare(hasStatus ? { ...object, status } : object, undefined, context);

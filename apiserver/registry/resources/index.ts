@@ -27,6 +27,7 @@ export function builtinResources(types: BuiltinTypes): readonly ResourceDefiniti
   const hashes = new Map(types.resources.map((each) => [idOf(each), each.storageVersionHash]));
   const descriptions = Object.values(kinds).map((kind) => kindWith(kind, types.gates));
   return types.resources
+    .toSorted((a, b) => (a.resource < b.resource ? -1 : 1))
     .map((resource) => definitionOf(types, resource, describe(descriptions, resource), hashes))
     .sort((a, b) => rankOf(a) - rankOf(b) || compareVersions(a.version, b.version));
 }
@@ -114,6 +115,7 @@ const groupOrder: readonly string[] = [
   'discovery.k8s.io',
   'resource.k8s.io',
   'flowcontrol.apiserver.k8s.io',
+  'storagemigration.k8s.io',
 ];
 
 function rankOf({ group }: ResourceDefinition): number {

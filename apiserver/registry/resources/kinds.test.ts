@@ -1,6 +1,7 @@
 /** The table of built-in kinds, and what they add to new objects. */
 import t from 'tap';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import { builtTypesOf } from '../../schema/test-support/built-types';
 import type { BuiltinKind } from './builtin-kind';
 import { without } from './defaults/fill';
 import { dropping, gated } from './gated-fields';
@@ -8,13 +9,15 @@ import { listAt, objectAt, textAt } from './fields';
 import * as kinds from './kinds';
 import { kindWith } from './builtin-kind';
 import { featureGatesOf } from '../../features';
-import { complete, find, storedResources } from './validation/test-support/judge';
+import { complete, find } from './validation/test-support/judge';
 
 const gates = featureGatesOf();
 
 t.test('each stored kind has one description, and each description a served kind', (t) => {
   const idOf = ({ group, kind }: { group: string; kind: string }) => `${group}/${kind}`;
-  const stored = storedResources.map(idOf);
+  const stored = builtTypesOf('latest')
+    .resources.filter(({ verbs }) => verbs.includes('watch'))
+    .map(idOf);
   t.strictSame(
     Object.values(kinds)
       .map((kind) => idOf(kindWith(kind, gates)))

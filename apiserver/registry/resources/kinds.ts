@@ -1,7 +1,9 @@
 /** Registers the description of each built-in kind: a `BuiltinKind` or a `GatedKind`. */
 export { certificateSigningRequestKind } from './access/certificate-requests';
+export { podCertificateRequestKind } from './access/pod-certificates';
 export { clusterRoleBindingKind, clusterRoleKind, roleBindingKind, roleKind } from './access/rbac';
 export { serviceAccountKind } from './access/service-accounts';
+export { clusterTrustBundleKind } from './access/trust-bundles';
 export { componentStatusKind } from './core/component-statuses';
 export { configMapKind, secretKind } from './core/config-data';
 export { coreEventKind, eventKind } from './core/events';
@@ -17,6 +19,7 @@ export { apiServiceKind } from './extensions/api-services';
 export { crdKind } from './extensions/crds';
 export { flowSchemaKind } from './extensions/flow-schemas';
 export { priorityLevelKind } from './extensions/priority-levels';
+export { storageVersionMigrationKind } from './extensions/storage-migrations';
 export { mutatingWebhookKind, validatingWebhookKind } from './extensions/webhooks';
 export { endpointSliceKind, endpointsKind } from './networking/endpoints';
 export { ingressClassKind, ingressKind } from './networking/ingresses';
@@ -39,5 +42,6 @@ export { jobKind } from './workloads/batch/job';
 export { deviceClassKind } from './workloads/devices/device-class';
 export { resourceClaimKind, resourceClaimTemplateKind } from './workloads/devices/resource-claim';
 export { resourceSliceKind } from './workloads/devices/resource-slice';
+export { deviceTaintRuleKind } from './workloads/devices/taint-rule';
 export { podKind, podTemplateKind } from './workloads/pod/kinds';
 export { podDisruptionBudgetKind } from './workloads/policy/disruption-budget';

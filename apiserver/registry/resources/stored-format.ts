@@ -7,6 +7,7 @@ import { isProtobuf, type KindCodec } from '../../schema';
 import { UndecodableValue, untypedFormat, type ValueFormat } from '../../storage';
 import type { Strategy } from '../strategy';
 import { otherVersion, type BuiltinKind } from './builtin-kind';
+import { all, ofObject } from './defaults/fill';
 import { droppedFields } from './dropped-fields';
 
 /** A kind, and the version in which it is stored. */
@@ -23,11 +24,12 @@ export function storedFormat(
   // kube-apiserver relies on defaulting as it reads: it stores a new PVC without its phase.
   const adopted = (object: KubernetesObject): KubernetesObject =>
     strategy.applyDefaults(codec.normalize(toStorageVersion(stored, codec, object)));
+  const withAddedDefaults = ofObject(stored.addedDefaults ?? all());
   const upgrade = (object: KubernetesObject): KubernetesObject => {
     // Without its final newline, kube-apiserver's JSON of a retired version looks like keelson's.
     const other = otherVersion(stored, object.apiVersion);
     if (other !== undefined && other.fromStored === undefined) return adopted(object);
-    return stored.upgradeStored?.(object) ?? object;
+    return withAddedDefaults(stored.upgradeStored?.(object) ?? object);
   };
   return {
     persist: (object) => codec.persist(upgrade(object)),

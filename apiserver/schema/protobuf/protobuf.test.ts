@@ -13,7 +13,7 @@ import {
 } from '../../machinery/object';
 import { decodeTyped } from '../decode';
 import type { GoType, StructType } from '../go-types';
-import { builtTypes as types } from '../test-support/built-types';
+import { builtTypes as types, builtTypesOf } from '../test-support/built-types';
 import { encodeProtobuf, parseProtobuf } from './envelope';
 
 const kinds = {
@@ -223,6 +223,7 @@ const fixtures = process.env['KEELSON_API_FIXTURES'] ?? '';
 const skip = fixtures === '' && 'set KEELSON_API_FIXTURES to k8s.io/api/testdata/HEAD';
 
 t.test("Kubernetes' fixtures decode to their JSON and encode to their bytes", { skip }, (t) => {
+  const types = builtTypesOf(process.env['KEELSON_API_VERSION']);
   const names = readdirSync(fixtures).filter((name) => /\.v\d+\.\w+\.pb$/.test(name));
   const objects = names.filter((name) => !name.includes('WatchEvent'));
   t.ok(objects.length > 60, `${objects.length} kinds`);
@@ -230,7 +231,11 @@ t.test("Kubernetes' fixtures decode to their JSON and encode to their bytes", { 
     const bytes = readFileSync(join(fixtures, name));
     const text = readFileSync(join(fixtures, name.replace(/pb$/, 'json')), 'utf8');
     const json = JSON.parse(text) as JsonObject;
-    t.strictSame(parsed(bytes), json, `${name} decodes`);
+    t.strictSame(
+      (parseProtobuf(types, kinds.Pod, bytes) as { value?: object }).value,
+      json,
+      `${name} decodes`,
+    );
     t.ok(bytes.equals(encodeProtobuf(types, json)), `${name} encodes`);
   }
   t.end();

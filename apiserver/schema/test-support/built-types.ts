@@ -1,14 +1,21 @@
 /** The built-in types of this build, for tests. */
 import { readApiFile } from '../../../base/node';
+import { featureGatesOf } from '../../features';
 import { loadBuiltinTypes, type BuiltinTypes } from '../builtin-types';
 
 function read(name: string): unknown {
   return JSON.parse(readApiFile(name));
 }
 
-/** Loaded from `dist/api`. */
-export const builtTypes: BuiltinTypes = loadBuiltinTypes({
-  resources: read('resources.json'),
-  schemas: () => read('schemas.json'),
-  messages: () => read('proto.json'),
-});
+/** Loads the types of a version from `dist/api`. */
+export function builtTypesOf(kubernetesVersion?: string): BuiltinTypes {
+  return loadBuiltinTypes({
+    resources: read('resources.json'),
+    schemas: () => read('schemas.json'),
+    messages: () => read('proto.json'),
+    gates: featureGatesOf({ kubernetesVersion }),
+  });
+}
+
+/** Those of the default version. */
+export const builtTypes: BuiltinTypes = builtTypesOf();

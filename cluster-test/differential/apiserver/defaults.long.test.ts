@@ -1,5 +1,6 @@
 /** What a new server of each version has and admits, against the real kube-apiserver. */
 import t from 'tap';
+import { gateProblem, settableGates, type KubernetesVersion } from '../../../apiserver/features';
 import { objectsAt, textAt, textsAt } from '../../../apiserver/machinery/fields';
 import { canonicalJson } from '../../../apiserver/machinery/json';
 import type { JsonObject } from '../../../apiserver/machinery/object';
@@ -92,6 +93,19 @@ async function admissionOf(server: Server): Promise<readonly string[]> {
   return [...lines, `token ${JSON.stringify(token['code'])}`];
 }
 
+/** The server's gates that keelson does not know, or that have another default there. */
+async function wrongGates(server: Server, version: KubernetesVersion): Promise<readonly string[]> {
+  const headers = { accept: '*/*' };
+  const { text } = await server.send({ method: 'GET', path: '/metrics', headers, body: '' });
+  const gates = [...text.matchAll(/^kubernetes_feature_enabled\{name="(\w+)".* (\d)$/gm)];
+  return gates.flatMap(([, name = '', value]) => {
+    const isOn = value === '1';
+    const isRight =
+      gateProblem(name, isOn, version) === undefined && settableGates(version)[name] !== !isOn;
+    return isRight ? [] : name;
+  });
+}
+
 for (const kubernetesVersion of REFERENCE_VERSIONS) {
   const binary = findReference(kubernetesVersion);
   const { skip } = binary;
@@ -104,6 +118,7 @@ for (const kubernetesVersion of REFERENCE_VERSIONS) {
       t.strictSame(await objectsOf(ours, path), await objectsOf(theirs, path), path);
     }
     t.strictSame(await endpointsOf(ours), await endpointsOf(theirs));
+    t.strictSame(await wrongGates(theirs, kubernetesVersion), ['AllBeta'], 'which changes others');
     t.strictSame(await admissionOf(ours), await admissionOf(theirs));
   });
 }

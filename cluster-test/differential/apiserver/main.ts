@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import {
   featureGatesOf,
+  isAtLeast,
   parseKubernetesVersion,
   type FeatureSettings,
 } from '../../../apiserver/features';
@@ -89,7 +90,9 @@ async function compareCel(
   options: { readonly seed: string; readonly count: number; readonly hasWording: boolean },
 ): Promise<number> {
   const expressions = cel.generate(options.seed, options.count, {
-    hasMutations: gates.includes('MutatingAdmissionPolicy'),
+    hasMutations:
+      gates.includes('MutatingAdmissionPolicy') ||
+      isAtLeast(parseKubernetesVersion(version), '1.36'),
     hasListExtensions: features.kubernetesVersion === version,
     version,
   });

@@ -3,7 +3,9 @@ import t, { type Test } from 'tap';
 import {
   DEFAULT_KUBERNETES_VERSION,
   featureGatesOf,
+  isAtLeast,
   KUBERNETES_VERSIONS,
+  LATEST_KUBERNETES_VERSION,
   type KubernetesVersion,
 } from '../../../apiserver/features';
 import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
@@ -49,20 +51,21 @@ const OUTCOMES: Readonly<Record<KubernetesVersion, string>> = {
   '1.34': '200 409 400 Name,Secrets,Age',
   '1.35': '200 409 400 Name,Age',
   '1.36': '200 409 400 Name,Age',
+  '1.37': '200 409 400 Name,Age',
 };
 
 for (const kubernetesVersion of KUBERNETES_VERSIONS) {
   t.test(`defaults, causes and warnings are those of ${kubernetesVersion}`, async (t) => {
     const keelson = await startKeelson({ kubernetesVersion });
     t.teardown(() => keelson.close());
-    const isDefault = kubernetesVersion === DEFAULT_KUBERNETES_VERSION;
+    const runsAll = isAtLeast(kubernetesVersion, DEFAULT_KUBERNETES_VERSION);
     const suites = verdictSuites(await loadSamples(keelson, featureGatesOf({ kubernetesVersion })));
-    if (isDefault) {
+    if (kubernetesVersion === LATEST_KUBERNETES_VERSION) {
       const written = [...readVerdicts().values()].flat();
       t.equal(suites.flatMap(({ cases }) => cases).length, written.length, 'each has its sample');
     }
     for (const suite of suites) {
-      const cases = suite.cases.filter(({ before }) => isDefault || before !== undefined);
+      const cases = suite.cases.filter(({ before }) => runsAll || before !== undefined);
       if (cases.length > 0) await check(t, keelson, { ...suite, cases }, kubernetesVersion);
     }
     const [watch, token, list, table] = (

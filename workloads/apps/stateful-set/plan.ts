@@ -3,7 +3,7 @@
  *
  * Each ordinal is visited first, then surplus Pods go, then outdated ones are replaced from the
  * highest ordinal down. OrderedReady takes one step at a time and waits for the Pods before it.
- * Parallel scales at once, but still updates one Pod at a time.
+ * Parallel scales at once, but still updates only one Pod, or `maxUnavailable`, at a time.
  */
 import {
   isPodReady,
@@ -13,7 +13,8 @@ import {
   type StatefulSet,
   type StatefulSetStatus,
 } from '../../../apiserver/controllers';
-import { isAvailable } from '../availability';
+import type { FeatureGates } from '../../../apiserver/features';
+import { isAvailable, podCountOf } from '../availability';
 import { REVISION_LABEL, type History } from '../history';
 import { BURST_PODS_MAX } from '../pacing';
 import { ordinalsOf } from './identity';
@@ -25,6 +26,7 @@ export interface Observation {
   readonly pods: ReadonlyMap<number, Pod>;
   readonly history: History;
   readonly nowMs: number;
+  readonly gates: FeatureGates;
 }
 
 /** What is done for one ordinal. A Pod that `waits` only gets its missing claims. */
@@ -114,6 +116,7 @@ function nextInOrder(observed: Observation, [highest, ...lower]: readonly Pod[])
 function outdated(observed: Observation): Pod[] {
   const { type, rollingUpdate } = observed.set.spec.updateStrategy ?? {};
   if (type === 'OnDelete') return [];
+  if (observed.gates.isEnabled('MaxUnavailableStatefulSet')) return outdatedInBudget(observed);
   const { start, end } = ordinalsOf(observed.set);
   for (let ordinal = end - 1; ordinal >= start + (rollingUpdate?.partition ?? 0); ordinal--) {
     const pod = observed.pods.get(ordinal);
@@ -122,6 +125,28 @@ function outdated(observed: Observation): Pod[] {
     if (!isHealthy(pod, observed)) break;
   }
   return [];
+}
+
+/** The outdated Pods that are unavailable anyway, and as many others as `maxUnavailable` allows. */
+function outdatedInBudget(observed: Observation): Pod[] {
+  const { set, pods, history } = observed;
+  const { partition = 0, maxUnavailable = 1 } = set.spec.updateStrategy?.rollingUpdate ?? {};
+  const { start, end } = ordinalsOf(set);
+  const from = (first: number): Pod[] =>
+    [...pods]
+      .filter(([ordinal]) => ordinal >= first && ordinal < end)
+      .sort(([a], [b]) => b - a)
+      .map(([, pod]) => pod);
+  const isUp = (pod: Pod): boolean => isHealthy(pod, observed);
+  const allowed = Math.max(1, podCountOf(maxUnavailable, end - start, Math.floor));
+  const unavailable = end - start - from(start).filter(isUp).length;
+  const old = from(start + partition).filter(
+    (pod) => revisionOf(pod) !== history.latest.metadata.name,
+  );
+  return [
+    ...old.filter((pod) => !isUp(pod)),
+    ...old.filter(isUp).slice(0, Math.max(0, allowed - unavailable)),
+  ];
 }
 
 /** Returns the status that the set should have. */
@@ -135,7 +160,8 @@ export function statefulSetStatus(observed: Observation): StatefulSetStatus {
   const updatedReplicas = countAt(history.latest);
   // During a scale-down, updated Pods that are surplus must not stand in for outdated ones.
   const isComplete =
-    updateStrategy?.type === 'RollingUpdate' &&
+    (updateStrategy?.type === 'RollingUpdate' ||
+      observed.gates.isEnabled('OnDeleteUpdateCompletes')) &&
     [pods.length, updatedReplicas, ready.length].every((count) => count === replicas);
   const current = isComplete ? history.latest : currentRevision(observed);
   return {

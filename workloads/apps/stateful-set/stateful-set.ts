@@ -30,7 +30,7 @@ import {
 
 /** The `statefulset` controller. */
 export function statefulSetController(context: SimulationContext): Controller {
-  const { client, clock } = context;
+  const { client, clock, gates } = context;
   const sets = context.lister(STATEFUL_SETS);
   const pods = context.lister(PODS);
   const revisions = context.lister(CONTROLLER_REVISIONS);
@@ -68,7 +68,7 @@ export function statefulSetController(context: SimulationContext): Controller {
         await claimOwned(client, revisions, set),
       );
       const owned = await claimOwned(client, pods, set, (pod) => ordinalOf(set, pod) !== undefined);
-      const observed = { set, pods: byOrdinal(set, owned), history, nowMs: clock.wallMs() };
+      const observed = { set, pods: byOrdinal(set, owned), history, gates, nowMs: clock.wallMs() };
       try {
         if (set.metadata.deletionTimestamp === undefined) await advance(members, observed);
       } finally {

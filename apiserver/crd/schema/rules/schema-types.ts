@@ -22,7 +22,7 @@ export function typeOfSchema(
   isResource = isEmbedded(given),
   id = 'selfType',
 ): Type | undefined {
-  const schema = isResource ? withResourceFields(given) : given;
+  const schema = isResource ? withResourceFields(given, gates) : given;
   const { items, properties = {}, additionalProperties: values, maxLength } = schema;
   if (schema['x-kubernetes-int-or-string'] === true) {
     const isBounded = maxLength !== undefined && gates.isEnabled('CelIntOrStringMaxLength');
@@ -92,16 +92,29 @@ const RESOURCE_FIELDS = {
 
 /**
  * The schema of a resource as rules see it. Of the metadata they see the two names alone, unless
- * the schema itself declares these, `kind` and `apiVersion`.
+ * the schema itself declares these, `kind` and `apiVersion`. Only sizes depend on `gates`.
  */
-export function withResourceFields(schema: StructuralSchema): StructuralSchema {
+export function withResourceFields(
+  schema: StructuralSchema,
+  gates?: FeatureGates,
+): StructuralSchema {
   const { apiVersion, kind, metadata } = schema.properties ?? {};
   const { name, generateName } = metadata?.properties ?? {};
   const isDeclared = [apiVersion, kind, name, generateName].every(
     (each) => each?.type === 'string',
   );
   if (isDeclared) return schema;
-  return { ...schema, properties: { ...schema.properties, ...RESOURCE_FIELDS } };
+  const properties = { ...schema.properties, ...RESOURCE_FIELDS };
+  if (gates?.isEnabled('CelBoundedNames') !== true) return { ...schema, properties };
+  const names = { name: boundedText(name, 253), generateName: boundedText(generateName, 252) };
+  return {
+    ...schema,
+    properties: { ...properties, metadata: { type: 'object', properties: names } },
+  };
+}
+
+function boundedText(declared: StructuralSchema | undefined, most: number): StructuralSchema {
+  return { ...STRING, maxLength: Math.min(most, declared?.maxLength ?? most) };
 }
 
 const text: Type = { ...typeNamed('string'), most: CONTENT_BYTES_MAX };

@@ -27,7 +27,6 @@ export const EXPRESSIONS: readonly (readonly [KubernetesVersion, string, RegExp?
   ['1.35', '[2, 1].sort() == [1, 2]', /undeclared reference to 'sort'/],
   ['1.35', '[1].sortBy(v, v) == [1]', /undeclared reference to 'sortBy'/],
   ['1.35', 'lists.range(1) == [0]', /undeclared reference to 'lists'/],
-  ['1.36', '[1].existsOne(v, v == 1)', /undeclared reference to 'existsOne'/],
 ];
 
 const QUANTITY = {

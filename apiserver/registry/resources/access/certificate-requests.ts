@@ -1,8 +1,6 @@
 /** CertificateSigningRequests (k8s: certificates/validation, registry/certificates). */
-import { invalidField } from '../../../machinery/field-error';
 import { pathField } from '../../../machinery/field-selector';
 import { numberAt, objectAt, textAt, withoutFields } from '../../../machinery/fields';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../../../machinery/name-validation';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
 import { humanDuration } from '../../../machinery/time';
@@ -10,20 +8,9 @@ import type { StrategyContext } from '../../strategy';
 import type { GatedKind } from '../builtin-kind';
 import { ageColumn, ageOf, column, conditionOf, nameColumn, none } from '../printers/columns';
 import { onCreate } from '../validation/change';
-import {
-  all,
-  each,
-  fields,
-  maxBytes,
-  number,
-  oneOf,
-  orEmpty,
-  required,
-  text,
-  textThat,
-  type Check,
-} from '../validation/check';
+import { all, each, fields, number, oneOf, orEmpty, required, textThat } from '../validation/check';
 import { uniqueItems } from '../validation/lists';
+import { signerName } from '../validation/signers';
 import { approval, signing } from './certificate-status';
 
 const USAGES = [
@@ -55,38 +42,6 @@ const USAGES = [
 const pemRequest = textThat(
   (request) => Buffer.from(request, 'base64').includes('-----BEGIN CERTIFICATE REQUEST-----'),
   'PEM block type must be CERTIFICATE REQUEST',
-);
-
-const signerName: Check = (value, at) => {
-  const [domain = '', path, ...surplus] = textAt(value).split('/');
-  if (path === undefined || surplus.length > 0) {
-    const form = "a fully qualified domain and path of the form 'example.com/signer-name'";
-    return [invalidField(at, value, `must be ${form}`)];
-  }
-  return [
-    ...signerDomain(domain, at),
-    ...labels(dnsSubdomainProblems)(path, at),
-    ...maxBytes(571)(value, at),
-  ];
-};
-
-/** Reports the first invalid label of a dotted name. */
-function labels(problemsOf: (label: string) => readonly string[]): Check {
-  return text((name) => {
-    const label = name.split('.').find((part) => problemsOf(part).length > 0);
-    return label === undefined
-      ? []
-      : problemsOf(label).map((problem) => `validating label "${label}": ${problem}`);
-  });
-}
-
-const signerDomain = all(
-  maxBytes(253),
-  labels(dnsLabelProblems),
-  textThat(
-    (domain) => domain.includes('.'),
-    'should be a domain with at least two segments separated by dots',
-  ),
 );
 
 const notLegacy = textThat(

@@ -248,6 +248,10 @@ export const nodeKind: GatedKind = (gates) => ({
     ),
   ),
   gatedFields: [
+    gated(
+      'InPlacePodVerticalScalingSchedulerPreemption',
+      fill.inside('spec', fill.without('podPreemptionPolicy')),
+    ),
     gated('NodeDeclaredFeatures', fill.inside('status', fill.without('declaredFeatures'))),
   ],
   prepare: (node, old, context) => dropFeatures(dropConfigSource(node), old, context),

@@ -2,17 +2,20 @@
 import {
   definitionErrors,
   definitionWarnings,
+  hasCondition,
   nameErrors,
   withCondition,
   type DefinitionCondition,
 } from '../../../crd/schema';
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
 import type { KubernetesObject } from '../../../machinery/object';
+import type { TablePrinter } from '../../../machinery/table';
 import { withOwnersOf } from '../../object-meta';
 import type { Cleanup } from '../../strategy';
 import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
+import { column, nameColumn, wide } from '../printers/columns';
 import { always } from '../validation/change';
 import { all, fields, misplaced, object, required, when } from '../validation/check';
 import { listThat } from '../validation/lists';
@@ -76,6 +79,31 @@ const cleanup: Cleanup = {
   manualAdvice: (name) => `Delete its objects first: kubectl delete ${name} --all --all-namespaces`,
 };
 
+const printer: TablePrinter = {
+  columns: [
+    nameColumn,
+    column('Scope'),
+    column('Versions'),
+    column('Created At', 'date'),
+    ...['Group', 'Kind', 'ShortNames'].map(wide),
+    column('Established', 'boolean', { wide: true }),
+  ],
+  cells: (crd) => [
+    crd.metadata.name ?? '',
+    textAt(crd, 'spec', 'scope'),
+    objectsAt(crd, 'spec', 'versions')
+      .filter((each) => isTrueAt(each, 'served'))
+      .map((each) => textAt(each, 'name') + (isTrueAt(each, 'storage') ? '(storage)' : ''))
+      .sort()
+      .join(),
+    crd.metadata.creationTimestamp ?? '',
+    textAt(crd, 'spec', 'group'),
+    textAt(crd, 'spec', 'names', 'kind'),
+    textsAt(crd, 'spec', 'names', 'shortNames').join(),
+    hasCondition(crd, 'Established'),
+  ],
+};
+
 /** Describes CustomResourceDefinitions. */
 export const crdKind: GatedKind = (gates) => ({
   group: 'apiextensions.k8s.io',
@@ -111,4 +139,5 @@ export const crdKind: GatedKind = (gates) => ({
   ],
   otherVersions: [{ apiVersion: 'apiextensions.k8s.io/v1beta1', toStored: crdFromV1beta1 }],
   cleanup,
+  ...(gates.isEnabled('CrdColumns') && { printer }),
 });

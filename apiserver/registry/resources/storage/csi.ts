@@ -135,6 +135,9 @@ export const csiDriverKind: GatedKind = (gates) => ({
       volumeLifecycleModes: ['Persistent'],
     }),
   ),
+  ...(gates.isEnabled('VolumeLimitScaling') && {
+    addedDefaults: fill.inside('spec', fill.absent({ preventPodSchedulingIfMissing: false })),
+  }),
   gatedFields: [
     gated('CSIServiceAccountTokenSecrets', withoutSpec('serviceAccountTokenInSecrets')),
     gated('MutableCSINodeAllocatableCount', withoutSpec('nodeAllocatableUpdatePeriodSeconds')),
@@ -201,6 +204,7 @@ export const csiNodeKind: GatedKind = (gates) => ({
   allowUnconditionalUpdate: false,
   returnsDeletedObject: true,
   validate: (node) => withOlderCauses(gates, [emptyDriverName], nodeSpec(node['spec'], 'spec')),
+  gatedFields: [gated('CSIVolumeHealth', fill.inside('status', fill.without('storageHealth')))],
   validateUpdate: driversChange(gates),
   printer: printer([column('Drivers', 'integer')], (object) => [
     listAt(object, 'spec', 'drivers').length,

@@ -210,6 +210,7 @@ export const persistentVolumeClaimKind: GatedKind = (gates) => ({
     ),
   ),
   gatedFields: [
+    gated('CSIVolumeHealth', fill.inside('status', fill.without('healthStatus'))),
     attributesClassName,
     ...(['currentVolumeAttributesClassName', 'modifyVolumeStatus'] as const).map((name) =>
       gated('VolumeAttributesClass', fill.inside('status', fill.without(name))),

@@ -1,7 +1,11 @@
 /** Defaults, validation and warnings of the workload kinds, through the API. */
 import t from 'tap';
 import { utf8 } from '../../../../base/encoding/bytes';
-import { KUBERNETES_VERSIONS } from '../../../features';
+import {
+  DEFAULT_KUBERNETES_VERSION,
+  KUBERNETES_VERSIONS,
+  LATEST_KUBERNETES_VERSION,
+} from '../../../features';
 import { listAt, textAt } from '../../../machinery/fields';
 import type { Json } from '../../../machinery/object';
 import { allPlugins } from '../../../test-support/guarded-api';
@@ -79,7 +83,8 @@ t.test('workload kinds', async (t) => {
 
   await t.test('are validated as kube-apiserver validates them', async (t) => {
     for (const [i, [name, one]] of readCases().entries()) {
-      t.strictSame(...(await verdicts(api, one, `case-${i}`, one)), name);
+      const verdict = verdictIn(one, DEFAULT_KUBERNETES_VERSION);
+      if (verdict !== null) t.strictSame(...(await verdicts(api, one, `case-${i}`, verdict)), name);
     }
   });
 
@@ -202,11 +207,14 @@ t.test('workload kinds', async (t) => {
   });
 });
 
-t.test('older versions give their own verdicts on workloads', async (t) => {
-  for (const kubernetesVersion of KUBERNETES_VERSIONS.slice(0, -1)) {
+t.test('other versions give their own verdicts on workloads', async (t) => {
+  for (const kubernetesVersion of KUBERNETES_VERSIONS.filter(
+    (each) => each !== DEFAULT_KUBERNETES_VERSION,
+  )) {
     const api = await startTestApi(t, { admissionPlugins: allPlugins, kubernetesVersion });
     for (const [i, [name, one]] of readCases().entries()) {
-      const verdict = one.upTo === undefined ? null : verdictIn(one, kubernetesVersion);
+      const isCovered = one.upTo === undefined && kubernetesVersion !== LATEST_KUBERNETES_VERSION;
+      const verdict = isCovered ? null : verdictIn(one, kubernetesVersion);
       if (verdict === null) continue;
       const title = `${kubernetesVersion}: ${name}`;
       t.strictSame(...(await verdicts(api, one, `case-${i}`, verdict)), title);

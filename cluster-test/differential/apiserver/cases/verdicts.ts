@@ -1,5 +1,5 @@
 /**
- * Loads `verdicts/*.yaml`: by sample, merge patches with the response that Kubernetes 1.36 gives.
+ * Loads `verdicts/*.yaml`: by sample, merge patches with the response of the latest Kubernetes.
  * `verdicts.test.ts` holds keelson to them without a real server, and every sweep sends them to
  * the real one. They cover rules that no mutation of a single field reaches.
  */

@@ -1,6 +1,7 @@
 /** Tests of the generator and the comparison, and in a long run a fixed seed against real servers. */
 import t from 'tap';
 import { functionNames } from '../../../../apiserver/cel';
+import { isAtLeast } from '../../../../apiserver/features';
 import { isLongRun, LONG_RUN_ONLY } from '../../../../base/test-support/run-size';
 import { startKeelson } from '../servers/keelson';
 import { findReference, REFERENCE_VERSIONS, startReference } from '../servers/reference';
@@ -82,7 +83,7 @@ t.test('an unreadable item is allowed only after + has appended to a field', (t)
   t.end();
 });
 
-/** keelson serves mutating policies only as 1.36, where they are the beta ones of 1.34. */
+/** keelson serves mutating policies only from 1.36, where they are the beta ones of 1.34. */
 const PAIRS = [
   ...REFERENCE_VERSIONS.map((each) => [each, each] as const),
   ['1.36', '1.34'] as const,
@@ -96,17 +97,14 @@ for (const [kubernetesVersion, real] of PAIRS) {
     `expressions in ${kubernetesVersion} fare as in kube-apiserver ${real}`,
     { skip },
     async (t) => {
-      const hasMutations = kubernetesVersion !== real;
+      const isBeta = kubernetesVersion !== real;
       const keelson = await startKeelson({ kubernetesVersion });
       t.teardown(() => keelson.close());
-      const reference = await startReference(
-        hasMutations ? ['MutatingAdmissionPolicy'] : [],
-        command,
-      );
+      const reference = await startReference(isBeta ? ['MutatingAdmissionPolicy'] : [], command);
       t.teardown(() => reference.close());
       const expressions = generate('test', 2000, {
-        hasMutations,
-        hasListExtensions: !hasMutations,
+        hasMutations: isAtLeast(kubernetesVersion, '1.36'),
+        hasListExtensions: !isBeta,
         version,
       });
       const results = await compareExpressions(expressions, keelson, reference);

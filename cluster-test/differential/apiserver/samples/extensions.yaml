@@ -132,3 +132,19 @@ prioritylevel:
       borrowingLimitPercent: 20
       limitResponse: { type: Queue, queuing: { queues: 16, handSize: 4, queueLengthLimit: 10 } }
   status: { conditions: [{ type: Custom, status: 'True' }] }
+storageversionmigration:
+  apiVersion: storagemigration.k8s.io/v1
+  kind: StorageVersionMigration
+  spec: { resource: { group: example.com, resource: things } }
+  status:
+    resourceVersion: '7'
+    conditions:
+      [
+        {
+          type: Succeeded,
+          status: 'True',
+          reason: R,
+          message: m,
+          lastTransitionTime: '2020-01-01T00:00:00Z',
+        },
+      ]

@@ -117,3 +117,20 @@ resourceslice-counters:
     pool: *pool
     nodeSelector: *nodes
     sharedCounters: [{ name: gpu, counters: { memory: { value: 8Gi } } }]
+devicetaintrule:
+  apiVersion: resource.k8s.io/v1
+  kind: DeviceTaintRule
+  spec:
+    deviceSelector: { driver: gpu.example.com, pool: p, device: d }
+    taint: { key: example.com/k, value: v, effect: NoSchedule, timeAdded: '2020-01-01T00:00:00Z' }
+  status:
+    conditions:
+      [
+        {
+          type: EvictionInProgress,
+          status: 'True',
+          reason: R,
+          message: m,
+          lastTransitionTime: '2020-01-01T00:00:00Z',
+        },
+      ]

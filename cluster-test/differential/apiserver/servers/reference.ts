@@ -1,7 +1,9 @@
 /** The real kube-apiserver and etcd, on loopback, without a controller manager. */
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { join } from 'node:path';
+import { KUBERNETES_VERSIONS } from '../../../../apiserver/features';
 import { open1, type Target } from '../../../../apiserver/test-support/tls-client';
 import { systemCode } from '../../../../base/node';
 import { packageRoot } from '../../../../base/node/package-info';
@@ -11,12 +13,24 @@ import { prepareKubeApiserver } from '../../../launch/kube-apiserver';
 import { writeFrontProxy } from './front-proxy';
 import { headersOf, readText, USERS, type Request, type Response, type Server } from './server';
 
-const ADMISSION_V1 = 'admissionregistration.k8s.io/v1';
+/** By gate, the resources that are beta before keelson serves them, and their version then. */
+const BETAS = [
+  ['MutatingAdmissionPolicy', '/mutatingadmissionpolic', 'admissionregistration.k8s.io/v1beta1'],
+  ['ClusterTrustBundle', '/clustertrustbundles', 'certificates.k8s.io/v1beta1'],
+  ['PodCertificateRequest', '/podcertificaterequests', 'certificates.k8s.io/v1beta1'],
+  ['DRADeviceTaintRules', '/devicetaintrules', 'resource.k8s.io/v1beta2'],
+  ['StorageVersionMigrator', '/storageversionmigrations', 'storagemigration.k8s.io/v1beta1'],
+] as const;
 
 const ON_PATH = 'kube-apiserver';
 
-/** The versions that conda-forge has. */
-export const REFERENCE_VERSIONS = ['1.32', '1.33', '1.34'] as const;
+const ON_CONDA_FORGE: readonly string[] = ['1.32', '1.33', '1.34'];
+
+/** The versions that conda-forge has, and any other that is in `.cache`. */
+export const REFERENCE_VERSIONS = KUBERNETES_VERSIONS.filter(
+  (each) =>
+    ON_CONDA_FORGE.includes(each) || existsSync(join(packageRoot(), `.cache/kubernetes-${each}`)),
+);
 
 /** A real kube-apiserver of one minor version. */
 export interface ReferenceBinary {
@@ -36,7 +50,9 @@ export function findReference(minor: string): ReferenceBinary {
       return { command, version, skip: whyUnusable('etcd') ?? false };
     }
   }
-  const install = `micromamba create -p ./${prefix} -c conda-forge kubernetes-server=${minor}`;
+  const install = ON_CONDA_FORGE.includes(minor)
+    ? `micromamba create -p ./${prefix} -c conda-forge kubernetes-server=${minor}`
+    : `put it in ./${prefix}/bin`;
   return {
     command: ON_PATH,
     version: minor,
@@ -57,7 +73,7 @@ export async function startReference(
 ): Promise<Server> {
   const etcd = await startEtcd('etcd');
   const launch = await prepareKubeApiserver(USERS);
-  const hasBetaPolicies = featureGates.includes('MutatingAdmissionPolicy');
+  const betas = BETAS.filter(([gate]) => featureGates.includes(gate));
   const flags = [
     `--etcd-servers=${etcd.url}`,
     `--feature-gates=${featureGates.map((gate) => `${gate}=true`).join(',')}`,
@@ -66,14 +82,18 @@ export async function startReference(
     '--enable-aggregator-routing',
     // Its controller would write FlowSchema conditions between two steps.
     '--enable-priority-and-fairness=false',
-    ...(hasBetaPolicies ? [`--runtime-config=${ADMISSION_V1}beta1=true`] : []),
+    ...betas.map(([, , version]) => `--runtime-config=${version}=true`),
     ...(await writeFrontProxy(launch.workspace.directory)),
   ];
   const agent = new Agent({ keepAlive: true });
   const server: Server = {
     send: (request) => {
-      const isBeta = hasBetaPolicies && request.path.includes('/mutatingadmissionpolic');
-      return (isBeta ? sendAsBeta : send)(agent, launch, request).catch(asPanic);
+      const beta = betas.find(([, path]) => request.path.includes(path))?.[2];
+      const sent =
+        beta === undefined
+          ? send(agent, launch, request)
+          : sendAsBeta(agent, launch, request, beta);
+      return sent.catch(asPanic);
     },
     async close() {
       agent.destroy();
@@ -96,15 +116,21 @@ function asPanic(error: unknown): Response {
   return { code: 500, warnings: [], text: 'kube-apiserver closed the connection' };
 }
 
-/** Before 1.36, mutating policies have the same fields under v1beta1. */
-async function sendAsBeta(agent: Agent, target: Target, request: Request): Promise<Response> {
-  const beta = `${ADMISSION_V1}beta1`;
+/** Sends a request for a stable resource to its beta version, and drops what only that has. */
+async function sendAsBeta(
+  agent: Agent,
+  target: Target,
+  request: Request,
+  beta: string,
+): Promise<Response> {
+  const stable = beta.replace(/beta\d$/, '');
   const response = await send(agent, target, {
     ...request,
-    path: request.path.replace(ADMISSION_V1, beta),
-    body: request.body.replaceAll(ADMISSION_V1, beta),
+    path: request.path.replace(stable, beta),
+    body: request.body.replaceAll(stable, beta),
   });
-  return { ...response, text: response.text.replaceAll(beta, ADMISSION_V1) };
+  const text = response.text.replace(/"(pkixPublicKey|proofOfPossession)":null,/g, '');
+  return { ...response, text: text.replaceAll(beta, stable) };
 }
 
 async function send(agent: Agent, target: Target, request: Request): Promise<Response> {

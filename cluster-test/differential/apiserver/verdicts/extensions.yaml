@@ -51,3 +51,12 @@ prioritylevel:
   - create: { spec: { limited: { limitResponse: { queuing: { handSize: 16 } } } } }
     causes:
       - spec.limited.limitResponse.queuing.handSize Invalid
+storageversionmigration:
+  - {
+      create: { spec: { resource: { resource: Things } } },
+      causes: [spec.resource.resource Invalid],
+    }
+  - { status: { conditions: null }, causes: [status.conditions Invalid] }
+devicetaintrule:
+  - { create: { spec: { taint: { effect: Other } } }, causes: [spec.taint.effect NotSupported] }
+  - { update: { spec: { taint: { effect: NoExecute } } }, result: { metadata: { generation: 2 } } }

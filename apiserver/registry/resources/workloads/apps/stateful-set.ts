@@ -12,7 +12,7 @@ import {
 import { sameJson } from '../../../../machinery/json';
 import type { KubernetesObject } from '../../../../machinery/object';
 import type { GatedKind } from '../../builtin-kind';
-import { inside, without } from '../../defaults/fill';
+import { absent, inside, without, type Fill } from '../../defaults/fill';
 import { dropping, gated } from '../../gated-fields';
 import { column, containerCells, printer } from '../../printers/columns';
 import { imageColumns, readyText } from '../../printers/templates';
@@ -168,9 +168,12 @@ function warnings(
   ];
 }
 
+const inRollingUpdate = (fill: Fill): Fill =>
+  inside('spec', inside('updateStrategy', inside('rollingUpdate', fill)));
+
 const maxUnavailableGate = gated(
   'MaxUnavailableStatefulSet',
-  inside('spec', inside('updateStrategy', inside('rollingUpdate', without('maxUnavailable')))),
+  inRollingUpdate(without('maxUnavailable')),
 );
 
 /** Describes StatefulSets. */
@@ -182,6 +185,9 @@ export const statefulSetKind: GatedKind = (gates) => ({
   nameRule: 'dnsLabel',
   generationFields: ['spec'],
   defaults: statefulSetDefaults,
+  ...(gates.isEnabled('MaxUnavailableStatefulSet') && {
+    addedDefaults: inRollingUpdate(absent({ maxUnavailable: 1 })),
+  }),
   prepare: dropping([maxUnavailableGate, ...podSpecGatesAt('spec', 'template', 'spec')]),
   validate: ({ spec }, old) => [
     ...(old === undefined ? newSpec(gates)(spec, 'spec') : []),

@@ -69,10 +69,7 @@ function scalesToZeroForGood({ minReplicas, metrics }: JsonObject): boolean {
 }
 
 const autoscalerSpec = all(
-  fields({
-    minReplicas: atLeast(1),
-    maxReplicas: required(atLeast(1), 'must be set and greater than 0'),
-  }),
+  fields({ maxReplicas: required(atLeast(1), 'must be set and greater than 0') }),
   when(
     (spec) => (numberAt(spec, 'maxReplicas') ?? 0) < (numberAt(spec, 'minReplicas') ?? 0),
     fields({ maxReplicas: orZero(invalidIfSet('must be greater than or equal to `minReplicas`')) }),
@@ -110,11 +107,15 @@ export const autoscalerKind: GatedKind = (gates) => ({
   kind: 'HorizontalPodAutoscaler',
   shortNames: ['hpa'],
   categories: ['all'],
+  ...(gates.isEnabled('HPAGeneration') && { generationFields: ['spec'] }),
   defaults: autoscalerDefaults,
   gatedFields: [
     gated('HPAConfigurableTolerance', inside('spec', inside('behavior', ...tolerances))),
   ],
-  validate: ({ spec }) => withOlderCauses(gates, olderCauses, autoscalerSpec(spec, 'spec')),
+  validate: ({ spec }) => [
+    ...fields({ minReplicas: atLeast(gates.isEnabled('HPAScaleToZero') ? 0 : 1) })(spec, 'spec'),
+    ...withOlderCauses(gates, olderCauses, autoscalerSpec(spec, 'spec')),
+  ],
   validateStatusUpdate: ({ status }) => autoscalerStatus(status, 'status'),
   storedAs: { group: 'autoscaling', version: 'v2' },
   otherVersions: [

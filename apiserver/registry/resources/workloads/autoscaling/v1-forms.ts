@@ -132,6 +132,7 @@ export const conditionsCodec = listOf(
     lastTransitionTime: { codec: time, zero: null },
     reason: optionalString,
     message: optionalString,
+    observedGeneration: { codec: int32 },
   }),
 );
 

@@ -4,7 +4,8 @@ import { invalidField, unsupportedField } from '../../../../machinery/field-erro
 import { listAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
 import type { GatedKind } from '../../builtin-kind';
-import { dropping } from '../../gated-fields';
+import { inside, without } from '../../defaults/fill';
+import { dropping, gated } from '../../gated-fields';
 import { column, containerCells, none, printer, selectorText, since } from '../../printers/columns';
 import { templateColumns } from '../../printers/templates';
 import {
@@ -128,6 +129,12 @@ export const cronJobKind: GatedKind = (gates) => ({
   shortNames: ['cj'],
   categories: ['all'],
   generationFields: ['spec'],
+  gatedFields: [
+    gated(
+      'WorkloadWithJob',
+      inside('spec', inside('jobTemplate', inside('spec', without('scheduling')))),
+    ),
+  ],
   defaults: cronJobDefaults(gates),
   prepare: dropping(podSpecGatesAt(...POD_SPEC)),
   validate: (job, old) => [

@@ -12,7 +12,8 @@ import { humanDuration, parseTime } from '../../../../machinery/time';
 import { withMetadata } from '../../../object-meta';
 import type { StrategyContext } from '../../../strategy';
 import type { GatedKind } from '../../builtin-kind';
-import { absent, ensured } from '../../defaults/fill';
+import { absent, ensured, inside, without } from '../../defaults/fill';
+import { gated } from '../../gated-fields';
 import { between, column, conditionOf, countAt, printer, unknown } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { allChanges, immutable, type ChangeCheck } from '../../validation/change';
@@ -158,6 +159,7 @@ export const jobKind: GatedKind = (gates) => ({
   kind: 'Job',
   categories: ['all'],
   generationFields: ['spec'],
+  gatedFields: [gated('WorkloadWithJob', inside('spec', without('scheduling')))],
   defaults: jobDefaults,
   prepare: (job, old, context) =>
     dropGatedTemplateFields(

@@ -59,6 +59,14 @@ const entryCount = object(({ attributes, capacity }, at) => {
 
 const exclusive = fields({ requestPolicy: forbidden('allowMultipleAllocations must be true') });
 
+/** A taint of a device, or of a DeviceTaintRule. */
+export const deviceTaint = (gates: FeatureGates): Check =>
+  fields({
+    key: qualifiedName,
+    value: text(labelValueProblems),
+    effect: required(deviceTaintEffect(gates)),
+  });
+
 /** An item of `spec.devices`. */
 export const publishedDevice = (gates: FeatureGates): Check =>
   all(
@@ -69,14 +77,7 @@ export const publishedDevice = (gates: FeatureGates): Check =>
       return entries(gates, attributeName, value)(capacity, `${at}.capacity`);
     }),
     fields({
-      taints: boundedList(
-        gates.isEnabled('DRATaintEffectNone') ? 16 : 4,
-        fields({
-          key: qualifiedName,
-          value: text(labelValueProblems),
-          effect: required(deviceTaintEffect(gates)),
-        }),
-      ),
+      taints: boundedList(gates.isEnabled('DRATaintEffectNone') ? 16 : 4, deviceTaint(gates)),
     }),
     consumedCounters(gates),
     bindingConditions,

@@ -18,7 +18,16 @@ export const unimplementedSliceFields = [
     'DRAListTypeAttributes',
     inDevices(inValues('attributes', without('bools', 'ints', 'strings', 'versions'))),
   ),
-  gated('DRANodeAllocatableResources', inDevices(without('nodeAllocatableResourceMappings'))),
+  gated(
+    'DRANodeAllocatableResources',
+    inDevices(without('nodeAllocatableResourceMappings', 'nodeAllocatableResources')),
+  ),
+  gated(
+    'DRADeviceCompatibilityGroups',
+    inDevices(each('consumesCounters', without('compatibilityGroups'))),
+  ),
+  gated('DRAOptionalNodeOperations', inside('spec', without('skipNodeOperations'))),
+  gated('DRAPartitionableDevicesType', inside('spec', without('partitionTypeAttribute'))),
 ];
 
 /** For the other fields of a ResourceSlice. */
@@ -43,9 +52,13 @@ export const dropGatedClassFields = dropping([
   gated('DRAExtendedResource', inside('spec', without('extendedResourceName'))),
 ]);
 
-const capacity = without('capacity');
-const inRequests = each('requests', inside('exactly', capacity), each('firstAvailable', capacity));
-const claimedCapacity = inside('spec', inside('devices', inRequests));
+const inRequests = (drop: Fill): Fill =>
+  inside(
+    'spec',
+    inside('devices', each('requests', inside('exactly', drop), each('firstAvailable', drop))),
+  );
+const claimedCapacity = inRequests(without('capacity'));
+const derivedAttributes = inRequests(without('derivedAttributes'));
 const inResults = (drop: Fill): Fill => inside('devices', each('results', drop));
 
 /** For a ResourceClaim and its status. Kubernetes keeps `distinctAttribute` and `tolerations`. */
@@ -67,9 +80,15 @@ export const dropGatedClaimFields = dropping([
     'DRADeviceBindingConditions',
     inside('status', inside('allocation', without('allocationTimestamp'), inResults(conditions))),
   ),
+  gated('DRADerivedAttributes', derivedAttributes),
+  gated(
+    'DRAOptionalNodeOperations',
+    inside('status', inside('allocation', inResults(without('skipNodeOperations')))),
+  ),
 ]);
 
 /** For a ResourceClaimTemplate. */
 export const dropGatedClaimTemplateFields = dropping([
   gated('DRAConsumableCapacity', inside('spec', claimedCapacity)),
+  gated('DRADerivedAttributes', inside('spec', derivedAttributes)),
 ]);

@@ -143,7 +143,11 @@ export const resourceSliceKind: GatedKind = (gates) => ({
       `spec.driver: driver names should be lowercase; "${driver}" contains uppercase characters`,
     ];
   },
-  selectableFields: [pathField('spec.nodeName'), pathField('spec.driver')],
+  selectableFields: [
+    pathField('spec.nodeName'),
+    pathField('spec.driver'),
+    ...(gates.isEnabled('DRAPoolSelector') ? [pathField('spec.pool.name')] : []),
+  ],
   printer: printer([column('Node'), column('Driver'), column('Pool')], (object) => [
     textAt(object, 'spec', 'nodeName'),
     textAt(object, 'spec', 'driver'),

@@ -1,10 +1,8 @@
 /** Defaults of pods and pod templates (K88). k8s: pkg/apis/core/v1/defaults.go. */
 import type { FeatureGates } from '../../../../features';
-import { amountsJson, amountsOfContainers } from '../../../../machinery/amounts';
 import type { FieldName } from '../../../../machinery/field-names';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { sameJson } from '../../../../machinery/json';
-import type { JsonObject } from '../../../../machinery/object';
 import {
   absent,
   all,
@@ -19,10 +17,9 @@ import {
   without,
   type Fill,
 } from '../../defaults/fill';
-import { isHugePages } from '../../validation/quantities';
 import { containerStatusLists } from './container-lists';
+import { impliedByPodLimits } from './pod-level-defaults';
 import { pullPolicyOf } from './pull-policy';
-import { isPodLevelResource } from './spec/pod-resources';
 
 const probe = all(
   nonzero({ failureThreshold: 3, periodSeconds: 10, successThreshold: 1, timeoutSeconds: 1 }),
@@ -171,30 +168,6 @@ export const templateDefaults = inside(
   ensured('spec', podSpec, imageVolumes),
 );
 
-function only(amounts: JsonObject, isKept: (name: string) => boolean): JsonObject {
-  return Object.fromEntries(Object.entries(amounts).filter(([name]) => isKept(name)));
-}
-
-/** Pod-level limits imply requests: those of the containers together, or else the limits. */
-const podLevelResources: Fill = (spec) => {
-  const resources = objectAt(spec, 'resources');
-  if (resources['limits'] === undefined && resources['requests'] === undefined) return spec;
-  const requested = objectAt(resources, 'requests');
-  const sum = (list: 'limits' | 'requests'): JsonObject =>
-    amountsJson(amountsOfContainers(spec, list));
-  const limits = {
-    ...only(sum('limits'), (name) => isHugePages(name) && requested[name] === undefined),
-    ...objectAt(resources, 'limits'),
-  };
-  if (Object.keys(limits).length === 0) return spec;
-  const requests = {
-    ...only(limits, isPodLevelResource),
-    ...only(sum('requests'), (name) => name === 'cpu' || name === 'memory'),
-    ...requested,
-  };
-  return { ...spec, resources: { ...resources, limits, requests } };
-};
-
 const positiveGrace: Fill = (spec) =>
   (numberAt(spec, 'terminationGracePeriodSeconds') ?? 0) < 0
     ? { ...spec, terminationGracePeriodSeconds: 1 }
@@ -221,7 +194,12 @@ export const podDefaults = (gates: FeatureGates): Fill =>
       absent({ enableServiceLinks: true }),
       each('containers', requestsFromLimits),
       each('initContainers', requestsFromLimits),
-      when(() => gates.isEnabled('PodLevelResources'), podLevelResources),
+      when(
+        () =>
+          gates.isEnabled('PodLevelResources') &&
+          !gates.isEnabled('PodLevelResourcesFixDefaulting'),
+        impliedByPodLimits,
+      ),
       hostPorts,
       positiveGrace,
     ),

@@ -55,13 +55,37 @@ const claims = all(without('resourceClaims'), inContainers(inside('resources', w
 const groupsPolicy = inside('securityContext', without('supplementalGroupsPolicy'));
 const resizePolicy = inContainers(without('resizePolicy'));
 
+const fileUsers = all(without('defaultUser', 'user'), each('items', without('user')));
+const inSources: Fill = (owner) =>
+  all(...Object.keys(owner).map((name) => inside(name, fileUsers)))(owner);
+const volumeUsers = each(
+  'volumes',
+  ...(['configMap', 'downwardAPI', 'secret'] as const).map((name) => inside(name, fileUsers)),
+  inside('projected', fileUsers, each('sources', inSources)),
+);
+
+const inHandlers = (drop: Fill): Fill =>
+  inContainers(
+    all(
+      inside('livenessProbe', drop),
+      inside('readinessProbe', drop),
+      inside('startupProbe', drop),
+      inside('lifecycle', inside('postStart', drop), inside('preStop', drop)),
+    ),
+  );
+
 const podSpecGates = [
+  gated('AtomicWriteVolumeUserFields', volumeUsers),
   gated('ClusterTrustBundleProjection', projection('clusterTrustBundle')),
   { ...gated('ContainerRestartRules', restartRules), since: 'ContainerRestartPolicyDropped' },
   gated('ContainerStopSignals', inContainers(stopSignal)),
   gated('DynamicResourceAllocation', claims),
+  gated('EmptyDirVolumeMode', each('volumes', inside('emptyDir', without('mode')))),
   gated('EnvFiles', inContainers(each('env', inside('valueFrom', without('fileKeyRef'))))),
+  gated('EvictionRequestAPI', without('evictionResponders')),
   gated('GenericWorkload', without('schedulingGroup', 'workloadRef')),
+  gated('GRPCContainerProbeTLS', inHandlers(inside('grpc', without('mode')))),
+  gated('H2CContainerProbe', inHandlers(inside('httpGet', without('protocol')))),
   gated('HostnameOverride', without('hostnameOverride')),
   gated('ImageVolume', imageVolumes),
   gated('InPlacePodVerticalScaling', resizePolicy),
@@ -71,6 +95,7 @@ const podSpecGates = [
   gated('SELinuxChangePolicy', inside('securityContext', without('seLinuxChangePolicy'))),
   gated('SupplementalGroupsPolicy', groupsPolicy),
   gated('UserNamespacesSupport', without('hostUsers')),
+  gated('VolumeBindMountOptions', inContainers(each('volumeMounts', without('bindMountOptions')))),
 ] as const;
 
 /** The gates of the pod spec at a path. */
@@ -90,6 +115,7 @@ const inStatuses = (drop: Fill): Fill =>
 
 /** For a pod's status. A drop names the spec too, if a feature in use there keeps its status. */
 export const dropGatedPodStatus = dropping([
+  gated('CSIVolumeHealth', ofStatus('volumeHealth')),
   gated('DRAExtendedResource', ofStatus('extendedResourceClaimStatus')),
   gated('DRANodeAllocatableResources', ofStatus('nodeAllocatableResourceClaimStatuses')),
   gated(

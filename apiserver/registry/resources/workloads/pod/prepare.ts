@@ -16,6 +16,7 @@ import type { StrategyContext } from '../../../strategy';
 import { absent, all, each, ensured, inside, when, type Fill } from '../../defaults/fill';
 import { containerLists, containerStatusLists } from './container-lists';
 import { dropGatedPodFields, dropGatedPodStatus } from './gated-fields';
+import { withPodLevelDefaults } from './pod-level-defaults';
 import { annotatedAppArmor, appArmorAnnotations, appArmorWarnings } from './profile-annotations';
 import { qualityOfService } from './quality-of-service';
 import { isWindows } from './spec/operating-system';
@@ -76,9 +77,10 @@ function specWithAppArmor(pod: KubernetesObject, context: StrategyContext): Json
 /** The status of a new pod. */
 export function initialStatus(pod: KubernetesObject, { now, gates }: StrategyContext): JsonObject {
   const kept = dropGatedPodFields(pod, undefined, { gates });
+  const spec = withPodLevelDefaults(objectAt(kept, 'spec'), gates);
   const status = {
     phase: 'Pending',
-    qosClass: textAt(pod, 'status', 'qosClass') || qualityOfService(kept),
+    qosClass: textAt(pod, 'status', 'qosClass') || qualityOfService({ ...kept, spec }, gates),
   };
   if (listAt(pod, 'spec', 'schedulingGates').length === 0) return status;
   const condition = {
@@ -94,7 +96,8 @@ export function initialStatus(pod: KubernetesObject, { now, gates }: StrategyCon
 /** A pod as it is to be created. */
 export function prepareNewPod(sent: KubernetesObject, context: StrategyContext): KubernetesObject {
   const pod = dropGatedPodFields(sent, undefined, context);
-  const spec = withLabelKeys(specWithAppArmor(pod, context), pod.metadata, context.gates);
+  const defaulted = withPodLevelDefaults(specWithAppArmor(pod, context), context.gates);
+  const spec = withLabelKeys(defaulted, pod.metadata, context.gates);
   if (context.gates.isEnabled('AppArmorFieldsOnly') || isWindows(spec)) return { ...pod, spec };
   const annotations = {
     ...appArmorAnnotations(objectAt(pod, 'spec')),
@@ -109,7 +112,7 @@ export function preparePod(
   old: KubernetesObject,
   context: StrategyContext,
 ): KubernetesObject {
-  const pod = dropGatedPodFields(sent, old, context);
+  const pod = dropGatedPodFields(keepingPodResources(sent, old, context.gates), old, context);
   // Beside a later server, a gated field of the status may be that server's, and in use.
   if (context.gates.isEnabled('PodStatusWriteDropsFields') || context.gates.isSuperseded())
     return pod;
@@ -120,6 +123,16 @@ export function preparePod(
     'resourceClaimStatuses',
   );
   return dropGatedPodStatus(pod, { ...old, status }, context);
+}
+
+/** The pod with the stored pod-level resources, if it has none and the version keeps them. */
+export function keepingPodResources(
+  pod: KubernetesObject,
+  old: KubernetesObject,
+  gates: FeatureGates,
+): KubernetesObject {
+  if (!gates.isEnabled('PodLevelResourcesFixDefaulting')) return pod;
+  return { ...pod, spec: keeping('resources', old['spec'])(objectAt(pod, 'spec')) };
 }
 
 /** Keeps a field that a client left out, perhaps because it does not know it. */
@@ -144,6 +157,11 @@ export function preparePodStatus(
   const status = all(
     keeping('qosClass', old['status']),
     keeping('observedGeneration', old['status']),
+    when(
+      () => context.gates.isEnabled('PodClaimStatusKept'),
+      keeping('resourceClaimStatuses', old['status']),
+      keeping('extendedResourceClaimStatus', old['status']),
+    ),
     each('conditions', (condition) =>
       keeping('observedGeneration', oldConditions.get(textAt(condition, 'type'))?.pop())(condition),
     ),

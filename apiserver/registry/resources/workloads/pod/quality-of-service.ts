@@ -3,17 +3,21 @@
  * memory and the requests add up to them, BestEffort without any request or limit, else Burstable.
  * Pod-level resources stand for those of the containers.
  */
+import type { FeatureGates } from '../../../../features';
 import { listAt, objectAt, valueAt } from '../../../../machinery/fields';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
 import { amountOf } from '../../validation/quantities';
+import { hasPodLevelAmounts } from './pod-level-defaults';
 
 /** The class of a defaulted pod. */
-export function qualityOfService(pod: KubernetesObject): string {
+export function qualityOfService(pod: KubernetesObject, gates: FeatureGates): string {
   const spec = objectAt(pod, 'spec');
-  const owners =
-    spec['resources'] === undefined
-      ? [...listAt(spec, 'containers'), ...listAt(spec, 'initContainers')]
-      : [spec];
+  const isPodLevel = gates.isEnabled('PodLevelResourcesFixKubeletQOSClass')
+    ? hasPodLevelAmounts(spec)
+    : spec['resources'] !== undefined;
+  const owners = isPodLevel
+    ? [spec]
+    : [...listAt(spec, 'containers'), ...listAt(spec, 'initContainers')];
   let isBestEffort = true;
   let isGuaranteed = true;
   for (const name of ['cpu', 'memory']) {

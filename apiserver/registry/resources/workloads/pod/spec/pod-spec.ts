@@ -167,7 +167,7 @@ export function podSpecErrors(
   options: PodOptions,
   pod?: ObjectMeta,
 ): FieldErrors {
-  const volumes = checkVolumes(objectsAt(spec, 'volumes'), `${at}.volumes`, pod);
+  const volumes = checkVolumes(objectsAt(spec, 'volumes'), `${at}.volumes`, pod, options.gates);
   return withOlderCauses(options.gates, olderCauses, [
     ...volumes.errors,
     ...podClaimErrors(spec, at, pod),

@@ -1,4 +1,5 @@
 /** The volumes of a pod (k8s: core/validation). */
+import type { FeatureGates } from '../../../../../features';
 import {
   duplicateField,
   forbiddenField,
@@ -41,6 +42,7 @@ import {
   oneSource,
 } from '../../../validation/volumes';
 import { templateMetadata } from '../../template-metadata';
+import { certificatePaths, podCertificateSource, trustBundleSource } from './certificate-sources';
 import { containerResourceReference, fieldReference } from './downward-api';
 
 const keysToPaths = each(fields({ key: required(), path: required(pathInVolume), mode: fileMode }));
@@ -87,7 +89,8 @@ const projection = all(
         number((found) => found <= 2 ** 32, 'may not specify a duration larger than 2^32 seconds'),
       ),
     }),
-    clusterTrustBundle: fields({ path: required(pathInVolume) }),
+    clusterTrustBundle: trustBundleSource,
+    podCertificate: podCertificateSource,
   }),
   when(
     (source) => Object.keys(source).length > 1,
@@ -97,8 +100,8 @@ const projection = all(
 
 const distinctProjectedPaths = object((projected, at) => {
   const paths = new Set<string>();
-  return collect(listAt(projected, 'sources'), (source) =>
-    collect(['secret', 'configMap', 'downwardAPI'], (kind) =>
+  return collect(listAt(projected, 'sources'), (source) => [
+    ...collect(['secret', 'configMap', 'downwardAPI'], (kind) =>
       collect(listAt(source, kind, 'items'), (item) => {
         const path = textAt(item, 'path');
         if (path === '' || !isRepeat(paths, path)) return [];
@@ -106,7 +109,10 @@ const distinctProjectedPaths = object((projected, at) => {
         return [invalidField(at, shown, 'conflicting duplicate paths')];
       }),
     ),
-  );
+    ...certificatePaths(source)
+      .filter((path) => isRepeat(paths, path))
+      .map((path) => invalidField(at, path, 'conflicting duplicate paths')),
+  ]);
 });
 
 const tokenPath = misplaced('serviceAccountToken', fields({ path: required(pathInVolume) }));
@@ -187,14 +193,16 @@ export function checkVolumes(
   volumes: readonly JsonObject[],
   at: string,
   pod: ObjectMeta | undefined,
+  gates: FeatureGates,
 ): { readonly errors: FieldErrors; readonly valid: ReadonlyMap<string, JsonObject> } {
+  const needsReference = pod !== undefined || gates.isEnabled('TemplateImageReferenceRequired');
   const valid = new Map<string, JsonObject>();
   const generated = new Set(volumes.map((volume) => generatedClaimName(volume, pod)));
   const errors = collect(volumes, (volume, i) => {
     const path = `${at}[${i}]`;
     const name = textAt(volume, 'name');
     const found = [
-      ...(pod === undefined ? templateVolume : podVolume)(volume, path),
+      ...(needsReference ? podVolume : templateVolume)(volume, path),
       ...derivedNameProblems(volume, pod).map((problem) =>
         invalidField(`${path}.name`, name, problem),
       ),

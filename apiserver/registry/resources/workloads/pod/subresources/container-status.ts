@@ -6,6 +6,7 @@ import type { JsonObject, KubernetesObject } from '../../../../../machinery/obje
 import {
   all,
   alwaysOneOf,
+  between,
   collect,
   distinct,
   each,
@@ -24,9 +25,10 @@ import { unixId } from '../../../validation/formats';
 import { byName, containerLists, containersOf } from '../container-lists';
 import { isWindows } from '../spec/operating-system';
 
-const linuxUser = fields({
-  user: fields({ linux: fields({ uid: unixId, gid: unixId, supplementalGroups: each(unixId) }) }),
-});
+const linuxUser = (uid: Check): Check =>
+  fields({
+    user: fields({ linux: fields({ uid, gid: unixId, supplementalGroups: each(unixId) }) }),
+  });
 const windowsUser = fields({
   user: fields({ linux: forbidden('cannot be set for a windows pod') }),
 });
@@ -75,7 +77,9 @@ export function containerStatusErrors(
       return [forbiddenField(`${at}.state`, 'may not be transitioned to non-terminated state')];
     });
     const check = each(
-      isWindows(spec) ? windowsUser : linuxUser,
+      isWindows(spec)
+        ? windowsUser
+        : linuxUser(gates.isEnabled('UnsignedContainerUid') ? between(0, 2 ** 32 - 1) : unixId),
       isEphemeral ? noAllocatedResources : allocatedResources(containers),
     );
     const at = `status.${field}`;

@@ -22,6 +22,8 @@ import { withOwnersOf } from '../../../../object-meta';
 import type { ObjectPart } from '../../../../strategy';
 import { amountOf } from '../../../validation/quantities';
 import { isMirrorPod } from '../annotations';
+import { withPodLevelDefaults } from '../pod-level-defaults';
+import { keepingPodResources } from '../prepare';
 import { qualityOfService } from '../quality-of-service';
 import { isWindows } from '../spec/operating-system';
 
@@ -34,7 +36,7 @@ const RESIZABLE = ['cpu', 'memory'];
 /** Writes the resources of a pod and its containers. */
 export function resizePart(gates: FeatureGates): ObjectPart {
   return {
-    prepare: (pod, old) => withNewResources(gates, pod, old),
+    prepare: (pod, old) => withNewResources(gates, keepingPodResources(pod, old, gates), old),
     errors: (pod, old) => resizeErrors(gates, pod, old),
   };
 }
@@ -53,7 +55,7 @@ function withNewResources(
   const containers = lists.map((name) => [name, resized(objectsAt(spec, name), before, name)]);
   const { resources } = gates.isEnabled('InPlacePodLevelResourcesVerticalScaling') ? spec : before;
   const changed = { ...before, resources, ...(Object.fromEntries(containers) as JsonObject) };
-  return { ...withOwnersOf(old, object), spec: changed };
+  return { ...withOwnersOf(old, object), spec: withPodLevelDefaults(changed, gates) };
 }
 
 /** Renamed or reordered containers are left as sent, for {@link resizeErrors} to reject. */
@@ -83,10 +85,10 @@ function resizeErrors(gates: FeatureGates, pod: KubernetesObject, old: Kubernete
   if (hasPodLevel && !gates.isEnabled('InPlacePodLevelResourcesVerticalScaling')) {
     return [forbiddenField('[]', 'pods with pod-level resources cannot be resized')];
   }
-  const qosClass = textAt(old, 'status', 'qosClass') || qualityOfService(old);
+  const qosClass = textAt(old, 'status', 'qosClass') || qualityOfService(old, gates);
   const detail = 'Pod QOS Class may not change as a result of resizing';
   const errors = [
-    ...(qualityOfService(pod) === qosClass ? [] : [invalidField('spec', qosClass, detail)]),
+    ...(qualityOfService(pod, gates) === qosClass ? [] : [invalidField('spec', qosClass, detail)]),
     ...(canNodeResize(old)
       ? []
       : [forbiddenField('spec', 'Pod running on node without support for resize')]),

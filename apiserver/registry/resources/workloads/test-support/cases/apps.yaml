@@ -76,7 +76,8 @@ a StatefulSet that names its strategy gets no partition:
 a StatefulSet's maxUnavailable is gated:
   kind: StatefulSet
   spec: { updateStrategy: { rollingUpdate: { maxUnavailable: 0 } } }
-  has: { spec.updateStrategy.rollingUpdate: { partition: 0 } }
+  causes: [spec.updateStrategy.rollingUpdate.maxUnavailable Invalid]
+  upTo: { '1.36': { has: { spec.updateStrategy.rollingUpdate: { partition: 0 } } } }
 
 a malformed StatefulSet:
   kind: StatefulSet
@@ -103,8 +104,12 @@ an autoscaler's target needs a group:
   spec: { minReplicas: 0, scaleTargetRef: { apiVersion: v1 } }
   causes:
     - spec.metrics Forbidden
-    - spec.minReplicas Invalid
     - spec.scaleTargetRef.apiVersion Invalid
+  upTo:
+    '1.33': null
+    '1.36':
+      causes:
+        [spec.metrics Forbidden, spec.minReplicas Invalid, spec.scaleTargetRef.apiVersion Invalid]
 
 malformed metrics:
   kind: HorizontalPodAutoscaler

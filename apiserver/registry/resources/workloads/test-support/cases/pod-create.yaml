@@ -35,9 +35,13 @@ gated fields are dropped:
       volumes:
         [{ name: v, projected: { sources: [{ clusterTrustBundle: { name: b, path: p } }] } }],
     }
-  has: { spec.containers.0.lifecycle: null, spec.volumes.0.projected.sources: [{}] }
-  warnings:
-    - volume "v" (Projected) has no sources provided
+  has: { spec.volumes.0.projected.sources.0.clusterTrustBundle.name: b }
+  upTo:
+    '1.32': null
+    '1.36':
+      has: { spec.containers.0.lifecycle: null, spec.volumes.0.projected.sources: [{}] }
+      warnings:
+        - volume "v" (Projected) has no sources provided
 
 label keys are merged into the selector:
   metadata: { labels: { a: b } }
@@ -164,8 +168,14 @@ values that need a feature gate or a user namespace:
   container: { securityContext: { procMount: Unmasked } }
   causes:
     - spec.containers[0].securityContext.procMount Invalid
-    - spec.securityContext.seLinuxChangePolicy NotSupported
     - spec.tolerations[0].operator NotSupported
+  upTo:
+    '1.32': null
+    '1.36':
+      causes:
+        - spec.containers[0].securityContext.procMount Invalid
+        - spec.securityContext.seLinuxChangePolicy NotSupported
+        - spec.tolerations[0].operator NotSupported
 
 mounts and devices that collide:
   spec: { volumes: [{ name: v }] }

@@ -331,3 +331,62 @@ the history limit of a StatefulSet may change:
   kind: StatefulSet
   patches: [{ spec: { revisionHistoryLimit: 3 } }]
   upTo: { '1.32': { causes: [spec Forbidden] } }
+
+a StatefulSet updates one Pod at a time by default:
+  kind: StatefulSet
+  has: { spec.updateStrategy.rollingUpdate.maxUnavailable: 1 }
+  upTo: { '1.36': { has: { spec.updateStrategy.rollingUpdate.maxUnavailable: null } } }
+
+an autoscaler has a generation:
+  kind: HorizontalPodAutoscaler
+  patches: [{ spec: { maxReplicas: 4 } }]
+  has: { metadata.generation: 2 }
+  upTo: { '1.36': { has: { metadata.generation: null } } }
+
+an autoscaler with an external metric scales to zero:
+  kind: HorizontalPodAutoscaler
+  spec:
+    minReplicas: 0
+    metrics:
+      [{ type: External, external: { metric: { name: m }, target: { type: Value, value: '1' } } }]
+  upTo: { '1.36': { causes: [spec.minReplicas Invalid] } }
+
+the containers' limits become the pod's, raised to its request:
+  spec: { resources: { requests: { cpu: '2' } } }
+  container: { resources: { limits: { cpu: '1', memory: 1Gi } } }
+  has: { spec.resources.limits: { cpu: '2', memory: 1Gi }, status.qosClass: Guaranteed }
+  upTo:
+    { '1.33': null, '1.36': { has: { spec.resources.limits: null, status.qosClass: Burstable } } }
+
+an image volume of a template needs a reference:
+  kind: Deployment
+  spec: { template: { spec: { volumes: [{ name: v, image: {} }] } } }
+  causes: ['spec.template.spec.volumes[0].image.reference Required']
+  upTo: { '1.36': {} }
+
+the alpha fields of 1.37 are dropped:
+  kind: Job
+  spec:
+    scheduling: { schedulingPolicy: { basic: {} } }
+    template:
+      spec:
+        evictionResponders: [{ name: a, priority: 1 }]
+        volumes:
+          - { name: a, emptyDir: { mode: 1 } }
+          - {
+              name: b,
+              projected:
+                { defaultUser: 1, sources: [{ serviceAccountToken: { path: t, user: 1 } }] },
+            }
+  container:
+    volumeMounts: [{ name: a, mountPath: /a, bindMountOptions: [noexec] }]
+    livenessProbe: { httpGet: { port: 1, protocol: HTTP2 } }
+  has:
+    spec.scheduling: null
+    spec.template.spec.evictionResponders: null
+    spec.template.spec.volumes.0.emptyDir: {}
+    spec.template.spec.volumes.1.projected.defaultUser: null
+    spec.template.spec.volumes.1.projected.sources.0.serviceAccountToken.user: null
+    spec.template.spec.containers.0.volumeMounts.0.bindMountOptions: null
+    spec.template.spec.containers.0.livenessProbe.httpGet.protocol: null
+  upTo: { '1.36': null }
