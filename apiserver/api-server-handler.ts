@@ -103,6 +103,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     watches: assembly.watches,
     isOwn: (request: ApiRequest) => assembly.loopback.isOwn(request),
     podLogs: options.workloads?.podLogs(assembly.loopback, clock),
+    podAccess: options.workloads?.access,
     podProxy: podProxyOf(options, parts),
     reviews: builtinReviews({
       authenticators,

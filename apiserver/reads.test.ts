@@ -281,7 +281,7 @@ t.test('unknown paths and wrong methods (K28)', async (t) => {
   );
   const pod = '/api/v1/namespaces/default/pods/p';
   for (const view of ['exec', 'attach', 'portforward']) {
-    t.match((await api.get(`${pod}/${view}`)).json, { code: 501, message: /no kubelet/ }, view);
+    t.match((await api.get(`${pod}/${view}`)).json, { code: 404, details: { name: 'p' } }, view);
   }
 });
 

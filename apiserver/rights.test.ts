@@ -363,7 +363,7 @@ t.test('a GET enters a Pod only with the right to create', async (t) => {
   const api = await startGuarded(t);
   for (const [user, verbs, status] of [
     ['reader', ['get'], 403],
-    ['writer', ['get', 'create'], 501],
+    ['writer', ['get', 'create'], 404],
   ] as const) {
     await grant(api, user, { rules: [{ verbs, apiGroups: [''], resources: ['pods/exec'] }] });
     const answer = await as(api, user, ['GET', '/api/v1/namespaces/default/pods/p/exec']);

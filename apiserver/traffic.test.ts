@@ -323,7 +323,7 @@ t.test('each request is logged with its id; a 501 is no warning (K38)', async (t
   const api = await startTestApi(t, { logger });
   lines.length = 0;
   const { headers } = await api.get(`${CM}/a`);
-  await api.get('/api/v1/namespaces/default/pods/p/exec');
+  await api.get('/api/v1/namespaces/default/pods/p/proxy');
   t.match(lines, [
     [
       'request completed',

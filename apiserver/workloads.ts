@@ -4,7 +4,7 @@ import type { Clock } from '../base/ports/clock';
 import type { ControlRoute, WorkloadJudge } from './control';
 import type { ControllerFactory } from './controllers';
 import type { FeatureGates } from './features';
-import type { PodLogSource } from './http';
+import type { PodAccess, PodLogSource } from './http';
 import type { Loopback } from './loopback';
 
 /** What simulated controllers are told about their server. */
@@ -29,6 +29,8 @@ export interface Workloads {
   readonly network?: PodNetwork | undefined;
   /** Undefined unless some containers run as local processes. */
   readonly processes?: ProcessControl | undefined;
+  /** Undefined unless some containers run as local processes. */
+  readonly access?: PodAccess | undefined;
   /** Whether containers with this image run as local processes. */
   readonly runsImage?: ((image: string) => boolean) | undefined;
 }

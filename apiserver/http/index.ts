@@ -41,3 +41,10 @@ export { wholeIfShort } from './filters/compress';
 export { observedBody } from './filters/observed-body';
 export { fieldManagerOf } from './encoding/write-options';
 export { textResponse } from './encoding/respond';
+export type {
+  ClientStreams,
+  EnteredContainer,
+  PodAccess,
+  PortDialer,
+  TerminalSize,
+} from './streams/pod-access';

@@ -15,7 +15,6 @@ import {
 import { pathSegmentProblems } from '../machinery/name-validation';
 import type { GroupVersionKind, GroupVersionResource } from '../machinery/object';
 import type { RegistryStore, ResourceDefinition } from '../registry';
-import { admitConnect } from './handlers/admit-connect';
 import { handleCreate } from './handlers/create';
 import { handleDelete } from './handlers/delete';
 import { handleDeleteCollection } from './handlers/delete-collection';
@@ -23,6 +22,7 @@ import { handleGet } from './handlers/get';
 import { handleList } from './handlers/list';
 import { handlePatch } from './handlers/patch';
 import { POD_ACTIONS, type PodStores } from './handlers/pod-actions';
+import { handleConnect } from './handlers/pod-connect';
 import { handlePodLog } from './handlers/pod-log';
 import { handleReview } from './handlers/review';
 import { handleUpdate } from './handlers/update';
@@ -230,7 +230,7 @@ function handlerOf(
   if (subresource === 'proxy' && definition.resource !== 'nodes' && podProxy !== undefined) {
     return (context, _, parts) => podProxy(context, parts);
   }
-  if (NODE_VIEWS.has(subresource)) return refuseConnection;
+  if (NODE_VIEWS.has(subresource)) return handleConnect;
   const isObjectView = OBJECT_VIEWS.has(subresource) || subresource in definition.strategy.parts;
   if (!isObjectView) throw notImplemented(unsupported(definition, subresource));
   const isServed = view.verbs.some((each) => each === verb);
@@ -238,19 +238,6 @@ function handlerOf(
   if (isServed && handler !== undefined) return handler;
   throw definition.custom === undefined ? methodNotAllowed() : verbNotSupported(definition, verb);
 }
-
-/** Admission comes first, so that a policy or webhook against connections can be tested. */
-const refuseConnection: VerbHandler = async (context, _, parts) => {
-  const { verb, resource, subresource } = context.info;
-  if (subresource !== 'proxy' && verb !== 'get' && verb !== 'create') throw methodNotAllowed();
-  await admitConnect(context, parts);
-  // A WebSocket opens with a GET, which must not be enough to enter a Pod.
-  const needsCreate = parts.types.gates.isEnabled('AuthorizePodWebsocketUpgradeCreatePermission');
-  if (needsCreate && subresource !== 'proxy' && verb === 'get') await context.authorize('create');
-  const simulates = parts.podProxy ? 'cannot enter a Pod' : 'simulates Pods and runs no containers';
-  const why = parts.podLogs ? simulates : 'has no kubelet behind it';
-  throw notImplemented(`${resource}/${subresource} is not supported: keelson ${why}`);
-};
 
 /** The kind of what is posted: that of the resource, or that of its subresource. */
 function kindOf(definition: ResourceDefinition, info: ResourceRequestInfo): GroupVersionKind {

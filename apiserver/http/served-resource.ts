@@ -15,6 +15,7 @@ import type { BodyType } from './encoding/body';
 import type { OpenWatches } from './filters/open-watches';
 import type { ApiMetrics } from './filters/metrics';
 import type { ResourceRequestContext } from './request-context';
+import type { PodAccess } from './streams/pod-access';
 
 /** A valid request for the log of a bound Pod's container. */
 export interface PodLogRequest {
@@ -42,6 +43,7 @@ export interface HandlerParts {
   /** By `group/resource` and `group/resource/subresource` (K70). */
   readonly reviews: ReadonlyMap<string, Review>;
   readonly podLogs?: PodLogSource | undefined;
+  readonly podAccess?: PodAccess | undefined;
   /** Serves `pods/proxy` and `services/proxy`, if some containers run as local processes. */
   readonly podProxy?:
     ((context: ResourceRequestContext, parts: HandlerParts) => Promise<ApiResponse>) | undefined;

@@ -3,7 +3,7 @@ import {
   createAuthority,
   issueCertificate,
   RealClock,
-  sendMessages,
+  acceptWebSocket,
   type CertifiedKey,
 } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
@@ -61,7 +61,7 @@ export async function startServer(
   const pki = await testPki();
   const server = new ApiHttpServer({
     handle,
-    sendMessages,
+    acceptWebSocket,
     clock: new RealClock(),
     logger: nullLogger,
     limits: { ...DEFAULT_API_SERVER_LIMITS, shutdownGraceMs: 200, ...limits },

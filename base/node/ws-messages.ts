@@ -1,9 +1,9 @@
 /**
- * A WebSocket on which only the server sends: browsers and dashboards receive watch events this way
- * (K35). The HTTP server hands over the connection once it has decided to upgrade.
+ * A WebSocket as a stream of messages, for watches (K35), logs and commands. The HTTP server hands
+ * over the connection once it has decided to upgrade.
  */
 import type { IncomingMessage } from 'node:http';
-import type { Duplex } from 'node:stream';
+import { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
 
 /** A connection whose client requested a protocol upgrade. */
@@ -12,42 +12,62 @@ export interface Upgrade {
   readonly socket: Duplex;
   /** What the client sent after its headers. */
   readonly head: Buffer;
-  /** Whether one of the offered subprotocols may be chosen. */
-  readonly isProtocol: (name: string) => boolean;
 }
 
-/** Watch clients send only pings and a close frame. */
-const INCOMING_BYTES_MAX = 4096;
+/** How the server accepts it. */
+export interface WebSocketTerms {
+  /** One that the client offered, or empty. */
+  readonly protocol: string;
+  readonly headerLines: readonly string[];
+  /** Of the messages that the server sends. */
+  readonly isBinary: boolean;
+  readonly incomingBytesMax: number;
+}
 
-/**
- * Sends each chunk as one message, as fast as the client takes them, and closes normally at the
- * end. An invalid handshake is rejected with 400. Resolves when nothing is left to do.
- */
-export async function sendMessages(
-  { request, socket, head, isProtocol }: Upgrade,
-  messages: AsyncIterable<Uint8Array>,
-  { binary } = { binary: false },
-): Promise<void> {
+/** Each chunk is one message. Undefined if the client is gone, or got a 400 for its handshake. */
+export function acceptWebSocket(
+  { request, socket, head }: Upgrade,
+  { protocol, headerLines, isBinary, incomingBytesMax }: WebSocketTerms,
+): Promise<Duplex | undefined> {
   const server = new WebSocketServer({
     noServer: true,
     perMessageDeflate: false,
-    maxPayload: INCOMING_BYTES_MAX,
+    maxPayload: incomingBytesMax,
     clientTracking: false,
-    handleProtocols: (offered) => [...offered].find(isProtocol) ?? false,
   });
-  const webSocket = await new Promise<WebSocket | undefined>((resolve) => {
+  // ws rejects a name that is no HTTP token, such as `SPDY/3.1+portforward.k8s.io`.
+  delete request.headers['sec-websocket-protocol'];
+  server.on('headers', (lines) => {
+    lines.push(...headerLines);
+    if (protocol !== '') lines.push(`Sec-WebSocket-Protocol: ${protocol}`);
+  });
+  return new Promise((resolve) => {
+    if (socket.destroyed) resolve(undefined);
     socket.once('close', () => resolve(undefined));
-    server.handleUpgrade(request, socket, head, resolve);
+    server.handleUpgrade(request, socket, head, (opened) => resolve(messagesOf(opened, isBinary)));
   });
-  webSocket?.on('error', () => undefined); // 'close' follows every error.
-  for await (const message of messages) {
-    if (webSocket === undefined || !(await isSent(webSocket, message, binary))) return;
-  }
-  webSocket?.close(1000);
 }
 
-function isSent(webSocket: WebSocket, message: Uint8Array, binary: boolean): Promise<boolean> {
-  return new Promise((resolve) => {
-    webSocket.send(message, { binary }, (error) => resolve(!error));
+function messagesOf(webSocket: WebSocket, binary: boolean): Duplex {
+  const messages = new Duplex({
+    readableObjectMode: true,
+    readableHighWaterMark: 1,
+    read: () => webSocket.resume(),
+    // A failure must not destroy the messages that a client sent before it left.
+    write: (message: Buffer, _encoding, done) => webSocket.send(message, { binary }, () => done()),
+    final: (done) => {
+      webSocket.close(1000);
+      done();
+    },
+    destroy: (_error, done) => {
+      webSocket.terminate();
+      done(null);
+    },
   });
+  webSocket.on('message', (message) => {
+    if (!messages.push(message)) webSocket.pause();
+  });
+  // 'close' follows every error.
+  webSocket.on('error', () => undefined).once('close', () => messages.push(null));
+  return messages;
 }

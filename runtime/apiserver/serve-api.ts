@@ -34,7 +34,7 @@ import {
   parseAddress,
   readApiFile,
   requestedOrganizations,
-  sendMessages,
+  acceptWebSocket,
   type HostPort,
 } from '../../base/node';
 import type { ProcessControl } from '../../apiserver/workloads';
@@ -141,7 +141,7 @@ export async function serveApi(
   const http = new ApiHttpServer({
     handle: versioned.handle,
     limits: versioned.server.limits,
-    sendMessages,
+    acceptWebSocket,
     clock: context.clock,
     logger: context.logger,
     ...backend.serving,

@@ -110,7 +110,7 @@ t.test('an API server with webhooks', async (t) => {
     t.equal((await api.delete(`${pod}/exec`)).status, 405);
     const objectSelector = { matchExpressions: [{ key: 'a', operator: 'DoesNotExist' }] };
     await configure({ clientConfig: denying, rules, objectSelector });
-    t.equal((await api.get(`${pod}/exec`)).status, 501, 'no selector matches options');
+    t.equal((await api.get(`${pod}/exec`)).status, 404, 'no selector matches options');
   });
 
   await t.test('a hanging webhook gives up its seat, and ends at its timeout', async (t) => {

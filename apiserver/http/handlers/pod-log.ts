@@ -8,13 +8,17 @@ import { parseTime, timeProblem } from '../../machinery/time';
 import { containerNames } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
 import type { HandlerParts, ServedResource } from '../served-resource';
+import { upgradeOf } from '../server/request-head';
+import { logStream } from '../streams/log-stream';
+import { negotiate } from '../streams/negotiate';
 
 /** Checks the options and the container as Kubernetes does before it would ask the node. */
 export async function handlePodLog(
-  { info, request, signal }: ResourceRequestContext,
+  context: ResourceRequestContext,
   { store }: ServedResource,
-  { podLogs }: HandlerParts,
+  parts: HandlerParts,
 ): Promise<ApiResponse> {
+  const { info, request, signal } = context;
   if (info.verb !== 'get') throw methodNotAllowed();
   const causes = [...optionErrors(request.query)].map((error) => ({ ...error }));
   if (causes.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, info.name, causes);
@@ -23,9 +27,12 @@ export async function handlePodLog(
   const container = containerOf(pod, query.get('container') ?? '');
   if (textAt(pod, 'spec', 'nodeName') === '')
     return { status: 204, headers: {}, body: new Uint8Array() };
-  const response = await podLogs?.({ pod, container, query, signal });
-  if (response !== undefined) return response;
-  throw notImplemented('pods/log is not supported: keelson has no kubelet behind it');
+  const response = await parts.podLogs?.({ pod, container, query, signal });
+  if (response === undefined) {
+    throw notImplemented('pods/log is not supported: keelson has no kubelet behind it');
+  }
+  if (upgradeOf(request) !== 'websocket') return response;
+  return negotiate(context, parts, logStream(response.body));
 }
 
 const INTEGER_OPTIONS = [
@@ -53,7 +60,8 @@ function* optionErrors(query: URLSearchParams): Iterable<FieldError> {
   if (query.has('stream')) yield forbiddenField('stream', 'may not be specified');
 }
 
-function containerOf(
+/** The container that a request means. Throws a 400 if that is unknown or ambiguous. */
+export function containerOf(
   { metadata: { name = '' }, spec }: KubernetesObject,
   container: string,
 ): string {

@@ -54,3 +54,18 @@ function withToken(headers: ApiRequest['headers']): ApiRequest['headers'] {
 function rawValues(raw: readonly string[], name: string): readonly string[] {
   return raw.filter((_value, at) => at % 2 === 1 && raw[at - 1]?.toLowerCase() === name);
 }
+
+/** The protocol to which a request can switch its connection. */
+export function upgradeOf(request: {
+  readonly method?: string | undefined;
+  readonly headers: Partial<
+    Record<'upgrade' | 'connection' | 'content-length', string | undefined>
+  >;
+}): 'websocket' | 'spdy' | undefined {
+  if (request.method !== 'GET' && request.method !== 'POST') return undefined;
+  const { upgrade, connection = '', 'content-length': length = '0' } = request.headers;
+  if (upgrade === undefined || !/\bupgrade\b/i.test(connection)) return undefined;
+  if (upgrade.toLowerCase() === 'websocket' && request.method === 'GET') return 'websocket';
+  const hasBody = length !== '0' || 'transfer-encoding' in request.headers;
+  return upgrade.toLowerCase() === 'spdy/3.1' && !hasBody ? 'spdy' : undefined;
+}

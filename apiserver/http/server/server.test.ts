@@ -3,7 +3,7 @@ import { on, once } from 'node:events';
 import { Agent, request as httpsRequest } from 'node:https';
 import t from 'tap';
 import { WebSocket } from 'ws';
-import { issueCertificate, RealClock, sendMessages } from '../../../base/node';
+import { issueCertificate, RealClock, acceptWebSocket } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { DEFAULT_API_SERVER_LIMITS } from '../../limits';
 import { echo, startServer, Stream, testPki, type TestPki } from '../../test-support/test-server';
@@ -286,7 +286,7 @@ t.test('shutdown aborts responses that outlast the grace period', async (t) => {
 t.test('listening on a port in use rejects with EADDRINUSE', async (t) => {
   const target = await startServer(t, echo);
   const second = new ApiHttpServer({
-    sendMessages,
+    acceptWebSocket,
     ...{
       handle: echo,
       clock: new RealClock(),

@@ -21,27 +21,14 @@ import { ConnectionResets } from './connection-reset';
 import { Http1Exchange } from './http1-exchange';
 import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
-import { isTokenProtocol } from './request-head';
 import { TokenRequests, type RequestSelector } from './token-requests';
+import { isSwitching, switchProtocols, type AcceptWebSocket, type UpgradeRequest } from './upgrade';
 import { errorResponse } from '../encoding/respond';
-
-/** A request to upgrade the connection to another protocol. */
-export interface UpgradeRequest {
-  readonly request: IncomingMessage;
-  readonly socket: Socket;
-  readonly head: Buffer;
-  readonly isProtocol: (name: string) => boolean;
-}
 
 /** The handler, dependencies and TLS material of a server. */
 export interface ApiHttpServerOptions {
   readonly handle: ApiHandler;
-  /** Responds with a WebSocket that carries each chunk as a message (K35). */
-  readonly sendMessages: (
-    upgrade: UpgradeRequest,
-    messages: AsyncIterable<Uint8Array>,
-    options?: { readonly binary: boolean },
-  ) => Promise<void>;
+  readonly acceptWebSocket: AcceptWebSocket;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits: ApiServerLimits;
@@ -97,7 +84,7 @@ export class ApiHttpServer {
       (request, response) => void this.#serve(request, response),
     );
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-      this.#upgrade({ request, socket, head, isProtocol: (name) => !isTokenProtocol(name) });
+      this.#upgrade({ request, socket, head });
     });
     this.#resets.track(this.#server);
     this.#limitHttp1();
@@ -186,7 +173,7 @@ export class ApiHttpServer {
   }
 
   /**
-   * Serves a WebSocket handshake. Only a watch accepts it; any other request gets an ordinary
+   * Serves a WebSocket or SPDY handshake. A request whose handler has no use for it gets an ordinary
    * response, after which the connection closes.
    */
   #upgrade(upgrade: UpgradeRequest): void {
@@ -218,20 +205,16 @@ export class ApiHttpServer {
       const answer = hasOnlyInvalidCertificate(peer, apiRequest)
         ? errorResponse({ request: apiRequest }, unauthorized())
         : await handle(apiRequest);
-      if (
-        upgrade !== undefined &&
-        answer.hasMessages === true &&
-        !(answer.body instanceof Uint8Array)
-      ) {
+      if (upgrade !== undefined && isSwitching(apiRequest, answer)) {
         upgrade.socket.once('close', exchange.close);
         response.detachSocket(upgrade.socket);
-        const binary = String(answer.headers['content-type']).includes('protobuf');
-        await this.#options.sendMessages(upgrade, answer.body, { binary });
+        await switchProtocols(upgrade, answer, this.#options.acceptWebSocket);
       } else await exchange.write(answer, this.#isStopping);
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
       logger.error('failed to write a response', { path: request.url, cause });
       response.destroy();
+      upgrade?.socket.destroy();
     } finally {
       this.#busy.delete(exchange);
       this.#tokenRequests.delete(disconnect);

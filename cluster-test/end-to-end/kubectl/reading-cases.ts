@@ -3,9 +3,7 @@ import type { KubectlGroup } from './kubectl-case';
 
 const podTable = /^NAME +READY +STATUS +RESTARTS +AGE\np +0\/1 +Running +0 +\S+\n$/;
 
-const noKubelet = (subresource: string): string =>
-  `pods/${subresource} is not supported: keelson has no kubelet behind it`;
-const differs = 'no containers run';
+const noHost = 'pod p does not have a host assigned';
 
 /** The groups of read-only commands. */
 export const reading: readonly KubectlGroup[] = [
@@ -105,10 +103,10 @@ export const reading: readonly KubectlGroup[] = [
     name: 'containers',
     cases: [
       { command: 'logs p' },
-      { command: 'exec p -- ls', refused: noKubelet('exec'), differs },
-      { command: 'attach p', refused: noKubelet('attach'), differs },
-      { command: 'port-forward p 0:80', refused: noKubelet('portforward'), differs },
-      { command: 'cp p:/etc/hosts /dev/null', refused: noKubelet('exec'), differs },
+      { command: 'exec p -- ls', refused: noHost },
+      { command: 'attach p', refused: noHost },
+      { command: 'port-forward p 0:80', refused: noHost },
+      { command: 'cp p:/etc/hosts /dev/null', refused: noHost },
       {
         command: 'top pods',
         refused: 'Metrics API not available',

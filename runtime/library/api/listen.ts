@@ -1,7 +1,7 @@
 /** Puts an embedded API server on a TLS port, with generated certificates. */
 import { ApiHttpServer, type ApiServer, type ApiServerOptions } from '../../../apiserver';
 import { checkFields, PORT, STRING } from '../../../base/arguments/check-fields';
-import { formatAddress, listenError, sendMessages } from '../../../base/node';
+import { formatAddress, listenError, acceptWebSocket } from '../../../base/node';
 import { renderKubeconfig } from '../../data-dir/kubeconfig-text';
 import { createMemoryPki } from '../../memory/credentials';
 
@@ -34,7 +34,7 @@ export async function listen(
   const ca = pki.ca.certificate;
   const { handle, limits } = api;
   const tls = { ...pki.serving, clientCa: ca };
-  const http = new ApiHttpServer({ handle, limits, sendMessages, clock, logger, ...tls });
+  const http = new ApiHttpServer({ handle, limits, acceptWebSocket, clock, logger, ...tls });
   const bound = await http.listen({ host, port }).catch((error: unknown) => {
     throw listenError(formatAddress({ host, port }), error);
   });

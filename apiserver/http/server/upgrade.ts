@@ -1,0 +1,79 @@
+/** Hands an HTTP/1.1 connection over to a WebSocket or to SPDY. */
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { Readable, type Duplex } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { ApiRequest, ApiResponse } from '../../machinery/api-handler';
+import { isTokenProtocol, upgradeOf } from './request-head';
+
+/** A request to upgrade the connection to another protocol. */
+export interface UpgradeRequest {
+  readonly request: IncomingMessage;
+  readonly socket: Socket;
+  readonly head: Buffer;
+}
+
+/** Implemented by `acceptWebSocket` of `base/node`. */
+export type AcceptWebSocket = (
+  upgrade: UpgradeRequest,
+  terms: {
+    readonly protocol: string;
+    readonly headerLines: readonly string[];
+    readonly isBinary: boolean;
+    readonly incomingBytesMax: number;
+  },
+) => Promise<Duplex | undefined>;
+
+/** Watch clients send only pings and a close frame. */
+const WATCH_INCOMING_BYTES_MAX = 4096;
+/** As in Kubernetes. */
+const INCOMING_BYTES_MAX = 32 * 2 ** 20;
+
+/** Whether {@link switchProtocols} must send this response. */
+export function isSwitching(request: ApiRequest, answer: ApiResponse): boolean {
+  const isWatch = answer.hasMessages === true && !(answer.body instanceof Uint8Array);
+  return answer.upgrade !== undefined || (isWatch && upgradeOf(request) === 'websocket');
+}
+
+/** Resolves when nothing is left to do. A watch sends each chunk as one message (K35). */
+export async function switchProtocols(
+  upgrade: UpgradeRequest,
+  answer: ApiResponse,
+  accept: AcceptWebSocket,
+): Promise<void> {
+  const body = answer.body as AsyncIterable<Uint8Array>;
+  if (answer.upgrade === undefined) {
+    const offered = upgrade.request.headers['sec-websocket-protocol']?.split(/[\s,]+/);
+    const messages = await accept(upgrade, {
+      protocol: offered?.find((name) => !isTokenProtocol(name)) ?? '',
+      headerLines: [],
+      isBinary: String(answer.headers['content-type']).includes('protobuf'),
+      incomingBytesMax: WATCH_INCOMING_BYTES_MAX,
+    });
+    if (messages === undefined) await body[Symbol.asyncIterator]().return?.();
+    else await pipeline(body, messages.resume());
+    return;
+  }
+  Readable.from(body).resume();
+  const { protocol, serve } = answer.upgrade;
+  const headerLines = Object.entries(answer.headers).flatMap(([name, values]) =>
+    [values].flat().map((value) => `${name}: ${value.replace(/[\r\n]/g, ' ')}`),
+  );
+  const isBinary = !protocol.includes('base64');
+  const connection =
+    'upgrade' in answer.headers
+      ? acceptRaw(upgrade, headerLines)
+      : await accept(upgrade, {
+          protocol,
+          headerLines,
+          isBinary,
+          incomingBytesMax: INCOMING_BYTES_MAX,
+        });
+  if (connection !== undefined) await serve(connection);
+}
+
+function acceptRaw({ socket, head }: UpgradeRequest, headerLines: readonly string[]): Duplex {
+  socket.write(['HTTP/1.1 101 Switching Protocols', ...headerLines, '', ''].join('\r\n'));
+  socket.setTimeout(0).unshift(head);
+  return socket;
+}

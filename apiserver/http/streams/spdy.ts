@@ -1,0 +1,120 @@
+/**
+ * The server's side of SPDY/3.1 as Kubernetes uses it: the client opens all streams, and neither
+ * side has flow control. Libraries enforce the latter, and so would stall after 64 KiB.
+ *
+ *     4 bytes   a stream's id for data; else 0x8003 and the type of a control frame
+ *     1 byte    flags
+ *     3 bytes   the length of the payload
+ */
+import type { Duplex } from 'node:stream';
+import { Channel } from './channel';
+import { SpdyHeaders } from './spdy-headers';
+
+/** A stream that the client has opened. */
+export interface SpdyStream {
+  readonly id: number;
+  /** Names in lower case. */
+  readonly headers: ReadonlyMap<string, string>;
+  /** It is destroyed if the client resets the stream. */
+  readonly channel: Channel;
+}
+
+const CONTROL = 0x8003_0000;
+const SYN_STREAM = CONTROL + 1;
+const SYN_REPLY = CONTROL + 2;
+const RST_STREAM = CONTROL + 3;
+const PING = CONTROL + 6;
+const HEADERS = CONTROL + 8;
+const FLAG_FIN = 1;
+const HEAD_BYTES = 8;
+/** The stream's id, its parent's and its priority precede the headers. */
+const SYN_STREAM_BYTES = 10;
+const REFUSED_STREAM = 3;
+const STREAMS_MAX = 4096;
+/** Bounds the replies to a client that sends and never reads. */
+const UNSENT_BYTES_MAX = 4 * 2 ** 20;
+
+/** Accepts each stream. Resolves when the connection ends, which an invalid frame makes it do. */
+export async function serveSpdy(
+  connection: Duplex,
+  onStream: (stream: SpdyStream) => void,
+): Promise<void> {
+  const channels = new Map<number, Channel>();
+  const blocks = new SpdyHeaders();
+  const send = (kind: number, payload: Buffer, flags = 0): Promise<unknown> => {
+    const frame = Buffer.concat([words(kind, (flags << 24) | payload.length), payload]);
+    return new Promise((resolve) => {
+      if (connection.writable) connection.write(frame, resolve);
+      else resolve(undefined);
+    });
+  };
+  const reply = async (kind: number, payload: Buffer): Promise<void> => {
+    const sent = send(kind, payload);
+    if (connection.writableLength > UNSENT_BYTES_MAX) await sent;
+  };
+  async function accept({ payload, isLast }: Frame): Promise<void> {
+    const id = payload.readUInt32BE();
+    const headers = await blocks.decode(payload.subarray(SYN_STREAM_BYTES));
+    if (channels.has(id) || channels.size >= STREAMS_MAX) {
+      return reply(RST_STREAM, words(id, REFUSED_STREAM));
+    }
+    await reply(SYN_REPLY, Buffer.concat([words(id), blocks.encodeEmpty()]));
+    const channel = new Channel({
+      write: (bytes, done) => void send(id, bytes).then(done),
+      end: () => void send(id, Buffer.alloc(0), FLAG_FIN),
+    });
+    channels.set(id, channel);
+    channel.once('close', () => channels.delete(id));
+    if (isLast) channel.endInput();
+    onStream({ id, headers, channel });
+  }
+  try {
+    for await (const frame of framesOf(connection)) {
+      const { kind, payload } = frame;
+      if (kind === SYN_STREAM) await accept(frame);
+      else if (kind === RST_STREAM) channels.get(payload.readUInt32BE())?.destroy();
+      else if (kind === PING) await reply(PING, payload);
+      else if (kind === HEADERS) await blocks.decode(payload.subarray(4));
+      else {
+        await channels.get(kind)?.receive(payload);
+        if (frame.isLast) channels.get(kind)?.endInput();
+      }
+    }
+  } catch {
+    connection.destroy();
+  }
+  blocks.close();
+  for (const channel of channels.values()) channel.endInput();
+}
+
+interface Frame {
+  /** The first four bytes. */
+  readonly kind: number;
+  readonly isLast: boolean;
+  readonly payload: Buffer;
+}
+
+async function* framesOf(connection: AsyncIterable<Buffer>): AsyncGenerator<Frame> {
+  let chunks: Buffer[] = [];
+  let missing = HEAD_BYTES;
+  const sizeOf = (bytes: Buffer): number =>
+    HEAD_BYTES + (bytes.length < HEAD_BYTES ? 0 : bytes.readUIntBE(5, 3));
+  for await (const chunk of connection) {
+    chunks.push(chunk);
+    missing -= chunk.length;
+    if (missing > 0) continue;
+    let bytes = Buffer.concat(chunks);
+    for (; bytes.length >= sizeOf(bytes); bytes = bytes.subarray(sizeOf(bytes))) {
+      const payload = bytes.subarray(HEAD_BYTES, sizeOf(bytes));
+      yield { kind: bytes.readUInt32BE(), isLast: (bytes.readUInt8(4) & FLAG_FIN) !== 0, payload };
+    }
+    chunks = [bytes];
+    missing = sizeOf(bytes) - bytes.length;
+  }
+}
+
+function words(...values: readonly number[]): Buffer {
+  const bytes = Buffer.alloc(values.length * 4);
+  values.forEach((value, index) => bytes.writeUInt32BE(value, index * 4));
+  return bytes;
+}
