@@ -23,7 +23,9 @@ export type { WorkloadOptions } from './context';
 export { IMAGE_PATTERN, IMAGE_REFERENCE, matchesImage } from './patterns';
 export {
   ContainerStartError,
+  MissingProgramError,
   ReplicaRunningError,
+  type ContainerEntry,
   type ContainerLaunch,
   type ContainerMount,
   type ContainerProcess,
@@ -96,6 +98,7 @@ export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
   return {
     network: local,
     processes: local,
+    access: local?.access,
     controllers: (host) => loadControllers(simulated, options, host),
     runsImage: (image) => options.runtime?.runs(image) === true,
     routes: (loopback) => (require('./rules') as typeof import('./rules')).ruleRoutes(loopback),

@@ -1,5 +1,6 @@
 /** What the kubelet needs to run containers as local processes. */
 import type { Duplex } from 'node:stream';
+import type { ClientStreams, EnteredContainer } from '../apiserver/http';
 import type { ProcessControl } from '../apiserver/workloads';
 import type { ClusterNetwork, PodNetworking } from './cluster-network';
 
@@ -67,8 +68,8 @@ export interface PodSandbox {
   start(launch: ContainerLaunch): Promise<ContainerProcess>;
   /** The `host:port` at which the Pod reaches the API server. */
   apiAddress(): Promise<string>;
-  /** Connects to a TCP port of the Pod. */
-  connect(port: number): Promise<Duplex>;
+  /** Connects to a TCP port of the Pod, or of `host`. `localhost` is the Pod's own loopback. */
+  connect(port: number, host?: string): Promise<Duplex>;
   /** Kills the Pod's processes and removes its files. */
   close(): Promise<void>;
 }
@@ -98,6 +99,8 @@ export interface ContainerLaunch {
   readonly terminationMessagePath?: string | undefined;
   /** The TCP ports that the container declares or is probed on. */
   readonly ports: readonly number[];
+  /** As in the container's spec. */
+  readonly console?: Partial<Record<'stdin' | 'stdinOnce' | 'tty', boolean | undefined>>;
   /** Receives standard output and standard error. */
   readonly onOutput: (chunk: Uint8Array) => void;
 }
@@ -133,11 +136,23 @@ export interface ContainerProcess {
   readonly exited: Promise<number>;
   /** After the exit: the end of the file at `terminationMessagePath`. */
   readonly terminationMessage?: () => string;
+  /** Undefined at the `shared` level, where a hook such as `rm` would act on this machine. */
+  readonly entry?: ContainerEntry | undefined;
   signal(name: 'SIGTERM' | 'SIGKILL'): void;
 }
 
 /** A container was created, but its command could not be executed. That counts as a failed run. */
 export class ContainerStartError extends Error {}
+/** The ways into a container. */
+export interface ContainerEntry extends EnteredContainer {
+  /** Whether it has this machine's files in place of its image's. */
+  readonly isMapped: boolean;
+  /** The command outlives its client, unless `kill` aborts. */
+  exec(command: readonly string[], client: ClientStreams, kill?: AbortSignal): Promise<number>;
+}
+
+/** A container lacks the program of a command. */
+export class MissingProgramError extends Error {}
 
 /** At the `shared` level, another Pod already runs this container. */
 export class ReplicaRunningError extends Error {

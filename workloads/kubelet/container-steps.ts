@@ -55,6 +55,7 @@ export interface Surroundings {
 /** Advances a container whose turn to run has come. */
 export function stepContainer(container: SimulatedContainer, around: Surroundings): Step {
   const { state, lastState } = container.status;
+  if (container.process?.run?.isCreating === true) return container;
   if (state?.running !== undefined) {
     return showNewRun(container, around.nowMs) ?? keepRunning(container, around);
   }

@@ -16,6 +16,8 @@ export interface RunView {
   readonly containerId: string;
   readonly restartCount: number;
   readonly startedMs: number;
+  /** Whether its postStart hook has yet to succeed. The status does not show the run till then. */
+  readonly isCreating: boolean;
   /** Whether the startup probe has passed. */
   readonly isStarted: boolean;
   readonly isReady: boolean;

@@ -66,6 +66,7 @@ export function launchOf(
     terminationMessagePath: container.terminationMessagePath,
     ports: portsOf(container),
     security: securityOf(pod, container),
+    console: { stdin: container.stdin, stdinOnce: container.stdinOnce, tty: container.tty },
   };
 }
 
@@ -89,13 +90,8 @@ export function probedPort({ ports = [] }: Container, probe: Probe): number | un
 
 /** The parts of the spec that have no effect on the process, each as the message of an Event. */
 export function omissionsOf(pod: Pod, container: Container): readonly string[] {
-  const why = 'keelson executes only the command that the image is mapped to';
-  const probes = PROBES.filter((field) => container[field]?.exec !== undefined);
-  const hooks = (['postStart', 'preStop'] as const).filter((hook) => container.lifecycle?.[hook]);
   const fromFiles = (container.env ?? []).filter(({ valueFrom }) => valueFrom?.fileKeyRef);
   return [
-    ...probes.map((field) => `The exec ${field} is not run, and counts as passed: ${why}`),
-    ...hooks.map((hook) => `The ${hook} hook is not run: ${why}`),
     ...fromFiles.map(({ name }) => `Variable ${name} is not set: fileKeyRef is not supported`),
     ...volumesOf(pod, container).flatMap(volumeOmissions),
   ];

@@ -104,7 +104,7 @@ t.test('an attempt speaks HTTP, HTTPS and gRPC, and stays in its container', asy
     attemptProbe({ httpGet: { path, port: 'web', ...more } }, target);
   const httpHeaders = [{ name: 'X-Token', value: 'a' }];
   t.equal(await get('200?a=b', { httpHeaders, host: 'elsewhere.invalid' }), undefined);
-  const headers = { 'x-token': 'a', 'user-agent': 'kube-probe/1.36', host: '198.18.0.1:1' };
+  const headers = { 'x-token': 'a', 'user-agent': 'kube-probe/1.36', host: 'elsewhere.invalid:1' };
   t.has(requests[0], { url: '/200?a=b', headers });
   t.equal(await get('/500'), 'HTTP probe failed with statuscode: 500');
   t.equal(await get('/204', { port: 2, scheme: 'HTTPS' }), undefined);

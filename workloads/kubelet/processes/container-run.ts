@@ -1,17 +1,19 @@
 /**
- * One run of a container: its process, probes and log, from the start to the exit.
+ * One run of a container: its process, hooks, probes and log, from the start to the exit.
  *
  * At the `shared` level a run may begin as a standby, without a process, because another replica
  * has the only one. It is then as ready as that replica, and gets its process when that Pod ends.
  */
 import { childSignal } from '../../../base/async/child-signal';
-import type { Cancel, Clock } from '../../../base/ports/clock';
-import type { Container, Pod } from '../../../apiserver/controllers';
-import type { Notice } from '../../notices';
-import type { ContainerProcess } from '../../pod-runtime';
+import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
+import type { Container, LifecycleHandler, Pod } from '../../../apiserver/controllers';
+import { warning, type Notice } from '../../notices';
+import type { ContainerEntry, ContainerProcess } from '../../pod-runtime';
 import { containerId } from '../container-id';
 import type { ProcessExit, RunView } from '../process-view';
 import { COMPLETED, KILLED_EXIT_CODE } from '../simulated-container';
+import { execAction } from './exec-action';
+import { runHook, skippedActions } from './hooks';
 import type { ProbeTarget } from './probe-attempt';
 import { runProbes } from './probes';
 import type { RunLog } from './run-log';
@@ -27,6 +29,7 @@ export interface RunParts {
   readonly realClock: Clock;
   readonly signal: AbortSignal;
   readonly record: (notice: Notice) => void;
+  readonly recordOnce: (notice: Notice) => void;
   /** Called when the view has changed. */
   readonly onChange: () => void;
 }
@@ -35,7 +38,7 @@ export interface RunParts {
 const MESSAGE_LINES_MAX = 80;
 const MESSAGE_LENGTH_MAX = 2048;
 /** The kubelet's shortest wait between SIGTERM and SIGKILL. */
-const GRACE_SECONDS_MIN = 2;
+const GRACE_MS_MIN = 2000;
 
 /** A run that has begun. */
 export class ContainerRun implements RunView {
@@ -46,6 +49,7 @@ export class ContainerRun implements RunView {
   readonly log: RunLog;
   /** Resolves after the exit. */
   readonly ended: Promise<void>;
+  isCreating = false;
   isStarted = false;
   isReady = false;
   exit: RunView['exit'];
@@ -56,6 +60,8 @@ export class ContainerRun implements RunView {
   readonly #parts: RunParts;
   readonly #probing: ReturnType<typeof childSignal>;
   #process: ContainerProcess | undefined;
+  #target: ProbeTarget | undefined;
+  #terminatedMs: number | undefined;
   #imposedExit: ProcessExit | undefined;
   #deadline: { readonly atMs: number; readonly cancel: Cancel } | undefined;
   #onEnded: () => void = () => undefined;
@@ -83,7 +89,11 @@ export class ContainerRun implements RunView {
     return this.hasProcess ? this.#process?.pid : undefined;
   }
 
-  /** Gives the run its process, and begins to probe it. */
+  get entry(): ContainerEntry | undefined {
+    return this.hasProcess ? this.#process?.entry : undefined;
+  }
+
+  /** Gives the run its process, and begins to probe it after its postStart hook. */
   attach(
     started: ContainerProcess,
     target: Pick<ProbeTarget, 'podIp' | 'userAgent' | 'connect' | 'skipsReadinessDelay'>,
@@ -93,19 +103,43 @@ export class ContainerRun implements RunView {
       started.signal('SIGKILL');
       return;
     }
-    const { pod, spec, realClock, record } = this.#parts;
+    const { spec, realClock, recordOnce } = this.#parts;
     this.#process = started;
     this.holderUid = undefined;
     this.report({ isStarted: false, isReady: false });
     void started.exited.then((exitCode) => this.#end(exitCode));
-    const probed = { ...target, container: spec, clock: realClock, signal: this.#probing.signal };
-    void runProbes(probed, {
+    const limit = (message: string): void => recordOnce(warning('ProcessLimitation', message));
+    const exec = started.entry && execAction(started.entry, spec, limit);
+    if (exec === undefined) skippedActions(spec).forEach(limit);
+    this.#target = {
+      ...target,
+      exec,
+      container: spec,
+      clock: realClock,
+      signal: this.#probing.signal,
+    };
+    void this.#supervise(this.#target);
+  }
+
+  async #supervise(target: ProbeTarget): Promise<void> {
+    const { pod, spec, record, onChange } = this.#parts;
+    const hook = this.#runHook('PostStart', spec.lifecycle?.postStart);
+    if (hook !== undefined) {
+      this.isCreating = true;
+      if (!(await hook)) {
+        this.stop('FailedPostStartHook', pod.spec.terminationGracePeriodSeconds);
+        return;
+      }
+      this.isCreating = false;
+      onChange();
+    }
+    await runProbes(target, {
       onStarted: () => this.report({ isStarted: true, isReady: false }),
       onReadiness: (isReady) => this.report({ isStarted: true, isReady }),
-      onFailure: (kind, cause) => {
+      onFailure: (kind, message) => {
         // k8s: only readiness is still probed while a container stops.
         if (this.#deadline !== undefined && kind !== 'Readiness') return;
-        record({ type: 'warning', reason: 'Unhealthy', message: `${kind} probe failed: ${cause}` });
+        record(warning('Unhealthy', message));
       },
       onDead: (kind, probe) => {
         if (this.#deadline !== undefined) return;
@@ -114,6 +148,17 @@ export class ContainerRun implements RunView {
           probe.terminationGracePeriodSeconds ?? pod.spec.terminationGracePeriodSeconds,
         );
       },
+    });
+  }
+
+  /** Resolves with whether the hook succeeded. Undefined if there is none to run. */
+  #runHook(name: string, handler: LifecycleHandler | undefined): Promise<boolean> | undefined {
+    if (handler === undefined || this.#target?.exec === undefined) return undefined;
+    return runHook(handler, this.#target).then((cause) => {
+      // k8s: the Event omits the cause, because a hook's output may hold secrets.
+      if (cause !== undefined)
+        this.#parts.record(warning(`Failed${name}Hook`, `${name}Hook failed`));
+      return cause === undefined;
     });
   }
 
@@ -127,27 +172,40 @@ export class ContainerRun implements RunView {
   }
 
   /**
-   * Sends SIGTERM once the `earlier` runs have ended, and SIGKILL after the grace period. A further
-   * call can only shorten that period.
+   * Sends SIGTERM once the preStop hook and the `earlier` runs have ended, and SIGKILL after the
+   * grace period. A further call can only shorten that period.
    */
   stop(message: string, graceSeconds = 0, earlier: readonly ContainerRun[] = []): void {
     if (this.exit !== undefined) return;
-    const { realClock, record } = this.#parts;
-    const graceMs = Math.max(graceSeconds, GRACE_SECONDS_MIN) * 1000;
+    const { spec, realClock, record } = this.#parts;
+    const graceMs = graceSeconds * 1000;
     const atMs = realClock.monotonicMs() + graceMs;
     const known = this.#deadline;
     if (known !== undefined && known.atMs <= atMs) return;
     known?.cancel();
-    this.#deadline = { atMs, cancel: realClock.after(graceMs, () => this.kill()) };
+    this.#deadline = { atMs, cancel: realClock.after(graceMs, () => void this.#endGrace()) };
     if (known !== undefined) return;
     record({ type: 'normal', reason: 'Killing', message });
     if (this.#process === undefined) {
       this.#end(0);
       return;
     }
-    void Promise.all(earlier.map(({ ended }) => ended)).then(() => {
-      if (this.hasProcess) this.#process?.signal('SIGTERM');
-    });
+    const hook = graceMs > 0 ? this.#runHook('PreStop', spec.lifecycle?.preStop) : undefined;
+    void Promise.all([hook, ...earlier.map(({ ended }) => ended)]).then(() => this.#terminate());
+  }
+
+  /** Sends SIGTERM once, and returns the time of that. */
+  #terminate(): number {
+    if (this.hasProcess && this.#terminatedMs === undefined) this.#process?.signal('SIGTERM');
+    return (this.#terminatedMs ??= this.#parts.realClock.monotonicMs());
+  }
+
+  /** k8s: a process gets SIGTERM even if its hook has used up the grace period. */
+  async #endGrace(): Promise<void> {
+    const { realClock } = this.#parts;
+    const leftMs = this.#terminate() + GRACE_MS_MIN - realClock.monotonicMs();
+    if (leftMs > 0) await delay(realClock, leftMs, this.#probing.signal);
+    this.kill();
   }
 
   /** Sends SIGKILL. The run then reports `exit` in place of its own. */
@@ -169,7 +227,7 @@ export class ContainerRun implements RunView {
     const own = { ...(exitCode === 0 ? COMPLETED : { exitCode, reason: 'Error' }), message };
     this.exit = { ...(this.#imposedExit ?? own), atMs: clock.wallMs() };
     this.holderUid = undefined;
-    this.isStarted = this.isReady = false;
+    this.isCreating = this.isStarted = this.isReady = false;
     this.#onEnded();
     onChange();
   }

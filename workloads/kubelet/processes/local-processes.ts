@@ -5,6 +5,7 @@
 import { Readable, type Duplex } from 'node:stream';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Container, Pod } from '../../../apiserver/controllers';
+import type { PodAccess } from '../../../apiserver/http';
 import type {
   PodNetwork,
   ProcessControl,
@@ -18,10 +19,12 @@ import { containerStatusOf } from '../simulated-container';
 import { portsOf } from './container-launch';
 import type { ContainerRun } from './container-run';
 import type { PodProcesses } from './pod-processes';
+import { processAccess } from './process-access';
 import { ProcessRunner } from './process-runner';
 
 /** Leads to the processes of the current term. */
 export class LocalProcesses implements PodNetwork, ProcessControl {
+  readonly access: PodAccess;
   readonly #runtime: PodRuntime;
   readonly #holds = new Set<{ readonly filter: ProcessFilter }>();
   readonly #listeners = new Set<() => void>();
@@ -30,6 +33,7 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
 
   constructor(runtime: PodRuntime) {
     this.#runtime = runtime;
+    this.access = processAccess(runtime, (pod) => this.#runner?.find(pod));
     runtime.onControl?.(this);
   }
 

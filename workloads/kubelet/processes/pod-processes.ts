@@ -80,9 +80,9 @@ export class PodProcesses {
     return [...this.containers.values()].flatMap(({ runs }) => runs.slice(0, 1));
   }
 
-  readonly connect = async (port: number): Promise<Duplex> => {
+  readonly connect = async (port: number, host?: string): Promise<Duplex> => {
     if (this.#opened === undefined) throw new Error('the Pod has ended');
-    return this.#opened.sandbox.connect(port);
+    return this.#opened.sandbox.connect(port, host);
   };
 
   /** Begins a run, or gives a standby its process. A failure becomes the container's problem. */
@@ -195,6 +195,7 @@ export class PodProcesses {
       restartCount,
       log,
       record: (notice) => this.#record(notice, container),
+      recordOnce: (notice) => this.#recordOnce(notice, container),
       onChange: () => this.#parts.onChange(this),
     });
     if (latest === undefined || latest.spec.image !== spec.image) history.exitCount = 0;

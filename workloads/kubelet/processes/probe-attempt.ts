@@ -1,11 +1,13 @@
-/** One attempt of an HTTP, TCP or gRPC probe. It connects only to ports of its own container. */
+/** One attempt of an exec, HTTP, TCP or gRPC probe. It never leaves the cluster's network. */
 import type { Duplex } from 'node:stream';
 import { abortable, onAbort } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
 import { callOver, getOver } from '../../../base/http';
 import type { Clock } from '../../../base/ports/clock';
 import type { Container, HTTPGetAction, Probe } from '../../../apiserver/controllers';
+import { expand } from '../expansion';
 import { portsOf, probedPort } from './container-launch';
+import type { ExecAction } from './exec-action';
 
 /** The container that is probed. */
 export interface ProbeTarget {
@@ -15,7 +17,10 @@ export interface ProbeTarget {
   readonly userAgent: string;
   /** See `PodRuntime`. */
   readonly skipsReadinessDelay?: boolean | undefined;
-  readonly connect: (port: number) => Promise<Duplex>;
+  readonly connect: (port: number, host?: string) => Promise<Duplex>;
+  /** Without it, an exec probe passes. */
+  readonly exec?: ExecAction | undefined;
+  readonly acceptsAnyStatus?: boolean;
   /** The real one: a process needs real time to answer. */
   readonly clock: Clock;
   /** Aborts when the run ends. */
@@ -26,22 +31,38 @@ const REDIRECTS_MAX = 10;
 /** The values of `grpc.health.v1.HealthCheckResponse.status`. */
 const SERVING_STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 
-/** Resolves with the cause of the failure, or undefined for a success. An exec probe passes. */
+/**
+ * Resolves with the cause of the failure, or undefined for a success. Rejects if a command cannot
+ * be started, which is neither.
+ */
 export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
   const { timeoutSeconds = 1 } = probe;
   const { signal, end } = childSignal(target.signal);
-  const cancel = target.clock.after(timeoutSeconds * 1000, end);
+  const cancel = timeoutSeconds < Infinity ? target.clock.after(timeoutSeconds * 1000, end) : end;
+  const host = (probe.httpGet ?? probe.tcpSocket)?.host || undefined;
   const connect = async (port: number): Promise<Duplex> => {
-    const socket = await target.connect(port);
+    const socket = await target.connect(port, host);
     // The request reports an error; without a listener, a late one would end the server.
     socket.on('error', () => undefined);
     onAbort(signal, () => socket.destroy());
     return socket;
   };
   try {
-    return await abortable(check(probe, { ...target, connect }), signal);
+    return await abortable(
+      check(probe, {
+        ...target,
+        podIp: host?.replace(/^.*:.*$/, '[$&]') ?? target.podIp,
+        connect,
+        signal,
+      }),
+      signal,
+    );
   } catch (error) {
-    return signal.aborted ? `no answer within ${timeoutSeconds}s` : (error as Error).message;
+    if (probe.exec === undefined) {
+      return signal.aborted ? `no answer within ${timeoutSeconds}s` : (error as Error).message;
+    }
+    if (!signal.aborted) throw error;
+    return `command timed out: "${probe.exec.command?.join(' ') ?? ''}" timed out after ${timeoutSeconds}s`;
   } finally {
     cancel();
     end();
@@ -51,7 +72,7 @@ export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<s
 async function check(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
   const { httpGet, tcpSocket, grpc } = probe;
   const action = httpGet ?? tcpSocket ?? grpc;
-  if (action === undefined) return undefined;
+  if (action === undefined) return target.exec?.(commandOf(probe, target.container), target.signal);
   const port = probedPort(target.container, probe);
   if (port === undefined) return `the container has no port named "${action.port}"`;
   if (httpGet !== undefined) return checkHttp(httpGet, port, target);
@@ -62,6 +83,12 @@ async function check(probe: Probe, target: ProbeTarget): Promise<string | undefi
   const [, status = 0] = await callOver(socket, url, healthRequest(grpc.service));
   const name = SERVING_STATUSES[status] ?? String(status);
   return name === 'SERVING' ? undefined : `service unhealthy (responded with "${name}")`;
+}
+
+/** k8s: only the variables that are written in the spec are expanded. */
+function commandOf({ exec }: Probe, { env = [] }: Container): readonly string[] {
+  const variables = new Map(env.map(({ name, value = '' }) => [name, value]));
+  return (exec?.command ?? []).map((word) => expand(word, variables));
 }
 
 /** Field 1, a string, with its length as a varint. */
@@ -77,7 +104,7 @@ function healthRequest(service = ''): Uint8Array {
 async function checkHttp(
   { scheme = 'HTTP', path = '/', httpHeaders = [] }: HTTPGetAction,
   firstPort: number,
-  { container, podIp, userAgent, connect }: ProbeTarget,
+  { container, podIp, userAgent, connect, acceptsAnyStatus }: ProbeTarget,
 ): Promise<string | undefined> {
   const given = new Map<string, string>();
   for (const { name, value } of httpHeaders) {
@@ -88,6 +115,7 @@ async function checkHttp(
   let url = new URL(`${scheme}://${podIp}:${firstPort}/${path.replace(/^\//, '')}`);
   for (let redirects = 0; redirects < REDIRECTS_MAX; redirects++) {
     const { status, location } = await getOver(await connect(portOf(url)), url, headers);
+    if (status >= 400 && acceptsAnyStatus === true) return undefined;
     if (status < 200 || status >= 400) return `HTTP probe failed with statuscode: ${status}`;
     if (status < 300 || location === undefined) return undefined;
     url = new URL(location, url);

@@ -17,14 +17,15 @@ export type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
 export interface ProbeListener {
   onStarted(): void;
   onReadiness(isReady: boolean): void;
-  /** A single attempt has failed. */
-  onFailure(kind: ProbeKind, cause: string): void;
+  /** A single attempt has failed, or could not be made. */
+  onFailure(kind: ProbeKind, message: string): void;
   /** The container must be stopped. */
   onDead(kind: ProbeKind, probe: Probe): void;
 }
 
 /** Until a new process first passes, it is asked this often, so a test need not wait a period. */
 const EAGER_INTERVAL_MS = 250;
+const EAGER_EXEC_INTERVAL_MS = 1000;
 const EAGER_MS_MAX = 30_000;
 
 /** Runs until the target's signal aborts. Without probes, it reports before it returns. */
@@ -85,17 +86,26 @@ async function* verdicts(
   for (;;) {
     await delay(clock, nextMs - clock.monotonicMs(), signal);
     if (isOver()) return;
-    const cause = await attemptProbe(probe, target);
+    const cause = await attemptProbe(probe, target).catch((error: unknown) => error as Error);
     if (isOver()) return;
+    if (typeof cause === 'object') {
+      // k8s: this counts towards no threshold, so a missing program restarts nothing.
+      listener.onFailure(
+        kind,
+        `${kind} probe errored and resulted in unknown state: ${cause.message}`,
+      );
+      nextMs = clock.monotonicMs() + periodSeconds * 1000;
+      continue;
+    }
     const hasPassed = cause === undefined;
     if (hasPassed || nextMs >= dueMs) {
       dueMs = Math.max(nextMs + periodSeconds * 1000, clock.monotonicMs());
       streak = { hasPassed, length: streak.hasPassed === hasPassed ? streak.length + 1 : 1 };
       if (hasPassed) eagerUntilMs = -Infinity;
-      else listener.onFailure(kind, cause);
+      else listener.onFailure(kind, `${kind} probe failed: ${cause}`);
       if (streak.length >= (hasPassed ? successThreshold : failureThreshold)) yield hasPassed;
     }
-    const eagerMs = clock.monotonicMs() + EAGER_INTERVAL_MS;
+    const eagerMs = clock.monotonicMs() + (probe.exec ? EAGER_EXEC_INTERVAL_MS : EAGER_INTERVAL_MS);
     nextMs = eagerMs < eagerUntilMs ? Math.min(eagerMs, dueMs) : dueMs;
   }
 }

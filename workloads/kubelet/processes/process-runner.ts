@@ -228,7 +228,8 @@ export class ProcessRunner {
       run?.stop(`Stopping container ${spec.name}: ${why}`, pod.spec.terminationGracePeriodSeconds);
       return;
     }
-    if (this.#host.isHeld(step)) return;
+    // k8s: a postStart hook holds back the containers after its own.
+    if (this.#host.isHeld(step) || known.runs.some(({ isCreating }) => isCreating)) return;
     if (order?.kind === 'start') {
       // A run is alive here only if a user has overwritten the status that showed it.
       if (run === undefined || run.exit !== undefined) await known.start(step, order.restartCount);

@@ -1,0 +1,40 @@
+/** The `postStart` and `preStop` hooks of a container. They keep real time, and end with its run. */
+import { delay } from '../../../base/ports/clock';
+import type { Container, LifecycleHandler } from '../../../apiserver/controllers';
+import { attemptProbe, type ProbeTarget } from './probe-attempt';
+
+/** Resolves with the cause of the failure, or undefined for a success. */
+export async function runHook(
+  { exec, httpGet, sleep }: LifecycleHandler,
+  target: ProbeTarget,
+): Promise<string | undefined> {
+  if (exec !== undefined) {
+    return target
+      .exec?.(exec.command ?? [], target.signal)
+      .catch((error: unknown) => (error as Error).message);
+  }
+  if (sleep !== undefined) {
+    await delay(target.clock, sleep.seconds * 1000, target.signal);
+    return undefined;
+  }
+  if (httpGet === undefined) return 'invalid handler: a hook cannot use tcpSocket';
+  const userAgent = target.userAgent.replace('probe', 'lifecycle');
+  // k8s: any response is a success, even a 500.
+  return attemptProbe(
+    { httpGet, timeoutSeconds: Infinity },
+    { ...target, userAgent, acceptsAnyStatus: true },
+  );
+}
+
+/** The messages of the Events for a container that cannot be entered. */
+export function skippedActions(container: Container): readonly string[] {
+  const why = 'that needs bubblewrap';
+  const probes = (['startupProbe', 'readinessProbe', 'livenessProbe'] as const).filter(
+    (field) => container[field]?.exec,
+  );
+  const hooks = (['postStart', 'preStop'] as const).filter((hook) => container.lifecycle?.[hook]);
+  return [
+    ...probes.map((field) => `The exec ${field} is not run, and counts as passed: ${why}`),
+    ...hooks.map((hook) => `The ${hook} hook is not run: ${why}`),
+  ];
+}
