@@ -143,6 +143,7 @@ export interface ContainerProcess {
 
 /** A container was created, but its command could not be executed. That counts as a failed run. */
 export class ContainerStartError extends Error {}
+
 /** The ways into a container. */
 export interface ContainerEntry extends EnteredContainer {
   /** Whether it has this machine's files in place of its image's. */

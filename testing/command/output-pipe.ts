@@ -1,6 +1,6 @@
 /**
- * A true pipe for a command's output. Node.js gives a child sockets, which Linux cannot open again,
- * so a write to `/dev/stdout` or `/dev/stderr` would fail.
+ * A true pipe for a command's output or input. Node.js gives a child sockets, which Linux cannot
+ * open again, so a write to `/dev/stdout` or `/dev/stderr` would fail.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,27 +8,32 @@ import { closeSync, constants, openSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 
 /** An open pipe. */
-export interface OutputPipe {
-  /** The writing end. Close it once the command has it. */
+export interface Pipe {
+  /** The command's end. Close it once the command has it. */
   readonly descriptor: number;
-  /** Its standard output is the reading end. It exits after the last writer. */
-  readonly reader: ChildProcess;
+  /** Its standard output or input is the other end. It exits after the last writer. */
+  readonly relay: ChildProcess;
 }
 
 /** Uses `path` for a moment. Undefined outside Linux, and on a system without the two programs. */
-export async function openOutputPipe(path: string): Promise<OutputPipe | undefined> {
+export async function openPipe(path: string, use: 'input' | 'output'): Promise<Pipe | undefined> {
   if (process.platform !== 'linux') return undefined;
   const env = { PATH: `/usr/bin:/bin:${process.env['PATH'] ?? ''}` };
   try {
     await promisify(execFile)('mkfifo', [path], { env });
-    const input = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    const descriptor = openSync(path, 'w');
-    // Not a socket on `input`: a worker thread would close that descriptor a second time.
-    const reader = spawn('cat', { env, detached: true, stdio: [input, 'pipe', 'ignore'] });
-    closeSync(input);
-    if (reader.pid !== undefined) return { descriptor, reader };
+    const reading = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    const writing = openSync(path, 'w');
+    const [own, descriptor] = use === 'output' ? [reading, writing] : [writing, reading];
+    // Not a socket on `own`: a worker thread would close that descriptor a second time.
+    const relay = spawn('cat', {
+      env,
+      detached: true,
+      stdio: use === 'output' ? [own, 'pipe', 'ignore'] : ['pipe', own, 'ignore'],
+    });
+    closeSync(own);
+    if (relay.pid !== undefined) return { descriptor, relay };
     closeSync(descriptor);
-    await once(reader, 'error');
+    await once(relay, 'error');
   } catch {
     // Sockets suit most programs.
   } finally {

@@ -7,7 +7,7 @@ import { constants } from 'node:os';
 import { resolve as resolvePath } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../base/failure';
-import { openOutputPipe } from './output-pipe';
+import { openPipe } from './output-pipe';
 import { findProcess } from './process-table';
 import { ProcessTree, sendSignal, type TreeRoot } from './process-tree';
 import { startWatchdog, type Watchdog } from './watchdog';
@@ -131,7 +131,7 @@ export async function startCommand(
     throw new CommandStartError(126, 'Running a command needs Linux or macOS.');
   }
   const { env = process.env, cwd, onOutput, sharesTerminal = false, temporaryDirectory } = options;
-  const pipe = options.outputPath ? await openOutputPipe(options.outputPath) : undefined;
+  const pipe = options.outputPath ? await openPipe(options.outputPath, 'output') : undefined;
   const output = pipe?.descriptor ?? 'pipe';
   const marker = `KEELSON_COMMAND_${randomBytes(8).toString('hex')}`;
   // Until the command has a process id, only the marker identifies it.
@@ -156,7 +156,7 @@ export async function startCommand(
   } finally {
     if (pipe !== undefined) closeSync(pipe.descriptor);
   }
-  const reader = pipe?.reader ?? child;
+  const reader = pipe?.relay ?? child;
   for (const stream of ['stdout', 'stderr'] as const) {
     reader[stream]
       ?.setEncoding(options.encoding ?? 'utf8')

@@ -1,9 +1,8 @@
 /** What the two levels, `isolated` and `shared`, do differently for a Pod. */
 import type { Duplex } from 'node:stream';
-import type { ContainerLaunch, PodIdentity } from '../../workloads';
+import type { ContainerEntry, ContainerLaunch, PodIdentity } from '../../workloads';
 import type { RunningCommand } from '../command/start-command';
 import type { Origin } from './catalog';
-import type { User } from './isolated/user';
 import type { Mount } from './volumes';
 
 /** What a level knows of a Pod. */
@@ -35,14 +34,7 @@ export interface Started {
   readonly command: Pick<RunningCommand, 'exited' | 'processIds' | 'kill'>;
   /** Of the image's command; undefined if that has already exited. */
   readonly pid: number | undefined;
-  /** What a further process of the container needs, at the `isolated` level. */
-  readonly entry?: {
-    /** The words that run a program in the Pod's network, as root above all its namespaces. */
-    readonly enter: readonly string[];
-    readonly env: Readonly<Record<string, string>>;
-    readonly workingDir: string;
-    readonly user: User;
-  };
+  readonly entry?: ContainerEntry;
   readonly warnings: readonly string[];
   /** Called once its processes have ended. */
   readonly release?: () => void;

@@ -128,6 +128,7 @@ export class Sandbox implements PodSandbox {
       name,
       pid,
       warnings,
+      entry: started.entry,
       terminationMessage: () => message,
       processIds: () => command.processIds(),
       signal: (signal) => {

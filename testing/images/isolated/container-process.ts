@@ -1,40 +1,55 @@
 /**
  * The processes of one container, in the namespaces of its Pod:
  *
- *     nsenter                  exits with the command's code
- *      └─ sh, then bwrap       the shell mounts a loaded image
- *          └─ bwrap            only as process 1 for a mapped command, which may not expect that role
- *              └─ the command  receives the signals
+ *     nsenter                      exits with the command's code
+ *      └─ sh, then bwrap           the shell mounts a loaded image; bwrap builds the stage
+ *          └─ bwrap                below `script`, if the container has a terminal
+ *              └─ bwrap            only as process 1 for a mapped command, which may not expect that role
+ *                  └─ the command  receives the signals
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Duplex } from 'node:stream';
+import { closeSync, openSync } from 'node:fs';
+import type { Duplex, Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerStartError } from '../../../workloads';
-import { openOutputPipe } from '../../command/output-pipe';
 import { listProcesses, readProc } from '../../command/process-table';
 import { sendSignal } from '../../command/process-tree';
 import { exitCodeOf, type CommandExit } from '../../command/start-command';
 import type { Container, Started } from '../level';
+import type { ConsoleParts } from './console';
+import { openStdio, type ContainerStdio } from './container-stdio';
 
 /** How to start a container. */
 export interface ProcessPlan {
-  /** The words up to and with bubblewrap's path. */
-  readonly launcher: readonly string[];
+  /** Of the launcher, up to and with the command. */
+  readonly words: readonly string[];
   /** Of the launcher. */
   readonly env: Readonly<Record<string, string>>;
-  /** Of bubblewrap. */
-  readonly options: readonly string[];
-  /** Those that the options name, from {@link FIRST_DESCRIPTOR} on. */
+  /** Of bubblewrap: for the stage, for the first process alone, and for each process. */
+  readonly stageOptions: readonly string[];
+  readonly firstOptions: readonly string[];
+  readonly processOptions: readonly string[];
+  /** The seccomp filter. */
+  readonly filterPath: string | undefined;
+  /** Those that the stage's options name, from {@link FIRST_DESCRIPTOR} on. */
   readonly descriptors: readonly number[];
-  readonly command: readonly string[];
+  readonly hasOwnPids: boolean;
   readonly hasInit: boolean;
+  readonly hasTerminal: boolean;
 }
 
-/** Descriptor 3 carries bubblewrap's options, and 4 its status. */
-export const FIRST_DESCRIPTOR = 5;
+/** A container's first process. */
+export interface FirstProcess extends Pick<Started, 'command' | 'pid'> {
+  /** A process in its stage. */
+  readonly stagePid: number | undefined;
+  readonly streams: Pick<ConsoleParts, 'stdin' | 'stdout' | 'stderr'>;
+}
+
+/** Descriptor 3 carries a process's options, 4 its status, 5 its filter, and 6 the stage's options. */
+export const FIRST_DESCRIPTOR = 7;
+/** The words between bubblewrap's path and a command. */
+export const PROCESS_WORDS: readonly string[] = ['--args', '3', '--json-status-fd', '4', '--'];
 const POLL_MS = 5;
 /** In a shared PID namespace, a daemon may outlive its container and hold the output open. */
 const DRAIN_TIMEOUT_MS = 1000;
@@ -43,22 +58,31 @@ const DRAIN_TIMEOUT_MS = 1000;
 export async function startContainer(
   plan: ProcessPlan,
   container: Container,
-): Promise<Pick<Started, 'command' | 'pid'>> {
-  const { child, reader } = await spawnLauncher(plan, container);
+): Promise<FirstProcess> {
+  const stdio = await openStdio(container, plan.hasTerminal);
+  const child = await spawnLauncher(plan, stdio);
+  const [writer = child, reader = child, errorReader] = stdio.relays;
+  const streams = {
+    stdin: writer.stdin ?? undefined,
+    stdout: reader.stdout as Readable,
+    stderr: errorReader?.stdout ?? reader.stderr ?? undefined,
+  };
   // Until the command runs, any output is a complaint of the launcher.
   let early: Buffer[] | undefined = [];
-  for (const stream of [reader.stdout, reader.stderr]) {
+  for (const stream of [streams.stdout, streams.stderr]) {
     stream?.on('data', (chunk: Buffer) => (early ? early.push(chunk) : container.onOutput(chunk)));
   }
-  const [input, status] = child.stdio.slice(3) as [Duplex, Duplex];
-  // Through a pipe, because any user can read a command line, and variables may hold Secrets.
-  input.on('error', () => undefined).end(plan.options.map((each) => `${each}\0`).join(''));
+  const [input, status, , stage] = child.stdio.slice(3) as [Duplex, Duplex, null, Duplex];
+  sendOptions(stage, plan.stageOptions);
+  sendOptions(input, [...plan.firstOptions, ...plan.processOptions]);
   let report = '';
   status.on('data', (chunk: Buffer) => (report += chunk.toString()));
   const reported = once(status, 'close');
-  const command = commandOf(child, reader);
+  const command = commandOf(child, [reader, errorReader ?? reader]);
+  void command.exited.then(() => streams.stdin?.destroy());
   await Promise.race([once(status, 'data'), reported]);
-  const pid = await findProgram(command, plan.hasInit ? 3 : 2);
+  const depth = 3 + Number(plan.hasInit) + Number(plan.hasTerminal);
+  const { 2: stagePid, [depth]: pid } = await findProgram(command, depth);
   if (pid === undefined) {
     await reported;
     await command.kill();
@@ -67,36 +91,42 @@ export async function startContainer(
   }
   for (const chunk of early) container.onOutput(chunk);
   early = undefined;
-  return { command, pid };
+  return { command, pid, stagePid, streams };
+}
+
+/** Through a pipe, because any user can read a command line, and variables may hold Secrets. */
+export function sendOptions(pipe: Duplex, options: readonly string[]): void {
+  pipe.on('error', () => undefined).resume();
+  pipe.end(options.map((each) => `${each}\0`).join(''));
 }
 
 async function spawnLauncher(
-  { launcher, command, env, descriptors }: ProcessPlan,
-  { folder }: Container,
-): Promise<{ readonly child: ChildProcess; readonly reader: ChildProcess }> {
-  const [program, ...words] = [...launcher, '--args', '3', '--json-status-fd', '4', '--'];
-  const pipe = await openOutputPipe(join(folder, 'output'));
-  const output = pipe?.descriptor ?? 'pipe';
+  { words: [program = '', ...words], env, filterPath, descriptors }: ProcessPlan,
+  { stdio, relays, close }: ContainerStdio,
+): Promise<ChildProcess> {
+  const filter = filterPath === undefined ? 'ignore' : openSync(filterPath, 'r');
   try {
-    const child = spawn(program, [...words, ...command], {
+    const child = spawn(program, words, {
       cwd: '/',
       env,
       detached: true,
-      stdio: ['ignore', output, output, 'pipe', 'pipe', ...descriptors],
+      stdio: [...stdio, 'pipe', 'pipe', filter, 'pipe', ...descriptors],
     });
     await once(child, 'spawn');
-    return { child, reader: pipe?.reader ?? child };
+    return child;
   } catch (error) {
+    for (const relay of relays) relay?.kill();
     const isTooLong = (error as NodeJS.ErrnoException).code === 'E2BIG';
     throw isTooLong ? startError('argument list too long') : error;
   } finally {
-    if (pipe !== undefined) closeSync(pipe.descriptor);
+    close();
+    if (filter !== 'ignore') closeSync(filter);
   }
 }
 
-function commandOf(child: ChildProcess, reader: ChildProcess): Started['command'] {
+function commandOf(child: ChildProcess, readers: readonly ChildProcess[]): Started['command'] {
   const pid = child.pid as number;
-  const drained = once(reader, 'close');
+  const drained = Promise.all(readers.map((reader) => once(reader, 'close')));
   let hasExited = false;
   const exited = new Promise<CommandExit>((resolve) => {
     child.once('exit', (code, signal) => {
@@ -112,34 +142,33 @@ function commandOf(child: ChildProcess, reader: ChildProcess): Started['command'
     kill: async () => {
       if (!hasExited) sendSignal(-pid, 'SIGKILL');
       await Promise.race([drained, sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false })]);
-      reader.kill('SIGKILL');
-      if (reader !== child) await drained;
+      for (const reader of readers) reader.kill('SIGKILL');
+      if (!readers.includes(child)) await drained;
       for (const stream of child.stdio) stream?.destroy();
     },
   };
 }
 
 /** A process and its descendants, by generation and then by age. */
-function familyOf(root: number): readonly number[] {
+export function familyOf(root: number): readonly number[] {
   const all = [...listProcesses()].sort((a, b) => a.startTime - b.startTime || a.pid - b.pid);
   const family = [root];
   for (const pid of family) for (const each of all) if (each.parent === pid) family.push(each.pid);
   return family;
 }
 
-/** The command's id, once it has replaced bubblewrap's child. Undefined if that has exited. */
-async function findProgram(
-  command: Started['command'],
-  depth: number,
-): Promise<number | undefined> {
+/** The ids down to the command's, once it has replaced bubblewrap's child. Empty if that has exited. */
+async function findProgram(command: Started['command'], depth: number): Promise<readonly number[]> {
   const exited = command.exited.then(() => true);
   let family: readonly number[] = [];
   while (!(await Promise.race([exited, sleep(POLL_MS, false)]))) {
     if (family.length <= depth) family = command.processIds();
-    const [own, launcher] = [depth, 1].map((index) => readProc(`${family[index] ?? 0}/cmdline`));
-    if (own !== '' && launcher !== '' && own !== launcher) return family[depth];
+    const [own, launcher] = [depth, depth - 1].map((index) =>
+      readProc(`${family[index] ?? 0}/cmdline`),
+    );
+    if (own !== '' && launcher !== '' && own !== launcher) return family;
   }
-  return undefined;
+  return [];
 }
 
 function startError(complaint: string): Error {

@@ -9,12 +9,15 @@ import type { PodLink } from '../network/pod-link';
 import { ServerNetwork } from '../network/server-network';
 import { isWithin } from '../paths';
 import type { Mount } from '../volumes';
+import { containerEntry } from './container-entry';
 import { startContainer } from './container-process';
 import { fileSystemOptions } from './file-system';
 import { loadedRecipe } from './loaded-recipe';
 import { mappedRecipe } from './mapped-recipe';
 import { enterWords, PodNamespaces, runWords, type Bubblewrap } from './pod-namespaces';
 import { ProcessPlanner } from './process-plan';
+import { ENTER_ROOT, stageOptions } from './stage';
+import { NO_TERMINAL } from './terminal';
 import { accessOf, type User } from './user';
 
 /** As container runtimes have it. */
@@ -47,7 +50,10 @@ export async function findBubblewrap(
     });
     link = await new ServerNetwork(caller, () => '').join({});
     namespaces = await PodNamespaces.open(programs, enterWords(nsenter, link.pid, ['--net']));
-    const trial = [bwrap, '--unshare-user', '--unshare-pid', '--unshare-uts', ...files];
+    const trial = [
+      ...[bwrap, ...stageOptions(files), '--'],
+      ...[bwrap, '--unshare-user', '--unshare-pid', '--unshare-uts', ...ENTER_ROOT],
+    ];
     const help = await runWords([...namespaces.enter, ...trial, '--', bwrap, '--help'], programs);
     return { ...programs, bindsDescriptors: help.includes('--bind-fd') };
   } catch (cause) {
@@ -89,13 +95,23 @@ export class IsolatedPod implements PodLevel {
         origin.kind === 'loaded'
           ? loadedRecipe(origin.image, parts)
           : mappedRecipe(origin.mapping, this.#caller, parts);
-      const started = await startContainer(planner.plan(recipe, container, enter), container);
-      const { env, workingDir, user } = recipe;
+      const plan = planner.plan(recipe, container, enter);
+      const started = await startContainer(plan, container);
+      const lacks = container.console?.tty === true && !plan.hasTerminal ? [NO_TERMINAL] : [];
       const above = enterWords(this.#programs.nsenter, link.pid, ['--net']);
       return {
         ...started,
-        entry: { enter: above, env, workingDir, user },
-        warnings: [...link.warnings, ...this.#warnings, ...unreadableFiles(container, user)],
+        entry: containerEntry(container, started, {
+          plan,
+          programs: this.#programs,
+          network: above,
+        }),
+        warnings: [
+          ...link.warnings,
+          ...this.#warnings,
+          ...lacks,
+          ...unreadableFiles(container, recipe.user),
+        ],
       };
     } finally {
       planner.close();

@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import type { Container, PodSetting } from '../level';
 import { isWithin, O_PATH } from '../paths';
 import type { Mount } from '../volumes';
-import { FIRST_DESCRIPTOR, type ProcessPlan } from './container-process';
+import { FIRST_DESCRIPTOR, PROCESS_WORDS, type ProcessPlan } from './container-process';
 import type { Bubblewrap } from './pod-namespaces';
 import type { Recipe } from './recipe';
 import { rootCallFilter } from './root-calls';
+import { ENTER_ROOT, stageOptions } from './stage';
+import { asJob, hasScript, onTerminal, TERMINAL_OPTIONS } from './terminal';
 
 /** bubblewrap takes 9,000 words, which the variables of 400 Services would exceed. */
 const SERVICE_LINK = /^[A-Z\d_]+_(SERVICE_HOST|PORT)(_\w+)?$/;
@@ -55,24 +57,45 @@ export class ProcessPlanner {
     const variables = Object.entries(recipe.env);
     const isInherited = ([name]: readonly [string, string]): boolean =>
       SERVICE_LINK.test(name) && !/^\d/.test(name);
-    const options = [
-      ...['--unshare-user', '--uid', String(uid), '--gid', String(gid), '--die-with-parent'],
+    const filterPath = writeFilter(recipe, container);
+    const hasTerminal = container.console?.tty === true && hasScript(this.#programs);
+    const readOnly = container.security?.isRootReadOnly === true ? ['--remount-ro', '/'] : [];
+    const processOptions = [
+      ...['--uid', String(uid), '--gid', String(gid), '--die-with-parent'],
       ...['--cap-drop', 'ALL', ...capabilities.flatMap((each) => ['--cap-add', `CAP_${each}`])],
-      ...this.#filterOptions(recipe, container),
-      ...['--unshare-uts', '--hostname', hostname, '--chdir', recipe.workingDir],
-      ...(hasOwnPids ? ['--unshare-pid', ...(hasInit ? [] : ['--as-pid-1'])] : []),
-      ...recipe.fileOptions,
-      ...(container.security?.isRootReadOnly === true ? ['--remount-ro', '/'] : []),
+      ...(filterPath === undefined ? [] : ['--seccomp', '5']),
+      ...[...ENTER_ROOT, '--chdir', recipe.workingDir],
+      ...(hasTerminal ? TERMINAL_OPTIONS : []),
       ...OF_SHELL.flatMap((name) => ['--unsetenv', name]),
       // As options, so that `LD_PRELOAD` cannot act on the launcher.
       ...variables.flatMap((each) => (isInherited(each) ? [] : ['--setenv', ...each])),
     ];
+    const { bwrap } = this.#programs;
+    // A shell's own job would not be process 1, which only another shell does not mind.
+    const isShell = hasTerminal && /^(\S*\/)?(da)?sh$/.test(recipe.command.join(' '));
+    const inStage = [
+      bwrap,
+      ...PROCESS_WORDS,
+      ...(isShell ? asJob(recipe.command, recipe.command[0]) : recipe.command),
+    ];
     return {
-      launcher: [...enter, ...recipe.wrapper, this.#programs.bwrap],
+      words: [
+        ...enter,
+        ...recipe.wrapper,
+        ...[bwrap, '--args', '6', '--'],
+        ...(hasTerminal ? onTerminal(inStage) : inStage),
+      ],
       env: { ...this.#programs.env, ...Object.fromEntries(variables.filter(isInherited)) },
-      options,
+      stageOptions: stageOptions([...recipe.fileOptions, ...readOnly]),
+      firstOptions: [
+        ...['--unshare-user', '--unshare-uts', '--hostname', hostname],
+        ...(hasOwnPids ? ['--unshare-pid', ...(hasInit ? [] : ['--as-pid-1'])] : []),
+      ],
+      processOptions,
+      filterPath,
       descriptors: this.#descriptors,
-      command: recipe.command,
+      hasOwnPids,
+      hasTerminal,
       hasInit,
     };
   }
@@ -81,15 +104,15 @@ export class ProcessPlanner {
     for (const descriptor of this.#descriptors) closeSync(descriptor);
   }
 
-  #filterOptions({ feigned }: Recipe, { folder }: Container): readonly string[] {
-    const filter = rootCallFilter(feigned, process.arch);
-    if (filter === undefined) return [];
-    writeFileSync(join(folder, 'seccomp'), filter);
-    return ['--seccomp', this.#pass(openSync(join(folder, 'seccomp'), 'r'))];
-  }
-
   /** Returns the number that the descriptor has in bubblewrap. */
   #pass(descriptor: number): string {
     return String(FIRST_DESCRIPTOR + this.#descriptors.push(descriptor) - 1);
   }
+}
+
+function writeFilter({ feigned }: Recipe, { folder }: Container): string | undefined {
+  const filter = rootCallFilter(feigned, process.arch);
+  if (filter === undefined) return undefined;
+  writeFileSync(join(folder, 'seccomp'), filter);
+  return join(folder, 'seccomp');
 }

@@ -1,0 +1,28 @@
+/** The ways into a container of the `isolated` level. */
+import { sharedAbortController } from '../../../base/async/shared-abort';
+import type { ContainerEntry } from '../../../workloads';
+import type { Container } from '../level';
+import { ContainerConsole } from './console';
+import type { FirstProcess } from './container-process';
+import { execIn, type ExecTarget } from './exec';
+import { resizer } from './terminal';
+
+/** Also for a container that has already exited. */
+export function containerEntry(
+  { origin, console: wanted = {} }: Container,
+  { command: { exited }, pid = 0, stagePid = 0, streams }: FirstProcess,
+  parts: Pick<ExecTarget, 'plan' | 'programs' | 'network'>,
+): ContainerEntry {
+  const life = sharedAbortController();
+  void exited.then(() => life.abort());
+  const target = { ...parts, pid, stagePid, signal: life.signal };
+  const livePid = (): number | undefined => (life.signal.aborted ? undefined : pid);
+  const { attach } = new ContainerConsole({
+    ...streams,
+    stdin: wanted.stdin === true ? streams.stdin : undefined,
+    isInputOnce: wanted.stdinOnce === true,
+    exited,
+    resize: parts.plan.hasTerminal ? resizer(livePid, parts.programs) : undefined,
+  });
+  return { isMapped: origin.kind === 'mapped', attach, exec: (...args) => execIn(target, ...args) };
+}
