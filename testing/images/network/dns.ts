@@ -14,7 +14,7 @@ const UDP_BYTES = { plain: 512, extended: 4_096 };
 const TCP_BYTES_MAX = 65_535;
 const IDLE_MS_MAX = 10_000;
 
-// eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded at the first query
+/** Loaded at the first query. */
 const codec = (): typeof import('dns-packet') =>
   require('dns-packet') as typeof import('dns-packet');
 

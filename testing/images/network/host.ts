@@ -1,4 +1,5 @@
 /** A network namespace with one address and a link to the router: a Pod's, or a Node's. */
+import { readFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { GATEWAY_IP } from '../../../workloads';
 import { Holder } from './holder';
@@ -39,6 +40,14 @@ export class Host extends Holder {
     }
     this.#inside.idle.refresh();
     return this.#inside.maker.connect(host, port);
+  }
+
+  /** Rethrows the failure of a connection to its address, with the most common cause if it applies. */
+  async explain(error: Error, port: number): Promise<never> {
+    const sockets = await readFile(`/proc/${await this.pid}/net/tcp`, 'utf8').catch(() => '');
+    const listener = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')} 00000000:0000`;
+    if (sockets.includes(listener)) error.message += ' (the Pod listens only on 127.0.0.1)';
+    throw error;
   }
 
   override async close(): Promise<void> {

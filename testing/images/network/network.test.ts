@@ -81,8 +81,7 @@ function agent(k: Keelson, pod: string) {
 test('a cluster', async (t) => {
   const k = await startKeelson({ images: { node: [process.execPath] }, nodes: 2 });
   t.teardown(() => k.stop());
-  await settle(k);
-  const [one, two] = (await k.list({ resource: 'nodes' })).map(({ metadata }) => metadata.name);
+  const [one, two] = ['keelson-node-1', 'keelson-node-2'];
   const web = await addService(k, 'web', { type: 'LoadBalancer' });
   const ports = [
     { containerPort: 80, hostPort: 90 },
@@ -106,8 +105,8 @@ test('a cluster', async (t) => {
     t.equal(await a(`all('web', 82)`), 'ECONNREFUSED');
     const ca = `fs.readFileSync('/var/run/secrets/kubernetes.io/serviceaccount/ca.crt')`;
     for (const host of ['process.env.KUBERNETES_SERVICE_HOST', `'kubernetes.default'`]) {
-      const get = `https.get({ host: ${host}, path: '/api', ca: ${ca} })`;
-      t.equal(await a(`first(${get}, 'response')`), '[object Object]', host);
+      const get = `https.get({ host: ${host}, path: '/livez', ca: ${ca} })`;
+      t.equal(await a(`events.once(${get}, 'response').then(([r]) => r.statusCode)`), 200, host);
     }
   });
 
@@ -173,7 +172,8 @@ test('a cluster', async (t) => {
     const tcp = createServer((socket) => socket.end('outside')).listen(0, '127.0.0.1');
     const udp = createSocket('udp4', (_, { port, address }) => udp.send('outside', port, address));
     await Promise.all([once(tcp, 'listening'), once(udp.bind(0, '127.0.0.1'), 'listening')]);
-    t.teardown(() => void [tcp.close(), udp.close()]);
+    t.teardown(() => void tcp.close());
+    t.teardown(() => void udp.close());
     for (const client of [a, node]) {
       for (const host of ['127.0.0.1', GATEWAY_IP]) {
         t.equal(
@@ -205,7 +205,7 @@ test("connections go to the Pod's address, and a lost network is opened again", 
   for (let round = 0; round < 2; round++) {
     const server = await start(pod, { image: 'node', args: ['-e', script] });
     await server.printed(/up/);
-    await t.rejects(pod.connect(80), /ECONNREFUSED 198.18.0.7:80/);
+    await t.rejects(pod.connect(80), /ECONNREFUSED 198.18.0.7:80.*listens only on 127.0.0.1/);
     await t.resolves(pod.connect(80, 'localhost'));
     const router = listProcesses()
       .filter(({ parent }) => parent === process.pid)

@@ -102,9 +102,10 @@ export class Router {
     };
     const connect = async (port: number, to = ip): Promise<Socket> => {
       const isInside = to === 'localhost' || (ip === pod.nodeIp && /^127\.|^::1$/.test(to));
-      return connections.add(
-        await (isInside ? host.connectInside(to, port) : this.connect(to, port)),
-      );
+      const socket = isInside
+        ? host.connectInside(to, port)
+        : this.connect(to, port).catch((error: unknown) => host.explain(error as Error, port));
+      return connections.add(await socket);
     };
     try {
       const [pid] = await Promise.all([host.pid, this.update()]);

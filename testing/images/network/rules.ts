@@ -6,14 +6,12 @@ import type { Route, Target } from '../../../workloads';
 /** The commands that add and remove each route, by the name of its chain. */
 export type Rules = ReadonlyMap<string, Readonly<Record<'add' | 'remove', readonly string[]>>>;
 
-/** The interface of the router's default route. */
+/** The interface of the router's default route. Whatever would leave by it is refused. */
 export const DEAD_END = 'outside';
 /** No Node has this address, but it has the node ports. */
 export const ANY_NODE = '198.19.0.0';
 
 const TABLE = 'ip keelson';
-/** Where a Service without endpoints or a simulated Pod may be. */
-const CLUSTER = '{ 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 198.18.0.0/15, 203.0.113.0/24 }';
 /** Without root, a transaction must fit a socket's default buffer of about 200 KB. */
 const COMMANDS_MAX = 150;
 
@@ -24,11 +22,7 @@ table ${TABLE} {
   ${dispatch('zone')}
   set hairpins { type ipv4_addr . ipv4_addr; }
   set affinity { type ipv4_addr . mark; flags dynamic, timeout; size 65535; }
-  chain refuse {
-    ip daddr ${CLUSTER} reject with tcp reset
-    ip daddr ${CLUSTER} reject
-    reject with icmp type net-unreachable
-  }
+  chain refuse { reject with tcp reset; reject; }
   chain required_features { numgen random mod 2 0 ct original zone set 1; }
   chain zone_in { type filter hook prerouting priority -300; jump zone_lookup; }
   chain zone_out { type filter hook output priority -300; jump zone_lookup; }

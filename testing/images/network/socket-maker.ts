@@ -62,8 +62,8 @@ export class SocketMaker extends Holder {
   /** `host` is an IP address or `localhost`. */
   async connect(host: string, port: number): Promise<Socket> {
     if (host !== 'localhost') return this.#request('connect', host, port);
-    return this.connect('127.0.0.1', port).catch((error: Error) =>
-      this.connect('::1', port).catch(() => Promise.reject(error)),
+    return this.connect('127.0.0.1', port).catch((error: unknown) =>
+      this.connect('::1', port).catch(() => Promise.reject(error as Error)),
     );
   }
 
