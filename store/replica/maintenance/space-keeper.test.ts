@@ -60,7 +60,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   const MB = 1_000_000;
   const clock = new ManualClock();
   let [diskBytes, removedBytes, compactDone, passes] = [0, 0, 0, 0];
-  const upkeep = {
+  let upkeep = {
     grownBytes: 0,
     removedBytes: () => removedBytes,
     compactDone: () => compactDone as Revision,
@@ -75,7 +75,9 @@ t.test('a state that was filled since its start is rewritten only for waste', as
     alarms: { alarms: [], set: () => undefined } as unknown as AlarmKeeper,
     fail: (error) => t.error(error),
     state: {
-      upkeep,
+      get upkeep() {
+        return upkeep;
+      },
       revision: () => 1,
       sizeBytes: () => Promise.resolve(diskBytes),
       sweeper: { nextRevision: Infinity, unsweptBytes: () => Promise.resolve(0) },
@@ -97,6 +99,9 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   t.equal(await passesAfter({ put: 100, removed: 100, disk: 1_600 }), 1, 'they do not');
   await passesAfter({ disk: 1_000 });
   t.equal(await passesAfter({ removed: 600, disk: 1_400 }), 2, 'most is deleted');
+  await passesAfter({ disk: 1 });
+  [upkeep, removedBytes] = [{ ...upkeep, grownBytes: 0 }, 0];
+  t.equal(await passesAfter({ put: 9, removed: 9, disk: 5_000 }), 2, 'a snapshot is no waste');
 });
 
 t.test('space that an earlier run did not reclaim is found by the first scrub', async (t) => {

@@ -35,7 +35,7 @@ export interface SpaceKeeperOptions {
 const INTERVAL_MS = 1_000;
 /** The alarm clears below this share of the quota, so that it does not flap. */
 const ROOM = 0.9;
-/** Rewriting everything is worth it when the files are half again as large as the data. */
+/** Rewriting everything is worth it when the state has grown by half beyond its new data. */
 const GROWTH = 1.5;
 /** Unless less than this share was removed: then there is little to free. */
 const BLOAT_SHARE = 0.1;
@@ -133,6 +133,7 @@ export class SpaceKeeper {
     if (this.#counted?.of !== state.upkeep) {
       const size = new CountedSize(sample, isUp ? Infinity : quotaBytes * ROOM);
       this.#counted = { size, of: state.upkeep };
+      this.#bytesAfterReclaim = sample.diskBytes;
       this.#removedBytes = 0;
       this.#grownBytes = 0;
     }
