@@ -1,4 +1,5 @@
 /** The options of a state, and their defaults. */
+import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
 import type { PeerAddress } from '../mvcc';
@@ -19,6 +20,8 @@ export interface StateStoreOptions {
   /** Memory for records read before writes. */
   readonly cacheBytes?: number;
   readonly batchLimits?: BatchLimits;
+  /** Times the lookups of an apply. Without it, no keys are prefetched. */
+  readonly clock?: Pick<Clock, 'monotonicMs'>;
   /**
    * Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`,
    * `sweepBeforeBatch`.
@@ -40,6 +43,7 @@ export const STATE_DEFAULTS = {
   cacheBytes: 4 * 1024 * 1024,
   // About 50 ms of work.
   batchLimits: { keysMax: 2_000, bytesMax: 8 * 1024 * 1024 },
+  clock: { monotonicMs: (): number => 0 },
   faults: noFaults,
   onApplied: (): void => undefined,
 } as const;

@@ -26,6 +26,7 @@ import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-res
 import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
 import { Compactor } from './compactor';
 import { CurrentSource } from './apply/current-source';
+import { KeyLookups } from './apply/key-lookups';
 import { stageBatch } from './apply/stage-batch';
 import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
@@ -46,6 +47,7 @@ export class StateStore {
   readonly #options: Required<StateStoreOptions>;
   readonly #engine: KvEngine;
   readonly #views: ReadViews;
+  readonly #lookups: KeyLookups;
   readonly #source: CurrentSource;
   readonly #leases: Map<string, LeaseRecord>;
   #members: MemberTable;
@@ -102,7 +104,8 @@ export class StateStore {
     const sweeps = (): SweepQueue => this.#position.sweeps;
     const memory = { leases: this.#leases, members, alarms, auth, sessions: opened.sessions };
     this.#sessionsHash.set(opened.sessions.hash);
-    this.#source = new CurrentSource({ engine, ...memory, sweeps, cacheBytes });
+    this.#lookups = new KeyLookups(engine, sweeps, this.#options.clock);
+    this.#source = new CurrentSource({ lookups: this.#lookups, ...memory, cacheBytes });
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
     this.#compactor = new Compactor({ engine, compactDone, faults });
@@ -324,6 +327,7 @@ export class StateStore {
       ranges: this.ranges,
       limits,
       source: this.#source,
+      lookups: this.#lookups,
       encoders: this.#encoders,
       hashes: this.hashes,
       ...this.#position,

@@ -31,6 +31,7 @@ export async function openReplicaState(
       engine,
       store: {
         clusterId: config.clusterId,
+        clock: options.clock,
         initialMembers: config.isJoining === true ? [] : config.peers,
         ...(config.flushEntries !== undefined && { flushEntries: config.flushEntries }),
         ...(config.batchLimits !== undefined && { batchLimits: config.batchLimits }),

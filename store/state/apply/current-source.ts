@@ -1,51 +1,49 @@
 /** The state that commands read: key records from a cache or the engine, the rest from memory. */
 import type { Alarms } from '../../alarm';
 import type { AuthTable } from '../../auth';
-import type { KvEngine } from '../../engine';
 import type {
   CurrentRecord,
   LeaseRecord,
   MemberTable,
   SessionTable,
   StateSource,
-  SweepQueue,
 } from '../../mvcc';
-import { readCurrent } from '../read/current-column';
+import type { KeyLookups } from './key-lookups';
 import { RecordCache } from './record-cache';
 
 /** Looks up the state before a batch. */
 export class CurrentSource implements StateSource {
-  readonly #engine: KvEngine;
+  readonly #lookups: KeyLookups;
   readonly #leases: ReadonlyMap<string, LeaseRecord>;
   readonly #members: () => MemberTable;
   readonly #alarms: () => Alarms;
   readonly #auth: () => AuthTable;
   readonly #sessions: SessionTable;
-  readonly #sweeps: () => SweepQueue;
   readonly #cache: RecordCache;
 
   constructor(options: {
-    readonly engine: KvEngine;
+    readonly lookups: KeyLookups;
     readonly leases: ReadonlyMap<string, LeaseRecord>;
     readonly members: () => MemberTable;
     readonly alarms: () => Alarms;
     readonly auth: () => AuthTable;
     readonly sessions: SessionTable;
-    readonly sweeps: () => SweepQueue;
     readonly cacheBytes: number;
   }) {
-    this.#engine = options.engine;
+    this.#lookups = options.lookups;
     this.#leases = options.leases;
     this.#members = options.members;
     this.#alarms = options.alarms;
     this.#auth = options.auth;
     this.#sessions = options.sessions;
-    this.#sweeps = options.sweeps;
     this.#cache = new RecordCache(options.cacheBytes);
   }
 
   current(key: Uint8Array, id: string): CurrentRecord | undefined {
-    return this.#cache.get(id) ?? readCurrent(this.#engine, this.#sweeps(), key);
+    const cached = this.#cache.get(id);
+    if (cached === undefined) return this.#lookups.read(key);
+    this.#lookups.skip();
+    return cached;
   }
 
   lease(leaseId: string): LeaseRecord | undefined {

@@ -15,10 +15,12 @@ import type { BatchResult, StateEntry } from './batch-result';
 import type { StoredState } from './command-source';
 import { NEEDS_NEXT_BATCH } from './engine-lag';
 import { evaluateCommand, evaluateConfChange } from './evaluate';
+import type { KeyLookups } from './key-lookups';
 
 /** The state before a batch, and the tools to evaluate it. */
 export interface BatchBase extends StoredState, StoredPosition {
   readonly source: StateSource;
+  readonly lookups: KeyLookups;
   readonly encoders: Encoders;
   readonly hashes: StateHashes;
 }
@@ -38,7 +40,7 @@ export async function stageBatch(
   configuration: Configuration,
   base: BatchBase,
 ): Promise<StagedBatch> {
-  const { encoders, hashes, limits } = base;
+  const { encoders, hashes, limits, lookups } = base;
   const records = base.engine.batch();
   const staged = new StagedState(base, records);
   const results: (CommandResult | undefined)[] = [];
@@ -46,6 +48,7 @@ export async function stageBatch(
   for (const entry of entries) {
     const { index } = entry;
     assert(index === firstIndex + results.length, 'entries of a batch are contiguous (R32)');
+    if (lookups.needsPrefetch(entry)) await lookups.prefetch(entries.slice(results.length));
     if (entry.isConfChange === true) {
       assert(entry === entries.at(-1), 'a change of the membership ends its batch (R52)');
       evaluateConfChange(staged, entry.command, configuration);

@@ -1,0 +1,87 @@
+/**
+ * The engine lookups of an apply. They are synchronous, which is fastest while the tables are in
+ * the page cache. Otherwise a batch would wait for the disk once for each key, with the event loop
+ * blocked. So after a few slow lookups, the engine's threads read the next keys side by side. That
+ * only fills caches: no result depends on it.
+ */
+import { inParallel } from '../../../base/async/in-parallel';
+import { bytesId } from '../../../base/encoding/bytes';
+import type { Clock } from '../../../base/ports/clock';
+import type { CommandBody } from '../../command';
+import type { KvEngine } from '../../engine';
+import type { Operation } from '../../kv';
+import { currentKey, type CurrentRecord, type SweepQueue } from '../../mvcc';
+import { readCurrent } from '../read/current-column';
+import type { StateEntry } from './batch-result';
+
+/** A lookup from memory takes a tenth of this. */
+const SLOW_MS = 0.25;
+/** What copying and verifying a large value adds, generously. */
+const BYTES_PER_MS = 256 * 1024;
+/** Prefetched keys are fast too, so it takes this many fast lookups to outweigh a slow one. */
+const SLOW_WEIGHT = 16;
+/** One or two slow lookups may have met a garbage collection. */
+const COLDNESS_MIN = 3 * SLOW_WEIGHT;
+const COLDNESS_MAX = 128 * SLOW_WEIGHT;
+/** Few enough to be still cached when they are used. */
+const PREFETCHED_KEYS = 256;
+/** Half of a replica's threads. */
+const READS_AT_ONCE = 8;
+
+/** Looks up current records, and notices when that waits for the disk. */
+export class KeyLookups {
+  readonly #engine: KvEngine;
+  readonly #sweeps: () => SweepQueue;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** Rises with slow lookups, and falls with fast ones. */
+  #coldness = 0;
+  #prefetchedIndex = 0;
+
+  constructor(engine: KvEngine, sweeps: () => SweepQueue, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#engine = engine;
+    this.#sweeps = sweeps;
+    this.#clock = clock;
+  }
+
+  read(key: Uint8Array): CurrentRecord | undefined {
+    const startMs = this.#clock.monotonicMs();
+    const record = readCurrent(this.#engine, this.#sweeps(), key);
+    const limitMs = SLOW_MS + (record?.engineValue.length ?? 0) / BYTES_PER_MS;
+    const change = this.#clock.monotonicMs() - startMs >= limitMs ? SLOW_WEIGHT : -1;
+    this.#coldness = Math.min(COLDNESS_MAX, Math.max(0, this.#coldness + change));
+    return record;
+  }
+
+  /** Counts a key that needed no lookup, or a store with few busy keys would prefetch forever. */
+  skip(): void {
+    if (this.#coldness > 0) this.#coldness -= 1;
+  }
+
+  /** Whether to call {@link prefetch} before this entry is evaluated. */
+  needsPrefetch({ index }: StateEntry): boolean {
+    return this.#coldness >= COLDNESS_MIN && index > this.#prefetchedIndex;
+  }
+
+  /** Reads the keys of leading entries. A read that fails is left for the lookup to report. */
+  async prefetch(entries: readonly StateEntry[]): Promise<void> {
+    const keys = new Map<string, Uint8Array>();
+    for (const { index, command } of entries) {
+      if (keys.size >= PREFETCHED_KEYS) break;
+      for (const key of command ? singleKeysOf(command) : []) keys.set(bytesId(key), key);
+      this.#prefetchedIndex = index;
+    }
+    await inParallel(keys.values(), READS_AT_ONCE, async (key) => {
+      const engineKey = this.#sweeps().shadowKeyOf(key) ?? currentKey(key);
+      await this.#engine.getMany([engineKey]).catch(() => undefined);
+    });
+  }
+}
+
+/** Ranges are read on the engine's threads anyway. */
+function singleKeysOf(step: CommandBody | Operation): readonly Uint8Array[] {
+  if (step.kind === 'put') return [step.key];
+  if (step.kind !== 'txn') return 'range' in step && 'key' in step.range ? [step.range.key] : [];
+  const { compare, success, failure } = step.txn;
+  const compared = compare.flatMap(({ range }) => ('key' in range ? [range.key] : []));
+  return [...compared, ...[...success, ...failure].flatMap(singleKeysOf)];
+}
