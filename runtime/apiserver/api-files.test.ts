@@ -210,8 +210,9 @@ t.test("a replica's failures are counted, but not its events, or errors of other
   for (const name of ['a', 'b']) {
     logger.warn('retrying', { name, error: 'no quorum' });
     logger.warn('alarm');
+    logger.warn('unsent', { peer: name, cause: 'timeout' });
     logger.error('broken', { name, cause: 'a bug' });
   }
-  t.same(lines, ['retrying', 'alarm', 'broken', 'alarm', 'broken']);
+  t.same(lines, ['retrying', 'alarm', 'unsent', 'broken', 'alarm', 'unsent', 'broken']);
   t.end();
 });

@@ -66,7 +66,8 @@ export function throttleWarnings(
     };
     windows.set(key, window);
     // An error about one object may never be logged again.
-    const cause = JSON.stringify([failure ?? fields, severity === 'error' && fields['name']]);
+    const subject = fields['peer'] ?? fields['from'] ?? (severity === 'error' && fields['name']);
+    const cause = JSON.stringify([failure ?? fields, subject]);
     const isNew = !window.causes.has(cause) && window.causes.size < causesMax;
     if (isNew) window.causes.add(cause);
     else window.suppressed += 1;

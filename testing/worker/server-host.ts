@@ -67,7 +67,10 @@ export class ServerHost implements ServerCalls {
         })),
       },
       context,
-    );
+    ).catch((error: unknown) => {
+      context.logger.close();
+      throw error;
+    });
     const admin = credentialsOf(pki.ca, pki.admin);
     const info = { url: server.url, admin, webhooks, imageLevel: images?.level };
     this.#hosted.set(id, {
