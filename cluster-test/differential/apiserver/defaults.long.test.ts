@@ -4,6 +4,7 @@ import { gateProblem, settableGates, type KubernetesVersion } from '../../../api
 import { objectsAt, textAt, textsAt } from '../../../apiserver/machinery/fields';
 import { canonicalJson } from '../../../apiserver/machinery/json';
 import type { JsonObject } from '../../../apiserver/machinery/object';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { startKeelson } from './servers/keelson';
 import { findReference, REFERENCE_VERSIONS, startReference } from './servers/reference';
 import type { Server } from './servers/server';
@@ -106,7 +107,7 @@ async function wrongGates(server: Server, version: KubernetesVersion): Promise<r
   });
 }
 
-for (const kubernetesVersion of REFERENCE_VERSIONS) {
+for (const kubernetesVersion of isLongRun ? REFERENCE_VERSIONS : (['1.34'] as const)) {
   const binary = findReference(kubernetesVersion);
   const { skip } = binary;
   t.test(`a new server is like kube-apiserver ${kubernetesVersion}`, { skip }, async (t) => {

@@ -1,6 +1,7 @@
 /** The control for `keelson explore`: Kubernetes' own controllers must raise no alarm. */
 import { join } from 'node:path';
 import t from 'tap';
+import { isLongRun } from '../../../base/test-support/run-size';
 import { explore } from '../../../testing';
 import { missingPrograms } from '../../launch/programs';
 
@@ -39,7 +40,7 @@ const STEPS = {
   job: [{ apply: job }, { wait: 'job/a', for: 'condition=Complete' }, { delete: 'job/a' }],
 };
 
-for (const [controller, steps] of Object.entries(STEPS)) {
+for (const [controller, steps] of Object.entries(STEPS).slice(0, isLongRun ? undefined : 1)) {
   t.test(controller, { skip }, async (t) => {
     // The Job controller batches Pod events for a second.
     const quiet = controller === 'job' ? '1500ms' : '500ms';
@@ -51,6 +52,7 @@ for (const [controller, steps] of Object.entries(STEPS)) {
       command: ['sh', '-c', `exec kube-controller-manager --kubeconfig="$KUBECONFIG" ${flags}`],
       cwd,
       jobs: 3,
+      ...(!isLongRun && { steps: [1] }),
     });
     t.comment(report.text);
     t.same(report.findings, []);

@@ -2,7 +2,6 @@
 import { LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 
 const DOWNLOADS = 'It installs large packages of its own, and CI starts without a cache.';
-const NO_TIME = "It could run in CI, but the other files use up CI's time.";
 
 /** The long files that only `npm run test:long` runs, by the start of their path. */
 export const NOT_IN_CI: Readonly<Record<string, string>> = {
@@ -23,16 +22,6 @@ export const NOT_IN_CI: Readonly<Record<string, string>> = {
   'cluster-test/end-to-end/operators/operators': DOWNLOADS,
   'cluster-test/end-to-end/operators/published-definitions': DOWNLOADS,
   'testing/test-runners': DOWNLOADS,
-  'cluster-test/differential/apiserver/defaults': NO_TIME,
-  'cluster-test/end-to-end/commands/inspection': NO_TIME,
-  'cluster-test/end-to-end/commands/pod-rules': NO_TIME,
-  'cluster-test/end-to-end/commands/rotation': NO_TIME,
-  'cluster-test/end-to-end/commands/workloads': NO_TIME,
-  'cluster-test/end-to-end/control-plane/controllers': NO_TIME,
-  'cluster-test/end-to-end/control-plane/explore': NO_TIME,
-  'cluster-test/end-to-end/control-plane/scheduler': NO_TIME,
-  'cluster-test/end-to-end/kubectl/images': NO_TIME,
-  'testing/explore/explore.long': NO_TIME,
 };
 
 /** A skip that may occur. It need not, as on a machine with more programs. */

@@ -10,6 +10,7 @@ export type NodeVersion = 'old' | 'new';
 /** These take a quiet cluster for a settled one, or a stalled member for a lost one. */
 export const SENSITIVE_TO_LOAD: readonly string[] = [
   'cluster-test/differential/controllers/',
+  'cluster-test/end-to-end/control-plane/explore',
   'cluster-test/end-to-end/control-plane/kube-apiserver',
   'cluster-test/end-to-end/etcd-users/replacing-etcd',
   'cluster-test/end-to-end/package/tutorials',
