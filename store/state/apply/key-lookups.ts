@@ -25,7 +25,9 @@ const COLDNESS_MIN = 3 * SLOW_WEIGHT;
 const COLDNESS_MAX = 128 * SLOW_WEIGHT;
 /** Few enough to be still cached when they are used. */
 const PREFETCHED_KEYS = 256;
-/** Half of a replica's threads. */
+/** Larger values end their batches early, and so do not block for long. */
+const PREFETCHED_BYTES = 8 * 1024 * 1024;
+/** Each is one short job, so even with four threads a sync waits for only two. */
 const READS_AT_ONCE = 8;
 
 /** Looks up current records, and notices when that waits for the disk. */
@@ -70,9 +72,12 @@ export class KeyLookups {
       for (const key of command ? singleKeysOf(command) : []) keys.set(bytesId(key), key);
       this.#prefetchedIndex = index;
     }
+    let bytes = 0;
     await inParallel(keys.values(), READS_AT_ONCE, async (key) => {
+      if (bytes >= PREFETCHED_BYTES) return;
       const engineKey = this.#sweeps().shadowKeyOf(key) ?? currentKey(key);
-      await this.#engine.getMany([engineKey]).catch(() => undefined);
+      const [value] = await this.#engine.getMany([engineKey]).catch(() => []);
+      bytes += value?.length ?? 0;
     });
   }
 }
