@@ -48,7 +48,7 @@ export function buildProgram(): Command {
   const program = new VersionedProgram('keelson')
     .description(
       'A Kubernetes-compatible API server on its own replicated store.\n' +
-        'It is a control plane only: it runs no containers.',
+        'Only an in-memory server runs containers, for tests.',
     )
     .version(packageVersion(), '-V, --version', 'print the version')
     .configureHelp(HELP_LAYOUT)

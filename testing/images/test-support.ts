@@ -25,13 +25,14 @@ export function testAt(t: Test, level: Level, name: string, body: (t: Test) => P
 
 interface RuntimeOptions extends CallerOptions {
   readonly images?: Record<string, string | readonly string[]>;
+  readonly imageArchives?: readonly string[];
   readonly apiAddress?: string;
 }
 
 /** The images `sh` and `node` are mapped to those programs. */
 export async function openRuntime(t: Test, imageLevel: Level, options: RuntimeOptions = {}) {
   const images = { sh: 'sh', node: [process.execPath], ...options.images };
-  const loaded = await loadImages({ images, imageLevel }, options);
+  const loaded = await loadImages({ ...options, images, imageLevel }, options);
   const runtime = loaded.open(() => options.apiAddress ?? '127.0.0.1:1');
   t.teardown(() => runtime.close());
   const openPod = (name = 'web', more: Partial<PodIdentity> = {}) =>

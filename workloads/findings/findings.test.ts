@@ -200,6 +200,17 @@ t.test('a Service without Pods, unless something may supply them', async (t) => 
     [web(), service({ app: 'wbe' })],
     /Service ns\/web selects no Pod.*app=wbe.*Deployment ns\/web, with app=web/,
   );
+  const labelled = (name: string, labels: object): Manifest => {
+    const template = { metadata: { labels }, spec: { containers: [APP] } };
+    return [
+      'apps/v1',
+      'Deployment',
+      name,
+      { spec: { selector: { matchLabels: labels }, template } },
+    ];
+  };
+  const near = [labelled('a', { role: 'a' }), labelled('b', { app: 'web-b' })];
+  await finds(t, [...near, service({ app: 'web' })], /closest is Deployment ns\/b,/);
   const leader = service({ app: 'web', role: 'leader' });
   await finds(t, [web(), leader], /^service-without-pods.*no label role/);
   const role = (verb: string): Manifest => [

@@ -98,11 +98,16 @@ function grants(
 function closestText(service: Service, state: ClusterState): string {
   const isNamesake = ({ object }: Workload): number =>
     Number(object.metadata.name === service.metadata.name);
+  const absentKeys = ({ template }: Workload): number =>
+    selectorOf(service).filter(([key]) => !(key in template.labels)).length;
   const [closest] = state
     .workloadsIn(service.metadata.namespace)
     .map((workload) => ({ workload, wrong: differences(selectorOf(service), workload.template) }))
     .toSorted(
-      (a, b) => a.wrong.length - b.wrong.length || isNamesake(b.workload) - isNamesake(a.workload),
+      (a, b) =>
+        a.wrong.length - b.wrong.length ||
+        isNamesake(b.workload) - isNamesake(a.workload) ||
+        absentKeys(a.workload) - absentKeys(b.workload),
     );
   if (closest === undefined) return '';
   const { object, template } = closest.workload;

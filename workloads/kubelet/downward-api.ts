@@ -1,6 +1,7 @@
 /** The values of `fieldRef` and `resourceFieldRef`. Pure. */
 import type { Container, Node, Pod, ResourceFieldSelector } from '../../apiserver/controllers';
 import { textAt } from '../../apiserver/machinery/fields';
+import { goQuote } from '../../apiserver/machinery/go-quote';
 import { parseQuantity } from '../../apiserver/machinery/quantity';
 
 /** A Pod on its Node. */
@@ -23,7 +24,7 @@ export function fieldValue(pod: Pod, path: string): string {
   if (key !== undefined) return map.get(key) ?? '';
   return [...map.keys()]
     .sort()
-    .map((name) => `${name}=${JSON.stringify(map.get(name))}`)
+    .map((name) => `${name}=${goQuote(map.get(name) ?? '')}`)
     .join('\n');
 }
 

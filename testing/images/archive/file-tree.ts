@@ -29,6 +29,8 @@ export interface Ownership {
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
+  /** Of a file. */
+  readonly size?: number | undefined;
 }
 
 /** The bounds of one tree, after decompression. */
@@ -106,7 +108,8 @@ export class FileTree {
     const below = entries.flatMap((each) =>
       each.isSymbolicLink() ? [] : this.finish(join(path, each.name), each.isDirectory()),
     );
-    return [{ path, isFolder, mode, uid, gid }, ...below];
+    const size = isFolder ? undefined : lstatSync(this.#root + path).size;
+    return [{ path, isFolder, mode, uid, gid, size }, ...below];
   }
 
   /** Makes room for an entry and rewrites its paths. Returns whether to write it. */

@@ -73,7 +73,7 @@ export function markUsed(root: string): boolean {
 }
 
 /** The owners and modes that the layers gave, parents first. */
-export function readOwners({ root }: LoadedImage): readonly Ownership[] {
+export function readOwners({ root }: Pick<LoadedImage, 'root'>): readonly Ownership[] {
   return JSON.parse(fs.readFileSync(join(root, OWNERS), 'utf8')) as Ownership[];
 }
 
@@ -115,7 +115,10 @@ async function unpackImage(
 ): Promise<string> {
   const hex = id.replace('sha256:', '');
   const root = join(cache, hex, 'root');
-  if (markUsed(root)) return root;
+  if (fs.existsSync(join(cache, hex))) {
+    if (isWhole(root) && markUsed(root)) return root;
+    fs.renameSync(join(cache, hex), join(scratch, `damaged-${hex}`));
+  }
   const tree = newTree(join(scratch, hex, 'root'));
   for (const { path, digest } of layers) {
     const found = await tree.add(fileOf(folder, path));
@@ -129,6 +132,17 @@ async function unpackImage(
     if (!markUsed(root)) throw error;
   }
   return root;
+}
+
+/** The cache is not synced, so a power cut may empty its files. A cleaner may remove some. */
+function isWhole(root: string): boolean {
+  try {
+    return readOwners({ root }).every(
+      ({ path, size }) => fs.statSync(root + path).size >= (size ?? 0),
+    );
+  } catch {
+    return false;
+  }
 }
 
 /** By a rename, so that no one finds half of an image. */

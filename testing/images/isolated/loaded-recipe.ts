@@ -18,6 +18,8 @@ import { accessOf, userOf, type User } from './user';
 
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const OF_KERNEL = ['/proc', '/dev', '/sys'];
+/** While bubblewrap builds a container, these can lead to this machine's files. */
+const KERNEL_LINKS = /^\/(proc|dev\/fd)\//;
 /** Entry points run themselves again with these until they are not root, which would never end. */
 const USER_SWITCHERS = ['gosu', 'su-exec'];
 
@@ -119,7 +121,11 @@ function fileOptionsOf(
   const mounts: Mount[] = [];
   const isCovered = (path: string): boolean =>
     [...OF_KERNEL, ...mounts.map(({ target }) => target)].some((each) => isWithin(path, each));
-  const real = (path: string): string => resolveInRoot(root, path, isCovered);
+  const real = (path: string): string => {
+    const resolved = resolveInRoot(root, path, isCovered);
+    if (KERNEL_LINKS.test(resolved)) throw new Error(`Cannot create ${path}: it is ${resolved}.`);
+    return resolved;
+  };
   // As mounts, they stay writable in a read-only root.
   const volumes = config.volumes
     .map(real)

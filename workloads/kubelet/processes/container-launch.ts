@@ -7,7 +7,7 @@ import {
   type Volume,
   type VolumeMount,
 } from '../../../apiserver/controllers';
-import { amountsAt, pieces } from '../../../apiserver/machinery/amounts';
+import { parseQuantity } from '../../../apiserver/machinery/quantity';
 import type { ContainerLaunch, ContainerMount, PodIdentity } from '../../pod-runtime';
 import { escapeProblem, expand } from '../expansion';
 import { environmentOf, type EnvironmentParts } from './environment';
@@ -88,34 +88,14 @@ export function probedPort({ ports = [] }: Container, probe: Probe): number | un
   return typeof port === 'string' ? ports.find(({ name }) => name === port)?.containerPort : port;
 }
 
-/** The parts of the spec that have no effect on the process, each as the message of an Event. */
-export function omissionsOf(pod: Pod, container: Container): readonly string[] {
-  const fromFiles = (container.env ?? []).filter(({ valueFrom }) => valueFrom?.fileKeyRef);
-  return [
-    ...fromFiles.map(({ name }) => `Variable ${name} is not set: fileKeyRef is not supported`),
-    ...volumesOf(pod, container).flatMap(volumeOmissions),
-  ];
-}
-
-function volumeOmissions(volume: Volume): readonly string[] {
-  const subject = `Volume "${volume.name}"`;
-  if (volume.hostPath !== undefined)
-    return [`${subject} is not mounted: a process never gets a hostPath`];
-  const sources = projectionsOf(volume);
-  if (sources?.some((each) => each.clusterTrustBundle ?? each.podCertificate) === true)
-    return [`${subject} lacks the files of its clusterTrustBundle and podCertificate sources`];
-  if ((sources ?? volume.emptyDir ?? volume.ephemeral) !== undefined) return [];
-  return [`${subject} is an empty folder that lasts as long as the Pod`];
-}
-
 function volumesOf({ spec }: Pod, { volumeMounts = [] }: Container): readonly Volume[] {
   return (spec.volumes ?? []).filter(({ name }) => volumeMounts.some((use) => use.name === name));
 }
 
 function memoryOf({ emptyDir }: Volume): Pick<ContainerMount, 'memory'> {
   if (emptyDir?.medium !== 'Memory') return {};
-  const limit = amountsAt({ limits: { size: emptyDir.sizeLimit ?? '0' } }, 'limits').get('size');
-  return { memory: { bytesMax: Number((limit?.nanos ?? 0n) / pieces(1).nanos) || undefined } };
+  const { nanos = 0n } = parseQuantity(emptyDir.sizeLimit ?? '0') ?? {};
+  return { memory: { bytesMax: Number(nanos / 10n ** 9n) || undefined } };
 }
 
 function subPathOf(

@@ -21,17 +21,19 @@ import {
   type PodSandbox,
 } from '../../pod-runtime';
 import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
-import { identityOf, launchOf, mountedVolumes, omissionsOf } from './container-launch';
+import { identityOf, launchOf, mountedVolumes } from './container-launch';
 import { ContainerRun } from './container-run';
+import { omissionsOf } from './pod-fields';
 import { readSources } from './pod-sources';
 import { PodVolumes } from './pod-volumes';
-import { RunLog } from './run-log';
+import { RunLog, type EndedLogs } from './run-log';
 
 /** What the Pods of one term share. */
 export interface PodParts {
   readonly context: SimulationContext;
   readonly runtime: PodRuntime;
   readonly events: EventRecorder;
+  readonly endedLogs: EndedLogs;
   readonly nodes: Lister<Node>;
   readonly services: Lister<Service>;
   /** Called when the Pod needs a reconcile. */
@@ -115,7 +117,7 @@ export class PodProcesses {
     this.containers.set(spec.name, history);
     const [latest] = history.runs;
     const standby = latest?.holderUid === undefined ? undefined : latest;
-    const log = standby?.log ?? new RunLog(context.clock);
+    const log = standby?.log ?? new RunLog(context.clock, this.#parts.endedLogs);
     const run = (): ContainerRun => standby ?? this.#begin(container, history, restartCount, log);
     // The first standby decides for the others, or two replicas would each have half of a Pod.
     const first = this.runs.find(({ holderUid }) => holderUid !== undefined);
@@ -130,7 +132,7 @@ export class PodProcesses {
         connect: this.connect,
         skipsReadinessDelay: this.#parts.runtime.skipsReadinessDelay,
       });
-      for (const message of [...omissionsOf(this.pod, spec), ...started.warnings])
+      for (const message of [...this.#omissionsOf(container), ...started.warnings])
         this.#recordOnce(warning('ProcessLimitation', message), container);
     } catch (error) {
       const { message } = error as Error;
@@ -235,6 +237,16 @@ export class PodProcesses {
       networking: networkingOf(this.pod),
     });
     return { sandbox, volumes: new PodVolumes(context, sandbox, () => onChange(this)) };
+  }
+
+  #omissionsOf({ spec, image }: SimulatedContainer): readonly string[] {
+    const { level } = this.#parts.runtime;
+    return omissionsOf({
+      pod: this.pod,
+      container: spec,
+      level,
+      isLoaded: image?.kind === 'loaded',
+    });
   }
 
   #retryLater(): void {

@@ -34,6 +34,7 @@ import type { ContainerRun } from './container-run';
 import { PodProcesses, type PodParts } from './pod-processes';
 import { sourceNames, type SourceNames } from './pod-sources';
 import { Replicas } from './replicas';
+import { EndedLogs } from './run-log';
 
 /** What outlives a term. */
 export interface RunnerHost {
@@ -70,6 +71,7 @@ export class ProcessRunner {
       context,
       runtime: host.runtime,
       events: context.recorder('kubelet'),
+      endedLogs: new EndedLogs(),
       nodes: context.lister(NODES),
       services: context.lister(SERVICES),
       onChange: ({ pod }) => {

@@ -114,7 +114,7 @@ t.test('volumes follow their sources, and tokens the clock', async (t) => {
       ['/sub', false, 'x/one'],
     ],
   );
-  t.match((await sim.story('op')).join('\n'), /"host" is not mounted/);
+  t.match((await sim.story('op')).join('\n'), /\[host].hostPath \(the volume is not mounted/);
   t.strictSame([runtime.files('op/cert'), runtime.files('op/map')], [{}, { 'in/a': '400 1' }]);
 
   await client.create(SECRETS, { metadata: named('cert'), stringData: { 'tls.crt': 'PEM' } });

@@ -12,17 +12,29 @@ interface Line {
 
 /** The size at which a kubelet rotates a log. */
 const RUNNING_BYTES_MAX = 10 * 2 ** 20;
-/** Ended runs are many: each Pod of a Job leaves one. */
+/** Ended runs are many: each Pod of a Job leaves one. Only the latest few may be larger. */
 const ENDED_BYTES_MAX = 2 ** 20;
+const LARGE_ENDED_MAX = 16;
 /** The memory of a line besides its text. */
 const LINE_OVERHEAD_BYTES = 64;
 /** Output without a line break is stored in pieces of this size. */
 const PIECE_BYTES = 64 * 1024;
 const LINES_PER_CHUNK = 256;
 
+/** The large logs of a server's ended runs. */
+export class EndedLogs {
+  readonly #trims: (() => void)[] = [];
+
+  /** Calls `trim` once too many others have followed. */
+  add(trim: () => void): void {
+    if (this.#trims.push(trim) > LARGE_ENDED_MAX) this.#trims.shift()?.();
+  }
+}
+
 /** Stores lines, and serves any number of readers. A slow reader misses the dropped lines. */
 export class RunLog {
   readonly #clock: Pick<Clock, 'wallMs'>;
+  readonly #ended: EndedLogs;
   readonly #changed = new Condition();
   #lines: Line[] = [];
   #dropped = 0;
@@ -30,7 +42,8 @@ export class RunLog {
   #partial = '';
   #hasEnded = false;
 
-  constructor(clock: Pick<Clock, 'wallMs'>) {
+  constructor(clock: Pick<Clock, 'wallMs'>, ended = new EndedLogs()) {
+    this.#ended = ended;
     this.#clock = clock;
   }
 
@@ -48,7 +61,7 @@ export class RunLog {
     if (this.#partial !== '') this.#add(this.#partial);
     this.#partial = '';
     this.#hasEnded = true;
-    this.#trim(ENDED_BYTES_MAX);
+    if (this.#bytes > ENDED_BYTES_MAX) this.#ended.add(() => this.#trim(ENDED_BYTES_MAX));
     this.#changed.notify();
   }
 
