@@ -23,6 +23,14 @@ export function findProcess(pid: number): ProcessEntry | undefined {
   return listProcesses().find((each) => each.pid === pid);
 }
 
+/** A process and its descendants, by generation and then by age. */
+export function familyOf(root: number): readonly number[] {
+  const all = [...listProcesses()].sort((a, b) => a.startTime - b.startTime || a.pid - b.pid);
+  const family = [root];
+  for (const pid of family) for (const each of all) if (each.parent === pid) family.push(each.pid);
+  return family;
+}
+
 /** Whether a process was started with an environment variable. Always false outside Linux. */
 export function hasVariable(pid: number, name: string): boolean {
   return process.platform === 'linux' && readProc(`${pid}/environ`).includes(`${name}=`);

@@ -1,5 +1,7 @@
 /** Removes the temporary folder of a command. */
+import { execFile } from 'node:child_process';
 import { chmodSync, lstatSync, readdirSync, rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 
 /** Also removes folders that the command made read-only, as Go does with its module cache. */
 export function removeFolder(folder: string): void {
@@ -9,6 +11,15 @@ export function removeFolder(folder: string): void {
     makeWritable(Buffer.from(folder));
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   }
+}
+
+/** Like {@link removeFolder}, but it does not block, and leaves what it cannot remove. */
+export async function discardFolder(folder: string): Promise<void> {
+  // Unlike Node.js, these also manage a tree that is deeper than a path can name.
+  const words = ['-c', 'chmod -R u+rwX "$0"; rm -rf "$0"', folder];
+  await rm(folder, { recursive: true, force: true })
+    .catch(() => new Promise((resolve) => execFile('/bin/sh', words, resolve)))
+    .catch(() => undefined);
 }
 
 /** By bytes, because a name need not be UTF-8. */

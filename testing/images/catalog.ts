@@ -1,6 +1,6 @@
 /** Which images run, and as what: a mapped command, or the content of an archive. */
 import { matchesImage, type ImageStore } from '../../workloads';
-import type { LoadedImage } from './archive/image-cache';
+import { markUsed, type LoadedImage } from './archive/image-cache';
 import type { ImageDir } from './archive/image-dir';
 import { aliasesOf, fullName } from './archive/names';
 import { bySpecificity, isForProgram, keyOf, type Mapping } from './mappings';
@@ -20,6 +20,7 @@ export interface CatalogOptions {
 }
 
 const SIMULATED_IMAGES_MAX = 20;
+const MARK_INTERVAL_MS = 60_000;
 
 /** The images of a server and its forks. */
 export class Catalog implements ImageStore {
@@ -70,7 +71,15 @@ export class Catalog implements ImageStore {
 
   onLoad(listener: () => void, signal: AbortSignal): void {
     this.#listeners.add(listener);
-    signal.addEventListener('abort', () => this.#listeners.delete(listener));
+    // While a kubelet listens, another server's load must not evict these images.
+    const marking = setInterval(
+      () => this.#loaded.forEach(({ root }) => markUsed(root)),
+      MARK_INTERVAL_MS,
+    ).unref();
+    signal.addEventListener('abort', () => {
+      this.#listeners.delete(listener);
+      clearInterval(marking);
+    });
     this.#options.dir?.follow(() => this.#current(), signal);
   }
 

@@ -35,14 +35,14 @@ function archive() {
   const path = join(folder, 'app.tar');
   if (fs.existsSync(path)) return path;
   const own = {
-    'etc/passwd': 'app:x:7:8::/home/app:\n',
+    'etc/passwd': 'app:x:7:8::/home/app:\nbad:x:6:6::/\0--clearenv:\n',
     'etc/key': { content: 'K', mode: 0o600 },
     'home/app/': { uid: 7 },
     'tmp/': { mode: 0o1777 },
     out: link('/proc/self/root'),
     'var/run': link('/run'),
   };
-  const layers = [programsLayer(['sh', 'cat', 'id', 'chown', 'sleep']), own];
+  const layers = [programsLayer(['sh', 'cat', 'id', 'chown', 'sleep', 'setsid']), own];
   fs.writeFileSync(path, tarOf(savedEntries({ name: 'app:1', layers, config: CONFIG })));
   return path;
 }
@@ -64,6 +64,7 @@ testAt(t, 'isolated', "the image's configuration applies unless the Pod has its 
   t.equal(await output(own), '1 9:0 /new / a=1 c arg');
   t.equal(await output({ command: ['id', '-g'], security: { runAsGroup: 3 } }), '3');
   await t.rejects(output({ command: ['ls'] }), /ls: No such file/);
+  await t.rejects(output({ security: { runAsUser: 6 } }), /NUL/);
   await t.rejects(output({ workingDir: '/out/x' }), /Cannot create \/out\/x/);
   const command = ['sh', '-c', 'trap "exit 3" QUIT; trap "exit 4" TERM; sleep 60 & echo up; wait'];
   const container = await start(pod, { image: 'app:1', command });
@@ -83,7 +84,10 @@ testAt(t, 'isolated', 'a container writes only where it may, and only for itself
   t.equal(await sh('chown 5:5 /tmp', { security: ROOT }), '');
   t.match(await sh('chown 5:5 /tmp'), /chown: /);
   const security = { runAsUser: 4321, isRootReadOnly: true };
-  t.match(await run(pod, 'id -u; id -un; : > /tmp/x', { security }), /^4321\nnonroot\n.*Read-only/);
+  t.match(
+    await run(pod, 'id -u; id -un; : > ~/x; : > /tmp/x', { security }),
+    /^4321\nnonroot\n.*tmp.x: Read-only/,
+  );
 });
 
 testAt(t, 'isolated', "containers share their Pod's volumes, memory and processes", async (t) => {
@@ -101,6 +105,8 @@ testAt(t, 'isolated', "containers share their Pod's volumes, memory and processe
     kill $(cat /dev/shm/pid); cat /bin/sh > /ram/big`;
   t.match(await sh(script, { mounts }), /^TR17\n.*No space left/);
   t.equal(await first.exited, 143);
+  const daemon = await sh('echo $(setsid sh -c "echo \\$\\$; exec sleep 60 >&2" &)');
+  t.match(await sh(`kill -0 ${daemon}`), /No such process/, 'a daemon ends with its container');
 });
 
 testAt(t, 'isolated', 'a subPath that becomes a link after its check is not mounted', async (t) => {

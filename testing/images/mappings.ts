@@ -31,6 +31,9 @@ export function mappingOf(
     if (!IMAGE_PATTERN.test(image)) {
       throw new RangeError('this cannot match an image; "*" is the only wildcard');
     }
+    if (named !== undefined && key.includes('*')) {
+      throw new RangeError('a name with a program cannot have "*"');
+    }
     const [name = '', ...given] = typeof command === 'string' ? wordsOf(command, cwd) : command;
     if ([name, ...given].join().includes('\0')) throw new RangeError('the command has a NUL byte');
     const [script = ''] = given;

@@ -43,6 +43,17 @@ export function statOf(path: string): Stats | undefined {
   }
 }
 
+/** Throws if the folder exists, and another user could write to it. */
+export function createPrivateFolder(folder: string): void {
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const { uid, gid, mode } = statSync(folder);
+  // Many systems give each user a group of their own, and let it write.
+  const others = gid === uid ? 0o002 : 0o022;
+  if (uid !== process.getuid?.() || (mode & others) !== 0) {
+    throw new Error('other users can write to it');
+  }
+}
+
 /** Follows the symbolic links in the part of a path that exists. */
 export function realPathOf(path: string): string {
   try {

@@ -11,7 +11,7 @@ import type {
   VolumeFile,
 } from '../../workloads';
 import { sendSignal } from '../command/process-tree';
-import { removeFolder } from '../command/remove-folder';
+import { discardFolder } from '../command/remove-folder';
 import type { Catalog, Origin } from './catalog';
 import { podArguments } from './entry-point';
 import type { Container, PodLevel, PodSetting, Started } from './level';
@@ -43,6 +43,7 @@ export class Sandbox implements PodSandbox {
   readonly #level: PodLevel;
   readonly #volumes: Volumes;
   readonly #starting = new Set<Promise<unknown>>();
+  #discarding = Promise.resolve();
   #startCount = 0;
   #closing: Promise<void> | undefined;
 
@@ -100,7 +101,7 @@ export class Sandbox implements PodSandbox {
       const started = await this.#level.start({ ...launch, args, env, origin, mounts, folder });
       return this.#track({ name: launch.name, folder, origin }, started);
     } catch (error) {
-      removeFolder(folder);
+      await discardFolder(folder);
       throw error;
     }
   }
@@ -141,7 +142,7 @@ export class Sandbox implements PodSandbox {
         hasExited = true;
         await command.kill();
         message = readTerminationLog(folder);
-        removeFolder(folder);
+        this.#discarding = this.#discarding.then(() => discardFolder(folder));
         release?.();
         this.containers.delete(container);
         return code;
@@ -156,7 +157,8 @@ export class Sandbox implements PodSandbox {
     for (const container of this.containers) container.signal('SIGKILL');
     await Promise.all([...this.containers].map((each) => each.exited));
     await this.#level.close();
-    removeFolder(this.#options.folder);
+    await this.#discarding;
+    await discardFolder(this.#options.folder);
     this.#options.onClosed();
   }
 

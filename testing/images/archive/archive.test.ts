@@ -121,11 +121,12 @@ void t.test('both formats share one cached copy, until it is unused for long', a
   fs.truncateSync(join(root, 'a'));
   await loadLayers(...layers);
   t.equal(fs.readFileSync(join(root, 'a'), 'utf8'), 'A', 'a damaged copy is replaced');
-  await loadLayers({ b: '' });
-  t.equal(cached().length, 2);
   fs.utimesSync(dirname(root), 0, 0);
   await loadLayers({ b: '' });
-  t.same([cached().length, fs.existsSync(root)], [1, false]);
+  t.equal(cached().length, 2);
+  for (let count = 0; count < 20; count++) fs.mkdirSync(`${dirname(root)}-${count}`);
+  await loadLayers({ b: '' });
+  t.same([cached().length, fs.existsSync(root)], [21, false]);
 });
 
 void t.test('a name leads to the most specific mapping, or to the latest load', async (t) => {
@@ -153,6 +154,8 @@ void t.test('a name leads to the most specific mapping, or to the latest load', 
     }
   }
   t.notOk(catalog.runs('example.com/old'));
+  t.same(new ImageDir(imageDir).readNew(), [], 'a later server inherits nothing');
+  t.throws(() => mappingOf('*#a', 'sh', describeCaller({})), /cannot have/);
   fs.chmodSync(imageDir, 0o777);
   t.throws(() => new ImageDir(imageDir), /other users can write to it/);
 });

@@ -7,10 +7,10 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { IMAGE_REFERENCE } from '../../../workloads';
-import { removeFolder } from '../../command/remove-folder';
+import { discardFolder } from '../../command/remove-folder';
 import { startWatchdog } from '../../command/watchdog';
 import type { CallerOptions } from '../environment';
-import { statOf } from '../paths';
+import { createPrivateFolder, statOf } from '../paths';
 import type { FileTree, Ownership } from './file-tree';
 import { fileOf, listImages, type ListedImage } from './manifests';
 import { fullName } from './names';
@@ -23,8 +23,9 @@ export interface LoadedImage extends Pick<ListedImage, 'id' | 'digests' | 'confi
 }
 
 const OWNERS = '../owners.json';
-/** Each build of an operator is a new image. */
-const UNUSED_MS_MAX = 14 * 24 * 3600_000;
+/** Each build of an operator is a new image. Beyond the latest, only those in use stay. */
+const KEPT_IMAGES = 20;
+const UNUSED_MS_MAX = 24 * 3600_000;
 const GO_ARCHITECTURES: Record<string, string> = { x64: 'amd64', ia32: '386', ppc64: 'ppc64le' };
 /** This machine's, as an image names it. */
 export const PLATFORM = `linux/${GO_ARCHITECTURES[process.arch] ?? process.arch}`;
@@ -60,16 +61,19 @@ export async function cacheArchive(
     const why = (cause as Error).message;
     throw new CommandError(`Cannot load the image archive ${file}: ${why}.`, { cause });
   } finally {
-    if (scratch !== undefined) removeFolder(scratch);
+    if (scratch !== undefined) await discardFolder(scratch);
     watchdog.dismiss();
   }
 }
 
 /** Keeps an image in the cache. False if it is not there. */
 export function markUsed(root: string): boolean {
-  if (!fs.existsSync(root)) return false;
-  fs.utimesSync(join(root, '..'), new Date(), new Date());
-  return true;
+  try {
+    fs.utimesSync(`${root}/..`, new Date(), new Date());
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** The owners and modes that the layers gave, parents first. */
@@ -80,10 +84,13 @@ export function readOwners({ root }: Pick<LoadedImage, 'root'>): readonly Owners
 function scratchIn(cache: string): string {
   try {
     // An image may have folders to which anyone can write.
-    fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
+    createPrivateFolder(cache);
     return fs.mkdtempSync(join(cache, 'loading-'));
   } catch (cause) {
-    throw new Error(`cannot write to ${cache}. Set XDG_CACHE_HOME to another folder`, { cause });
+    const why = (cause as Error).message;
+    throw new Error(`cannot use ${cache} (${why}). Set XDG_CACHE_HOME to another folder`, {
+      cause,
+    });
   }
 }
 
@@ -115,10 +122,7 @@ async function unpackImage(
 ): Promise<string> {
   const hex = id.replace('sha256:', '');
   const root = join(cache, hex, 'root');
-  if (fs.existsSync(join(cache, hex))) {
-    if (isWhole(root) && markUsed(root)) return root;
-    fs.renameSync(join(cache, hex), join(scratch, `damaged-${hex}`));
-  }
+  if (markUsed(root) && isWhole(root)) return root;
   const tree = newTree(join(scratch, hex, 'root'));
   for (const { path, digest } of layers) {
     const found = await tree.add(fileOf(folder, path));
@@ -126,6 +130,9 @@ async function unpackImage(
   }
   fs.writeFileSync(join(scratch, hex, 'root', OWNERS), JSON.stringify(tree.finish()));
   try {
+    if (fs.existsSync(join(cache, hex)) && !isWhole(root)) {
+      fs.renameSync(join(cache, hex), join(scratch, `damaged-${hex}`));
+    }
     fs.renameSync(join(scratch, hex), join(cache, hex));
   } catch (error) {
     // Another process may have been faster.
@@ -147,10 +154,12 @@ function isWhole(root: string): boolean {
 
 /** By a rename, so that no one finds half of an image. */
 function evictUnused(cache: string, scratch: string): void {
-  for (const name of fs.readdirSync(cache)) {
+  const usedMs = (name: string): number => statOf(join(cache, name))?.mtimeMs ?? 0;
+  const names = fs.readdirSync(cache).filter((name) => join(cache, name) !== scratch);
+  for (const name of names.sort((a, b) => usedMs(b) - usedMs(a)).slice(KEPT_IMAGES)) {
+    if (Date.now() - usedMs(name) < UNUSED_MS_MAX) continue;
     try {
-      const unusedMs = Date.now() - fs.statSync(join(cache, name)).mtimeMs;
-      if (unusedMs > UNUSED_MS_MAX) fs.renameSync(join(cache, name), join(scratch, `old-${name}`));
+      fs.renameSync(join(cache, name), join(scratch, `old-${name}`));
     } catch {
       // Another process has removed it.
     }

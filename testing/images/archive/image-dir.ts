@@ -3,11 +3,11 @@
  * to which each load appends a line. So loading takes the owner's access to the machine, and no
  * request to the API can do it.
  */
-import { appendFileSync, mkdirSync, readFileSync, statSync, unwatchFile, watchFile } from 'node:fs';
+import { appendFileSync, readFileSync, statSync, unwatchFile, watchFile } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import type { CallerOptions } from '../environment';
-import { statOf } from '../paths';
+import { createPrivateFolder, statOf } from '../paths';
 import { cacheArchive, type LoadedImage } from './image-cache';
 
 const LIST = 'images.jsonl';
@@ -23,27 +23,23 @@ export async function loadArchive(
     throw new CommandError(`No server was started with --image-dir ${options.imageDir}.`);
   }
   const images = await cacheArchive(source, options);
-  appendFileSync(list, images.map((image) => `${JSON.stringify(image)}\n`).join(''));
+  appendFileSync(list, images.map((image) => `\n${JSON.stringify(image)}\n`).join(''));
   return images;
 }
 
 /** The server's side. */
 export class ImageDir {
   readonly #list: string;
-  #readBytes = 0;
+  #readBytes: number;
 
   /** Creates the folder. Throws a `CommandError` if another user could write to it. */
   constructor(folder: string) {
     this.#list = join(folder, LIST);
     try {
-      mkdirSync(folder, { recursive: true, mode: 0o700 });
-      const { uid, gid, mode } = statSync(folder);
-      // Many systems give each user a group of their own, and let it write.
-      const others = gid === uid ? 0o002 : 0o022;
-      if (uid !== process.getuid?.() || (mode & others) !== 0) {
-        throw new Error('other users can write to it');
-      }
+      createPrivateFolder(folder);
       appendFileSync(this.#list, '', { mode: 0o600 });
+      // What an earlier server got would hide a forgotten load.
+      this.#readBytes = statSync(this.#list).size;
     } catch (cause) {
       throw new CommandError(`Cannot load images from ${folder}: ${(cause as Error).message}.`);
     }
@@ -60,7 +56,7 @@ export class ImageDir {
       try {
         return JSON.parse(line) as LoadedImage;
       } catch {
-        // The end, or what a full disk has left of a load that failed.
+        // An empty line, or what a full disk has left of a load that failed.
         return [];
       }
     });

@@ -13,7 +13,7 @@ import { closeSync, openSync } from 'node:fs';
 import type { Duplex, Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerStartError } from '../../../workloads';
-import { listProcesses, readProc } from '../../command/process-table';
+import { familyOf, readProc } from '../../command/process-table';
 import { sendSignal } from '../../command/process-tree';
 import { exitCodeOf, type CommandExit } from '../../command/start-command';
 import type { Container, Started } from '../level';
@@ -51,13 +51,14 @@ export const FIRST_DESCRIPTOR = 7;
 /** The words between bubblewrap's path and a command. */
 export const PROCESS_WORDS: readonly string[] = ['--args', '3', '--json-status-fd', '4', '--'];
 const POLL_MS = 5;
-/** In a shared PID namespace, a daemon may outlive its container and hold the output open. */
-const DRAIN_TIMEOUT_MS = 1000;
+/** Another container of the Pod may hold the output open. A busy server must not cut a log. */
+const DRAIN_TIMEOUT_MS = 15_000;
 
 /** Resolves once the command runs or has exited. */
 export async function startContainer(
   plan: ProcessPlan,
   container: Container,
+  killOrphans: (utsNamespace: string) => void,
 ): Promise<FirstProcess> {
   const stdio = await openStdio(container, plan.hasTerminal);
   const child = await spawnLauncher(plan, stdio);
@@ -80,6 +81,9 @@ export async function startContainer(
   const reported = once(status, 'close');
   const command = commandOf(child, [reader, errorReader ?? reader]);
   void command.exited.then(() => streams.stdin?.destroy());
+  if (!plan.hasOwnPids) {
+    void command.exited.then(() => killOrphans(/"uts-namespace": *(\d+)/.exec(report)?.[1] ?? ''));
+  }
   await Promise.race([once(status, 'data'), reported]);
   const depth = 3 + Number(plan.hasInit) + Number(plan.hasTerminal);
   const { 2: stagePid, [depth]: pid } = await findProgram(command, depth);
@@ -147,14 +151,6 @@ function commandOf(child: ChildProcess, readers: readonly ChildProcess[]): Start
       for (const stream of child.stdio) stream?.destroy();
     },
   };
-}
-
-/** A process and its descendants, by generation and then by age. */
-export function familyOf(root: number): readonly number[] {
-  const all = [...listProcesses()].sort((a, b) => a.startTime - b.startTime || a.pid - b.pid);
-  const family = [root];
-  for (const pid of family) for (const each of all) if (each.parent === pid) family.push(each.pid);
-  return family;
 }
 
 /** The ids down to the command's, once it has replaced bubblewrap's child. Empty if that has exited. */

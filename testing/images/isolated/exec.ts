@@ -7,9 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientStreams, TerminalSize } from '../../../apiserver/http';
 import { onAbort } from '../../../base/async/abortable';
 import { MissingProgramError } from '../../../workloads';
+import { familyOf } from '../../command/process-table';
 import { sendSignal } from '../../command/process-tree';
 import { exitCodeOf } from '../../command/start-command';
-import { familyOf, PROCESS_WORDS, sendOptions, type ProcessPlan } from './container-process';
+import { PROCESS_WORDS, sendOptions, type ProcessPlan } from './container-process';
 import { enterWords, type Bubblewrap } from './pod-namespaces';
 import {
   asJob,

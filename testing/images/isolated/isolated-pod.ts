@@ -83,7 +83,7 @@ export class IsolatedPod implements PodLevel {
   }
 
   async start(given: Container): Promise<Started> {
-    const { enter } = await this.#openNamespaces();
+    const { enter, killOrphans } = await this.#openNamespaces();
     const link = await this.#openLink();
     link.vacate?.(given.ports);
     const container = { ...given, mounts: await this.#withPodMounts(given, link) };
@@ -96,7 +96,7 @@ export class IsolatedPod implements PodLevel {
           ? loadedRecipe(origin.image, parts)
           : mappedRecipe(origin.mapping, this.#caller, parts);
       const plan = planner.plan(recipe, container, enter);
-      const started = await startContainer(plan, container);
+      const started = await startContainer(plan, container, killOrphans);
       const lacks = container.console?.tty === true && !plan.hasTerminal ? [NO_TERMINAL] : [];
       const above = enterWords(this.#programs.nsenter, link.pid, ['--net']);
       return {
@@ -110,6 +110,7 @@ export class IsolatedPod implements PodLevel {
           ...link.warnings,
           ...this.#warnings,
           ...lacks,
+          ...planner.warnings,
           ...unreadableFiles(container, recipe.user),
         ],
       };

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { environmentOf, homeOf, type Caller } from '../environment';
 import type { Mapping } from '../mappings';
-import { isWithin, readInRoot } from '../paths';
+import { createBelow, isWithin, readInRoot } from '../paths';
 import { fileSystemOptions } from './file-system';
 import type { Recipe, RecipeParts } from './recipe';
 import { userOf } from './user';
@@ -27,6 +27,11 @@ export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipePart
     const source = join(folder, 'passwd');
     writeFileSync(source, `${passwd}nonroot:x:${user.uid}:${user.gid}::${HOME}:/bin/sh\n`);
     mounts.push({ target: PASSWD, source, isFile: true, isReadOnly: true });
+  }
+  // For the caches of a launcher such as npx, which the image would not have.
+  if (security.isRootReadOnly === true && !env['HOME']) {
+    const source = createBelow(folder, 'home', 'folder');
+    mounts.push({ target: HOME, source, isFile: false, isReadOnly: false });
   }
   return {
     wrapper: [],

@@ -11,6 +11,9 @@ import type { Readable } from 'node:stream';
 import { json, text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import type { PodIdentity } from '../../../workloads';
+import { familyOf, listProcesses } from '../../command/process-table';
+import { sendSignal } from '../../command/process-tree';
+import { statOf } from '../paths';
 
 /** The programs that the level needs. */
 export interface Bubblewrap {
@@ -90,7 +93,10 @@ export class PodNamespaces {
     const options = `mode=777${bytesMax === undefined ? '' : `,size=${bytesMax}`}`;
     const words = [...this.enter, 'mount', '-nt', 'tmpfs', '-o', options, 'tmpfs', folder];
     if (!this.#inMemory.has(folder)) this.#inMemory.set(folder, runWords(words, this.#programs));
-    await this.#inMemory.get(folder);
+    await this.#inMemory.get(folder)?.catch((error: unknown) => {
+      this.#inMemory.delete(folder);
+      throw error;
+    });
     return `/proc/${this.#pid}/root${folder}`;
   }
 
@@ -110,6 +116,15 @@ export class PodNamespaces {
     }
     return warnings;
   }
+
+  /** Ends the daemons of a container that had no PID namespace of its own. */
+  readonly killOrphans = (utsNamespace: string): void => {
+    for (const { pid, parent } of listProcesses()) {
+      if (parent !== this.#pid || String(statOf(`/proc/${pid}/ns/uts`)?.ino) !== utsNamespace)
+        continue;
+      for (const each of familyOf(pid)) sendSignal(each, 'SIGKILL');
+    }
+  };
 
   async close(): Promise<void> {
     this.#holder.stdin?.destroy();

@@ -18,6 +18,7 @@ const OF_SHELL = ['OLDPWD', 'SHLVL', '_'];
 
 /** Plans one start. Close it afterwards. */
 export class ProcessPlanner {
+  readonly warnings: string[] = [];
   readonly #pod: PodSetting;
   readonly #programs: Bubblewrap;
   readonly #descriptors: number[] = [];
@@ -45,6 +46,9 @@ export class ProcessPlanner {
     }
     if (this.#programs.bindsDescriptors) return [`${option}-fd`, number, target];
     closeSync(this.#descriptors.pop() as number);
+    this.warnings.push(
+      `This bubblewrap lacks --bind-fd, so a container could swap the subPath at ${target} for a link`,
+    );
     return [option, path, target];
   };
 
@@ -70,6 +74,10 @@ export class ProcessPlanner {
       // As options, so that `LD_PRELOAD` cannot act on the launcher.
       ...variables.flatMap((each) => (isInherited(each) ? [] : ['--setenv', ...each])),
     ];
+    // The image has its say too, as through the home folder in its /etc/passwd.
+    if ([...processOptions, ...recipe.fileOptions].some((each) => each.includes('\0'))) {
+      throw new Error('A variable or a path of the container has a NUL byte.');
+    }
     const { bwrap } = this.#programs;
     // A shell's own job would not be process 1, which only another shell does not mind.
     const isShell = hasTerminal && /^(\S*\/)?(da)?sh$/.test(recipe.command.join(' '));

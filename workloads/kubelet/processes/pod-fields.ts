@@ -207,7 +207,10 @@ export const POD_FIELDS: Verdicts = {
   volumes: VOLUME,
   resources: RESOURCES,
   readinessGates: honoured('conditionType'),
-  ...honoured('hostNetwork shareProcessNamespace'),
+  ...honoured('hostNetwork'),
+  shareProcessNamespace: reported(
+    "containers also see keelson's processes, but not each other's /proc/PID/root",
+  ),
   ...all('hostname hostnameOverride subdomain setHostnameAsFQDN', ISOLATED),
   hostAliases: all('ip hostnames', ISOLATED),
   dnsPolicy: reported(SHARED, (value, { level }) => level === 'shared' && value === 'None'),
