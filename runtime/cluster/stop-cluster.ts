@@ -16,7 +16,7 @@ const TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 
 /** Sends SIGTERM to the supervisor and waits for it. Returns false if none was running. */
-export async function stopCluster(dataDir: string): Promise<boolean> {
+export async function stopCluster(dataDir: string, killAfterMs = Infinity): Promise<boolean> {
   const paths = dataPaths(dataDir);
   // An in-memory server has no cluster file.
   if (!existsSync(paths.logs)) requireClusterFile(paths);
@@ -35,9 +35,14 @@ export async function stopCluster(dataDir: string): Promise<boolean> {
   process.kill(pid, 'SIGTERM');
   const clock = new RealClock();
   const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
+  let killAtMs = clock.monotonicMs() + killAfterMs;
   while ((await holderOf(paths.root)) !== undefined) {
     if (clock.monotonicMs() > deadlineMs) {
       throw new CommandError(`Process ${pid} did not stop within ${TIMEOUT_MS / 1000} s.`);
+    }
+    if (clock.monotonicMs() > killAtMs) {
+      process.kill(pid, 'SIGKILL');
+      killAtMs = Infinity;
     }
     await delay(clock, POLL_MS);
   }

@@ -8,9 +8,12 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
+import { RealClock } from '../../base/node';
 import { tryLockFile } from '../../base/node/file-lock';
+import { delay } from '../../base/ports/clock';
 import { holderOf, stopCluster } from '../../runtime/cluster/stop-cluster';
 import { dataPaths, readOptionalFile, type DataPaths } from '../../runtime/data-dir/data-directory';
 import { KIND_CONTEXT, kindRoot } from '../../runtime/data-dir/kind-folders';
@@ -26,6 +29,9 @@ export interface ClusterRecord extends ClusterPlan {
   readonly kubeconfigs: readonly string[];
 }
 
+const KILL_AFTER_MS = 10_000;
+const POLL_MS = 20;
+
 /** It need not exist. One whose server has died has lost its data, so it counts as deleted. */
 export class KindCluster {
   readonly name: string;
@@ -34,7 +40,8 @@ export class KindCluster {
   readonly imageDir: string;
   /** What the server has to say at its end. */
   readonly notesFile: string;
-  readonly #recordFile: string;
+  readonly recordFile: string;
+  readonly #createdFile: string;
 
   constructor(name: string) {
     this.name = name;
@@ -42,7 +49,8 @@ export class KindCluster {
     this.paths = dataPaths(join(kindRoot(), encodeURIComponent(this.context)));
     this.imageDir = join(this.paths.root, 'images');
     this.notesFile = join(this.paths.root, 'notes.txt');
-    this.#recordFile = join(this.paths.root, 'kind.json');
+    this.recordFile = join(this.paths.root, 'kind.json');
+    this.#createdFile = join(this.paths.root, 'created');
   }
 
   /** All that have a directory, by name. */
@@ -54,17 +62,17 @@ export class KindCluster {
   }
 
   get record(): ClusterRecord {
-    return JSON.parse(readFileSync(this.#recordFile, 'utf8')) as ClusterRecord;
+    return JSON.parse(readFileSync(this.recordFile, 'utf8')) as ClusterRecord;
   }
 
-  /** Testing the lock takes it for a moment, which must not happen while a server starts. */
+  /** Not before its creation is complete: a suite that finds it trusts the current context. */
   async isRunning(): Promise<boolean> {
-    try {
-      return existsSync(this.paths.kubeconfig) && (await holderOf(this.paths.root)) !== undefined;
-    } catch (error) {
-      if (existsSync(this.paths.kubeconfig)) throw error;
-      return false;
-    }
+    if (!existsSync(this.#createdFile)) return false;
+    // Testing the server's lock takes it for a moment, which another test must not see.
+    return this.#alone(
+      'testing',
+      async () => existsSync(this.#createdFile) && (await holderOf(this.paths.root)) !== undefined,
+    );
   }
 
   /** None unless it is running. */
@@ -75,27 +83,41 @@ export class KindCluster {
   /** Calls `start` on a new directory. Of two calls for one name, one fails. */
   async create(record: ClusterRecord, start: () => Promise<void>): Promise<void> {
     mkdirSync(kindRoot(), { recursive: true, mode: 0o700 });
-    const lockFile = `${this.paths.root}_creating`;
-    const lock = tryLockFile(lockFile);
-    const taken = `node(s) already exist for a cluster with the name "${this.name}"`;
-    if (lock === undefined) throw new CommandError(taken);
-    try {
-      if (await this.isRunning()) throw new CommandError(taken);
-      await this.delete();
+    await this.#alone('changing', async () => {
+      if (await this.isRunning())
+        throw new CommandError(`node(s) already exist for a cluster with the name "${this.name}"`);
+      await this.discard();
       mkdirSync(this.paths.root, { mode: 0o700 });
-      writeFileSync(this.#recordFile, JSON.stringify(record));
+      writeFileSync(this.recordFile, JSON.stringify(record));
       await start();
-    } finally {
-      rmSync(lockFile, { force: true });
-      closeSync(lock);
-    }
+      writeFileSync(this.#createdFile, '');
+    });
   }
 
   /** Stops the server, removes the directory, and returns the server's notes. */
   async delete(): Promise<readonly string[]> {
-    if (existsSync(this.paths.logs)) await stopCluster(this.paths.root);
+    return existsSync(this.paths.root) ? this.#alone('changing', () => this.discard()) : [];
+  }
+
+  /** {@link delete}, for use during {@link create}. */
+  async discard(): Promise<readonly string[]> {
+    await this.#alone('testing', () => rm(this.#createdFile, { force: true }));
+    if (existsSync(this.paths.logs)) await stopCluster(this.paths.root, KILL_AFTER_MS);
     const notes = readOptionalFile(this.notesFile) ?? '';
     rmSync(this.paths.root, { recursive: true, force: true });
     return notes.split('\n').filter(Boolean);
+  }
+
+  /** Waits for other processes that do the same to this cluster. */
+  async #alone<T>(activity: string, run: () => Promise<T>): Promise<T> {
+    const file = `${this.paths.root}_${activity}`;
+    let lock;
+    while ((lock = tryLockFile(file)) === undefined) await delay(new RealClock(), POLL_MS);
+    try {
+      return await run();
+    } finally {
+      rmSync(file, { force: true });
+      closeSync(lock);
+    }
   }
 }

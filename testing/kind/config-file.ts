@@ -39,7 +39,7 @@ export function parseConfig(text: string): Section {
 
 /** The documents of a YAML text, in which `1.10` and `true` stay as they are spelled. */
 export function parseDocuments(text: string): readonly Section[] {
-  const documents = parseAllDocuments(text, {
+  const documents = parseAllDocuments(text.replace(/\r\n?/g, '\n'), {
     schema: 'failsafe',
     customTags: ['null'],
     merge: true,

@@ -16,11 +16,16 @@ export class KubeadmPatches {
   constructor(texts: readonly string[], version: KubernetesVersion, step: 'Init' | 'Join') {
     const current = `kubeadm.k8s.io/${isAtLeast(version, '1.36') ? 'v1beta4' : 'v1beta3'}`;
     const unread = step === 'Init' ? /^Join/ : /^(Init|Cluster)/;
-    for (const patch of texts.flatMap(parseDocuments)) {
+    const patches = texts.flatMap(parseDocuments).filter((each) => !unread.test(each.text('kind')));
+    const kinds = patches
+      .filter((each) => each.text('apiVersion') === current)
+      .map((each) => each.text('kind'));
+    for (const patch of patches) {
       const [kind, apiVersion] = [patch.text('kind'), patch.text('apiVersion')];
-      if (unread.test(kind) || (apiVersion.startsWith('kubeadm.') && apiVersion !== current))
-        continue;
-      this.#add(kind, patch);
+      if (!apiVersion.startsWith('kubeadm.') || apiVersion === current) this.#add(kind, patch);
+      // A file for several versions has each patch twice.
+      else if (!kinds.includes(kind))
+        this.#values.set(`${kind} for ${apiVersion} (Kubernetes ${version} takes ${current})`, '');
     }
   }
 

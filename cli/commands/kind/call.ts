@@ -14,8 +14,9 @@ export interface Call extends CommandLine {
   readonly say: (line: string) => void;
 }
 
-/** The text of `kind get kubeconfig`. */
-export async function kubeconfigOf({ cluster, flags }: Call): Promise<string> {
+/** Throws unless there is a kubeconfig to get or export. */
+export async function checked(call: Call): Promise<Call> {
+  const { cluster, flags } = call;
   if (!(await cluster.isRunning())) {
     throw new CommandError(
       `could not locate any control plane nodes for cluster named '${cluster.name}'. Use the --name option to select a different cluster`,
@@ -23,11 +24,19 @@ export async function kubeconfigOf({ cluster, flags }: Call): Promise<string> {
   }
   if (flags.internal)
     throw new CommandError("--internal cannot work: keelson's clusters share no Docker network");
+  return call;
+}
+
+/** The text of `kind get kubeconfig`. */
+export function kubeconfigOf({ cluster }: Call): string {
   return renamedKubeconfig(readFileSync(cluster.paths.kubeconfig, 'utf8'), cluster.context);
 }
 
-/** `kind export kubeconfig`. */
+/** Makes the cluster the user's current context. */
 export async function exportKubeconfig(call: Call): Promise<void> {
-  await call.kubeconfig.add(await kubeconfigOf(call), call.cluster.context);
-  call.say(`Set kubectl context to "${call.cluster.context}"`);
+  const { cluster, kubeconfig, say } = call;
+  await kubeconfig.add(kubeconfigOf(call), cluster.context, (text) =>
+    say(`keelson: warning: ${text}`),
+  );
+  say(`Set kubectl context to "${cluster.context}"`);
 }

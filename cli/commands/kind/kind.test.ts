@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import { RealClock } from '../../../base/node';
+import { createMemoryPki } from '../../../runtime/memory/credentials';
 import { renamedKubeconfig, UserKubeconfig } from '../../../testing/kind/kubeconfig';
 import { planCluster, type Overrides } from '../../../testing/kind/plan';
 import { parseCommandLine } from './command-line';
@@ -80,7 +81,9 @@ kubeadmConfigPatches:
     warnings.join('\n'),
     /^.*apiServerAddress.*\n.*NoSuchGate.*\n.*podSubnet.*\n.*oidc-client-id.*$/,
   );
-  t.strictSame(plan(config, { image: 'kindest/node:v1.35.0' }).nodes[1]?.taints, []);
+  const older = plan(config, { image: 'kindest/node:v1.35.0' });
+  t.strictSame(older.nodes[1]?.taints, []);
+  t.match(older.warnings.at(-1), 'JoinConfiguration for kubeadm.k8s.io/v1beta4');
 });
 
 t.test('a cluster that cannot be is an error', async (t) => {
@@ -98,42 +101,53 @@ t.test('a cluster that cannot be is an error', async (t) => {
   for (const [text, message] of Object.entries(wrong)) t.throws(() => plan(text), { message });
 });
 
-t.test("the user's kubeconfig keeps everything else", async (t) => {
-  const own = renamedKubeconfig(
-    '{clusters: [{cluster: {server: a}}], users: [{user: {}}]}',
-    'kind-a',
-  );
-  const theirs = {
-    clusters: null,
-    users: [{ name: 'true', user: { exec: { provideClusterInfo: true } } }],
-  };
-  const folder = t.testdir({
-    real: JSON.stringify(theirs),
-    link: t.fixture('symlink', 'real'),
-    'link.lock': '',
-  });
-  const filesOf = (...names: string[]) =>
-    new UserKubeconfig(
-      undefined,
-      { KUBECONFIG: names.map((name) => join(folder, name)).join(':') },
-      new RealClock(),
+t.test(
+  "the user's kubeconfig keeps everything else, also a real cluster of that name",
+  async (t) => {
+    const { ca } = await createMemoryPki([], 0);
+    const cluster = { server: 'a', 'certificate-authority-data': btoa(ca.certificate) };
+    const own = renamedKubeconfig(
+      JSON.stringify({ clusters: [{ cluster }], users: [{}] }),
+      'kind-a',
     );
-  const content = (name: string) => parse(readFileSync(join(folder, name), 'utf8')) as unknown;
-  const files = filesOf('absent', 'link', 'new/last');
-  const added = Promise.all([files.add(own, 'kind-a'), files.add(own, 'kind-a')]);
-  await filesOf('absent', 'new/last').add(own, 'kind-a');
-  t.equal(statSync(join(folder, 'new/last')).mode & 0o777, 0o600);
-  t.strictSame(content('real'), theirs, 'it waits for the lock');
-  rmSync(join(folder, 'link.lock'));
-  await added;
-  t.match(content('real'), {
-    'current-context': 'kind-a',
-    users: { length: 2 },
-    clusters: [{ cluster: { server: 'a' } }],
-  });
-  await files.remove('kind-a');
-  t.strictSame(content('real'), { ...theirs, clusters: [], contexts: [] });
-  t.notMatch(JSON.stringify(content('new/last')), 'kind-a');
-  t.ok(lstatSync(join(folder, 'link')).isSymbolicLink());
-  t.notOk(existsSync(join(folder, 'absent')));
-});
+    const theirs = {
+      clusters: [{ name: 'kind-a', cluster: { server: 'real' } }],
+      contexts: [{ name: 'true', context: { cluster: 'kind-a', user: 'kind-a' } }],
+      users: [{ name: 'kind-a', user: { exec: { provideClusterInfo: true } } }],
+    };
+    const warnings: string[] = [];
+    const warn = (text: string) => void warnings.push(text);
+    const folder = t.testdir({
+      real: JSON.stringify(theirs),
+      link: t.fixture('symlink', 'real'),
+      'link.lock': '',
+    });
+    const filesOf = (...names: string[]) =>
+      new UserKubeconfig(
+        undefined,
+        { KUBECONFIG: names.map((name) => join(folder, name)).join(':') },
+        new RealClock(),
+      );
+    const content = (name: string) => parse(readFileSync(join(folder, name), 'utf8')) as unknown;
+    const files = filesOf('absent', 'link', 'new/last');
+    const added = Promise.all([files.add(own, 'kind-a', warn), files.add(own, 'kind-a', warn)]);
+    await filesOf('absent', 'new/last').add(own, 'kind-a', warn);
+    t.equal(statSync(join(folder, 'new/last')).mode & 0o777, 0o600);
+    t.strictSame(content('real'), theirs, 'it waits for the lock');
+    rmSync(join(folder, 'link.lock'));
+    await added;
+    t.match(content('real'), {
+      'current-context': 'kind-a',
+      users: { length: 2 },
+      clusters: [{ name: 'kind-a@displaced' }, { name: 'kind-a', cluster }],
+      contexts: [{ context: { cluster: 'kind-a@displaced' } }],
+    });
+    t.equal(warnings.length, 1);
+    await files.remove('kind-a');
+    await files.remove('kind-a');
+    t.strictSame(content('real'), theirs);
+    t.notMatch(JSON.stringify(content('new/last')), 'kind-a');
+    t.ok(lstatSync(join(folder, 'link')).isSymbolicLink());
+    t.notOk(existsSync(join(folder, 'absent')));
+  },
+);

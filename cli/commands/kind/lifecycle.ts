@@ -1,5 +1,5 @@
 /** `kind create` and `kind delete`. */
-import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { readFile } from 'node:fs/promises';
 import { quoteForShell } from '../../../base/encoding/shell';
@@ -47,7 +47,9 @@ async function start(call: Call): Promise<void> {
     for (const image of settings.preload ?? []) await loadFromTool(call, image);
     await exportKubeconfig(call);
   } catch (error) {
-    if (!flags.retain) await cluster.delete();
+    const log = join(cluster.paths.logs, 'up.log');
+    if (describeFailure(error).includes(log)) say(await readFile(log, 'utf8'));
+    if (!flags.retain) await cluster.discard();
     throw error;
   }
   const file = flags.kubeconfig ? ` --kubeconfig ${quoteForShell(flags.kubeconfig)}` : '';
@@ -73,8 +75,6 @@ export async function deleteClusters(call: Call): Promise<void> {
 
 /** A suite deletes its cluster last, so this is where it learns what the server saw. */
 async function remove({ cluster, kubeconfig, say }: Call): Promise<void> {
-  // Without our directory, a context of this name belongs to the real kind.
-  if (!existsSync(cluster.paths.root)) return;
   const nodes = await cluster.nodeNames();
   const findings = nodes.length === 0 ? '' : await findingsOf(cluster).catch(describeFailure);
   if (findings !== '') say(`keelson: findings\n\n${findings}\n`);

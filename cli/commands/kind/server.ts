@@ -1,4 +1,5 @@
 /** The background process that `kind create cluster` starts. */
+import { watchFile } from 'node:fs';
 import { describeFailure } from '../../../base/failure';
 import { LOCAL_DEFAULTS } from '../../../runtime/cluster/options';
 import { KindCluster } from '../../../testing/kind/cluster';
@@ -11,10 +12,17 @@ import { onStopRequest } from '../up/stopping';
 /** Serves until a signal stops it. */
 export async function runServer(name: string): Promise<void> {
   const { context, flush } = loggingContext(LOCAL_DEFAULTS);
+  const cluster = new KindCluster(name);
   let isReady = false;
-  const stopRequested = new Promise<void>((resolve) => onStopRequest({}, resolve, () => isReady));
+  const stopRequested = new Promise<void>((resolve) => {
+    onStopRequest({}, resolve, () => isReady);
+    // Without its directory, nothing could delete it.
+    watchFile(cluster.recordFile, { persistent: false }, (now, before) => {
+      if (now.ino !== before.ino) resolve();
+    });
+  });
   try {
-    const server = await startKindServer(new KindCluster(name), context);
+    const server = await startKindServer(cluster, context);
     for (const line of [imagesLine(server.images), ...server.notices])
       reportStart({ kind: 'line', line });
     isReady = true;

@@ -10,7 +10,7 @@ import { KindCluster } from '../../../testing/kind/cluster';
 import { exportLogs } from '../../../testing/kind/export-logs';
 import { UserKubeconfig } from '../../../testing/kind/kubeconfig';
 import { print } from '../../output/print';
-import { exportKubeconfig, kubeconfigOf, type Call } from './call';
+import { checked, exportKubeconfig, kubeconfigOf, type Call } from './call';
 import { parseCommandLine, USAGE } from './command-line';
 import type { KindSettings } from './kind';
 import { createCluster, deleteCluster, deleteClusters } from './lifecycle';
@@ -23,10 +23,10 @@ const COMMANDS: Readonly<Record<Call['command'], (call: Call) => Promise<void> |
   'create cluster': createCluster,
   'delete cluster': deleteCluster,
   'delete clusters': deleteClusters,
-  'export kubeconfig': exportKubeconfig,
+  'export kubeconfig': async (call) => exportKubeconfig(await checked(call)),
   'export logs': writeLogs,
   'get clusters': printClusters,
-  'get kubeconfig': async (call) => print(await kubeconfigOf(call)),
+  'get kubeconfig': async (call) => print(kubeconfigOf(await checked(call))),
   'get nodes': printNodes,
   'load docker-image': load,
   'load image-archive': load,

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { loadConfigFile } from '../../apiserver/config-file';
+import { UP_SETTINGS } from '../../cluster-settings';
 import { readUpFile } from '../../cluster/up-file';
 import { dataPaths } from '../../data-dir/data-directory';
 import { folderOfContext } from '../../data-dir/kind-folders';
@@ -25,12 +26,18 @@ export interface FoundTarget extends ControlTarget {
   readonly backendContexts: readonly string[];
 }
 
+const KIND_HINT = 'That cluster of `keelson kind` seems to have ended. Create it again.';
 const PROXY_HINT = "keelson connects directly, and ignores the kubeconfig's proxy-url.";
 
 /** Throws a `CommandError` if there is no usable kubeconfig. */
 export function findControlTarget(options: TargetOptions): FoundTarget {
-  const ofKind = options.kubeconfig === undefined ? folderOfContext(options.context) : undefined;
-  if (ofKind !== undefined) return findControlTarget({ dataDir: ofKind });
+  const isOpen =
+    options.kubeconfig === undefined && options.dataDir === UP_SETTINGS.dataDir.default;
+  const ofKind = isOpen ? folderOfContext(options.context) : undefined;
+  if (ofKind !== undefined) {
+    if (!existsSync(dataPaths(ofKind).kubeconfig)) throw new CommandError(KIND_HINT);
+    return { ...findControlTarget({ dataDir: ofKind }), unreachableHint: KIND_HINT };
+  }
   const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
   return loadConfigFile('kubeconfig', file, (text) => {
     const config = parseSection(text);
