@@ -11,7 +11,7 @@ import type {
   VolumeFile,
 } from '../../workloads';
 import { sendSignal } from '../command/process-tree';
-import { discardFolder } from '../command/remove-folder';
+import { discardFolder, removeFolder } from '../command/remove-folder';
 import type { Catalog, Origin } from './catalog';
 import { podArguments } from './entry-point';
 import type { Container, PodLevel, PodSetting, Started } from './level';
@@ -65,6 +65,13 @@ export class Sandbox implements PodSandbox {
       this.#volumes.write(name, files);
       resolve();
     });
+  }
+
+  shareVolume(name: string, id: string): () => void {
+    this.#checkOpen();
+    const folder = join(this.#options.serverFolder, `volume-${encodeURIComponent(id)}`);
+    this.#volumes.share(name, folder);
+    return () => removeFolder(folder);
   }
 
   async start(launch: ContainerLaunch): Promise<RunningContainer> {

@@ -38,6 +38,8 @@ export interface Mount {
 
 interface Volume {
   readonly version: number;
+  /** For one that outlives the Pod. */
+  readonly folder?: string;
   /** Undefined for an `emptyDir`. */
   readonly files: readonly VolumeFile[] | undefined;
 }
@@ -72,8 +74,14 @@ export class Volumes {
     this.#volumes.set(name, { version, files });
   }
 
+  /** Makes a folder outside the Pod's a volume, and creates it if it is missing. */
+  share(name: string, folder: string): void {
+    if (mkdirSync(folder, { recursive: true }) !== undefined) chmodSync(folder, 0o777);
+    this.#volumes.set(name, { version: 1, files: undefined, folder });
+  }
+
   folderOf(volume: string): string {
-    return join(this.#folder, volume);
+    return this.#volumes.get(volume)?.folder ?? join(this.#folder, volume);
   }
 
   /**

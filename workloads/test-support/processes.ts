@@ -7,6 +7,7 @@ import type { PodNetwork, ProcessControl } from '../../apiserver/workloads';
 import { simulatedWorkloads } from '..';
 import {
   ReplicaRunningError,
+  type ContainerEntry,
   type ContainerLaunch,
   type PodIdentity,
   type PodRuntime,
@@ -37,6 +38,8 @@ export class FakeRuntime implements PodRuntime {
   readonly volumes = new Map<string, readonly VolumeFile[] | undefined>();
   /** The ports that were dialled. */
   readonly dialled: number[] = [];
+  /** Of each container. */
+  entry: ContainerEntry | undefined;
   /** Makes each start fail. */
   refusal: string | undefined;
   /** Runs while a process starts. */
@@ -72,6 +75,7 @@ export class FakeRuntime implements PodRuntime {
         this.volumes.set(`${pod.name}/${name}`, files);
         return Promise.resolve();
       },
+      shareVolume: () => () => undefined,
       start: (launch) => this.duringStart().then(() => this.#start(pod, launch)),
       apiAddress: () => Promise.resolve('[::1]:6443'),
       connect: (port) => {
@@ -110,7 +114,7 @@ export class FakeRuntime implements PodRuntime {
       fake.signals.push(name);
       if (name === 'SIGKILL') fake.exit(137);
     };
-    return { pid: this.started.push(fake), warnings: [], exited, signal };
+    return { pid: this.started.push(fake), warnings: [], exited, signal, entry: this.entry };
   }
 }
 

@@ -26,6 +26,8 @@ export type AcceptWebSocket = (
 
 /** Watch clients send only pings and a close frame. */
 const WATCH_INCOMING_BYTES_MAX = 4096;
+/** The time for a silent client to read the rest and close, as ws has it. */
+const LINGER_MS = 30_000;
 /** As in Kubernetes. */
 const INCOMING_BYTES_MAX = 32 * 2 ** 20;
 
@@ -75,5 +77,6 @@ export async function switchProtocols(
 function acceptRaw({ socket, head }: UpgradeRequest, headerLines: readonly string[]): Duplex {
   socket.write(['HTTP/1.1 101 Switching Protocols', ...headerLines, '', ''].join('\r\n'));
   socket.setTimeout(0).unshift(head);
+  socket.once('finish', () => socket.setTimeout(LINGER_MS, () => socket.destroy()));
   return socket;
 }

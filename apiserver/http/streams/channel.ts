@@ -9,6 +9,9 @@ interface Carrier {
   readonly end?: () => void;
 }
 
+/** About what Kubernetes queues before one stream holds up the others. */
+const UNREAD_BYTES_MAX = 2 ** 20;
+
 /** Writes never fail: once the client is gone, they are dropped. */
 export class Channel extends Duplex {
   readonly #carrier: Carrier;
@@ -17,7 +20,7 @@ export class Channel extends Duplex {
   #isInputOver = false;
 
   constructor(carrier: Carrier) {
-    super();
+    super({ readableHighWaterMark: UNREAD_BYTES_MAX });
     this.#carrier = carrier;
     // A reader that stops early destroys the channel with an error.
     this.on('error', () => undefined).once('close', () => this.#room.notify());

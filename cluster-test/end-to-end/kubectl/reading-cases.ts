@@ -4,6 +4,7 @@ import type { KubectlGroup } from './kubectl-case';
 const podTable = /^NAME +READY +STATUS +RESTARTS +AGE\np +0\/1 +Running +0 +\S+\n$/;
 
 const noHost = 'pod p does not have a host assigned';
+const differs = 'needs a running image';
 
 /** The groups of read-only commands. */
 export const reading: readonly KubectlGroup[] = [
@@ -103,10 +104,10 @@ export const reading: readonly KubectlGroup[] = [
     name: 'containers',
     cases: [
       { command: 'logs p' },
-      { command: 'exec p -- ls', refused: noHost },
-      { command: 'attach p', refused: noHost },
-      { command: 'port-forward p 0:80', refused: noHost },
-      { command: 'cp p:/etc/hosts /dev/null', refused: noHost },
+      { command: 'exec p -- ls', refused: noHost, differs },
+      { command: 'attach p', refused: noHost, differs },
+      { command: 'port-forward p 0:80', refused: noHost, differs },
+      { command: 'cp p:/etc/hosts /dev/null', refused: noHost, differs },
       {
         command: 'top pods',
         refused: 'Metrics API not available',

@@ -74,6 +74,7 @@ export function heldRuntime(
 function withOutput(sandbox: PodSandbox, show: (text: string) => void): PodSandbox {
   return {
     writeVolume: (name, files) => sandbox.writeVolume(name, files),
+    shareVolume: (name, id) => sandbox.shareVolume(name, id),
     apiAddress: () => sandbox.apiAddress(),
     connect: (port) => sandbox.connect(port),
     close: () => sandbox.close(),

@@ -49,7 +49,10 @@ export function launchOf(
   const mounts = volumeMounts.flatMap((mount): readonly ContainerMount[] => {
     const volume = volumes.find((each) => each.name === mount.name);
     if (volume === undefined) return [];
-    const isReadOnly = mount.readOnly === true || projectionsOf(volume) !== undefined;
+    const isReadOnly =
+      mount.readOnly === true ||
+      volume.persistentVolumeClaim?.readOnly === true ||
+      projectionsOf(volume) !== undefined;
     const subPath = subPathOf(mount, variables);
     return [
       { volume: mount.name, mountPath: mount.mountPath, subPath, isReadOnly, ...memoryOf(volume) },

@@ -8,8 +8,10 @@ import t from 'tap';
 import { testCertificate } from '../../../base/test-support/ca-hierarchy';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { isPodReady, PODS, SECRETS } from '../../../apiserver/controllers';
+import { MissingProgramError } from '../../pod-runtime';
 import { APP } from '../../test-support/pods';
 import { OPERATOR, startProcessSimulation } from '../../test-support/processes';
+import { execAction } from './exec-action';
 import { attemptProbe, type ProbeTarget } from './probe-attempt';
 import { RunLog } from './run-log';
 
@@ -57,6 +59,80 @@ t.test('probes keep their delays and thresholds, in real time', async (t) => {
   const hooked = { ...OPERATOR, readinessProbe: exec, lifecycle: { preStop: exec } };
   t.ok(isPodReady(await sim.run('exec', { containers: [hooked] })));
   t.match((await sim.story('exec')).join('\n'), /exec readinessProbe is not run.*preStop hook/s);
+});
+
+t.test('hooks hold back a start and a stop, and an exec probe decides', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { runtime } = sim;
+  runtime.entry = {
+    isMapped: false,
+    attach: () => Promise.resolve(),
+    exec: ([code = '']) =>
+      code === ''
+        ? Promise.reject(new MissingProgramError('absent'))
+        : Promise.resolve(Number(code)),
+  };
+  const lifecycle = { postStart: { sleep: { seconds: 3 } }, preStop: { sleep: { seconds: 10 } } };
+  const containers = [
+    { ...OPERATOR, lifecycle },
+    { ...OPERATOR, name: 'next' },
+  ];
+  const created = await sim.run('op', { containers, terminationGracePeriodSeconds: 10 });
+  t.same([created.status.phase, runtime.started.length], ['Pending', 1]);
+  await sim.advance(3_000);
+  t.ok(isPodReady(await sim.pod('op')));
+  await sim.api.delete('/api/v1/namespaces/default/pods/op');
+  await sim.idle();
+  const signalsAfter = (ms: number) => sim.advance(ms).then(() => runtime.started[0]!.signals);
+  t.same(await signalsAfter(9_999), []);
+  t.same(await signalsAfter(2_000), ['SIGTERM']);
+  t.same(await signalsAfter(1), ['SIGTERM', 'SIGKILL']);
+
+  const exit = (code: string) => ({ exec: { command: [code] } });
+  const cases = [
+    ['hook', { lifecycle: { postStart: exit('127') } }, 'PostStartHook failed', ['SIGTERM']],
+    [
+      'dead',
+      { livenessProbe: exit('$(A)'), env: [{ name: 'A', value: '1' }] },
+      'Liveness probe failed',
+      ['SIGTERM'],
+    ],
+    ['unknown', { livenessProbe: exit('') }, 'unknown state: absent', []],
+  ] as const;
+  for (const [name, more, event, signals] of cases) {
+    await sim.run(name, {
+      containers: [{ ...OPERATOR, ...more }],
+      terminationGracePeriodSeconds: 600,
+    });
+    await sim.advance(40_000);
+    t.same(runtime.last.signals, signals, name);
+    t.match((await sim.story(name)).join(), event);
+  }
+});
+
+t.test("a mapped container's probe is excused only for files of its image", async (t) => {
+  let output = '';
+  const container = { ...OPERATOR, args: ['touch /healthy; sleep 9'], workingDir: '/tmp' };
+  const action = execAction(
+    {
+      isMapped: true,
+      attach: () => Promise.resolve(),
+      exec: (_, { stderr }) =>
+        new Promise((resolve) => stderr!.write(output, () => resolve(output === '' ? 0 : 1))),
+    },
+    container,
+    () => undefined,
+  );
+  const passes = async (text: string) => {
+    output = text;
+    return (await action(['check'], new AbortController().signal)) === undefined;
+  };
+  const missing = (path: string) => `/bin/cat: ${path}: No such file or directory`;
+  for (const text of [...['/healthy', '/tmp/a', 'a/b'].map(missing), 'database not found'])
+    t.notOk(await passes(text), text);
+  for (const text of [missing('/app/run.sh'), 'sh: 1: redis-cli: not found', ''])
+    t.ok(await passes(text), text);
+  t.notOk(await passes(missing('/app/run.sh')), 'not after a success');
 });
 
 t.test('an attempt speaks HTTP, HTTPS and gRPC, and stays in its container', async (t) => {

@@ -17,7 +17,7 @@ const MISSING_PROGRAM = /sh: .*: (command )?not found$/;
 const FILE_ERROR =
   /No such file|nonexistent|Read-only file|Permission denied|Cannot find module|can(no|')t open/i;
 /** An image leaves these to its container. */
-const SCRATCH_FOLDERS = ['/tmp', '/run', '/dev/shm'];
+const SCRATCH_FOLDERS = ['/tmp', '/var/tmp', '/run', '/var/run', '/dev/shm'];
 
 /**
  * A mapped image has this machine's files in place of its own. A failure for lack of one says
@@ -28,7 +28,10 @@ export function execAction(
   container: Container,
   onExcused: (message: string) => void,
 ): ExecAction {
+  /** The commands that have succeeded, and so lack nothing. */
+  const proven = new Set<string>();
   return async (command, signal) => {
+    const mayLack = entry.isMapped && !proven.has(command.join(' '));
     let bytes = Buffer.alloc(0);
     const output = new Writable({
       write: (chunk: Buffer, _encoding, done) => {
@@ -39,11 +42,14 @@ export function execAction(
     let lack: string | undefined;
     try {
       const code = await entry.exec(command, { stdout: output, stderr: output, signal }, signal);
-      if (code === 0) return undefined;
-      lack = entry.isMapped ? lackOf(container, code, bytes.toString()) : undefined;
+      if (code === 0) {
+        proven.add(command.join(' '));
+        return undefined;
+      }
+      lack = mayLack ? lackOf(container, code, bytes.toString()) : undefined;
       if (lack === undefined) return bytes.toString();
     } catch (error) {
-      if (!entry.isMapped || !(error instanceof MissingProgramError)) throw error;
+      if (!mayLack || !(error instanceof MissingProgramError)) throw error;
       lack = error.message;
     }
     onExcused(
@@ -55,14 +61,26 @@ export function execAction(
 }
 
 function lackOf(
-  { volumeMounts = [] }: Container,
+  { volumeMounts = [], command = [], args = [], env = [], workingDir = '/' }: Container,
   code: number,
   output: string,
 ): string | undefined {
-  const own = [...SCRATCH_FOLDERS, ...volumeMounts.map(({ mountPath }) => mountPath)];
-  const isAboutImage = (line: string): boolean =>
-    MISSING_PROGRAM.test(line) ||
-    (FILE_ERROR.test(line) && !own.some((folder) => line.includes(folder)));
+  const folders = [...SCRATCH_FOLDERS, ...volumeMounts.map(({ mountPath }) => mountPath)];
+  // A file that the container is told about is one that it may create.
+  const named = pathsIn([...command.slice(1), ...args, ...env.map(({ value }) => value)].join(' '));
+  const isOwn = (path: string): boolean =>
+    named.includes(path) ||
+    folders.some((each) => `${path}/`.startsWith(each.replace(/\/?$/, '/')));
+  const isAboutImage = (line: string): boolean => {
+    // A message starts with its program.
+    const paths = pathsIn(line.replace(/^\S*:/, ''));
+    const isOfOwnFile = paths.length === 0 ? isOwn(workingDir) : paths.some(isOwn);
+    return MISSING_PROGRAM.test(line) || (FILE_ERROR.test(line) && !isOfOwnFile);
+  };
   const line = output.split('\n').find(isAboutImage);
   return line ?? (code === NOT_FOUND_EXIT_CODE ? `exit code ${code}` : undefined);
+}
+
+function pathsIn(text: string): readonly string[] {
+  return text.match(/(?<![\w.-])\/[\w./-]+/g) ?? [];
 }

@@ -28,7 +28,7 @@ export async function runHook(
 
 /** The messages of the Events for a container that cannot be entered. */
 export function skippedActions(container: Container): readonly string[] {
-  const why = 'that needs bubblewrap';
+  const why = 'only the image level "isolated" runs it';
   const probes = (['startupProbe', 'readinessProbe', 'livenessProbe'] as const).filter(
     (field) => container[field]?.exec,
   );

@@ -21,6 +21,7 @@ import {
   type PodSandbox,
 } from '../../pod-runtime';
 import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
+import type { ClaimData } from './claim-data';
 import { identityOf, launchOf, mountedVolumes } from './container-launch';
 import { ContainerRun } from './container-run';
 import { omissionsOf } from './pod-fields';
@@ -32,6 +33,7 @@ import { RunLog, type EndedLogs } from './run-log';
 export interface PodParts {
   readonly context: SimulationContext;
   readonly runtime: PodRuntime;
+  readonly claims: ClaimData;
   readonly events: EventRecorder;
   readonly endedLogs: EndedLogs;
   readonly nodes: Lister<Node>;
@@ -231,12 +233,12 @@ export class PodProcesses {
   }
 
   async #open(): Promise<{ readonly sandbox: PodSandbox; readonly volumes: PodVolumes }> {
-    const { context, runtime, onChange } = this.#parts;
+    const { runtime, onChange } = this.#parts;
     const sandbox = await runtime.openPod({
       ...identityOf(this.pod),
       networking: networkingOf(this.pod),
     });
-    return { sandbox, volumes: new PodVolumes(context, sandbox, () => onChange(this)) };
+    return { sandbox, volumes: new PodVolumes(this.#parts, sandbox, () => onChange(this)) };
   }
 
   #omissionsOf({ spec, image }: SimulatedContainer): readonly string[] {

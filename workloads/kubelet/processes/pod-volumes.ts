@@ -3,6 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Cancel } from '../../../base/ports/clock';
 import type { ControllerContext, Volume } from '../../../apiserver/controllers';
 import type { PodSandbox, VolumeFile } from '../../pod-runtime';
+import { claimsOf } from '../../scheduler';
+import type { ClaimData } from './claim-data';
 import { PodTokens } from './pod-tokens';
 import { projectionsOf, volumeFiles, type VolumeParts } from './volume-files';
 
@@ -15,14 +17,20 @@ const TOKEN_CHECK_MS = 500;
 /** The volumes of one Pod. */
 export class PodVolumes {
   readonly #context: ControllerContext;
+  readonly #claims: ClaimData;
   readonly #sandbox: PodSandbox;
   readonly #onTokenDue: () => void;
   readonly #tokens: PodTokens;
   readonly #written = new Map<string, readonly VolumeFile[] | undefined>();
   #cancelCheck: Cancel | undefined;
 
-  constructor(context: ControllerContext, sandbox: PodSandbox, onTokenDue: () => void) {
+  constructor(
+    { context, claims }: { context: ControllerContext; claims: ClaimData },
+    sandbox: PodSandbox,
+    onTokenDue: () => void,
+  ) {
     this.#context = context;
+    this.#claims = claims;
     this.#sandbox = sandbox;
     this.#onTokenDue = onTokenDue;
     this.#tokens = new PodTokens(context);
@@ -38,7 +46,9 @@ export class PodVolumes {
       if (this.#tokens.renewMs < Infinity) this.#checkTokensLater();
       const files = volumeFiles(volume, { ...parts, tokenOf: this.#tokens.tokenOf });
       if (this.#written.has(name) && isDeepStrictEqual(this.#written.get(name), files)) return;
-      await this.#sandbox.writeVolume(name, files);
+      const claim = claimsOf(parts.pod).find((use) => use.volume === name);
+      if (claim !== undefined) this.#claims.mount(parts.pod, claim, this.#sandbox);
+      else await this.#sandbox.writeVolume(name, files);
       this.#written.set(name, files);
       return undefined;
     } catch (error) {

@@ -30,6 +30,7 @@ import type { Step } from '../container-steps';
 import type { PodStep } from '../pod-step';
 import type { ImageView, ProcessView } from '../process-view';
 import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
+import { ClaimData } from './claim-data';
 import type { ContainerRun } from './container-run';
 import { PodProcesses, type PodParts } from './pod-processes';
 import { sourceNames, type SourceNames } from './pod-sources';
@@ -70,6 +71,7 @@ export class ProcessRunner {
     this.#parts = {
       context,
       runtime: host.runtime,
+      claims: new ClaimData(context),
       events: context.recorder('kubelet'),
       endedLogs: new EndedLogs(),
       nodes: context.lister(NODES),
@@ -89,6 +91,7 @@ export class ProcessRunner {
       for (const pod of this.#lister.all()) context.queue.add(keyOf(pod));
     }, context.signal);
     this.watches = [
+      this.#parts.claims.watch,
       watch(SECRETS, (secret) => this.#usersOf('Secret', secret)),
       watch(CONFIG_MAPS, (configMap) => this.#usersOf('ConfigMap', configMap)),
       // A rollback gives an old ReplicaSet the newest revision.
@@ -215,6 +218,7 @@ export class ProcessRunner {
     this.#host.readyUids.clear();
     for (const { pod } of all) if (isPodReady(pod)) this.#host.readyUids.add(pod.metadata.uid);
     await Promise.all(all.map((each) => each.close()));
+    this.#parts.claims.close();
   }
 
   async #carryOut(known: PodProcesses, step: Step): Promise<void> {

@@ -1,0 +1,73 @@
+/** The files of claims. They belong to the PersistentVolume, and end with it or with the term. */
+import {
+  keyIn,
+  PERSISTENT_VOLUME_CLAIMS,
+  PERSISTENT_VOLUMES,
+  watchChanges,
+  type ControllerContext,
+  type PersistentVolume,
+  type Pod,
+  type Watch,
+  type EventRecorder,
+} from '../../../apiserver/controllers';
+import type { PodSandbox } from '../../pod-runtime';
+import { annotation, PROVISIONED_BY } from '../../volume-annotations';
+
+/** The volumes that the Pods of one term have used. */
+export class ClaimData {
+  /** Follows the PersistentVolumes. */
+  readonly watch: Watch = watchChanges(PERSISTENT_VOLUMES, (previous, current) => {
+    if (previous && previous.metadata.uid !== current?.metadata.uid)
+      this.#remove(previous.metadata.uid);
+    // A new volume is Pending at first.
+    if (!previous && current?.status.phase === 'Bound') this.#restored.add(current.metadata.uid);
+    return [];
+  });
+  readonly #logger: ControllerContext['logger'];
+  readonly #events: EventRecorder;
+  readonly #volumeOf: (claimKey: string) => PersistentVolume | undefined;
+  /** The uids of those that were bound before the term. */
+  readonly #restored = new Set<string>();
+  /** By the PersistentVolume's uid. */
+  readonly #removals = new Map<string, () => void>();
+
+  constructor(context: ControllerContext) {
+    const claims = context.lister(PERSISTENT_VOLUME_CLAIMS);
+    const volumes = context.lister(PERSISTENT_VOLUMES);
+    this.#logger = context.logger;
+    this.#events = context.recorder('kubelet');
+    this.#volumeOf = (key) => volumes.get(claims.get(key)?.spec.volumeName ?? '');
+  }
+
+  /** Gives a Pod's volume the files of its claim. Throws unless that is bound. */
+  mount(pod: Pod, use: { volume: string; name: string }, sandbox: PodSandbox): void {
+    const volume = this.#volumeOf(keyIn(pod.metadata.namespace, use.name));
+    if (volume === undefined) throw new Error(`claim "${use.name}" has no PersistentVolume`);
+    const { uid } = volume.metadata;
+    const lack = this.#removals.has(uid) ? undefined : this.#lackOf(volume);
+    if (lack !== undefined) {
+      this.#events.warning(pod, 'ProcessLimitation', `Claim "${use.name}" starts empty: ${lack}`);
+    }
+    this.#removals.set(uid, sandbox.shareVolume(use.volume, uid));
+  }
+
+  /** Call it after the Pods have ended. */
+  close(): void {
+    for (const uid of this.#removals.keys()) this.#remove(uid);
+  }
+
+  #lackOf(volume: PersistentVolume): string | undefined {
+    if (this.#restored.has(volume.metadata.uid)) return 'a reset or fork restores no files';
+    if (annotation(volume, PROVISIONED_BY) !== undefined) return undefined;
+    return `the source of PersistentVolume "${volume.metadata.name}" is not mounted`;
+  }
+
+  #remove(uid: string): void {
+    try {
+      this.#removals.get(uid)?.();
+    } catch (error) {
+      this.#logger.warn("failed to remove a volume's files", { cause: (error as Error).message });
+    }
+    this.#removals.delete(uid);
+  }
+}
