@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { abortable, onAbort } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
 import { callOver, getOver } from '../../../base/http';
-import type { Clock } from '../../../base/ports/clock';
+import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Container, HTTPGetAction, Probe } from '../../../apiserver/controllers';
 import { expand } from '../expansion';
 import { portsOf, probedPort } from './container-launch';
@@ -28,6 +28,8 @@ export interface ProbeTarget {
 }
 
 const REDIRECTS_MAX = 10;
+/** More than the turns of the event loop that a connection, a handshake and a request take. */
+const TIMEOUT_SLICES = 20;
 /** The values of `grpc.health.v1.HealthCheckResponse.status`. */
 const SERVING_STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 
@@ -38,7 +40,8 @@ const SERVING_STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'
 export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
   const { timeoutSeconds = 1 } = probe;
   const { signal, end } = childSignal(target.signal);
-  const cancel = timeoutSeconds < Infinity ? target.clock.after(timeoutSeconds * 1000, end) : end;
+  const cancel =
+    timeoutSeconds < Infinity ? afterSlices(target.clock, timeoutSeconds * 1000, end) : end;
   const host = (probe.httpGet ?? probe.tcpSocket)?.host || undefined;
   const connect = async (port: number): Promise<Duplex> => {
     const socket = await target.connect(port, host);
@@ -67,6 +70,22 @@ export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<s
     cancel();
     end();
   }
+}
+
+/**
+ * A timeout of which a stall of this process uses up only one slice. With a single timer, a server
+ * that is busy starting Pods would fail the probes of healthy containers, and restart them.
+ */
+function afterSlices(clock: Clock, timeoutMs: number, onTimeout: () => void): Cancel {
+  let cancel: Cancel;
+  const wait = (slices: number): void => {
+    cancel = clock.after(
+      timeoutMs / TIMEOUT_SLICES,
+      slices === 1 ? onTimeout : () => wait(slices - 1),
+    );
+  };
+  wait(TIMEOUT_SLICES);
+  return () => cancel();
 }
 
 async function check(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
