@@ -37,6 +37,7 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
     allowUnconditionalUpdate: false,
     hasGeneration: true,
     hasStatus,
+    unownedFields: gates.isEnabled('CustomStatusOwnsNoMetadata') ? { status: ['metadata'] } : {},
     changesGeneration: (object, old) =>
       !sameJson(withoutFields(object, 'metadata'), withoutFields(old, 'metadata')),
     prepareForCreate: (object) => (hasStatus ? withStatus(object, undefined) : object),

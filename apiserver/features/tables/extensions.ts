@@ -56,4 +56,6 @@ export const EXTENSION_CHANGES = {
   CrdColumns: '1.37',
   /** Warns of a set whose items are objects or lists. */
   CrdSetWarnings: '1.37',
+  /** A write through /status of a custom resource owns none of the metadata that it sends. */
+  CustomStatusOwnsNoMetadata: '1.36',
 } as const satisfies ChangeTable;
