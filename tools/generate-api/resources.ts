@@ -7,8 +7,8 @@
  *
  * Without `verbs`, a resource has all of them, and a subresource has get, patch and update. `since`
  * is the first version that serves it by default, and a subresource with a `gate` is served while
- * that is on. `storedAs` names, by version, the beta version that discovery's storageVersionHash
- * shows.
+ * that is on. `storedAs` names the beta version that discovery's storageVersionHash shows, for all
+ * versions or for some.
  */
 import { join } from 'node:path';
 import type { FeatureGate, KubernetesVersion } from '../../apiserver/features';
@@ -30,7 +30,7 @@ interface Attributes extends Lifetime {
   readonly gate?: FeatureGate;
   readonly verbs?: readonly BuiltinVerb[];
   readonly apiVersion?: string;
-  readonly storedAs?: Readonly<Partial<Record<KubernetesVersion, string>>>;
+  readonly storedAs?: string | Readonly<Partial<Record<KubernetesVersion, string>>>;
 }
 
 const LIST_PATH = join(packageRoot(), 'tools', 'generate-api', 'kubernetes-resources.txt');
@@ -63,7 +63,8 @@ export function readResources(version: KubernetesVersion): readonly FoundResourc
       if (takesBody(kindName, verbs)) subresourceBodies.set(name, kind);
     } else {
       const isNamespaced = attributes.namespaced === true;
-      const storedVersion = attributes.storedAs?.[version] ?? kind.version;
+      const { storedAs = {} } = attributes;
+      const storedVersion = typeof storedAs === 'string' ? storedAs : (storedAs[version] ?? kind.version);
       const parts = { verbs, subresources, subresourceBodies };
       resources.push({ ...kind, resource: name, isNamespaced, storedVersion, ...parts });
     }
