@@ -20,7 +20,7 @@ import {
   ResourceTable,
   type ControllersOptions,
 } from './controllers';
-import { featureGatesOf } from './features';
+import { featureGatesOf, isLackedFeature } from './features';
 import { apiMetrics, OpenWatches } from './http';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from './limits';
 import { Loopback } from './loopback';
@@ -316,6 +316,9 @@ function openStorages(
 }
 
 function loadTypes(options: ApiServerOptions, isSuperseded: () => boolean): BuiltinTypes {
+  for (const [name, value] of Object.entries(options.featureGates ?? {})) {
+    if (isLackedFeature(name, value)) options.logger.warn(`feature gate ${name} has no effect`);
+  }
   return loadBuiltinTypes({
     resources: readJson(options, 'resources.json'),
     schemas: () => readJson(options, 'schemas.json'),

@@ -5,9 +5,11 @@ import * as x509 from '@peculiar/x509';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import type { Revision } from '../store';
+import type { AdmissionPlugin } from './admission';
 import { versionKey } from './cluster-version';
 import { versionWithSpec, widgetDefinition } from './crd/schema/test-support/definitions';
 import { gateProblem, parseKubernetesVersion } from './features';
+import { forbidden } from './machinery/status';
 import { formatTime } from './machinery/time';
 import { as, grant, startGuarded } from './test-support/guarded-api';
 import { MASTER, startTestApi, TestApi } from './test-support/test-api';
@@ -34,48 +36,62 @@ t.test('versions and gates are read as people paste them', (t) => {
   t.end();
 });
 
-t.test('the default version yields to a later one, and keeps its fields', async (t) => {
-  const older = await startTestApi(t);
-  const drivers = '/apis/storage.k8s.io/v1/csidrivers';
-  await older.post(drivers, { metadata: { name: 'd' }, spec: {} });
-  const newer = new TestApi({ kubernetesVersion }, older.clock, older.kv);
-  t.teardown(() => newer.close());
-  await newer.server.start();
-  const { json } = await newer.patch(`${drivers}/d`, 'merge', { metadata: { labels: { a: 'b' } } });
-  t.strictSame(
-    [json.spec['preventPodSchedulingIfMissing'], json.metadata.generation],
-    [false, undefined],
-    'a new default is no change of the spec',
-  );
-
-  const status = { nodeInfo: { runningInUserNamespace: true } };
-  await newer.post('/api/v1/nodes', { metadata: { name: 'n' }, status });
-  const isKeptBy = async (bootID: string): Promise<boolean> => {
-    await older.put('/api/v1/nodes/n/status', {
-      metadata: { name: 'n' },
-      status: { nodeInfo: { bootID } },
+for (const olderVersion of ['1.35', '1.36']) {
+  t.test(`${olderVersion} yields to the latest version, and keeps its fields`, async (t) => {
+    const older = await startTestApi(t, { kubernetesVersion: olderVersion });
+    const drivers = '/apis/storage.k8s.io/v1/csidrivers';
+    await older.post(drivers, { metadata: { name: 'd' }, spec: {} });
+    const newer = new TestApi({ kubernetesVersion }, older.clock, older.kv);
+    t.teardown(() => newer.close());
+    await newer.server.start();
+    const { json } = await newer.patch(`${drivers}/d`, 'merge', {
+      metadata: { labels: { a: 'b' } },
     });
-    const { text } = await newer.get('/api/v1/nodes/n');
-    return text.includes(bootID) && text.includes('"runningInUserNamespace":true');
-  };
-  t.ok(await isKeptBy('first'), 'before it knows of the move');
-  await older.kv.optimisticPut(versionKey(), utf8(kubernetesVersion), 0 as Revision);
-  await older.until(async () => (await older.get('/readyz/kubernetes-version')).status === 500);
-  t.ok(await isKeptBy('second'));
-  t.notMatch((await older.get('/api/v1/nodes')).text, '"runningInUserNamespace"');
-  for (const path of ['/apis', '/openapi/v2', '/openapi/v3/apis/storagemigration.k8s.io/v1']) {
-    const responses = [await older.get(path), await newer.get(path)];
-    t.same(
-      responses.map(({ text }) => text.includes('"storagemigration.k8s.io"')),
-      [false, true],
-      path,
+    t.strictSame(
+      [json.spec['preventPodSchedulingIfMissing'], json.metadata.generation],
+      [false, undefined],
+      'a new default is no change of the spec',
     );
-  }
-});
+
+    const status = { nodeInfo: { runningInUserNamespace: true } };
+    await newer.post('/api/v1/nodes', { metadata: { name: 'n' }, status });
+    const isKeptBy = async (bootID: string): Promise<boolean> => {
+      await older.put('/api/v1/nodes/n/status', {
+        metadata: { name: 'n' },
+        status: { nodeInfo: { bootID } },
+      });
+      const { text } = await newer.get('/api/v1/nodes/n');
+      return text.includes(bootID) && text.includes('"runningInUserNamespace":true');
+    };
+    t.ok(await isKeptBy('first'), 'before it knows of the move');
+    await older.kv.optimisticPut(versionKey(), utf8(kubernetesVersion), 0 as Revision);
+    await older.until(async () => (await older.get('/readyz/kubernetes-version')).status === 500);
+    t.ok(await isKeptBy('second'));
+    t.notMatch((await older.get('/api/v1/nodes')).text, '"runningInUserNamespace"');
+    for (const path of ['/apis', '/openapi/v2', '/openapi/v3/apis/storagemigration.k8s.io/v1']) {
+      const responses = [await older.get(path), await newer.get(path)];
+      t.same(
+        responses.map(({ text }) => text.includes('"storagemigration.k8s.io"')),
+        [false, true],
+        path,
+      );
+    }
+  });
+}
 
 t.test('a StorageVersionMigration rewrites every object, or fails', async (t) => {
   const controllers = ['definition-names', 'storage-migration'] as const;
-  const api = await startTestApi(t, { kubernetesVersion, controllers });
+  let denied = 'w50';
+  const admissionPlugins = (): AdmissionPlugin[] => [
+    {
+      name: 'Deny',
+      validate: ({ resource, name, oldObject }) =>
+        oldObject && name === denied
+          ? Promise.reject(forbidden(resource, name, 'no'))
+          : Promise.resolve(),
+    },
+  ];
+  const api = await startTestApi(t, { kubernetesVersion, controllers, admissionPlugins });
   const storedAs = (stored: string) =>
     widgetDefinition(
       ['v1', 'v2'].map((name) => ({
@@ -104,6 +120,11 @@ t.test('a StorageVersionMigration rewrites every object, or fails', async (t) =>
   await api.until(async () => (await create('first')).status === 201);
   for (let i = 10; i < 80; i++) await create(`w${i}`);
   await api.patch(`${CRDS}/widgets.example.com`, 'merge', storedAs('v2'));
+  await migrate('widgets');
+  await reaches('widgets', 'Failed');
+  t.match((await api.get(`${CRDS}/widgets.example.com`)).text, '"storedVersions":["v1","v2"]');
+  denied = '';
+  await api.delete(`${MIGRATIONS}/widgets`);
   await migrate('widgets');
   await reaches('widgets', 'Succeeded');
   for (const name of ['first', 'w79']) {

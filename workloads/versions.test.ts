@@ -178,7 +178,7 @@ void t.test('1.32 with InPlacePodVerticalScaling reports a resize in status.resi
   t.strictSame(status.containerStatuses?.[0]?.resources, { requests: { cpu: '3' } });
 });
 
-void t.test('a move from 1.32 to 1.36 rolls nothing out again', async (t) => {
+void t.test('a move from 1.32 to the latest version rolls nothing out again', async (t) => {
   const old = await start(t, { kubernetesVersion: '1.32' });
   await create(old, ALL);
   const rolledOut = async ({ client }: Pick<Simulation, 'client'>): Promise<string[]> => {
@@ -189,6 +189,7 @@ void t.test('a move from 1.32 to 1.36 rolls nothing out again', async (t) => {
   const before = await rolledOut(old);
   await old.api.close();
   const options = {
+    kubernetesVersion: 'latest',
     controllers: kinds.CONTROLLER_NAMES,
     workloads: simulatedWorkloads({ nodes: { count: 1, cpu: '4' } }),
     admissionPlugins: allPlugins,

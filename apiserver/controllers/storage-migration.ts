@@ -41,7 +41,8 @@ export function storageMigration(context: ControllerContext): Controller {
       const found = migrations.get(key);
       if (found === undefined || is(found, 'Succeeded') || is(found, 'Failed')) return undefined;
       const name = groupResourceName(found.spec.resource);
-      const resource = resources.all().find((each) => groupResourceName(each) === name);
+      const served = resources.served().find((each) => groupResourceName(each) === name);
+      const resource = served && resources.ofKind(apiVersionOf(served), served.kind);
       if (resource === undefined) {
         const ageMs = clock.wallMs() - Date.parse(found.metadata.creationTimestamp);
         if (ageMs < RESOURCE_WAIT_MS) return { requeueAfterMs: 1000 };

@@ -63,6 +63,7 @@ async function readPage(
   request: ListRequest,
 ): Promise<StoredList> {
   const page = await storage.list(request);
+  if (reader.conversion.isIdle?.() === true) return page;
   const sources = page.items.map((item) => sourceOf(item));
   return { ...page, items: await reader.readAll(sources, request.signal) };
 }

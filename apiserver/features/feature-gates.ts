@@ -93,6 +93,11 @@ export function settableGates(version: KubernetesVersion): Readonly<Record<strin
   );
 }
 
+/** Whether this turns on a feature that keelson lacks. As a default, that is only a warning. */
+export function isLackedFeature(name: string, value: boolean): boolean {
+  return value && LACKED_GATES.includes(name);
+}
+
 /** Why a gate cannot have this value, as a phrase after its name; undefined if it can. */
 export function gateProblem(
   name: string,

@@ -2,6 +2,7 @@
 export {
   featureGatesOf,
   gateProblem,
+  isLackedFeature,
   settableGates,
   supersededWarning,
   type FeatureGate,

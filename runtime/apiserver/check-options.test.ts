@@ -183,6 +183,7 @@ t.test('while the store is down, /version is what the data directory last saw', 
   }
   t.same(await start('1.36'), ['1.32', '1.36'], 'the store decides');
   t.same(await start('1.36'), ['1.36', '1.36']);
+  t.same(await start('1.37'), ['1.36', '1.37'], 'also above the default');
   writeFileSync(dataPaths(dataDir).cluster, '{');
   t.same(await start('1.34'), ['1.36', '1.34'], 'an unusable file does not stop the server');
 });

@@ -2,6 +2,7 @@
 import {
   DEFAULT_KUBERNETES_VERSION,
   gateProblem,
+  isLackedFeature,
   parseKubernetesVersion,
   type FeatureSettings,
   type KubernetesVersion,
@@ -163,7 +164,9 @@ function gatesOf(
   ]) {
     for (const name of section.names) {
       const isOn = booleanAt(section, name);
-      const problem = gateProblem(name, isOn, version);
+      const problem = isLackedFeature(name, isOn)
+        ? 'is not implemented'
+        : gateProblem(name, isOn, version);
       if (problem === undefined) gates[name] = isOn;
       else warn(`the feature gate ${name} has no effect: it ${problem}`);
     }

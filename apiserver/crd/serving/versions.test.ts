@@ -3,6 +3,7 @@
  * kube-apiserver up to 1.36; the later results follow its source.
  */
 import t, { type Test } from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { KUBERNETES_VERSIONS, type KubernetesVersion } from '../../features';
 import type { JsonObject } from '../../machinery/object';
 import { ADMISSION_API, ruleFor, webhookSpec } from '../../test-support/admission-webhooks';
@@ -169,3 +170,25 @@ t.test(
     t.match(await create(), /failed rule: \[2, 1\]/);
   },
 );
+
+t.test('a rule with existsOne that 0.4.0 stored still runs, and survives an update', async (t) => {
+  const api = await startTestApi(t, { controllers: ['definition-names'] });
+  const schemaWith = (macro: string) =>
+    objectOf({ n: { type: 'integer' } }, `[1].${macro}(v, v == self.n)`);
+  await api.post(CRDS, crdOf(schemaWith('exists_one')));
+  await api.until(async () => (await api.get(WIDGETS)).status === 200);
+  const key = utf8('/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.com');
+  const { value, modRevision } = (await api.kv.get(key)).keyValue!;
+  await api.kv.optimisticPut(
+    key,
+    utf8(fromUtf8(value).replace('exists_one', 'existsOne')),
+    modRevision,
+  );
+  t.equal(
+    (await api.patch(CRD, 'merge', crdOf({ ...schemaWith('existsOne'), description: 'd' }))).status,
+    200,
+  );
+  const create = async (n: number) => textOf(await api.post(WIDGETS, widget('a', { n })));
+  await api.until(async () => (await create(2)).includes('failed rule: [1].existsOne'));
+  t.equal(await create(1), '');
+});

@@ -1,7 +1,7 @@
 /** Translates the honoured flags of kube-apiserver, with upstream's defaults, into options. */
 import { isIP } from 'node:net';
 import { parseDuration } from '../../../apiserver/cel';
-import { gateProblem, type KubernetesVersion } from '../../../apiserver/features';
+import { gateProblem, isLackedFeature, type KubernetesVersion } from '../../../apiserver/features';
 import type { ApiServerLimits } from '../../../apiserver/limits';
 import { CommandError } from '../../../base/failure';
 import { formatAddress } from '../../../base/node';
@@ -61,7 +61,12 @@ export function honouredGates(
   const ignored: string[] = [];
   for (const text of flags.all('feature-gates')) {
     const pair = toggleOf(text.replace(/^(kube)?:/, ''));
-    if (pair === undefined || gateProblem(...pair, version) !== undefined) ignored.push(text);
+    if (
+      pair === undefined ||
+      isLackedFeature(...pair) ||
+      gateProblem(...pair, version) !== undefined
+    )
+      ignored.push(text);
     else honoured[pair[0]] = pair[1];
   }
   if (ignored.length > 0) warn(`--feature-gates without effect: ${ignored.join(', ')}`);

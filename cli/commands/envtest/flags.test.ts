@@ -43,13 +43,16 @@ t.test('flags that kube-apiserver 1.36 and etcd 3.6 added are known', (t) => {
 t.test('the gates that keelson implements are honoured, and any other is only a warning', (t) => {
   const warnings: string[] = [];
   const flags = parse(
-    '--feature-gates=kube:ComponentFlagz=T,AllBeta=true --feature-gates ImageVolume=false,x',
+    '--feature-gates=kube:ComponentFlagz=T,AllBeta=true --feature-gates ImageVolume=false,x,' +
+      'SidecarContainers=true,APIServerIdentity=true',
   );
   t.strictSame(
     honouredGates(flags, '1.36', (text) => warnings.push(text)),
-    { ComponentFlagz: true },
+    { ComponentFlagz: true, SidecarContainers: true },
   );
-  t.same(warnings, ['--feature-gates without effect: AllBeta=true, ImageVolume=false, x']);
+  t.same(warnings, [
+    '--feature-gates without effect: AllBeta=true, ImageVolume=false, x, APIServerIdentity=true',
+  ]);
   t.end();
 });
 

@@ -68,6 +68,8 @@ t.test('a store remembers its Kubernetes version, which moves only up', async (t
   t.equal(await kv.currentRevision(), revision, 'nothing was changed');
   await start('1.36');
   await t.rejects(start('1.35'), /is at Kubernetes 1.36/);
+  await start('latest');
+  await t.rejects(start('1.36'), /is at Kubernetes 1.37 and cannot move down/);
   await put(String(key), '1.99', (await kv.get(key)).keyValue!.modRevision);
   await t.rejects(start(), /at Kubernetes "1.99".* Upgrade keelson/);
 
