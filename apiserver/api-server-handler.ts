@@ -88,6 +88,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     resources: assembly.resources,
     metrics: parts.metrics,
     webhooks: parts.webhooks,
+    removedVersions: options.removedCrdVersions ?? 'warn',
   });
   parts.runBeside((signal) => custom.run(signal));
   const tokens = options.serviceAccountTokens;

@@ -112,6 +112,11 @@ export interface ApiServerOptions extends FeatureSettings {
    * the encryption configuration cannot read, and `allow` for the others.
    */
   readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
+  /**
+   * What happens to an object that is stored in, or has managers in, a version that its CRD no
+   * longer has. With `fail`, requests fail as in Kubernetes. By default they succeed with a warning.
+   */
+  readonly removedCrdVersions?: 'fail' | 'warn' | undefined;
   /** The audit log, with its policy of which requests to record. */
   readonly auditLog?: AuditLog;
 }

@@ -17,7 +17,7 @@ export interface VersionForm {
 
 /** A resource, seen through the subresource that a request writes. */
 export interface OwnedKind {
-  /** Undefined if the version no longer exists, in which case its entries are dropped. */
+  /** If the version no longer exists it throws, or is undefined to have its entries dropped. */
   version(apiVersion: string): VersionForm | undefined;
   /** Whether the request can write a field of the object at all (K46): `status`, for instance. */
   writes(field: string): boolean;

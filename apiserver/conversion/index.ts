@@ -2,3 +2,4 @@
 export { ConversionError, type StorageConversion } from './conversion';
 export { conversionCache, type ConversionCache } from './conversion-cache';
 export { ConvertingStorage } from './converting-storage';
+export * from './removed-versions';

@@ -137,6 +137,8 @@ export class Router {
     if (definition.custom?.warning !== undefined) context.warnings.add(definition.custom.warning);
     const isView = definition.subresources.some(({ name }) => name === info.subresource);
     if (info.subresource !== '' && !isView) throw notFound(definition, info.name);
+    const caller = this.#parts.isOwn(context.request) ? 'controller' : 'client';
+    await resource.checkMigration?.(context, caller);
     return this.#answerStored(context, resource);
   }
 

@@ -49,7 +49,7 @@ export { applyScale, checkScalable, SCALE_KIND, scaleOf } from './scale';
 export type { WriteContext } from './store-parts';
 export { strategyOf, type Strategy } from './strategy';
 export type { UpdateResult } from './update-object';
-export { builtinConversion, builtinVersions, type ResourceVersions } from './versions';
+export { builtinConversion, builtinVersions, findVersion, type ResourceVersions } from './versions';
 export { containerNames } from './resources/workloads/pod/container-lists';
 export { scalePrinter } from './resources/printers/scale';
 export { isExcusable } from './validate-object';

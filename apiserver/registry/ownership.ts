@@ -8,7 +8,7 @@ import {
   type Owner,
   type VersionForm,
 } from '../apply';
-import { ConversionError } from '../conversion';
+import { ConversionError, MANAGED_IN_REMOVED, removedVersionError } from '../conversion';
 import { apiVersionOf, type JsonObject, type KubernetesObject } from '../machinery/object';
 import { withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
@@ -58,6 +58,7 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
   return {
     version: (apiVersion) => {
       const version = findVersion(versions, apiVersion);
+      if (version === undefined) onRemovedVersion(parts, context, apiVersion);
       return version && versionForm(parts, context, version);
     },
     unowned: unownedFields[subresource],
@@ -65,6 +66,21 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
     shownAs: subresource === 'scale' ? replicasFieldSet() : undefined,
     writes: (field) => field === 'metadata' || !hasStatus || (field === 'status') === isStatus,
   };
+}
+
+/** Kubernetes drops the entries of a removed version only for built-in kinds and in `/scale`. */
+function onRemovedVersion(
+  { versions }: StoreParts,
+  context: WriteContext,
+  apiVersion: string,
+): void {
+  if (versions.removed === undefined || context.subresource === 'scale') return;
+  context.annotate(MANAGED_IN_REMOVED, apiVersion);
+  if (versions.removed === 'fail') throw removedVersionError('to', apiVersion);
+  context.warn(
+    `dropped the managedFields in ${apiVersion}, which the CRD no longer has. Kubernetes would ` +
+      'reject an apply: delete such entries before you remove a version.',
+  );
 }
 
 /** The time in the writer's entry. Kubernetes records none for `/scale`. */

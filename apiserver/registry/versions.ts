@@ -12,6 +12,8 @@ import { normalized, type ResourceDefinition } from './resource';
 export interface ResourceVersions {
   /** Includes a CRD's versions that are not served: managers and webhooks may still name them. */
   readonly all: readonly ResourceDefinition[];
+  /** Of a CRD: how a request takes a version that an object names, and the CRD no longer has. */
+  readonly removed?: 'fail' | 'warn';
   /** Converts from the object's own `apiVersion`, without pruning or defaulting. */
   convert(
     object: KubernetesObject,

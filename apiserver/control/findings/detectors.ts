@@ -1,4 +1,5 @@
 /** The detector of each kind of finding about clients. They are told of an event in this order. */
+import { BrokenMigrations } from './broken-migrations';
 import { ConflictStorms } from './conflict-storms';
 import { Denials } from './denials';
 import type { Detector } from './detector';
@@ -16,4 +17,5 @@ export const DETECTORS: Readonly<Record<ClientKind, new () => Detector>> = {
   'relist-storm': RelistStorms,
   'stuck-finalizer': StuckFinalizers,
   'rbac-denied': Denials,
+  'broken-migration': BrokenMigrations,
 };

@@ -10,6 +10,7 @@ export const CLIENT_KINDS = [
   'relist-storm',
   'stuck-finalizer',
   'rbac-denied',
+  'broken-migration',
 ] as const;
 
 /**
@@ -51,7 +52,7 @@ export interface Finding extends FindingTarget {
   readonly kind: FindingKind;
   /** One sentence that names the client, the object and the field. */
   readonly message: string;
-  /** Of a workload: what to do about it. Empty if that is not known. */
+  /** Of a workload or a migration: what to do about it. Empty if that is not known. */
   readonly remedy?: string;
   /** Two for a fight, none for a workload, otherwise one. */
   readonly clients: readonly FindingClient[];

@@ -4,7 +4,7 @@
  * Without a webhook, converting changes only `apiVersion`.
  */
 import { assert } from '../../../base/assert';
-import type { StorageConversion } from '../../conversion';
+import { removedVersionError, type StorageConversion } from '../../conversion';
 import { selectableFieldsOf } from '../../machinery/field-selector';
 import { apiVersionOf, type KubernetesObject } from '../../machinery/object';
 import { withMetadata, type ResourceDefinition, type ResourceVersions } from '../../registry';
@@ -17,6 +17,7 @@ import { conformStored } from './stored-metadata';
 /** The versions of a CRD in one of its states. */
 export class CustomVersions implements ResourceVersions {
   readonly all: readonly ResourceDefinition[];
+  readonly removed: 'fail' | 'warn';
   readonly #crd: CustomResourceDefinition;
   readonly #webhooks: ConversionWebhooks;
   readonly #types: BuiltinTypes;
@@ -26,12 +27,17 @@ export class CustomVersions implements ResourceVersions {
   constructor(
     crd: CustomResourceDefinition,
     all: readonly ResourceDefinition[],
-    { webhooks, types }: { readonly webhooks: ConversionWebhooks; readonly types: BuiltinTypes },
+    parts: {
+      readonly conversionWebhooks: ConversionWebhooks;
+      readonly types: BuiltinTypes;
+      readonly removedVersions: 'fail' | 'warn';
+    },
   ) {
     this.all = all;
     this.#crd = crd;
-    this.#webhooks = webhooks;
-    this.#types = types;
+    this.#webhooks = parts.conversionWebhooks;
+    this.#types = parts.types;
+    this.removed = parts.removedVersions;
     const { group, versions } = crd;
     this.#schemas = new Map(versions.map(({ name, schema }) => [`${group}/${name}`, schema]));
     this.#storageApiVersion = `${group}/${versions.find(({ isStored }) => isStored)?.name ?? ''}`;
@@ -47,7 +53,7 @@ export class CustomVersions implements ResourceVersions {
 
   /**
    * A stored object under the current schema of its own version. If that version was removed from
-   * the CRD, the object stays readable as one of the storage version.
+   * the CRD, the object counts as one of the storage version.
    */
   defaulted(stored: KubernetesObject): KubernetesObject {
     const isKnown = this.#schemas.has(stored.apiVersion);
@@ -64,6 +70,9 @@ export class CustomVersions implements ResourceVersions {
       apiVersion,
       format: untypedFormat,
       fromStorage: (stored) => {
+        if (this.removed === 'fail' && !this.#schemas.has(stored.apiVersion)) {
+          throw removedVersionError('from', stored.apiVersion ?? '');
+        }
         const object = this.defaulted(stored);
         if (object.apiVersion === apiVersion || webhook !== undefined) return object;
         return this.#pruned({ ...object, apiVersion });

@@ -15,6 +15,7 @@ import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import type { ResourceDefinition, ResourceVersions } from '../../registry';
 import type { BuiltinTypes } from '../../schema';
 import type { Storage } from '../../storage';
+import { UnmigratedObjects } from './unmigrated-objects';
 
 /** The dependencies that all custom resources share. */
 export interface CustomResourceParts {
@@ -22,6 +23,7 @@ export interface CustomResourceParts {
   readonly logger: Logger;
   readonly conversionCache: ConversionCache;
   readonly conversionWebhooks: ConversionWebhooks;
+  readonly removedVersions: 'fail' | 'warn';
   /** Opens the storage that all served versions share. */
   readonly open: (
     resource: ResourceDefinition,
@@ -79,23 +81,27 @@ export class CustomResource {
   /** Updates the storage and versions to match the CRD's current state. */
   follow(object: KubernetesObject): void {
     const definition = readDefinition(object);
+    const hasLostVersion = this.#definition.versions.some(
+      ({ name }) => !definition.versions.some((each) => each.name === name),
+    );
     this.#definition = definition;
     if (!definition.isEstablished) return;
-    const { types, conversionCache, conversionWebhooks, serve } = this.#parts;
+    const { types, conversionCache, logger, serve } = this.#parts;
     const { all, served } = customResources(definition, types);
     const [first] = served;
     if (first === undefined) {
       void this.close();
       return;
     }
-    const versions = new CustomVersions(definition, all, { webhooks: conversionWebhooks, types });
+    const versions = new CustomVersions(definition, all, this.#parts);
     const shared = this.#storageFor(first, served, versions).storage;
     const before = this.#versions;
     const opened = served.map((resource) => {
       const shape = shapeOf(object, resource);
       const conversion = versions.storageConversion(resource);
       const known = before.get(resource.version);
-      if (known === undefined || !sameJson(known.shape, shape)) {
+      // Watchers must come back to learn of objects that the lost version leaves unreadable.
+      if (known === undefined || hasLostVersion || !sameJson(known.shape, shape)) {
         return {
           resource,
           shape,
@@ -106,9 +112,11 @@ export class CustomResource {
       return { resource, shape, storage: known.storage };
     });
     this.#versions = new Map(opened.map((each) => [each.resource.version, each]));
+    const unmigrated = new UnmigratedObjects(shared, versions, logger);
     this.#served = opened.map(({ resource, storage }) => ({
       ...serve(resource, { storage, versions }),
       unconverted: serve(resource, { storage: shared, versions }).store,
+      checkMigration: (context, caller) => unmigrated.check(context, caller),
     }));
     for (const [version, known] of before) {
       if (this.#versions.get(version)?.storage !== known.storage) known.storage.endWatches();

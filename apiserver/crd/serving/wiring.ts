@@ -36,6 +36,7 @@ export interface Surroundings {
   readonly discovery: DiscoveryEndpoint;
   readonly openapi: OpenapiEndpoint;
   readonly resources: ResourceTable;
+  readonly removedVersions: 'fail' | 'warn';
 }
 
 /** Creates the service, which does nothing until it is run. */
@@ -47,6 +48,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
     types,
     clock: parts.clock,
     logger: parts.logger,
+    removedVersions: parts.removedVersions,
     conversionCache: forStores.conversionCache,
     conversionWebhooks: new ConversionWebhooks({ ...parts, random: forStores.random }),
     definitions: storages.of({

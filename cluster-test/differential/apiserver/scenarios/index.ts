@@ -2,6 +2,7 @@
 import type { Suite } from '../cases/case';
 import { AGGREGATION_SUITE } from './aggregation';
 import { CONVERSION_SUITES } from './conversion';
+import { MIGRATION_SUITE } from './migration';
 import { POLICY_SUITES } from './policies';
 import { SELECTOR_SUITE, VERSION_SUITE } from './versions';
 import { WEBHOOK_MATCHING_SUITES } from './webhook-matching';
@@ -15,6 +16,7 @@ export const SCENARIOS: readonly Suite[] = [
   ...WEBHOOK_RESPONSE_SUITES,
   ...POLICY_SUITES,
   ...CONVERSION_SUITES,
+  MIGRATION_SUITE,
   AGGREGATION_SUITE,
   VERSION_SUITE,
   SELECTOR_SUITE,

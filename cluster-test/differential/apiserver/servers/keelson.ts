@@ -40,6 +40,7 @@ export async function startKeelson(features: FeatureSettings = {}): Promise<Serv
     random: new SeededRandom('diff'),
     logger: nullLogger,
     readApiFile,
+    removedCrdVersions: 'fail',
     controllers: ['api-services', 'definition-names', 'definition-removal'],
     authenticators: ({ storageOf }) => [
       staticTokens,

@@ -1,0 +1,18 @@
+/**
+ * What a CRD migration can leave behind: objects that are stored in a version that the CRD no
+ * longer has, and managedFields that name one. Kubernetes can convert neither (K89).
+ */
+import { ConversionError } from './conversion';
+
+/** The audit annotation of a request to a resource with such an object: `API_VERSION PATH`. */
+export const STORED_IN_REMOVED = 'keelson.dev/stored-in-removed-version';
+
+/** The audit annotation of a write to an object with such a manager: its `apiVersion`. */
+export const MANAGED_IN_REMOVED = 'keelson.dev/managed-in-removed-version';
+
+/** Kubernetes' error for reading such an object (`from`), or comparing for such a manager (`to`). */
+export function removedVersionError(direction: 'from' | 'to', apiVersion: string): ConversionError {
+  return new ConversionError(
+    `request to convert CR ${direction} an invalid group/version: ${apiVersion}`,
+  );
+}

@@ -1,0 +1,116 @@
+/**
+ * Tracks the objects of one CRD that are stored in a version which it no longer has (K89). One of
+ * them keeps Kubernetes' watch cache from starting, so it breaks informers in every namespace.
+ * No write adds one, so storage is searched once for each state of the CRD.
+ */
+import type { Logger } from '../../../base/ports/logger';
+import { removedVersionError, STORED_IN_REMOVED } from '../../conversion';
+import type { ResourceRequestContext } from '../../http';
+import { parseListOptions } from '../../machinery/list-options';
+import { apiVersionOf, groupResourceName } from '../../machinery/object';
+import { isApiError, tooManyRequests } from '../../machinery/status';
+import { findVersion, type ResourceVersions } from '../../registry';
+import { everything, type Storage, type StoredObject } from '../../storage';
+
+const PAGE_SIZE = 500;
+
+/** The unmigrated objects of one resource, under one state of its CRD. */
+export class UnmigratedObjects {
+  readonly #storage: Storage;
+  readonly #versions: ResourceVersions;
+  readonly #logger: Logger;
+  /** Their paths, including those that were rewritten or deleted since. */
+  #paths: Promise<Set<string>> | undefined;
+  #isLogged = false;
+
+  constructor(storage: Storage, versions: ResourceVersions, logger: Logger) {
+    this.#storage = storage;
+    this.#versions = versions;
+    this.#logger = logger;
+  }
+
+  /** Warns of them, or as Kubernetes fails a client's request that needs the watch cache. */
+  async check(context: ResourceRequestContext, caller: 'client' | 'controller'): Promise<void> {
+    // The request meets a failure of storage itself, if it is affected.
+    const found = await this.#first(context.signal).catch(ignoreApiError);
+    if (found === undefined || caller === 'controller') return;
+    const { apiVersion = '', kind = '' } = found.object;
+    context.record.annotations[STORED_IN_REMOVED] = `${apiVersion} ${found.path}`;
+    if (this.#versions.removed !== 'fail') {
+      context.warnings.add(
+        `${kind} ${found.path} is stored as ${apiVersion}, which its CRD no longer has. It is read ` +
+          'without conversion, where Kubernetes fails. Check its fields and write it again.',
+      );
+    } else if (needsWatchCache(context)) {
+      const listed = `${apiVersionOf(context.info)}, Kind=${kind}`;
+      const { message } = removedVersionError('from', apiVersion);
+      throw tooManyRequests(`storage is (re)initializing: failed to list ${listed}: ${message}`);
+    }
+  }
+
+  async #first(signal: AbortSignal): Promise<StoredObject | undefined> {
+    const paths = await (this.#paths ??= this.#search());
+    for (const path of paths) {
+      // The cache may not have the last writes of a correct migration yet.
+      const freshness = { kind: this.#isLogged ? 'any' : 'consistent' } as const;
+      const stored = await this.#storage.get(path, freshness, signal);
+      if (stored !== undefined && this.#isUnmigrated(stored)) {
+        this.#logOnce(stored);
+        return stored;
+      }
+      paths.delete(path);
+    }
+    return undefined;
+  }
+
+  async #search(): Promise<Set<string>> {
+    const paths = new Set<string>();
+    let continueToken: string | undefined;
+    do {
+      const page = await this.#storage.list({
+        scope: { namespace: undefined, name: undefined },
+        freshness: { kind: continueToken === undefined ? 'any' : 'consistent' },
+        predicate: everything,
+        limit: PAGE_SIZE,
+        continueToken,
+      });
+      for (const item of page.items) if (this.#isUnmigrated(item)) paths.add(item.path);
+      ({ continueToken } = page);
+    } while (continueToken !== undefined);
+    return paths;
+  }
+
+  #isUnmigrated(stored: StoredObject): boolean {
+    return findVersion(this.#versions, storedVersionOf(stored)) === undefined;
+  }
+
+  #logOnce({ path, object: { apiVersion } }: StoredObject): void {
+    if (this.#isLogged) return;
+    this.#isLogged = true;
+    this.#logger.warn(
+      'an object is stored in a version that its CRD no longer has: restore the version, and write every object before you remove it',
+      { resource: groupResourceName(this.#storage.resource), object: path, apiVersion },
+    );
+  }
+}
+
+/** Enough for the longest kind, group and version. */
+const HEAD_BYTES = 420;
+
+/** Reads the start of the bytes, since parsing a whole resource would block the server. */
+function storedVersionOf(stored: StoredObject): string | undefined {
+  const head = Buffer.from(stored.json.subarray(0, HEAD_BYTES)).toString();
+  return /^\{(?:"kind":"\w+",)?"apiVersion":"([^"]+)"/.exec(head)?.[1] ?? stored.object.apiVersion;
+}
+
+/** k8s: without its cache it serves only the lists that are paged and have no selector. */
+function needsWatchCache({ info, request }: ResourceRequestContext): boolean {
+  if (info.verb !== 'list') return info.verb === 'watch';
+  const { limit, labelSelector, fieldSelector } = parseListOptions(request.query);
+  return limit === 0 || labelSelector !== '' || fieldSelector !== '';
+}
+
+function ignoreApiError(error: unknown): undefined {
+  if (!isApiError(error)) throw error;
+  return undefined;
+}
