@@ -88,7 +88,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     resources: assembly.resources,
     metrics: parts.metrics,
     webhooks: parts.webhooks,
-    removedVersions: options.removedCrdVersions ?? 'warn',
+    removedVersions: options.failAsKubernetes === true ? 'fail' : 'warn',
   });
   parts.runBeside((signal) => custom.run(signal));
   const tokens = options.serviceAccountTokens;
@@ -157,6 +157,7 @@ function pipelineParts(
     metrics: requestMetrics,
     types: assembly.types,
     allowAnonymous: options.allowAnonymous ?? true,
+    isLenient: (request) => options.failAsKubernetes !== true && !assembly.loopback.isOwn(request),
     storeSilentMs: assembly.storeSilentMs,
     auditLog: options.auditLog,
     // The controllers' own requests still pass during shutdown, so that they can hand over.

@@ -113,10 +113,10 @@ export interface ApiServerOptions extends FeatureSettings {
    */
   readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
   /**
-   * What happens to an object that is stored in, or has managers in, a version that its CRD no
-   * longer has. With `fail`, requests fail as in Kubernetes. By default they succeed with a warning.
+   * Fails malformed requests, and those that meet a version which a CRD no longer has, as
+   * Kubernetes does. By default they succeed with a warning where their meaning is clear.
    */
-  readonly removedCrdVersions?: 'fail' | 'warn' | undefined;
+  readonly failAsKubernetes?: boolean | undefined;
   /** The audit log, with its policy of which requests to record. */
   readonly auditLog?: AuditLog;
 }

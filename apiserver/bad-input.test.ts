@@ -57,7 +57,7 @@ const ROWS: readonly Row[] = [
   ['a wrong type', CM, 400, /cannot unmarshal number/, { text: '{"data":{"a":1}}' }],
   ['an unknown version', CM, 400, /apps\/v9/, { text: '{"apiVersion":"apps/v9"}' }],
   ['an unknown media type', CM, 415, /unknown format/, { type: 'text/csv', text: 'a,b' }],
-  ['a path upwards', `${CM}/..%2F..%2Fsecrets%2Fdefault%2Fs`, 400, /may not contain/],
+  ['a path upwards', `${CM}/..%2F..%2Fsecrets%2Fdefault%2Fs`, 404, /could not find/],
   ['a name of dots', `${CM}/%2e%2e`, 400, /may not be/],
   ['a namespace of dots', '/api/v1/namespaces/%2e%2e/configmaps', 400, /may not be/],
   ['a label selector', `${CM}?labelSelector=a+in+(b`, 400, /unable to parse requirement/],

@@ -186,7 +186,7 @@ t.test('a watch as Table: columns come with the first event only (K36)', async (
     object: { kind: 'Table', rows: [{ object: { metadata: { name: 'a' } } }] },
   });
   t.ok(first.object.columnDefinitions.length > 0);
-  t.equal(second.object.columnDefinitions.length, 0);
+  t.equal(second.object.columnDefinitions, null);
   await close();
 });
 
@@ -249,14 +249,15 @@ t.test('names with colons and percent-encoding, HEAD, trailing slash (K26, T24)'
     t.equal((await api.get(`${roles}/${name}`)).json.metadata.name, 'system:coredns', name);
   }
   t.equal((await api.call('HEAD', `${roles}/system:coredns`)).status, 200);
-  for (const name of ['..', 'a%2Fb', 'a%25b']) {
+  t.equal((await api.get(`${CM}/a%2Fb`)).status, 404, 'an encoded slash starts a subresource');
+  for (const name of ['..', 'a%25b']) {
     t.equal((await api.get(`${CM}/${name}`)).status, 400, name);
   }
 });
 
 t.test('unknown paths and wrong methods (K28)', async (t) => {
   const api = await startTestApi(t);
-  for (const url of ['/nothing', '/apis/no.group/v1/things', '/api/v9/pods']) {
+  for (const url of ['/nothing', '/apis/no.group/v1/things']) {
     const { status, text, headers } = await api.get(url);
     t.equal(status, 404, url);
     t.equal(text, '404 page not found\n');
@@ -312,4 +313,28 @@ t.test('deprecated kinds are served with a warning (K38)', async (t) => {
     (await api.get('/api/v1/endpoints')).headers['warning']?.toString(),
     '299 - "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice"',
   );
+});
+
+t.test('what only Kubernetes rejects is served with a warning by default', async (t) => {
+  const api = await startTestApi(t);
+  await api.post(CM, { metadata: { name: 'a' } });
+  const partial = 'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io';
+  const patch = { body: {}, headers: { 'content-type': 'Application/Merge-Patch+JSON' } };
+  const responses = [
+    await api.get(`/${CM}//a`),
+    await api.call('HEAD', CM),
+    await api.get(`${CM}?limit=&timeoutSeconds=`),
+    await api.get(`${CM}/a?export=true`),
+    await api.get(CM, { accept: 'Application/*' }),
+    await api.get(CM, { accept: `${partial}, application/json` }),
+    await api.call('PATCH', `${CM}/a`, patch),
+  ];
+  for (const each of responses)
+    t.match(each, { status: 200, headers: { warning: [/but Kubernetes/] } });
+  const watch = await api.watch(`${CM}/a?watch=1`);
+  t.match(await watch.next(), { type: 'ADDED', object: { metadata: { name: 'a' } } });
+  await api.delete(`${CM}/a?dryRun=&orphanDependents=`);
+  t.equal((await watch.next()).type, 'DELETED');
+  const correct = await api.get('/api/v1/namespaces//configmaps/');
+  t.same([correct.status, correct.headers['warning']], [200, undefined]);
 });

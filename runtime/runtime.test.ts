@@ -41,9 +41,13 @@ function clusterOptions(t: Test): ClusterOptions {
   };
 }
 
-async function readyz(url: string, dataDir: string): Promise<number | undefined> {
+function get(url: string, dataDir: string, path: string): ReturnType<typeof get1> {
   const authority = readPem(pkiPaths(dataPaths(dataDir).pki).apiAuthority.certificate);
-  return (await get1({ port: Number(new URL(url).port), authority }, { path: '/readyz' })).status;
+  return get1({ port: Number(new URL(url).port), authority }, { path });
+}
+
+async function readyz(url: string, dataDir: string): Promise<number | undefined> {
+  return (await get(url, dataDir, '/readyz')).status;
 }
 
 t.test('a cluster starts after a failed start, and close leaves no process', async (t) => {
@@ -129,6 +133,8 @@ t.test('a replica and an API server run in process, also after a failed start', 
   await t.rejects(startApiServer({ ...apiOptions, listen: taken }, context), /in use/);
   const api = await startApiServer({ ...apiOptions, listen: '127.0.0.1:0' }, context);
   t.equal(await readyz(`https://${api.addresses[0]}`, dataDir), 200);
+  const { headers } = await get(`https://${api.addresses[0]}`, dataDir, '//api');
+  t.match(headers.warning, /keelson accepts/, 'a durable server warns where Kubernetes fails');
 
   await api.close();
   await replica.close();

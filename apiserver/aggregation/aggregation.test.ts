@@ -176,6 +176,7 @@ t.test('the backend gets the authenticated identity, and none from the client', 
     `${OWLS}/%2E%2e`,
     `${OWLS}/a%2Fstatus`,
     `${ROOT}%2fowls`,
+    `${OWLS}/proxy//status`,
   ]) {
     t.equal((await api.get(path)).status, 400, path);
   }

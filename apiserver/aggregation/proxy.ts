@@ -78,8 +78,8 @@ export class BackendProxy {
 
 /** Rejects a path that the backend could read as another one than was authorized. */
 function forwardedUrl({ path, query }: ApiRequest): string {
-  if (/%2f|[\\#]|\/(\.|%2e){1,2}(\/|$)/i.test(path)) {
-    throw badRequest('the path must not contain dot segments or encoded slashes');
+  if (/%2f|[\\#]|\/\/[^/]|\/(\.|%2e){1,2}(\/|$)/i.test(path)) {
+    throw badRequest('the path must not contain dot segments, or encoded or doubled slashes');
   }
   const sorted = new URLSearchParams(query);
   sorted.sort();

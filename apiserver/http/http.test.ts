@@ -6,7 +6,7 @@ import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { loadBuiltinTypes } from '../schema';
 import { startTestApi } from '../test-support/test-api';
-import { readObject } from './encoding/body';
+import { readWrite } from './encoding/body';
 import { isPretty, negotiate, PLAIN } from './encoding/negotiate';
 import { Warnings } from './encoding/warnings';
 import { compressed } from './filters/compress';
@@ -24,7 +24,7 @@ t.test('request info is derived from the path and method (K26, K27)', (t) => {
   const table: readonly [string, string, string][] = [
     // method, URL, verb group/version ns resource/subresource name
     ['GET', '/api/v1/pods', 'list  v1  pods/ '],
-    ['GET', '//api/v1/namespaces/a/pods/', 'list  v1 a pods/ '],
+    ['GET', '/api/v1/namespaces/a/pods//', 'list  v1 a pods/ '],
     ['HEAD', '/api/v1/namespaces/a/pods/p', 'get  v1 a pods/ p'],
     ['GET', '/api/v1/namespaces/a/pods/p/log', 'get  v1 a pods/log p'],
     ['GET', '/api/v1/namespaces/a', 'get  v1 a namespaces/ a'],
@@ -67,7 +67,7 @@ t.test('request info is derived from the path and method (K26, K27)', (t) => {
 });
 
 t.test('the first clause of Accept that can be served wins, in any order (K29, T27)', (t) => {
-  const servable = { table: true, partial: 'PartialObjectMetadata', yaml: true } as const;
+  const servable = { table: true, partial: true, yaml: true } as const;
   const table = 'application/json;as=Table;v=v1;g=meta.k8s.io';
   const beta = 'application/json;as=Table;v=v1beta1;g=meta.k8s.io';
   const partial = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1';
@@ -150,7 +150,7 @@ t.test('custom resources have no protobuf (K31)', async (t) => {
   const headers = { 'content-type': 'application/vnd.kubernetes.protobuf' };
   const context = { request: { headers } } as unknown as RequestContext;
   const kind = { group: 'example.com', version: 'v1', kind: 'Foo' };
-  const body = readObject(context, 1000, { types, kind, fieldValidation: 'Strict' });
+  const body = readWrite(context, 1000, { types, kind });
   await t.rejects(body, { message: /media types include: application\/json, application\/yaml$/ });
 });
 

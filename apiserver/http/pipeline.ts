@@ -20,6 +20,7 @@ import {
   forbidden,
   internalError,
   isApiError,
+  namingRequest,
   timeout,
   unauthorized,
   type ApiError,
@@ -33,6 +34,7 @@ import { isProbe } from './endpoints/health';
 import { InFlight, type InFlightParts } from './filters/in-flight';
 import { RequestMeter, targetLabels } from './filters/measure';
 import { userLabel, type ApiMetrics } from './filters/metrics';
+import { repairRequest } from './lenient-request';
 import { isLongRunning, requestInfoOf } from './request-info';
 import type { Handler, Interceptor, OpenContext, RequestContext } from './request-context';
 import { newRequestRecord } from './filters/request-record';
@@ -57,6 +59,8 @@ export interface PipelineParts extends InFlightParts {
   readonly isShuttingDown: (request: ApiRequest) => boolean;
   /** Whether a resource and its subresource are served: other names become no metric labels. */
   readonly isKnown: (info: RequestContext['info']) => boolean;
+  /** Whether a malformed request is repaired where its meaning is clear. */
+  readonly isLenient: (request: ApiRequest) => boolean;
   /** Time without a store response while requests are pending. */
   readonly storeSilentMs: () => number;
 }
@@ -103,6 +107,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   );
   return async (request) => {
     const context = newContext(parts, request);
+    if (parts.isLenient(request)) repairRequest(context, parts.isKnown);
     const response = await run(context);
     // The literal fields come first: on Node 20, adding fields after a leading spread is slow.
     const headers = {
@@ -122,6 +127,7 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
   return {
     request,
     info: requestInfoOf(request),
+    isLenient: false,
     types,
     auditId: given !== undefined && /^[\w.-]{1,64}$/.test(given) ? given : newUid(random),
     warnings: new Warnings(limits.warningBytesMax),
@@ -149,12 +155,13 @@ async function guardPanics(
   try {
     return await next(context);
   } catch (error) {
-    if (isApiError(error)) return failed(context, error);
+    const { method, path } = context.request;
+    if (isApiError(error)) return failed(context, namingRequest(error, method, path));
     // The client has disconnected, so the error is a cancellation and not a server fault.
     if (context.request.signal.aborted) return failed(context, timeout());
     const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
     logger.error('a request failed unexpectedly', {
-      method: context.request.method,
+      method,
       path: context.info.path,
       auditId: context.auditId,
       cause,

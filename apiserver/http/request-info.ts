@@ -8,6 +8,8 @@
  * Everything else, including `/api/v1` itself, is a non-resource request.
  */
 import type { ApiRequest } from '../machinery/api-handler';
+import { booleanParameter } from '../machinery/list-options';
+import { pathSegmentProblems } from '../machinery/name-validation';
 
 /** A request for an object or a collection. */
 export interface ResourceRequestInfo {
@@ -24,10 +26,14 @@ export interface ResourceRequestInfo {
   readonly namespace: string;
   /** Whether `namespaces/<ns>` precedes the resource in the path. False for a Namespace itself. */
   readonly isBelowNamespace: boolean;
-  /** Empty for a collection; set for a collection narrowed by `metadata.name` too (K27). */
+  /** Empty for a collection; set for a list or watch narrowed by `metadata.name` too (K27). */
   readonly name: string;
   /** Whether the path names one object; a narrowed collection does not. */
   readonly isNamed: boolean;
+  /** The number of segments from the resource on: 2 for an object. */
+  readonly depth: number;
+  /** Whether the path has the deprecated `/watch/`. */
+  readonly isWatchPath: boolean;
 }
 
 /** Anything else: discovery, health, metrics, unknown paths. */
@@ -35,7 +41,7 @@ export interface NonResourceRequestInfo {
   readonly kind: 'nonResource';
   /** The method in lower case. */
   readonly verb: string;
-  /** Decoded, with one leading slash and none at the end. */
+  /** Decoded, without a slash at the end. */
   readonly path: string;
 }
 
@@ -56,19 +62,20 @@ export function requestInfoOf(request: Pick<ApiRequest, 'method' | 'path' | 'que
   if (segments.length <= prefixLength) return nonResource;
   const group = isCore ? '' : (segments[1] ?? '');
   const version = segments[prefixLength - 1] ?? '';
+  if (!isCore && group === '') return nonResource;
   let rest = segments.slice(prefixLength);
-  const isDeprecatedWatch = rest[0] === 'watch' && rest.length > 1;
-  if (isDeprecatedWatch) rest = rest.slice(1);
+  const isWatchPath = rest[0] === 'watch' && rest.length > 1;
+  if (isWatchPath) rest = rest.slice(1);
 
   const namespace = rest[0] === 'namespaces' ? (rest[1] ?? '') : '';
   const isBelowNamespace =
-    namespace !== '' && rest.length > 2 && !NAMESPACE_SUBRESOURCES.has(rest[2] ?? '');
+    rest[0] === 'namespaces' && rest.length > 2 && !NAMESPACE_SUBRESOURCES.has(rest[2] ?? '');
   if (isBelowNamespace) rest = rest.slice(2);
   const [resource = '', pathName = '', subresource = ''] = rest;
   const isNamed = pathName !== '';
-  const verb = isDeprecatedWatch ? 'watch' : verbOf(request, isNamed, subresource);
-  const isCollection = verb === 'list' || verb === 'watch' || verb === 'deletecollection';
-  const selected = isCollection && !isNamed ? selectedName(request.query) : '';
+  const verb = isWatchPath ? 'watch' : verbOf(request, isNamed);
+  const isSelecting = !isWatchPath && (verb === 'list' || verb === 'watch');
+  const selected = isSelecting ? selectedName(request.query) : '';
   return {
     kind: 'resource',
     verb,
@@ -81,6 +88,8 @@ export function requestInfoOf(request: Pick<ApiRequest, 'method' | 'path' | 'que
     isBelowNamespace,
     name: isNamed ? pathName : selected,
     isNamed,
+    depth: rest.length,
+    isWatchPath,
   };
 }
 
@@ -102,32 +111,34 @@ export function isLongRunning(info: RequestInfo): boolean {
 
 const LONG_RUNNING_SUBRESOURCES = new Set(['attach', 'exec', 'proxy', 'log', 'portforward']);
 
-/** Leading and trailing slashes do not matter; each segment is decoded separately (K26). */
+/**
+ * As in Kubernetes, `%2F` separates segments below `/api` and `/apis`, and only trailing slashes
+ * are ignored there: `namespaces//pods` is the Pods of all namespaces, not a Namespace (K26).
+ */
 function decodedSegments(path: string): readonly string[] {
-  const all = path.slice(path.startsWith('/') ? 1 : 0).split('/');
-  const segments = all.includes('') ? all.filter((segment) => segment !== '') : all;
-  if (!path.includes('%')) return segments;
+  if (!/^\/+apis?(\/|$)/.test(path)) return path.split('/').filter(Boolean).map(decoded);
+  const segments = decoded(path).slice(1).split('/');
+  while (segments.at(-1) === '') segments.pop();
+  return segments;
+}
+
+function decoded(text: string): string {
   try {
-    return segments.map(decodeURIComponent);
+    return text.includes('%') ? decodeURIComponent(text) : text;
   } catch {
     // A stray `%`. The name is rejected later, as names may not contain `%` (K26).
-    return segments;
+    return text;
   }
 }
 
-function verbOf(
-  request: Pick<ApiRequest, 'method' | 'query'>,
-  isNamed: boolean,
-  subresource: string,
-): string {
+function verbOf(request: Pick<ApiRequest, 'method' | 'query'>, isNamed: boolean): string {
   switch (request.method) {
     case 'POST':
       return 'create';
     case 'GET':
     case 'HEAD':
-      // The query of a proxied request is the Pod's business.
-      if (isWatchQuery(request.query) && subresource !== 'proxy') return 'watch';
-      return isNamed ? 'get' : 'list';
+      if (isNamed) return 'get';
+      return booleanParameter(request.query, 'watch') === true ? 'watch' : 'list';
     case 'PUT':
       return 'update';
     case 'PATCH':
@@ -139,17 +150,12 @@ function verbOf(
   }
 }
 
-/** `watch` counts when present and neither `0` nor `false`, also without a value (K27). */
-function isWatchQuery(query: URLSearchParams): boolean {
-  const value = query.get('watch');
-  return value !== null && value !== '0' && value.toLowerCase() !== 'false';
-}
-
 /** The name a collection request is narrowed to, so that RBAC's resourceNames apply (K27). */
 function selectedName(query: URLSearchParams): string {
   for (const term of (query.get('fieldSelector') ?? '').split(',')) {
-    const match = /^metadata\.name==?([^=].*)$/.exec(term.trim());
-    if (match?.[1] !== undefined && !match[1].includes('\\')) return match[1];
+    const name = /^metadata\.name==?([^=].*)$/.exec(term.trim())?.[1];
+    if (name === undefined || name.includes('\\')) continue;
+    return pathSegmentProblems(name).length === 0 ? name : '';
   }
   return '';
 }

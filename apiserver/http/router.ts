@@ -4,15 +4,7 @@
  */
 import { supersededWarning } from '../features';
 import type { ApiResponse } from '../machinery/api-handler';
-import {
-  badRequest,
-  methodNotAllowed,
-  notFound,
-  notImplemented,
-  resourceNotServed,
-  verbNotSupported,
-} from '../machinery/status';
-import { pathSegmentProblems } from '../machinery/name-validation';
+import { methodNotAllowed, notImplemented, resourceNotServed } from '../machinery/status';
 import type { GroupVersionKind, GroupVersionResource } from '../machinery/object';
 import type { RegistryStore, ResourceDefinition } from '../registry';
 import { handleCreate } from './handlers/create';
@@ -30,6 +22,7 @@ import { handleWatch } from './handlers/watch';
 import type { Handler, RequestContext, ResourceRequestContext } from './request-context';
 import type { RequestInfo, ResourceRequestInfo } from './request-info';
 import { textResponse } from './encoding/respond';
+import { checkBuiltinRoute, checkCustomRoute, fitsScope } from './routes';
 import { servedKind, type HandlerParts, type ServedResource } from './served-resource';
 
 /** Serves a non-resource path. Resolves with undefined for a path that it does not handle. */
@@ -84,6 +77,7 @@ export class Router {
   readonly #endpoints: readonly NonResourceEndpoint[];
   readonly #resources = new Map<string, RoutedResource>();
   readonly #groupVersions = new Set<string>();
+  readonly #groups = new Set<string>();
   readonly #custom: CustomResourceTable;
 
   constructor(
@@ -96,6 +90,7 @@ export class Router {
     this.#endpoints = endpoints;
     for (const resource of builtin) {
       this.#resources.set(keyOf(resource.definition), resource);
+      if (resource.definition.group !== '') this.#groups.add(resource.definition.group);
       this.#groupVersions.add(groupVersionOf(resource.definition));
     }
   }
@@ -118,7 +113,14 @@ export class Router {
       const response = await endpoint(context);
       if (response !== undefined) return response;
     }
-    return pageNotFound();
+    return this.#notFound(context.info);
+  }
+
+  /** Only a built-in group gets its 404 as a Status; clients print the same message (K28). */
+  #notFound({ path }: RequestInfo): ApiResponse {
+    const [, root, group = ''] = path.split('/');
+    if (root === 'api' || (root === 'apis' && this.#groups.has(group))) throw resourceNotServed();
+    return textResponse(404, '404 page not found\n');
   }
 
   #podStores(): PodStores {
@@ -131,12 +133,11 @@ export class Router {
   async #answerCustom(context: ResourceRequestContext): Promise<ApiResponse> {
     const { info } = context;
     const resource = await this.#custom.find(info, context.signal);
-    if (resource === undefined || !fitsScope(resource.definition, info)) return pageNotFound();
+    if (resource === undefined || !fitsScope(resource.definition, info))
+      return this.#notFound(info);
     const { definition } = resource;
-    checkPlace(definition, info);
     if (definition.custom?.warning !== undefined) context.warnings.add(definition.custom.warning);
-    const isView = definition.subresources.some(({ name }) => name === info.subresource);
-    if (info.subresource !== '' && !isView) throw notFound(definition, info.name);
+    checkCustomRoute(context, definition);
     const caller = this.#parts.isOwn(context.request) ? 'controller' : 'client';
     await resource.checkMigration?.(context, caller);
     return this.#answerStored(context, resource);
@@ -144,12 +145,11 @@ export class Router {
 
   async #answerResource(context: ResourceRequestContext): Promise<ApiResponse> {
     const { info } = context;
-    // Only a known group version gets its 404 as a Status; clients print the same message (K28).
     if (!this.#groupVersions.has(groupVersionOf(info))) return this.#answerCustom(context);
     const resource = this.#resources.get(keyOf(info));
     if (resource === undefined) throw resourceNotServed();
     const { definition } = resource;
-    checkPlace(definition, info);
+    checkBuiltinRoute(context, definition);
     if (definition.deprecation !== undefined) context.warnings.add(definition.deprecation);
     // Stored objects are served here. The rest handles reviews, actions and subresources.
     if (info.subresource === '' && 'store' in resource) {
@@ -158,9 +158,6 @@ export class Router {
     const place = info.subresource === '' ? info.resource : `${info.resource}/${info.subresource}`;
     const action = info.group === '' ? POD_ACTIONS.get(place) : undefined;
     const review = this.#parts.reviews.get(`${info.group}/${place}`);
-    if ((action !== undefined || review !== undefined) && info.verb !== 'create') {
-      throw methodNotAllowed();
-    }
     if (action !== undefined) return action(context, this.#podStores(), this.#parts);
     if (review !== undefined) {
       return handleReview(context, { kind: kindOf(definition, info), review }, this.#parts);
@@ -170,10 +167,7 @@ export class Router {
   }
 
   #answerStored(context: ResourceRequestContext, resource: ServedResource): Promise<ApiResponse> {
-    // `/watch/` in the path gives any method the verb watch (K26), but only reads are allowed.
-    const { info, request } = context;
-    const isRead = request.method === 'GET' || request.method === 'HEAD';
-    if (info.verb === 'watch' && !isRead) throw methodNotAllowed();
+    const { info } = context;
     const warning = supersededWarning(this.#parts.types.gates);
     if (warning !== undefined && AWAITING_CONTROLLERS.has(info.verb)) context.warnings.add(warning);
     return handlerOf(resource.definition, info, this.#parts)(context, resource, this.#parts);
@@ -184,32 +178,10 @@ function isForResource(context: RequestContext): context is ResourceRequestConte
   return context.info.kind === 'resource';
 }
 
-/** k8s: a path that does not match the CRD's scope is a 404. */
-function fitsScope({ isNamespaced }: ResourceDefinition, info: ResourceRequestInfo): boolean {
-  if (info.namespace !== '') return isNamespaced;
-  return !isNamespaced || info.verb === 'list' || info.verb === 'watch';
-}
-
 /** The store of a built-in resource. */
 function storeOf(resource: RoutedResource | undefined): RegistryStore {
   if (resource === undefined || !('store' in resource)) throw resourceNotServed();
   return resource.store;
-}
-
-/** A name is one path segment, and the path must fit the resource's scope (K26). */
-function checkPlace({ isNamespaced }: ResourceDefinition, info: ResourceRequestInfo): void {
-  for (const name of [info.name, info.namespace]) {
-    const problems = pathSegmentProblems(name);
-    if (problems.length > 0) {
-      throw badRequest(`invalid resource name ${JSON.stringify(name)}: [${problems.join(', ')}]`);
-    }
-  }
-  // This includes Namespaces: otherwise permissions in one namespace would apply to any other.
-  if (!isNamespaced && info.isBelowNamespace) throw resourceNotServed();
-  if (!isNamespaced || info.namespace !== '') return;
-  // Only list and watch work across all namespaces.
-  if (info.isNamed) throw resourceNotServed();
-  if (info.verb !== 'list' && info.verb !== 'watch') throw methodNotAllowed();
 }
 
 function handlerOf(
@@ -218,27 +190,17 @@ function handlerOf(
   { podProxy }: HandlerParts,
 ): VerbHandler {
   const { verb, subresource } = info;
-  if (subresource === '') {
-    const isOfCollection = verb === 'create' || verb === 'list' || verb === 'deletecollection';
-    const fitsPath = verb === 'watch' || isOfCollection !== info.isNamed;
-    const isServed = fitsPath && definition.verbs.some((each) => each === verb);
-    const handler = HANDLERS[verb];
-    if (!isServed || handler === undefined) throw methodNotAllowed();
-    return handler;
-  }
-  const view = definition.subresources.find(({ name }) => name === subresource);
-  if (view === undefined) throw resourceNotServed();
   if (subresource === 'log') return handlePodLog;
   if (subresource === 'proxy' && definition.resource !== 'nodes' && podProxy !== undefined) {
     return (context, _, parts) => podProxy(context, parts);
   }
   if (NODE_VIEWS.has(subresource)) return handleConnect;
   const isObjectView = OBJECT_VIEWS.has(subresource) || subresource in definition.strategy.parts;
-  if (!isObjectView) throw notImplemented(unsupported(definition, subresource));
-  const isServed = view.verbs.some((each) => each === verb);
+  if (subresource !== '' && !isObjectView)
+    throw notImplemented(unsupported(definition, subresource));
   const handler = HANDLERS[verb];
-  if (isServed && handler !== undefined) return handler;
-  throw definition.custom === undefined ? methodNotAllowed() : verbNotSupported(definition, verb);
+  if (handler === undefined) throw methodNotAllowed();
+  return handler;
 }
 
 /** The kind of what is posted: that of the resource, or that of its subresource. */
@@ -250,10 +212,6 @@ function kindOf(definition: ResourceDefinition, info: ResourceRequestInfo): Grou
 function unsupported({ resource }: ResourceDefinition, subresource: string): string {
   const name = subresource === '' ? resource : `${resource}/${subresource}`;
   return `${name} is not supported by keelson yet`;
-}
-
-function pageNotFound(): ApiResponse {
-  return textResponse(404, '404 page not found\n');
 }
 
 function keyOf(target: { group: string; version: string; resource: string }): string {

@@ -1,6 +1,12 @@
 /** Options of GET, LIST and WATCH, with their exact messages (K3 to K6). */
 import t from 'tap';
-import { getFreshness, parseListOptions, selectList, selectWatch } from './list-options';
+import {
+  checkedListOptions,
+  getFreshness,
+  parseListOptions,
+  selectList,
+  selectWatch,
+} from './list-options';
 import { isApiError, type ApiError } from './status';
 
 function failureOf(run: () => unknown): ApiError {
@@ -13,17 +19,15 @@ function failureOf(run: () => unknown): ApiError {
   throw new Error('Cannot find the expected failure: received a result');
 }
 
-function options(query: string): ReturnType<typeof parseListOptions> {
-  return parseListOptions(new URLSearchParams(query));
+function options(query: string, isWatchListEnabled = true): ReturnType<typeof parseListOptions> {
+  return checkedListOptions(parseListOptions(new URLSearchParams(query)), { isWatchListEnabled });
 }
 
 t.test('K4: options are validated before any read, row by row', (t) => {
   const list = (query: string) => (): unknown => selectList(options(query));
   const watch = (query: string) => (): unknown => selectWatch(options(`watch=1&${query}`));
   const without = (): unknown =>
-    selectWatch(options('watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan'), {
-      isWatchListEnabled: false,
-    });
+    options('watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan', false);
   const match = 'resourceVersionMatch';
   const rows: readonly (readonly [string, () => unknown, string, string])[] = [
     [

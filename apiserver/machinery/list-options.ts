@@ -59,17 +59,17 @@ export function booleanParameter(query: URLSearchParams, name: string): boolean 
   return value !== '0' && value.toLowerCase() !== 'false';
 }
 
-function integerParameter(query: URLSearchParams, name: string): number | undefined {
+/** An int64 parameter, limited to what a number holds exactly. Throws a 400 for any other text. */
+export function integerParameter(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
-  if (text === null || text === '') return undefined;
+  if (text === null) return undefined;
   if (!/^[+-]?[0-9]+$/.test(text)) {
     throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
   }
-  const value = Number(text);
-  if (!Number.isSafeInteger(value)) {
+  if (BigInt.asIntN(64, BigInt(text)) !== BigInt(text)) {
     throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(text)}: value out of range`);
   }
-  return value;
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number(text), Number.MAX_SAFE_INTEGER));
 }
 
 /** Parses the parameters without validating their combination. Throws a 400 for a bad number. */
@@ -159,9 +159,8 @@ function listFaults(options: ListOptions): StatusCause[] {
   return causes;
 }
 
-/** Validates a LIST. Throws 422 for bad option combinations (K4), else 400 (K3, K5). */
+/** What checked options ask of a LIST. Throws 400 for a bad resourceVersion (K3, K5). */
 export function selectList(options: ListOptions): ListSelection {
-  refuse(listFaults(options));
   const { resourceVersion, resourceVersionMatch: match, limit, continueToken } = options;
   if (continueToken !== '') {
     if (resourceVersion !== '' && resourceVersion !== '0') {
@@ -213,12 +212,26 @@ function watchFaults(options: ListOptions, isWatchListEnabled: boolean): StatusC
   return causes;
 }
 
-/** Validates a WATCH (K6). Throws 422 for bad option combinations (K4), else 400 (K3). */
-export function selectWatch(
-  options: ListOptions,
-  server: { readonly isWatchListEnabled: boolean } = { isWatchListEnabled: true },
-): WatchSelection {
-  refuse(watchFaults(options, server.isWatchListEnabled));
+/**
+ * Adds the defaults of a bare watch (K6), and throws 422 for a bad combination (K4). As in
+ * Kubernetes the `watch` parameter selects the rules, even in a `/watch/` path or a DELETE.
+ */
+export function checkedListOptions(
+  sent: ListOptions,
+  { isWatchListEnabled }: { readonly isWatchListEnabled: boolean },
+): ListOptions {
+  const { isWatch, resourceVersion, resourceVersionMatch: match, sendInitialEvents } = sent;
+  const isBare = sendInitialEvents === undefined && match === '' && /^0?$/.test(resourceVersion);
+  const options =
+    isWatch && isBare && isWatchListEnabled
+      ? { ...sent, sendInitialEvents: true, resourceVersionMatch: 'NotOlderThan' }
+      : sent;
+  refuse(isWatch ? watchFaults(options, isWatchListEnabled) : listFaults(options));
+  return options;
+}
+
+/** What checked options ask of a WATCH (K6). Throws 400 for a bad resourceVersion (K3). */
+export function selectWatch(options: ListOptions): WatchSelection {
   const { resourceVersion, sendInitialEvents, allowWatchBookmarks: bookmarks } = options;
   const freshness = getFreshness(resourceVersion);
   if (sendInitialEvents === true) {
@@ -230,8 +243,5 @@ export function selectWatch(
   if (sendInitialEvents === false) {
     return { start: { kind: 'now', freshness }, bookmarks, initialEventsEnd: false };
   }
-  // A bare watch is rewritten to one with initial events (K6), so a client that allows bookmarks
-  // gets the annotated one too.
-  const initialEventsEnd = bookmarks && server.isWatchListEnabled;
-  return { start: { kind: 'initialState', freshness }, bookmarks, initialEventsEnd };
+  return { start: { kind: 'initialState', freshness }, bookmarks, initialEventsEnd: false };
 }

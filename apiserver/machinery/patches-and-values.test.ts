@@ -343,7 +343,8 @@ t.test(
       columns: [{ name: 'Name', type: 'string', format: 'name', description: 'd', priority: 0 }],
       cells: () => ['a'],
     } as const;
-    const request = { printer, objects: [object], metadata: {}, version: 'v1', nowMs: 0 } as const;
+    const objects = [{ object, json: Buffer.from(JSON.stringify(object)) }];
+    const request = { printer, objects, metadata: {}, version: 'v1', nowMs: 0 } as const;
     t.strictSame(tableOf({ ...request, includeObject: 'Metadata', includeColumns: true }), {
       kind: 'Table',
       apiVersion: 'meta.k8s.io/v1',
@@ -361,7 +362,7 @@ t.test(
       ],
     });
     const later = tableOf({ ...request, includeObject: 'Object', includeColumns: false });
-    t.match(later, { columnDefinitions: { length: 0 }, rows: [{ object }] });
+    t.match(later, { columnDefinitions: null, rows: [{ object }] });
     const bare = tableOf({ ...request, includeObject: 'None', includeColumns: false });
     t.match(bare, { rows: [{ object: null }] });
     t.end();

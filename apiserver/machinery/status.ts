@@ -263,10 +263,10 @@ export function forbiddenWithCauses(
   });
 }
 
+const WRONG_METHOD = 'the server does not allow this method on the requested resource';
+
 /** 405. */
-export function methodNotAllowed(
-  message = 'the server does not allow this method on the requested resource',
-): ApiError {
+export function methodNotAllowed(message = WRONG_METHOD): ApiError {
   return new ApiError({ code: 405, reason: 'MethodNotAllowed', message, details: {} });
 }
 
@@ -278,6 +278,19 @@ export function verbNotSupported(
 ): ApiError {
   const details = resourceDetails(resource, '');
   return new ApiError({ code: 405, reason: 'MethodNotAllowed', message, details });
+}
+
+/** Adds method and path to Kubernetes' two generic 405s, since clients print only the message. */
+export function namingRequest(error: ApiError, method: string, path: string): ApiError {
+  const {
+    code,
+    reason,
+    message,
+    status: { details = {} },
+  } = error;
+  const isGeneric = message === WRONG_METHOD || /^\w* is not supported on resources/.test(message);
+  if (code !== 405 || !isGeneric) return error;
+  return new ApiError({ code, reason, details, message: `${message}: ${method} ${path}` });
 }
 
 const MEDIA_TYPES = ['application/json', 'application/yaml', 'application/vnd.kubernetes.protobuf'];

@@ -3,6 +3,7 @@
  * the cells into `meta.k8s.io/v1` Table documents and one-row tables for watch events. Pure: the
  * caller says what time it is, since ages are rendered by the server.
  */
+import { parseTrustedJson } from './json';
 import type { Json, JsonObject, KubernetesObject, ObjectMeta } from './object';
 
 /** One column of a table (K36). */
@@ -32,10 +33,16 @@ export type TableObjectPolicy = 'Metadata' | 'None' | 'Object';
 /** Version of `meta.k8s.io` that was negotiated. */
 export type TableVersion = 'v1' | 'v1beta1';
 
+/** An object, and the JSON that clients get, which also has the zero values of its type. */
+export interface TableItem {
+  readonly object: KubernetesObject;
+  readonly json: Uint8Array;
+}
+
 /** The objects and options of one table. */
 export interface TableRequest {
   readonly printer: TablePrinter;
-  readonly objects: readonly KubernetesObject[];
+  readonly objects: readonly TableItem[];
   /** List metadata (resourceVersion, continue, remainingItemCount), or `{}`-like for one object. */
   readonly metadata: JsonObject;
   readonly includeObject: TableObjectPolicy;
@@ -54,20 +61,21 @@ export function tableOf(request: TableRequest): JsonObject {
 /** A `Table` document without its rows. */
 export function tableHead(request: Omit<TableRequest, 'objects'>): JsonObject {
   const { printer, version, metadata, includeColumns } = request;
-  const columnDefinitions: Json = includeColumns ? printer.columns.map(columnJson) : [];
+  const columnDefinitions: Json = includeColumns ? printer.columns.map(columnJson) : null;
   return { kind: 'Table', apiVersion: `meta.k8s.io/${version}`, metadata, columnDefinitions };
 }
 
 /** The row of one object. */
 export function tableRow(
   { printer, includeObject, version, nowMs }: Omit<TableRequest, 'objects'>,
-  object: KubernetesObject,
+  item: TableItem,
 ): JsonObject {
+  const { object } = item;
   const cells = printer.cells(object, nowMs);
   const conditions = printer.conditions?.(object);
   const row = conditions === undefined ? { cells } : { cells, conditions };
   if (includeObject === 'None') return { ...row, object: null };
-  if (includeObject === 'Object') return { ...row, object };
+  if (includeObject === 'Object') return { ...row, object: parseTrustedJson(item.json) };
   return { ...row, object: partialObjectMetadata(object, version) };
 }
 

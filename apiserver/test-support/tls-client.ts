@@ -28,7 +28,7 @@ export interface Target {
 export interface Http1Request {
   readonly method?: string;
   readonly path?: string;
-  readonly body?: string;
+  readonly body?: string | Uint8Array;
   /** Send the body without its length. */
   readonly chunked?: boolean;
   readonly pair?: KeyPair;

@@ -130,7 +130,7 @@ export async function serveApi(
         ...hints,
         ...(shared.workloads === undefined ? [] : [certManagerHint(parts)]),
       ],
-      removedCrdVersions: backend.isInMemory ? 'fail' : 'warn',
+      failAsKubernetes: backend.isInMemory,
       ...backend.overrides,
       control: { ...shared.control, ...backend.overrides?.control },
     });

@@ -98,7 +98,7 @@ async function serveFromEtcd(
     checkAccess: () => storage.checkAccess?.(),
     overrides: {
       limits: options.limits,
-      removedCrdVersions: 'fail' as const,
+      failAsKubernetes: true,
       keyPrefix: options.etcdPrefix,
       control: { faults: true, members: storage.members },
     },

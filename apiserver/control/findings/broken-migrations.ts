@@ -6,6 +6,8 @@ import type { FindingList } from './finding-list';
 import { targetKey, type Sighting } from './sighting';
 import { clientName, clipped, evidenceLine, targetName } from './wording';
 
+type Seen = Pick<SeenResponse, 'context' | 'sighting'>;
+
 const EVIDENCE_LINES_MAX = 2;
 
 /** By the field that has the removed version. */
@@ -28,7 +30,12 @@ const FAULTS = {
 
 /** The `broken-migration` detector. */
 export class BrokenMigrations implements Detector {
-  onResponse({ context, sighting }: SeenResponse, { findings }: DetectorScope): void {
+  /** Explains why a CRD, a namespace or an owner is never deleted. */
+  onOwnFailure(response: Seen, scope: DetectorScope): void {
+    this.onResponse(response, scope);
+  }
+
+  onResponse({ context, sighting }: Seen, { findings }: DetectorScope): void {
     const { [STORED_IN_REMOVED]: stored, [MANAGED_IN_REMOVED]: managed } =
       context.record.annotations;
     if (managed !== undefined) report(findings, sighting(), 'metadata.managedFields', managed);

@@ -33,13 +33,15 @@ export class UnmigratedObjects {
   async check(context: ResourceRequestContext, caller: 'client' | 'controller'): Promise<void> {
     // The request meets a failure of storage itself, if it is affected.
     const found = await this.#first(context.signal).catch(ignoreApiError);
-    if (found === undefined || caller === 'controller') return;
+    if (found === undefined) return;
     const { apiVersion = '', kind = '' } = found.object;
     context.record.annotations[STORED_IN_REMOVED] = `${apiVersion} ${found.path}`;
+    if (caller === 'controller') return;
     if (this.#versions.removed !== 'fail') {
+      // Only the log names it, since the client may have no right to know.
       context.warnings.add(
-        `${kind} ${found.path} is stored as ${apiVersion}, which its CRD no longer has. It is read ` +
-          'without conversion, where Kubernetes fails. Check its fields and write it again.',
+        `a ${kind} is stored as ${apiVersion}, which its CRD no longer has. It is read without ` +
+          'conversion, where Kubernetes fails. Check the fields of each object, and write it again.',
       );
     } else if (needsWatchCache(context)) {
       const listed = `${apiVersionOf(context.info)}, Kind=${kind}`;
@@ -49,7 +51,11 @@ export class UnmigratedObjects {
   }
 
   async #first(signal: AbortSignal): Promise<StoredObject | undefined> {
-    const paths = await (this.#paths ??= this.#search());
+    this.#paths ??= this.#search().catch((error: unknown) => {
+      this.#paths = undefined;
+      throw error;
+    });
+    const paths = await this.#paths;
     for (const path of paths) {
       // The cache may not have the last writes of a correct migration yet.
       const freshness = { kind: this.#isLogged ? 'any' : 'consistent' } as const;

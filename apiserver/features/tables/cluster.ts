@@ -30,6 +30,8 @@ export const CLUSTER_CHANGES = {
   ArchitectureAndDefaultColumns: '1.36',
   /** A list with a malformed resourceVersion is a 400, not a 500. */
   BadListVersionIsBadRequest: '1.33',
+  /** A watch whose initial events end with a bookmark can be a Table. */
+  WatchListAsTable: '1.34',
   /** A CSINode's errors are at `spec.drivers`, and a repeated pod CIDR is no Duplicate. */
   CorrectedNodeCauses: '1.33',
   /** Errors in the status of claims and certificate requests name their fields. */

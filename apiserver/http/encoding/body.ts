@@ -26,7 +26,7 @@ import { decodeTyped, parseProtobuf, PROTOBUF_TYPE, type BuiltinTypes } from '..
 import type { RequestContext } from '../request-context';
 import { decodeError, type ObjectSource } from './decode-errors';
 import { inBodyOrder } from './strict-errors';
-import type { FieldValidation } from './write-options';
+import { parseWriteOptions, type FieldValidation, type WriteOptions } from './write-options';
 
 /** How many bytes of a bad body its error shows. */
 const SUMMARY_BYTES = 30;
@@ -66,14 +66,19 @@ type ObjectParseResult =
 
 type Parser = (bytes: Uint8Array) => ObjectParseResult;
 
-/** Reads and parses a body as a typed object; unknown and duplicate fields warn or fail. */
-export async function readObject(
+/**
+ * Reads the options and the typed object of a POST or PUT. Unknown and duplicate fields warn or
+ * fail. As in Kubernetes, the media type is checked first, and the body last.
+ */
+export async function readWrite(
   context: RequestContext,
   bytesMax: number,
-  options: DecodeOptions,
-): Promise<KubernetesObject> {
-  const { kind } = options;
-  const parse = parserFor(context, options);
+  type: ParseOptions,
+): Promise<{ readonly body: KubernetesObject; readonly options: WriteOptions }> {
+  const { kind } = type;
+  const { method, query } = context.request;
+  const parse = parserFor(context, type);
+  const options = parseWriteOptions(query, method === 'PUT' ? 'UpdateOptions' : 'CreateOptions');
   const bytes = await context.request.readBody(bytesMax);
   const parsed = parse(bytes);
   if (parsed.kind === 'invalid') {
@@ -83,8 +88,9 @@ export async function readObject(
     );
   }
   context.record.requestObject = parsed.value;
-  checkKind(parsed.value, options);
-  return decodeObject(context, parsed, options);
+  checkKind(parsed.value, type);
+  const { fieldValidation } = options;
+  return { body: decodeObject(context, parsed, { fieldValidation, ...type }), options };
 }
 
 /** Decodes a request body, or the result of a patch, into the typed object. */
@@ -126,10 +132,12 @@ export async function readOptionalObject(
   return parsed.value;
 }
 
-/** The media type of the body, in lower case and without parameters; JSON if it is not given. */
-export function bodyMediaType(context: RequestContext): string {
-  const type = (context.request.headers['content-type'] ?? '').split(';')[0] ?? '';
-  return type.trim().toLowerCase() || 'application/json';
+const CONTENT_TYPE = /^([^\s;]+)\s*(?:;\s*[^\s;="]+\s*=\s*(?:"[^"]*"|[^\s;,="]+)\s*)*;?$/;
+
+/** In lower case and without parameters; JSON if it is not given, and undefined if malformed. */
+export function bodyMediaType({ request }: RequestContext): string | undefined {
+  const header = request.headers['content-type']?.trim() ?? '';
+  return header === '' ? 'application/json' : CONTENT_TYPE.exec(header)?.[1]?.toLowerCase();
 }
 
 /** Selects the parser by media type, before the body is read (K30). */

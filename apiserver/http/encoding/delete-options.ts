@@ -1,6 +1,7 @@
 /** DeleteOptions, from the body or else from the query (K47). */
 import { invalidField, unsupportedField, type FieldError } from '../../machinery/field-error';
 import { isJsonObject } from '../../machinery/json';
+import { booleanParameter, integerParameter } from '../../machinery/list-options';
 import type { Json, JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import type { PropagationPolicy, ResourceDefinition } from '../../registry';
@@ -105,20 +106,16 @@ function isPolicy(value: Json): value is PropagationPolicy {
 }
 
 function fromQuery(query: URLSearchParams): JsonObject {
-  const grace = query.get('gracePeriodSeconds');
-  const policy = query.get('propagationPolicy');
-  const orphan = query.get('orphanDependents');
+  const preconditions = ['uid', 'resourceVersion']
+    .map((name) => [name, query.get(name) ?? ''] as const)
+    .filter(([, value]) => value !== '');
   return {
-    ...(grace === null || grace === '' ? {} : { gracePeriodSeconds: graceNumber(grace) }),
-    ...(policy === null || policy === '' ? {} : { propagationPolicy: policy }),
-    ...(orphan === null || orphan === '' ? {} : { orphanDependents: orphan === 'true' }),
-    dryRun: query.getAll('dryRun').filter((value) => value !== ''),
+    gracePeriodSeconds: integerParameter(query, 'gracePeriodSeconds'),
+    propagationPolicy: query.get('propagationPolicy'),
+    orphanDependents: booleanParameter(query, 'orphanDependents'),
+    preconditions: preconditions.length === 0 ? undefined : Object.fromEntries(preconditions),
+    dryRun: query.getAll('dryRun'),
   };
-}
-
-function graceNumber(text: string): number {
-  if (/^[+-]?\d+$/.test(text)) return Number(text);
-  throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
 function graceOf(value: Json | undefined): number | undefined {

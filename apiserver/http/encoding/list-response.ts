@@ -21,12 +21,12 @@ const CHUNKS_HELD = 3;
 /** Responds with a list in the negotiated media type. */
 export function listResponse(
   context: RequestContext,
-  { mediaType }: Representation,
+  representation: Representation,
   list: ListDocument,
 ): ApiResponse {
-  const { pieces, bufferedBytes } = encode(context, mediaType, list);
+  const { pieces, bufferedBytes } = encode(context, representation, list);
   const body = wholeOrStream(inChunks(pieces));
-  const response = { status: 200, headers: { 'content-type': mediaType }, body };
+  const response = { status: 200, headers: { 'content-type': representation.mediaType }, body };
   if (body instanceof Uint8Array) return response;
   const { total, largest } = sizesOf(list.items);
   // Objects of the watch cache are in memory anyway.
@@ -37,12 +37,12 @@ export function listResponse(
 
 function encode(
   { request, types }: RequestContext,
-  mediaType: Representation['mediaType'],
+  { mediaType, isIndented = false }: Representation,
   list: ListDocument,
 ): EncodedList {
   if (mediaType === PROTOBUF_TYPE) return protobufList(list, types);
   if (mediaType === 'application/yaml') return yamlList(list);
-  const pretty = isPretty(request.query, request.headers['user-agent']);
+  const pretty = isIndented || isPretty(request.query, request.headers['user-agent']);
   return pretty ? prettyJsonList(list) : jsonList(list);
 }
 

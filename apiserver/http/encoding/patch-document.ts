@@ -16,7 +16,6 @@ import {
 } from '../../machinery/status';
 import { applyStrategicMergePatch, type BuiltinTypes } from '../../schema';
 import type { ResourceDefinition } from '../../registry';
-import { bodyMediaType } from './body';
 import type { RequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
 
@@ -38,19 +37,25 @@ const PATCH_TYPES = [
   APPLY_TYPE,
 ];
 
+/** The type of a patch, or a 415. Unlike other media types, Kubernetes takes it only as spelled. */
+export function patchTypeOf({ request }: RequestContext, { custom }: ResourceDefinition): string {
+  const [type = ''] = (request.headers['content-type'] ?? '').split(';');
+  // A strategic merge patch relies on Go struct tags, which custom resources do not have.
+  const types = PATCH_TYPES.filter((each) => custom === undefined || each !== STRATEGIC_TYPE);
+  if (!types.includes(type)) throw unsupportedMediaType(types);
+  return type;
+}
+
 /** Reads and parses the body. */
 export async function readPatch(
   context: RequestContext,
   parts: HandlerParts,
-  { custom }: ResourceDefinition,
+  definition: ResourceDefinition,
 ): Promise<Patch> {
-  const type = bodyMediaType(context);
-  // A strategic merge patch relies on Go struct tags, which custom resources do not have.
-  const types = PATCH_TYPES.filter((each) => custom === undefined || each !== STRATEGIC_TYPE);
-  if (!types.includes(type)) throw unsupportedMediaType(types);
+  const type = patchTypeOf(context, definition);
   const bytes = await context.request.readBody(parts.limits.requestBodyBytesMax);
   // The other patches reach Go's decoder as text, where `2.0` is not an integer.
-  const keepsNumberText = custom === undefined && type !== STRATEGIC_TYPE;
+  const keepsNumberText = definition.custom === undefined && type !== STRATEGIC_TYPE;
   const parsed = parseJson(bytes, { keepsNumberText });
   if (parsed.kind === 'invalid') throw badRequest(`error decoding patch: ${parsed.message}`);
   const { value, duplicateFields } = parsed;

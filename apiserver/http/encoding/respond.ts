@@ -13,7 +13,6 @@ import {
   JSON_OBJECT,
   negotiate,
   PLAIN,
-  type Form,
   type Representation,
   type Servable,
 } from './negotiate';
@@ -24,35 +23,24 @@ const encoder = new TextEncoder();
 /** Negotiates the response's representation. Throws 406 if the client accepts none. */
 export function representationFor(context: RequestContext, servable: Servable): Representation {
   const { accept } = context.request.headers;
-  const representation =
-    negotiate(accept, servable) ??
-    negotiate(accept, { ...servable, protobuf: protobufForms(context) });
+  const protobuf = accept?.includes(PROTOBUF_TYPE) === true && hasProtobuf(context);
+  const representation = negotiate(accept, protobuf ? { ...servable, protobuf } : servable);
   if (representation === undefined) throw notAcceptable();
   return representation;
 }
 
-/** A custom resource has no protobuf encoding, but its Scale does (K31). */
-function protobufForms({ info, types }: RequestContext): readonly Form['kind'][] {
-  if (info.kind !== 'resource') return [];
-  const isBuiltin = types.resources.some(
+/** A custom resource has no protobuf encoding, and in Kubernetes neither has its Scale (K31). */
+function hasProtobuf({ info, types, isLenient }: RequestContext): boolean {
+  if (info.kind !== 'resource') return false;
+  if (isLenient && info.subresource === 'scale') return true;
+  return types.resources.some(
     ({ group, version, resource }) =>
       group === info.group && version === info.version && resource === info.resource,
   );
-  return isBuiltin || info.subresource === 'scale' ? ['object'] : [];
-}
-
-/** Whether a client accepts a plain built-in object as protobuf and as nothing else. */
-export function needsProtobuf({ request }: Pick<RequestContext, 'request'>): boolean {
-  const representation = negotiate(request.headers['accept'], { ...PLAIN, protobuf: ['object'] });
-  return representation?.mediaType === PROTOBUF_TYPE;
 }
 
 /** A document of a built-in kind, given as JSON bytes, in protobuf. */
-export function protobufResponse(
-  types: BuiltinTypes,
-  status: number,
-  json: Uint8Array,
-): ApiResponse {
+function protobufResponse(types: BuiltinTypes, status: number, json: Uint8Array): ApiResponse {
   return respond(
     status,
     PROTOBUF_TYPE,
@@ -75,14 +63,14 @@ export function textResponse(
 
 /** A document given as JSON bytes, in the negotiated media type. */
 export function bytesResponse(
-  context: RequestContext,
+  context: StatusContext,
   representation: Representation,
   { status, json }: { readonly status: number; readonly json: Uint8Array },
 ): ApiResponse {
-  if (representation.mediaType === PROTOBUF_TYPE)
+  if (representation.mediaType === PROTOBUF_TYPE && context.types !== undefined)
     return protobufResponse(context.types, status, json);
   const { query, headers } = context.request;
-  const pretty = isPretty(query, headers['user-agent']);
+  const pretty = representation.isIndented === true || isPretty(query, headers['user-agent']);
   if (representation.mediaType === 'application/yaml') {
     return respond(
       status,
@@ -107,15 +95,14 @@ export function documentResponse(
 /** A request can fail before the pipeline has given it a context. */
 type StatusContext = Pick<RequestContext, 'request'> & Partial<Pick<RequestContext, 'types'>>;
 
-/** A Status, in the negotiated media type or JSON if none fits (K39). */
+/** A Status, in the negotiated media type or indented JSON if none fits (K39). */
 export function statusResponse(context: StatusContext, code: number, status: Status): ApiResponse {
-  if (context.types !== undefined && needsProtobuf(context)) {
-    return protobufResponse(context.types, code, encodeJson(status));
-  }
-  const representation = negotiate(context.request.headers['accept'], PLAIN) ?? JSON_OBJECT;
-  const isYaml = representation.mediaType === 'application/yaml';
-  const body = isYaml ? encoder.encode(stringifyYaml(status, 'kubernetes')) : encodeJson(status);
-  return respond(code, representation.mediaType, body);
+  const servable = { ...PLAIN, protobuf: context.types !== undefined };
+  const representation = negotiate(context.request.headers['accept'], servable) ?? {
+    ...JSON_OBJECT,
+    isIndented: true,
+  };
+  return bytesResponse(context, representation, { status: code, json: encodeJson(status) });
 }
 
 /** The Status response for a failed request, with Retry-After if the error has one. */

@@ -7,7 +7,7 @@
  *
  * For a client that accepts only protobuf, each line is transcoded.
  */
-import { parseTrustedJson, stringifyJson } from '../../machinery/json';
+import { encodeJson, parseTrustedJson, stringifyJson } from '../../machinery/json';
 import { apiVersionOf, type JsonObject } from '../../machinery/object';
 import { internalError, isApiError } from '../../machinery/status';
 import { partialObjectMetadata, tableOf, type TableObjectPolicy } from '../../machinery/table';
@@ -176,7 +176,7 @@ function frameOf(
 
 function objectFrame(
   type: string,
-  stored: StoredObject,
+  stored: Omit<StoredObject, 'path'>,
   options: FrameOptions,
   table: { readonly isFirst: boolean; readonly nowMs: number },
 ): Uint8Array {
@@ -190,7 +190,7 @@ function objectFrame(
     case 'table': {
       const object = tableOf({
         printer,
-        objects: [stored.object],
+        objects: [stored],
         metadata: { resourceVersion: stored.resourceVersion },
         includeObject: options.includeObject,
         version: form.version,
@@ -202,44 +202,29 @@ function objectFrame(
   }
 }
 
-/** A bookmark is an empty object with a resourceVersion, or a Table without rows (K15). */
+/** A bookmark is an empty object with a resourceVersion, which a Table prints as a row (K15). */
 function bookmarkFrame(
   event: StorageWatchEvent & { readonly kind: 'bookmark' },
   options: FrameOptions,
   table: { readonly isFirst: boolean; readonly nowMs: number },
 ): Uint8Array {
-  const { definition, printer } = options.resource;
+  const { definition } = options.resource;
   const { resourceVersion } = event;
   const metadata = {
     resourceVersion,
     ...(event.initialEventsEnd ? { annotations: { 'k8s.io/initial-events-end': 'true' } } : {}),
   };
-  const { form } = options;
-  switch (form.kind) {
-    case 'object': {
-      const object = { kind: definition.kind, apiVersion: apiVersionOf(definition), metadata };
-      return line({
-        type: 'BOOKMARK',
-        object: definition.builtin?.served.persist(object) ?? object,
-      });
-    }
-    case 'partial': {
-      const object = partialObjectMetadata({ metadata }, form.version);
-      return line({ type: 'BOOKMARK', object });
-    }
-    case 'table': {
-      const object = tableOf({
-        printer,
-        objects: [],
-        metadata: { resourceVersion },
-        includeObject: options.includeObject,
-        version: form.version,
-        includeColumns: table.isFirst,
-        nowMs: table.nowMs,
-      });
-      return line({ type: 'BOOKMARK', object });
-    }
-  }
+  const empty = { kind: definition.kind, apiVersion: apiVersionOf(definition), metadata };
+  const object = definition.builtin?.served.persist(empty) ?? empty;
+  // Without the annotation, a client would wait for ever for the end of the initial events.
+  const needsMetadata = event.initialEventsEnd && options.includeObject === 'None';
+  const shown: FrameOptions = needsMetadata ? { ...options, includeObject: 'Metadata' } : options;
+  return objectFrame(
+    'BOOKMARK',
+    { object, json: encodeJson(object), resourceVersion },
+    shown,
+    table,
+  );
 }
 
 function rawFrame(type: string, json: Uint8Array): Uint8Array {

@@ -37,7 +37,7 @@ export function parseWriteOptions(
 ): WriteOptions {
   if (query.size === 0 && kind !== 'ApplyOptions') return DEFAULT_OPTIONS;
   const errors: FieldError[] = [];
-  const dryRun = query.getAll('dryRun').filter((value) => value !== '');
+  const dryRun = query.getAll('dryRun');
   errors.push(...dryRunErrors(dryRun));
   const asked = query.get('fieldValidation') ?? '';
   const fieldValidation = FIELD_VALIDATIONS.get(asked);
@@ -62,12 +62,6 @@ export function parseWriteOptions(
     ...(asked === '' ? {} : { fieldValidation }),
   };
   return { isDryRun, fieldValidation, sent };
-}
-
-/** k8s: any value except `false` and `0` means true, including the empty string. */
-export function isForced(query: URLSearchParams): boolean {
-  const force = query.get('force');
-  return force !== null && force !== '0' && force.toLowerCase() !== 'false';
 }
 
 /** A write's field manager (K54): the `fieldManager` parameter, else the User-Agent's prefix. */
@@ -99,7 +93,7 @@ const FIELD_VALIDATIONS: ReadonlyMap<string, FieldValidation> = new Map([
 
 function fieldManagerErrors(manager: string): readonly FieldError[] {
   const errors: FieldError[] = [];
-  if (manager.length > FIELD_MANAGER_LENGTH_MAX) {
+  if (Buffer.byteLength(manager) > FIELD_MANAGER_LENGTH_MAX) {
     errors.push(tooLongField('fieldManager', FIELD_MANAGER_LENGTH_MAX));
   }
   if (UNPRINTABLE.test(manager)) {

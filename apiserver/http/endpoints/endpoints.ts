@@ -41,7 +41,7 @@ function negotiated(context: RequestContext, response: ApiResponse): ApiResponse
   if (!isLegacy) return response;
   const representation = negotiate(context.request.headers['accept'], {
     ...PLAIN,
-    protobuf: ['object'],
+    protobuf: true,
   });
   if (representation === undefined) throw notAcceptable();
   return withHeaders(bytesResponse(context, representation, { status, json: body }), headers);

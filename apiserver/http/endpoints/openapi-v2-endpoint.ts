@@ -47,7 +47,7 @@ export function openapiV2Endpoint(options: OpenapiV2Options): NonResourceEndpoin
 
 function mediaTypeFor(accept: string | undefined): MediaType {
   if (askedProtobuf.test(accept ?? '')) return protobufType;
-  const json = negotiate(accept, { table: false, partial: undefined, yaml: false });
+  const json = negotiate(accept, { table: false, partial: false, yaml: false });
   if (json === undefined) throw notAcceptable(['application/json', protobufType]);
   return 'application/json';
 }

@@ -5,6 +5,7 @@
 import type { ApiResponse } from '../../machinery/api-handler';
 import { valueAt } from '../../machinery/fields';
 import { duplicateErrorsOf, isJsonObject, parseJson } from '../../machinery/json';
+import { booleanParameter } from '../../machinery/list-options';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
@@ -13,7 +14,7 @@ import { applyScale, SCALE_KIND } from '../../registry';
 import { decodeObject } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
 import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
-import { isForced, parseWriteOptions, type FieldValidation } from '../encoding/write-options';
+import { parseWriteOptions, type FieldValidation } from '../encoding/write-options';
 import { showWritten, writtenRepresentation } from './show-written';
 import { checkUrlMatch, updateTarget } from './update';
 import { withNamespace, writeContext } from './write-context';
@@ -46,7 +47,7 @@ export async function handleApply(
     {
       target: updateTarget(definition, info.subresource),
       configuration: isScale ? ofScale(sent, kind, custom?.scale) : sent,
-      isForced: isForced(request.query),
+      isForced: booleanParameter(request.query, 'force') ?? false,
       decode: (value) => {
         const decoded = decodeObject(
           context,

@@ -1,13 +1,13 @@
 /** POST (K42): a new object of a collection. */
 import type { ApiResponse } from '../../machinery/api-handler';
-import { readObject } from '../encoding/body';
+import { readWrite } from '../encoding/body';
+import { ALL_FORMS } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { checkNamespace } from '../../registry';
 import { nameOfPath } from '../../storage';
-import { parseWriteOptions } from '../encoding/write-options';
-import { SERVABLE_OBJECT, showObject } from './show';
+import { showObject } from './show';
 import { withNamespace, writeContext } from './write-context';
 
 /** Creates the object of the body. */
@@ -17,11 +17,9 @@ export async function handleCreate(
   parts: HandlerParts,
 ): Promise<ApiResponse> {
   const { definition, store } = resource;
-  const representation = representationFor(context, SERVABLE_OBJECT);
-  const options = parseWriteOptions(context.request.query, 'CreateOptions');
-  const body = await readObject(context, parts.limits.requestBodyBytesMax, {
+  const representation = representationFor(context, ALL_FORMS);
+  const { body, options } = await readWrite(context, parts.limits.requestBodyBytesMax, {
     types: parts.types,
-    fieldValidation: options.fieldValidation,
     ...bodyTypeOf(definition),
   });
   const { namespace } = context.info;

@@ -1,12 +1,13 @@
 /** DELETE of a collection (K49). The response lists the deleted objects. */
 import type { ApiResponse } from '../../machinery/api-handler';
-import { parseListOptions, selectList } from '../../machinery/list-options';
+import { selectList } from '../../machinery/list-options';
 import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
+import { ALL_FORMS } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
-import { SERVABLE_LIST, showList } from './list';
-import { selectionOf } from './selection';
+import { showList } from './list';
+import { readSelection } from './selection';
 import { writeContext } from './write-context';
 
 /** Deletes the objects that match the selectors. */
@@ -15,14 +16,16 @@ export async function handleDeleteCollection(
   resource: ServedResource,
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  const representation = representationFor(context, SERVABLE_LIST);
-  const listOptions = parseListOptions(context.request.query);
+  const representation = representationFor(context, ALL_FORMS);
+  const { options: listOptions, selection } = readSelection(context, resource, parts);
   const options = await readDeleteOptions(context, parts);
   const warning = policyWarning(resource.definition, options);
   if (warning !== undefined) context.warnings.add(warning);
   const list = {
-    ...selectionOf(context, resource, listOptions),
-    ...selectList(listOptions),
+    ...selection,
+    // It always reads in pages, which makes a resourceVersion exact (K5).
+    ...selectList({ ...listOptions, limit: 1 }),
+    limit: listOptions.limit,
     signal: context.signal,
   };
   // As in Kubernetes, no webhook or policy can block deleting the objects of a deleted CRD.

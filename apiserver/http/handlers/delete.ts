@@ -2,10 +2,11 @@
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { Status } from '../../machinery/status';
 import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
+import { ALL_FORMS } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { documentResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
-import { SERVABLE_OBJECT, showObject } from './show';
+import { showObject } from './show';
 import { writeContext } from './write-context';
 
 /** Deletes the object or marks it for deletion. The response shows which (K47). */
@@ -15,7 +16,7 @@ export async function handleDelete(
   parts: HandlerParts,
 ): Promise<ApiResponse> {
   const { definition, store } = resource;
-  const representation = representationFor(context, SERVABLE_OBJECT);
+  const representation = representationFor(context, ALL_FORMS);
   const options = await readDeleteOptions(context, parts);
   const warning = policyWarning(definition, options);
   if (warning !== undefined) context.warnings.add(warning);

@@ -4,7 +4,7 @@
 import { utf8 } from '../../../base/encoding/bytes';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
-import { parseListOptions, selectList, type ListOptions } from '../../machinery/list-options';
+import { selectList, type ListOptions } from '../../machinery/list-options';
 import { apiVersionOf } from '../../machinery/object';
 import { ApiError } from '../../machinery/status';
 import {
@@ -16,19 +16,12 @@ import {
 import { withoutKind, type StoredList } from '../../storage';
 import type { ListDocument } from '../encoding/list-encoders';
 import { listResponse } from '../encoding/list-response';
-import type { Representation, Servable } from '../encoding/negotiate';
+import { ALL_FORMS, checkPartialKind, type Representation } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
-import { selectionOf } from './selection';
+import { readSelection } from './selection';
 import { includeObjectOf, listMetadata } from './show';
-
-/** The forms and encodings that a list supports. */
-export const SERVABLE_LIST: Servable = {
-  table: true,
-  partial: 'PartialObjectMetadataList',
-  yaml: true,
-};
 
 /** Responds with the selected objects. */
 export async function handleList(
@@ -36,12 +29,12 @@ export async function handleList(
   resource: ServedResource,
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  const representation = representationFor(context, SERVABLE_LIST);
-  const options = parseListOptions(context.request.query);
+  const representation = representationFor(context, ALL_FORMS);
+  const { options, selection } = readSelection(context, resource, parts);
   if (!parts.types.gates.isEnabled('BadListVersionIsBadRequest')) failOnBadVersion(options);
   const selected = selectList(options);
   const list = await readerOf(context.request, resource, parts).list({
-    ...selectionOf(context, resource, options),
+    ...selection,
     ...selected,
     freshness: context.freshness ?? selected.freshness,
     trace: context.record,
@@ -69,6 +62,7 @@ export function showList(
 ): ApiResponse {
   const { list, resource, parts } = answer;
   const { form } = representation;
+  checkPartialKind(form, 'list');
   switch (form.kind) {
     case 'object':
       return listResponse(context, representation, objectList(list, resource));
@@ -87,7 +81,7 @@ export function showList(
         head: tableHead(table),
         itemsField: 'rows',
         items: list.items,
-        itemJson: ({ object }) => [encodeJson(tableRow(table, object))],
+        itemJson: (item) => [encodeJson(tableRow(table, item))],
       });
     }
   }

@@ -7,9 +7,15 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { conflict, isApiError } from '../../machinery/status';
 import { KindCodec } from '../../schema';
-import { bodyMediaType, checkKind, decodeObject, type BodyType } from '../encoding/body';
+import { checkKind, decodeObject, type BodyType } from '../encoding/body';
 import { decodeError } from '../encoding/decode-errors';
-import { APPLY_TYPE, applyPatch, readPatch, type Patch } from '../encoding/patch-document';
+import {
+  APPLY_TYPE,
+  applyPatch,
+  patchTypeOf,
+  readPatch,
+  type Patch,
+} from '../encoding/patch-document';
 import type { ResourceRequestContext } from '../request-context';
 import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { parseWriteOptions, type FieldValidation } from '../encoding/write-options';
@@ -24,8 +30,8 @@ export async function handlePatch(
   resource: ServedResource,
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  if (bodyMediaType(context) === APPLY_TYPE) return handleApply(context, resource, parts);
   const { definition, store } = resource;
+  if (patchTypeOf(context, definition) === APPLY_TYPE) return handleApply(context, resource, parts);
   const { info } = context;
   const representation = writtenRepresentation(context);
   const options = parseWriteOptions(context.request.query, 'PatchOptions');

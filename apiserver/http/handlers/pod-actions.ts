@@ -9,13 +9,13 @@ import type { GroupVersionKind } from '../../machinery/object';
 import { badRequest, invalid } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
 import { bound, checkBinding, checkNamespace, evictPod, type RegistryStore } from '../../registry';
-import { readObject } from '../encoding/body';
+import { readWrite } from '../encoding/body';
 import { deleteOptionsOf } from '../encoding/delete-options';
-import { PLAIN } from '../encoding/negotiate';
+import { WITHOUT_TABLE } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { documentResponse, representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
-import { parseWriteOptions, type WriteOptions } from '../encoding/write-options';
+import type { WriteOptions } from '../encoding/write-options';
 import { admitPosted, type Mutated } from './admit-posted';
 import { withNamespace, writeContext } from './write-context';
 
@@ -110,10 +110,10 @@ async function readAction(
   { kind, pods }: { readonly kind: GroupVersionKind; readonly pods: RegistryStore },
   parts: HandlerParts,
 ): Promise<Mutated & { readonly options: WriteOptions }> {
-  const options = parseWriteOptions(context.request.query, 'CreateOptions');
-  const { fieldValidation } = options;
-  const decoding = { types: parts.types, kind, fieldValidation };
-  const body = await readObject(context, parts.limits.requestBodyBytesMax, decoding);
+  // A 406 must come before the Pod is changed.
+  representationFor(context, WITHOUT_TABLE);
+  const decoding = { types: parts.types, kind };
+  const { body, options } = await readWrite(context, parts.limits.requestBodyBytesMax, decoding);
   const { name, namespace, isNamed } = context.info;
   checkNamespace(pods.definition, body, namespace);
   const object = withNamespace(pods.definition, body, namespace);
@@ -125,7 +125,7 @@ async function readAction(
 }
 
 function succeeded(context: ResourceRequestContext): ApiResponse {
-  const representation = representationFor(context, PLAIN);
+  const representation = representationFor(context, WITHOUT_TABLE);
   const document = { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 };
   return documentResponse(context, representation, { status: 201, document });
 }

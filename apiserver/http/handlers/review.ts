@@ -2,16 +2,17 @@
 import type { Review } from '../../auth';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { objectAt } from '../../machinery/fields';
+import { encodeJson } from '../../machinery/json';
 import type { GroupVersionKind, KubernetesObject } from '../../machinery/object';
 import { checkNamespace, NO_ADMISSION, withoutSystemFields } from '../../registry';
 import { KindCodec } from '../../schema';
-import { readObject } from '../encoding/body';
-import { PLAIN } from '../encoding/negotiate';
+import { readWrite } from '../encoding/body';
+import { WITHOUT_TABLE } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { documentResponse, representationFor } from '../encoding/respond';
+import { representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
-import { parseWriteOptions } from '../encoding/write-options';
 import { admitPosted } from './admit-posted';
+import { showDocument } from './show';
 import { withNamespace } from './write-context';
 
 /** Admits and evaluates the review in the request body. */
@@ -20,13 +21,10 @@ export async function handleReview(
   { kind, review }: { readonly kind: GroupVersionKind; readonly review: Review },
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  const representation = representationFor(context, PLAIN);
-  const options = parseWriteOptions(context.request.query, 'CreateOptions');
-  const { fieldValidation } = options;
-  const body = await readObject(context, parts.limits.requestBodyBytesMax, {
+  const representation = representationFor(context, WITHOUT_TABLE);
+  const { body, options } = await readWrite(context, parts.limits.requestBodyBytesMax, {
     types: parts.types,
     kind,
-    fieldValidation,
   });
   const { user, info } = context;
   const { namespace, name } = info;
@@ -45,7 +43,8 @@ export async function handleReview(
   const managedFields = NEW_OBJECTS.has(kind.kind) ? undefined : object.metadata['managedFields'];
   const metadata = { ...objectAt(result, 'metadata'), managedFields };
   const document = new KindCodec(parts.types, kind).marshal({ ...result, metadata });
-  return documentResponse(context, representation, { status: 201, document });
+  const served = { object: document, json: encodeJson(document) };
+  return showDocument(context, representation, { status: 201, served });
 }
 
 /** Kubernetes responds to these with a new object, which has no managers. */

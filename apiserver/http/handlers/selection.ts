@@ -1,8 +1,14 @@
 /** Converts the path and query of a list, watch or deletecollection to a scope and a predicate. */
-import type { ListOptions } from '../../machinery/list-options';
+import {
+  checkedListOptions,
+  parseListOptions,
+  type ListOptions,
+} from '../../machinery/list-options';
+import { pathSegmentProblems } from '../../machinery/name-validation';
+import { badRequest } from '../../machinery/status';
 import { parseSelection, type Scope, type SelectionPredicate } from '../../storage';
 import type { ResourceRequestContext } from '../request-context';
-import type { ServedResource } from '../served-resource';
+import type { HandlerParts, ServedResource } from '../served-resource';
 
 /** The range of objects to read, and the filter to apply to them. */
 export interface Selection {
@@ -10,14 +16,23 @@ export interface Selection {
   readonly predicate: SelectionPredicate;
 }
 
-/** Reads both selectors; a name in the path selects one object (K26, single-object watch). */
-export function selectionOf(
-  { info }: ResourceRequestContext,
+/** Reads and validates the options. A name in a `/watch/` path selects one object (K26). */
+export function readSelection(
+  { info, request }: ResourceRequestContext,
   { definition, selectable }: ServedResource,
-  options: ListOptions,
-): Selection {
-  const predicate = parseSelection(options, selectable);
-  const name = info.isNamed ? info.name : predicate.name;
+  { types }: HandlerParts,
+): { readonly options: ListOptions; readonly selection: Selection } {
+  const sent = parseListOptions(request.query);
+  const predicate = parseSelection(sent, selectable);
+  const options = checkedListOptions(sent, {
+    isWatchListEnabled: types.gates.isEnabled('WatchList'),
+  });
+  if (info.isNamed && predicate.fields.length > 0 && predicate.name !== info.name) {
+    throw badRequest("fieldSelector metadata.name doesn't match requested name");
+  }
+  const wanted = info.isNamed ? info.name : predicate.name;
+  // A name that cannot be part of a key is left to the predicate, which then matches nothing.
+  const name = wanted && pathSegmentProblems(wanted).length === 0 ? wanted : undefined;
   const namespace = definition.isNamespaced && info.namespace !== '' ? info.namespace : undefined;
-  return { scope: { namespace, name }, predicate };
+  return { options, selection: { scope: { namespace, name }, predicate } };
 }

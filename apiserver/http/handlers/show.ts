@@ -4,21 +4,15 @@ import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import { partialObjectMetadata, tableOf, type TableObjectPolicy } from '../../machinery/table';
 import { badRequest } from '../../machinery/status';
-import type { Representation, Servable } from '../encoding/negotiate';
-import type { RequestContext } from '../request-context';
+import { scaleOf, scalePrinter } from '../../registry';
+import { checkPartialKind, type Representation } from '../encoding/negotiate';
+import type { ResourceRequestContext } from '../request-context';
 import { bytesResponse } from '../encoding/respond';
 import type { HandlerParts, ServedObject, ServedResource } from '../served-resource';
 
-/** The forms and encodings that a single object supports. */
-export const SERVABLE_OBJECT: Servable = {
-  table: true,
-  partial: 'PartialObjectMetadata',
-  yaml: true,
-};
-
-/** Responds with an object in the negotiated form. */
+/** Responds with an object, or for `/scale` with its Scale, in the negotiated form. */
 export function showObject(
-  context: RequestContext,
+  context: ResourceRequestContext,
   representation: Representation,
   answer: {
     readonly status: number;
@@ -27,29 +21,42 @@ export function showObject(
     readonly parts: HandlerParts;
   },
 ): ApiResponse {
-  const { status, served } = answer;
+  const { status, resource } = answer;
+  const isScale = context.info.subresource === 'scale';
+  const served = isScale ? servedScale(answer.served, resource) : answer.served;
   const { form } = representation;
-  switch (form.kind) {
-    case 'object':
-      return bytesResponse(context, representation, { status, json: served.json });
-    case 'partial': {
-      const json = encodeJson(partialObjectMetadata(served.object, form.version));
-      return bytesResponse(context, representation, { status, json });
-    }
-    case 'table': {
-      const { resourceVersion } = served.object.metadata;
-      const table = tableOf({
-        printer: answer.resource.printer,
-        objects: [served.object],
-        metadata: resourceVersion === undefined ? {} : { resourceVersion },
-        includeObject: includeObjectOf(context.request.query),
-        version: form.version,
-        includeColumns: true,
-        nowMs: answer.parts.clock.wallMs(),
-      });
-      return bytesResponse(context, representation, { status, json: encodeJson(table) });
-    }
-  }
+  if (form.kind !== 'table') return showDocument(context, representation, { status, served });
+  const { resourceVersion } = served.object.metadata;
+  const table = tableOf({
+    printer: isScale ? scalePrinter(resource.definition) : resource.printer,
+    objects: [served],
+    metadata: resourceVersion === undefined ? {} : { resourceVersion },
+    includeObject: includeObjectOf(context.request.query),
+    version: form.version,
+    includeColumns: true,
+    nowMs: answer.parts.clock.wallMs(),
+  });
+  return bytesResponse(context, representation, { status, json: encodeJson(table) });
+}
+
+function servedScale(scaled: ServedObject, { definition }: ServedResource): ServedObject {
+  const object = scaleOf(scaled.object, definition.custom?.scale);
+  return { object, json: encodeJson(object) };
+}
+
+/** Responds with an object or its metadata. */
+export function showDocument(
+  context: ResourceRequestContext,
+  representation: Representation,
+  { status, served }: { readonly status: number; readonly served: ServedObject },
+): ApiResponse {
+  const { form } = representation;
+  checkPartialKind(form, 'object');
+  const json =
+    form.kind === 'partial'
+      ? encodeJson(partialObjectMetadata(served.object, form.version))
+      : served.json;
+  return bytesResponse(context, representation, { status, json });
 }
 
 /** How much of the objects a Table carries (K36). */

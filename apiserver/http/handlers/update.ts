@@ -7,10 +7,9 @@ import {
   type ResourceDefinition,
   type UpdateTarget,
 } from '../../registry';
-import { readObject } from '../encoding/body';
+import { readWrite } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
 import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
-import { parseWriteOptions } from '../encoding/write-options';
 import { showWritten, writtenRepresentation } from './show-written';
 import { withNamespace, writeContext } from './write-context';
 
@@ -23,11 +22,9 @@ export async function handleUpdate(
   const { definition, store } = resource;
   const { info } = context;
   const representation = writtenRepresentation(context);
-  const options = parseWriteOptions(context.request.query, 'UpdateOptions');
-  const body = await readObject(context, parts.limits.requestBodyBytesMax, {
+  const { body, options } = await readWrite(context, parts.limits.requestBodyBytesMax, {
     ...bodyTypeOf(definition, info.subresource),
     types: parts.types,
-    fieldValidation: options.fieldValidation,
   });
   checkUrlMatch(context, resource, body);
   const named = withUrlIdentity(context, resource, body);

@@ -1,19 +1,17 @@
 /** WATCH (K6, K10, K33, K34): validates the options, then responds with a stream of frames. */
 import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
-import { parseListOptions, selectWatch } from '../../machinery/list-options';
+import { selectWatch } from '../../machinery/list-options';
+import { notAcceptable } from '../../machinery/status';
 import { PROTOBUF_TYPE } from '../../schema';
 import { targetLabels } from '../filters/measure';
-import type { Servable } from '../encoding/negotiate';
+import { ALL_FORMS, checkPartialKind, WITHOUT_TABLE } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { watchFrames, type FrameOptions } from '../encoding/watch-stream';
-import { selectionOf } from './selection';
+import { readSelection } from './selection';
 import { includeObjectOf } from './show';
-
-/** The forms and encodings that watch events support. */
-const SERVABLE_WATCH: Servable = { table: true, partial: 'PartialObjectMetadata', yaml: false };
 
 /** Starts the watch. Once the stream has begun, failures become ERROR events (K10). */
 export async function handleWatch(
@@ -21,14 +19,22 @@ export async function handleWatch(
   resource: ServedResource,
   parts: HandlerParts,
 ): Promise<ApiResponse> {
-  const { form, mediaType } = representationFor(context, SERVABLE_WATCH);
+  // An Accept header that cannot be served is reported before bad options.
+  const preferred = representationFor(context, ALL_FORMS);
+  const { options, selection } = readSelection(context, resource, parts);
+  const selected = selectWatch(options);
+  const hasTable =
+    !selected.initialEventsEnd ||
+    context.isLenient ||
+    parts.types.gates.isEnabled('WatchListAsTable');
+  const { mediaType } = preferred;
+  const { form } = hasTable ? preferred : representationFor(context, WITHOUT_TABLE);
   const encoding = mediaType === PROTOBUF_TYPE ? protobufEncoding(context) : 'json';
-  const options = parseListOptions(context.request.query);
-  const selected = selectWatch(options, {
-    isWatchListEnabled: parts.types.gates.isEnabled('WatchList'),
-  });
-  const selection = selectionOf(context, resource, options);
-  const includeObject = includeObjectOf(context.request.query);
+  const includeObject = form.kind === 'table' ? includeObjectOf(context.request.query) : 'Metadata';
+  if (mediaType === 'application/yaml') {
+    throw notAcceptable(['application/json', PROTOBUF_TYPE].map((type) => `${type};stream=watch`));
+  }
+  checkPartialKind(form, 'object');
   const timeoutMs = lifetimeMs(options.timeoutSeconds, parts);
 
   const end = sharedAbortController();

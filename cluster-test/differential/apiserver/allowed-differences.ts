@@ -1,15 +1,6 @@
 /** Every way in which keelson may differ from a kube-apiserver of the version that it serves. */
-import type { Aspect, Difference } from './compare';
-
-/** A difference is allowed if it matches every pattern that an entry has. */
-export interface AllowedDifference {
-  readonly reason: string;
-  readonly caseName: RegExp;
-  readonly aspects: readonly Aspect[];
-  readonly at?: RegExp;
-  readonly keelson?: RegExp;
-  readonly reference?: RegExp;
-}
+import type { AllowedDifference, Difference } from './compare';
+import { ALLOWED_ON_THE_WIRE } from './wire/allowed-differences';
 
 const ABSENT = /^\(absent\)$/;
 
@@ -117,7 +108,7 @@ const ALLOWED: readonly AllowedDifference[] = [
 
 /** Why a difference is allowed; undefined if it is not. */
 export function allowanceFor(caseName: string, difference: Difference): string | undefined {
-  return ALLOWED.find(
+  return [...ALLOWED, ...ALLOWED_ON_THE_WIRE].find(
     (entry) =>
       entry.caseName.test(caseName) &&
       entry.aspects.includes(difference.aspect) &&

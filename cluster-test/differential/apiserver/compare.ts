@@ -6,7 +6,7 @@ import type { NormalResponse } from './normalise';
 import { SETUP_FAILED } from './play';
 
 /** What differs. `wording`, the text of an error or a column's description, never fails a run. */
-export type Aspect = 'code' | 'body' | 'warnings' | 'causes' | 'calls' | 'wording';
+export type Aspect = 'code' | 'body' | 'warnings' | 'causes' | 'calls' | 'encoding' | 'wording';
 
 /** One difference. */
 export interface Difference {
@@ -15,6 +15,16 @@ export interface Difference {
   readonly at: string;
   readonly keelson: string;
   readonly reference: string;
+}
+
+/** A difference is allowed if it matches every pattern that an entry has. */
+export interface AllowedDifference {
+  readonly reason: string;
+  readonly caseName: RegExp;
+  readonly aspects: readonly Aspect[];
+  readonly at?: RegExp;
+  readonly keelson?: RegExp;
+  readonly reference?: RegExp;
 }
 
 /** Shown for the side that lacks a field, warning or cause. */
@@ -26,6 +36,10 @@ export function compare(keelson: NormalResponse, reference: NormalResponse): rea
     const [cause = ''] = [...causesOf(reference).keys(), ...causesOf(keelson).keys()];
     const at = `${keelson.code} for ${reference.code} ${cause}`.trim();
     return [{ aspect: 'code', at, keelson: summary(keelson), reference: summary(reference) }];
+  }
+  const failure = textAt(reference.body, 'object', 'message');
+  if (textAt(reference.body, 'type') === 'ERROR' && textAt(keelson.body, 'type') !== 'ERROR') {
+    return [{ aspect: 'body', at: 'a failed watch', keelson: 'events', reference: failure }];
   }
   const warnings = compareMaps('warnings', warningsOf(keelson), warningsOf(reference));
   if (reference.code < 400) return [...warnings, ...compareJson(keelson.body, reference.body, '')];
@@ -44,6 +58,18 @@ export function compareCalls(
 ): readonly Difference[] {
   const differences = compareJson(normalise(keelson.calls), normalise(reference.calls), '');
   return differences.map((difference) => ({ ...difference, aspect: 'calls' }));
+}
+
+/** The difference in how two responses with the same code are encoded. */
+export function compareEncodings(
+  ours: NormalResponse,
+  theirs: NormalResponse,
+): readonly Difference[] {
+  const [keelson, reference] = [ours.encoding, theirs.encoding];
+  if (ours.code !== theirs.code || keelson === reference) return [];
+  return [
+    { aspect: 'encoding', at: `${ours.code} ${keelson} for ${reference}`, keelson, reference },
+  ];
 }
 
 function summary({ code, body }: NormalResponse): string {

@@ -13,6 +13,7 @@ import { SCENARIOS } from './scenarios';
 import { servedApi } from './served-api';
 import { startKeelson } from './servers/keelson';
 import { findReference, REFERENCE_VERSIONS } from './servers/reference';
+import { generateRequests } from './wire/generator';
 
 t.setTimeout(1_200_000);
 
@@ -65,7 +66,8 @@ for (const kubernetesVersion of isLongRun ? REFERENCE_VERSIONS : ['1.34']) {
           'test',
           200,
         );
-    const results = await runSuites(suites, keelson, reference);
+    const requests = generateRequests('test', isLongRun ? 5000 : 300);
+    const results = await runSuites([...suites, ...requests], keelson, reference);
     t.same(describeGroups(results, isUnexplained), []);
     const rejected = results.filter(({ isRejected }) => isRejected).length / results.length;
     t.ok(rejected > 0.2 && rejected < 0.8, 'the cases are a mix of valid and invalid');

@@ -25,12 +25,14 @@ import {
   startReference,
   type ReferenceBinary,
 } from './servers/reference';
+import { generateRequests } from './wire/generator';
 
 const USAGE = `Usage: npm run diff:kubernetes -- [options]
 
   --cases N        number of cases (10000); lifecycles, verdicts and scenarios always run
   --cel N          compare N generated CEL expressions in place of a sweep
-  --seed S         selects the mutations and their verbs, or the expressions (random)
+  --requests N     compare N generated methods, paths, parameters and media types instead
+  --seed S         selects the mutations and their verbs, the expressions or the requests (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
   --against V      the version of kube-apiserver, in .cache/kubernetes-V (the one on PATH)
@@ -44,6 +46,7 @@ const USAGE = `Usage: npm run diff:kubernetes -- [options]
 const OPTIONS = {
   cases: { type: 'string', default: '10000' },
   cel: { type: 'string' },
+  requests: { type: 'string' },
   seed: { type: 'string', default: String(randomInt(1e9)) },
   resource: { type: 'string' },
   grep: { type: 'string', default: '' },
@@ -116,7 +119,10 @@ async function main(): Promise<number> {
     return 0;
   }
   if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
-  if (!/^[1-9]\d*$/.test(options.cel ?? '1')) throw new Error('--cel must be a positive number');
+  for (const name of ['cel', 'requests'] as const) {
+    if (!/^[1-9]\d*$/.test(options[name] ?? '1'))
+      throw new Error(`--${name} must be a positive number`);
+  }
   const pattern = new RegExp(options.grep);
   const binary = findReference(
     parseKubernetesVersion(options.against ?? referenceVersion() ?? '1.34'),
@@ -146,10 +152,11 @@ async function main(): Promise<number> {
       options.resource === undefined
         ? servedSuites(reachableSuites(SCENARIOS, version), samples)
         : [];
-    const suites =
-      options.replay === undefined
+    const drawn = (): readonly Suite[] =>
+      options.requests === undefined
         ? [...sweep(samples, options.seed, Number(options.cases)), ...scenarios]
-        : readCases(options.replay);
+        : generateRequests(options.seed, Number(options.requests));
+    const suites = options.replay === undefined ? drawn() : readCases(options.replay);
     const matching = suites.map((suite) => ({
       ...suite,
       cases: suite.cases.filter(({ name }) => pattern.test(name)),

@@ -10,6 +10,8 @@ export interface NormalResponse {
   readonly warnings: readonly string[];
   readonly body: Json;
   readonly calls: Json;
+  /** The content type, and whether JSON is indented. */
+  readonly encoding: string;
 }
 
 /** Masked unless the case itself sent the value. Times in samples lie before 2025. */
@@ -20,6 +22,9 @@ const SERVER_CHOSEN: Readonly<Record<string, RegExp>> = {
   'kube-api-access-<suffix>': /kube-api-access-\w{5}/g,
   ':<node port>/': /:3\d{4}\//g,
 };
+
+/** A server may send these at any time. */
+const PERIODIC_BOOKMARK = /^\{"type":"BOOKMARK"(?!.*initial-events-end).*\n?/gm;
 
 const OPAQUE_FIELDS: ReadonlySet<string> = new Set(['resourceVersion', 'continue', 'token']);
 
@@ -49,10 +54,11 @@ export function normalise(responses: readonly Response[], sent: string): readonl
         rest.replace(pattern, (hit) => (sent.includes(hit) ? hit : label)),
       text,
     );
-  return responses.map(({ code, warnings, text, calls = '[]' }) => ({
+  return responses.map(({ code, warnings, text, calls = '[]', contentType = '' }) => ({
     code,
+    encoding: text.startsWith('{\n') ? `${contentType}, indented` : contentType,
     warnings: warnings.map(mask).sort(),
-    body: maskFields(parseBody(mask(text)), '', sent),
+    body: maskFields(parseBody(mask(text.replace(PERIODIC_BOOKMARK, ''))), '', sent),
     calls: maskFields(parseBody(mask(calls)), '', sent),
   }));
 }
@@ -73,7 +79,7 @@ function maskFields(value: Json, key: string, sent: string): Json {
     return value < 30_000 || sent.includes(String(value)) ? value : '<node port>';
   }
   if (typeof value !== 'string' || value === '') return value;
-  if (key === 'cells' && /^\d\d?s$/.test(value)) return '<age>';
+  if (key === 'cells' && /^(\d+s|\dm(\d+s)?)$/.test(value)) return '<age>';
   return OPAQUE_FIELDS.has(key) ? `<${key}>` : value;
 }
 

@@ -8,9 +8,11 @@ import { mutate } from './cases/mutations';
 import { parseBody } from './normalise';
 import { isWatch, type Request, type Response, type Server } from './servers/server';
 import { SuiteWebhooks } from './suite-webhooks';
+import { encodeBody } from './wire/encodings';
 
 const UNTIL_TIMEOUT_MS = 10_000;
 const UNTIL_INTERVAL_MS = 25;
+const OVERLAP_AFTER_MS = 10;
 
 /** A short, stable digest of a JSON value. */
 export function digest(value: unknown): string {
@@ -38,14 +40,15 @@ async function playCases(runner: CaseRunner, suite: Suite): Promise<readonly Res
   await runner.createNamespace();
   const setup = await runner.run(suite.setup, []);
   const failure = setup.find(({ code }, i) => code >= 400 && suite.setup[i]?.until === undefined);
-  const results: Response[][] = [];
-  for (const { steps } of suite.cases) {
-    results.push(
-      failure
-        ? steps.map(() => ({ ...failure, code: SETUP_FAILED }))
-        : await runner.run(steps, setup),
-    );
+  const started: Promise<Response[]>[] = [];
+  for (const { steps, overlaps = false } of suite.cases) {
+    const result = failure
+      ? Promise.resolve(steps.map(() => ({ ...failure, code: SETUP_FAILED })))
+      : runner.run(steps, setup);
+    started.push(result);
+    await (overlaps ? Promise.race([result, sleep(OVERLAP_AFTER_MS)]) : result);
   }
+  const results = await Promise.all(started);
   await runner.deleteCreated();
   return results;
 }
@@ -136,7 +139,8 @@ function requestOf(template: string, namespace: string, earlier: readonly Respon
     return String(value);
   };
   const expanded = template.replaceAll('$NS', namespace).replace(/\$\{(\d+)\.([\w.]+)\}/g, lookUp);
-  const { method, path, headers = {}, body, edit, until } = JSON.parse(expanded) as Step;
+  const step = JSON.parse(expanded) as Step;
+  const { method, path, headers = {}, body, edit, until } = step;
   const content = edit ? mutate(JSON.parse(earlier.at(-1)?.text ?? '{}') as Json, edit) : body;
   return {
     method,
@@ -148,6 +152,7 @@ function requestOf(template: string, namespace: string, earlier: readonly Respon
       content === undefined || typeof content === 'string'
         ? (content ?? '')
         : JSON.stringify(content),
+    bytes: encodeBody(step),
     until: until === undefined ? undefined : new RegExp(until),
   };
 }

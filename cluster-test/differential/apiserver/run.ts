@@ -2,7 +2,7 @@
 import { listAt } from '../../../apiserver/machinery/fields';
 import { allowanceFor } from './allowed-differences';
 import type { Suite } from './cases/case';
-import { compare, compareCalls, type Difference } from './compare';
+import { compare, compareCalls, compareEncodings, type Difference } from './compare';
 import { normalise, type NormalResponse } from './normalise';
 import { namespaceOf, play } from './play';
 import type { RecordedReference } from './recorded-reference';
@@ -40,7 +40,8 @@ export async function runSuites(
         const [our, their] = [actual[step], expected[step]];
         if (!our || !their) throw new Error(`${name}: no response to step ${step}`);
         const calls = ignoreCalls ? [] : compareCalls(our, their, suite.normaliseCalls);
-        return [...compare(our, their), ...calls]
+        const encodings = suite.comparesEncoding === true ? compareEncodings(our, their) : [];
+        return [...compare(our, their), ...calls, ...encodings]
           .filter(({ aspect }) => !setup || aspect === 'code')
           .map((each) => (suite.exactWording === true ? asExact(each) : each))
           .map((each) => ({

@@ -143,7 +143,7 @@ t.test('bad requests get a Status that says what is wrong', async (t) => {
       [`${pods}?fieldSelector=x%3Dy`, 400, /field label not supported: x/],
       [`${pods}?continue=nonsense`, 400, /continue/],
       [`${pods}?resourceVersionMatch=Exact`, 422, /resourceVersionMatch is forbidden/],
-      [`${pods}/a%2Fb`, 400, /may not contain/],
+      [`${pods}/a%25b`, 400, /may not contain/],
       [`${pods}/nobody`, 404, /"reason":"NotFound"/],
       ['/apis/nothing.io/v1/things', 404, /404 page not found/],
       ['/api/v1/namespaces/%zz/pods', 400, /./],

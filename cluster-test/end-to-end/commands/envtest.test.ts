@@ -160,6 +160,7 @@ t.test('with --persistent, data survives a restart of both on a new port', { ski
   const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
   await Promise.all([start.etcd(url), start.apiServer(`--etcd-servers=${url}`)]);
   t.equal(await send('GET', `${DEFAULT}/configmaps/a`), 200);
+  t.equal(await send('GET', `${DEFAULT}/configmaps?limit=`), 400, 'it fails as Kubernetes does');
   for (const route of ['cluster', 'history?resource=cm&name=a', 'object?resource=cm&name=a']) {
     t.equal(await send('GET', `/keelson/v1/${route}`), 200);
   }

@@ -88,7 +88,7 @@ const RULES: Readonly<Record<keyof ApiServerOptions, LenientRule>> = {
   withoutCache: FLAG,
   encryption: essential(OBJECT, 'encryptionProviderConfig'),
   undecodable: oneOf('reject', 'report', 'allow'),
-  removedCrdVersions: oneOf('fail', 'warn'),
+  failAsKubernetes: FLAG,
   auditLog: essential(OBJECT, 'auditLogPath'),
   flags: OBJECT,
   ...rulesOf(offeredBy(API_SETTINGS, 'library')),

@@ -2,6 +2,7 @@ import t from 'tap';
 import { readApiFile } from '../../../../base/node';
 import type { JsonObject } from '../../../machinery/object';
 import { loadBuiltinTypes } from '../../../schema';
+import { builtTypesOf } from '../../../schema/test-support/built-types';
 import { builtinResources } from '../index';
 
 const types = loadBuiltinTypes({
@@ -105,6 +106,13 @@ t.test('tables have the columns of Kubernetes (K36)', (t) => {
       each.printer?.columns.length,
       `${each.resource}: an empty object prints`,
     );
+  }
+  t.end();
+});
+
+t.test('every kind prints the empty object of a bookmark (K15)', (t) => {
+  for (const { resource, printer } of builtinResources(builtTypesOf('latest'))) {
+    t.doesNotThrow(() => printer?.cells({ metadata: {} }, now), resource);
   }
   t.end();
 });

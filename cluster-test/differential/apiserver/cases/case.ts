@@ -13,6 +13,8 @@ export interface Step {
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON; a string is sent verbatim. */
   readonly body?: Json;
+  /** Sends the body in this encoding, whatever the headers say. */
+  readonly encoding?: 'yaml' | 'protobuf';
   /** In place of `body`: the previous step's response, with this mutation. */
   readonly edit?: Mutation;
   /** Only the status code is compared. */
@@ -31,6 +33,8 @@ export interface Step {
 export interface Case {
   readonly name: string;
   readonly steps: readonly Step[];
+  /** The next case may start while this one waits for the end of a watch. */
+  readonly overlaps?: boolean;
 }
 
 /**
@@ -53,6 +57,8 @@ export interface Suite {
   readonly poolCalls?: boolean;
   /** Whether a difference in an error message fails the run. */
   readonly exactWording?: boolean;
+  /** Whether the content type and indentation of responses are compared too. */
+  readonly comparesEncoding?: boolean;
 }
 
 /** The headers that select a patch type. */

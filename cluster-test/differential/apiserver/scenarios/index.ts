@@ -1,9 +1,10 @@
-/** Suites in which the API server calls out or evaluates policies. Their cases run in order. */
+/** Suites that also state what they expect, such as of webhooks and policies. Their cases run in order. */
 import type { Suite } from '../cases/case';
 import { AGGREGATION_SUITE } from './aggregation';
 import { CONVERSION_SUITES } from './conversion';
 import { MIGRATION_SUITE } from './migration';
 import { POLICY_SUITES } from './policies';
+import { REQUEST_FORM_SUITE } from './request-forms';
 import { SELECTOR_SUITE, VERSION_SUITE } from './versions';
 import { WEBHOOK_MATCHING_SUITES } from './webhook-matching';
 import { WEBHOOK_RESPONSE_SUITES } from './webhook-responses';
@@ -17,6 +18,7 @@ export const SCENARIOS: readonly Suite[] = [
   ...POLICY_SUITES,
   ...CONVERSION_SUITES,
   MIGRATION_SUITE,
+  REQUEST_FORM_SUITE,
   AGGREGATION_SUITE,
   VERSION_SUITE,
   SELECTOR_SUITE,

@@ -9,6 +9,7 @@ import {
   type Authenticator,
 } from '../../../../apiserver/auth';
 import type { FeatureSettings } from '../../../../apiserver/features';
+import { splitUrl } from '../../../../apiserver/http/server/request-head';
 import type { ApiHandler } from '../../../../apiserver/machinery/api-handler';
 import { requestEntityTooLarge } from '../../../../apiserver/machinery/status';
 import { ModelKv } from '../../../../apiserver/storage/test-support/model-kv';
@@ -19,7 +20,10 @@ import { nullLogger } from '../../../../base/ports/logger';
 import { SeededRandom } from '../../../../base/ports/random';
 import { ISSUER } from '../../../launch/kube-apiserver';
 import { frontProxyPki } from './front-proxy';
-import { headersOf, readText, USERS, type Request, type Response, type Server } from './server';
+import { headersOf, readContent, USERS, type Request, type Response, type Server } from './server';
+
+/** Ends a watch that should have been rejected or timed out. */
+const WATCH_MS_MAX = 10_000;
 
 const staticTokens: Authenticator = {
   authenticate({ headers }) {
@@ -40,7 +44,7 @@ export async function startKeelson(features: FeatureSettings = {}): Promise<Serv
     random: new SeededRandom('diff'),
     logger: nullLogger,
     readApiFile,
-    removedCrdVersions: 'fail',
+    failAsKubernetes: true,
     controllers: ['api-services', 'definition-names', 'definition-removal'],
     authenticators: ({ storageOf }) => [
       staticTokens,
@@ -57,13 +61,13 @@ export async function startKeelson(features: FeatureSettings = {}): Promise<Serv
 }
 
 async function send(handle: ApiHandler, request: Request): Promise<Response> {
-  const url = new URL(request.path, 'https://localhost');
-  const bytes = Buffer.from(request.body);
+  const { path, query } = splitUrl(request.path);
+  const bytes = request.bytes ?? Buffer.from(request.body);
   const connection = new AbortController();
   const { status, headers, body } = await handle({
     method: request.method,
-    path: url.pathname,
-    query: url.searchParams,
+    path,
+    query: new URLSearchParams(query),
     headers: headersOf(request),
     certificate: undefined,
     remoteAddress: '127.0.0.1',
@@ -73,8 +77,11 @@ async function send(handle: ApiHandler, request: Request): Promise<Response> {
         : Promise.resolve(bytes),
     signal: connection.signal,
   });
-  const text =
-    body instanceof Uint8Array ? Buffer.from(body).toString() : await readText(body, request);
+  const chunks = body instanceof Uint8Array ? [body] : body;
+  const type = headers['content-type']?.toString();
+  const deadline = setTimeout(() => connection.abort(), WATCH_MS_MAX);
+  const content = await readContent(request.method === 'HEAD' ? [] : chunks, request, type);
+  clearTimeout(deadline);
   connection.abort();
-  return { code: status, warnings: [headers['warning'] ?? []].flat(), text };
+  return { code: status, warnings: [headers['warning'] ?? []].flat(), ...content };
 }

@@ -11,7 +11,7 @@ import { whyUnusable } from '../../etcd/etcd-oracle';
 import { startEtcd } from '../../../launch/etcd-process';
 import { prepareKubeApiserver } from '../../../launch/kube-apiserver';
 import { writeFrontProxy } from './front-proxy';
-import { headersOf, readText, USERS, type Request, type Response, type Server } from './server';
+import { headersOf, readContent, USERS, type Request, type Response, type Server } from './server';
 
 /** By gate, the resources that are beta before keelson serves them, and their version then. */
 const BETAS = [
@@ -134,12 +134,12 @@ async function sendAsBeta(
 }
 
 async function send(agent: Agent, target: Target, request: Request): Promise<Response> {
-  const { method, path, body } = request;
+  const { method, path, bytes: body = request.body } = request;
   const headers = { ...headersOf(request), 'content-length': String(Buffer.byteLength(body)) };
   const { response } = await open1(target, { agent, method, path, headers, body });
   return {
     code: response.statusCode ?? 0,
     warnings: response.headersDistinct['warning'] ?? [],
-    text: await readText(response, request),
+    ...(await readContent(response, request, response.headers['content-type'])),
   };
 }

@@ -1,4 +1,5 @@
 /** The interface that both API servers are driven through. */
+import { decodeBody } from '../wire/encodings';
 
 /** A request, with header names in lower case. */
 export interface Request {
@@ -6,6 +7,8 @@ export interface Request {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
+  /** Sent in place of `body`. */
+  readonly bytes?: Uint8Array | undefined;
   /** Ends a watch as soon as its text matches. */
   readonly until?: RegExp | undefined;
 }
@@ -15,6 +18,7 @@ export interface Response {
   readonly code: number;
   readonly warnings: readonly string[];
   readonly text: string;
+  readonly contentType?: string;
   /** What the suite's webhooks received meanwhile: a JSON list of method, URL and body. */
   readonly calls?: string;
 }
@@ -31,15 +35,16 @@ export const USERS = [
   { name: 'alice', uid: '2', groups: [], extra: {} },
 ] as const;
 
-/** The request's headers with their defaults. */
+/** The request's headers with their defaults. An empty one is not sent. */
 export function headersOf({ method, headers }: Request): Record<string, string> {
-  return {
+  const all = {
     authorization: 'Bearer admin',
     'user-agent': 'replay',
     accept: 'application/json',
     'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
     ...headers,
   };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ''));
 }
 
 /** Whether the response to a request is a stream of events. */
@@ -48,12 +53,15 @@ export function isWatch({ path }: Request): boolean {
 }
 
 /** Reads a response body to its end, or a watch until it has what the request waits for. */
-export async function readText(body: AsyncIterable<Uint8Array>, request: Request): Promise<string> {
-  const decoder = new TextDecoder();
-  let text = '';
+export async function readContent(
+  body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  request: Request,
+  contentType = '',
+): Promise<Pick<Response, 'text' | 'contentType'>> {
+  const chunks: Uint8Array[] = [];
   for await (const chunk of body) {
-    text += decoder.decode(chunk, { stream: true });
-    if (isWatch(request) && request.until?.test(text) === true) break;
+    chunks.push(chunk);
+    if (isWatch(request) && request.until?.test(Buffer.concat(chunks).toString()) === true) break;
   }
-  return text;
+  return { contentType, text: decodeBody(contentType, Buffer.concat(chunks)) };
 }

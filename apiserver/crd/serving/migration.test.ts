@@ -1,0 +1,113 @@
+/** Warnings, findings and watches when a CRD loses a version. A scenario has the status codes. */
+import t, { type Test } from 'tap';
+import type { ApiServerOptions } from '../../api-server-options';
+import type { FindingPage } from '../../control/findings/finding';
+import { startTestApi } from '../../test-support/test-api';
+import { versionWithSpec, widgetDefinition } from '../schema/test-support/definitions';
+
+const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+const CRD = `${CRDS}/widgets.example.com`;
+const widgets = (version: string) => `/apis/example.com/${version}/namespaces/default/widgets`;
+const WIDGET = `${widgets('v2')}/a`;
+
+const versionsOf = (...names: string[]) =>
+  names.map((name, i) => ({
+    ...versionWithSpec({ type: 'string' }),
+    name,
+    served: true,
+    storage: i === 0,
+  }));
+
+/** Applies a widget as v1, and then makes v2 the storage version. */
+async function start(
+  t: Test,
+  options: Pick<ApiServerOptions, 'failAsKubernetes' | 'withoutCache'>,
+) {
+  const api = await startTestApi(t, {
+    ...options,
+    controllers: ['definition-names', 'definition-removal'],
+    control: { faults: true },
+  });
+  const patch = (url: string, body: object) => api.patch(url, 'merge', body);
+  const apply = (version: string) => {
+    const widget = {
+      apiVersion: `example.com/${version}`,
+      kind: 'Widget',
+      metadata: { name: 'a' },
+      spec: 'x',
+    };
+    return api.apply(`${widgets(version)}/a`, 'm', widget);
+  };
+  const untilStatus = (version: string, status: number) =>
+    api.until(async () => (await api.get(widgets(version))).status === status);
+  await api.post(CRDS, widgetDefinition(versionsOf('v1')));
+  await untilStatus('v1', 200);
+  await apply('v1');
+  await patch(CRD, { spec: { versions: versionsOf('v2', 'v1') } });
+  await untilStatus('v2', 200);
+  const removeV1 = async () => {
+    await patch(`${CRD}/status`, { status: { storedVersions: ['v2'] } });
+    await patch(CRD, { spec: { versions: versionsOf('v2') } });
+    await untilStatus('v1', 404);
+  };
+  const findings = async () =>
+    (JSON.parse((await api.get('/keelson/v1/findings')).text) as FindingPage).items;
+  return { api, patch, apply, removeV1, findings };
+}
+
+t.test('a complete migration is no finding', async (t) => {
+  const { api, patch, apply, removeV1, findings } = await start(t, { failAsKubernetes: true });
+  await patch(WIDGET, { metadata: { managedFields: [{}] } });
+  await removeV1();
+  t.equal((await api.get(widgets('v2'))).status, 200);
+  t.equal((await apply('v2')).status, 200);
+  t.same(await findings(), []);
+});
+
+t.test('an object that was not rewritten ends watches, and is a finding', async (t) => {
+  const { api, removeV1, findings } = await start(t, { failAsKubernetes: true });
+  const watch = await api.watch(`${widgets('v2')}?watch=1`);
+  await watch.next();
+  await removeV1();
+  t.ok(await watch.ended());
+  t.equal((await api.get(widgets('v2').replace('default', 'other'))).status, 429);
+  const message = /^widgets.example.com default\/a is stored as example.com\/v1/;
+  t.match(await findings(), [
+    { kind: 'broken-migration', message, remedy: /Put the version back/ },
+  ]);
+});
+
+t.test(
+  'a CRD that cannot be deleted is a finding, though no client reads its objects',
+  async (t) => {
+    const { api, removeV1, findings } = await start(t, { failAsKubernetes: true });
+    await removeV1();
+    await api.delete(CRD);
+    await api.until(async () => (await findings()).length > 0);
+    t.match(await findings(), [{ kind: 'broken-migration', name: 'a' }]);
+    t.equal((await api.get(CRD)).status, 200);
+  },
+);
+
+t.test('a manager that was left behind is a finding', async (t) => {
+  const { patch, apply, removeV1, findings } = await start(t, { failAsKubernetes: true });
+  await patch(WIDGET, {});
+  await removeV1();
+  t.equal((await apply('v2')).status, 500);
+  t.match(await findings(), [{ name: 'a', field: 'metadata.managedFields', remedy: /delete its/ }]);
+});
+
+for (const withoutCache of [false, true]) {
+  t.test(`by default it warns until the object is written (cache: ${!withoutCache})`, async (t) => {
+    const { api, apply, removeV1 } = await start(t, { withoutCache });
+    await removeV1();
+    t.match(await api.get(widgets('v2')), {
+      json: { items: [{ apiVersion: 'example.com/v2', spec: 'x' }] },
+      headers: { warning: [/a Widget is stored as example.com\/v1/] },
+    });
+    const { status, headers } = await apply('v2');
+    t.equal(status, 200);
+    t.match(String(headers['warning']), /dropped the managedFields in example.com\/v1/);
+    await t.resolves(api.until(async () => !('warning' in (await api.get(WIDGET)).headers)));
+  });
+}
