@@ -10,6 +10,8 @@ export interface ClusterNetwork {
 export interface ClusterView {
   /** The cluster IP of the Service `kubernetes`. */
   apiIp(): string | undefined;
+  /** Of the Nodes that work, and so serve node ports. */
+  nodeIps(): readonly string[];
   routes(): readonly Route[];
   /** All records of a name in lower case, without a final dot. Undefined if it does not exist. */
   recordsOf(name: string): readonly DnsRecord[] | undefined;
@@ -22,8 +24,8 @@ export interface Route {
   readonly protocol: string;
   readonly port: number;
   readonly targets: readonly Target[];
-  /** For how long an idle client keeps its target. */
-  readonly affinitySeconds?: number | undefined;
+  /** For how long an idle client keeps its target, on all routes of one `scope`. */
+  readonly affinity?: { readonly scope: string; readonly seconds: number } | undefined;
 }
 
 /** Where a {@link Route} leads. */

@@ -4,6 +4,8 @@ import {
   keyIn,
   keyOf,
   NAMESPACES,
+  NETWORK_POLICIES,
+  NODES,
   SERVICES,
   watch,
   type Controller,
@@ -11,12 +13,16 @@ import {
   type EndpointSlice,
 } from '../../apiserver/controllers';
 import type { ClusterNetwork, ClusterView } from '../cluster-network';
+import { nodeIp } from '../kubelet';
+import { hasFailed, isSimulated } from '../simulated-node';
 import { recordsOf, type Directory } from './dns-records';
 import { clusterIpsOf, routesOf } from './service-routes';
 import { SERVICE_NAME } from './slice-writer';
 
 /** One key, so that a burst of changes becomes one update. */
-const KEYS = ['routes'];
+const ROUTES_KEY = 'routes';
+const NOT_ENFORCED =
+  'keelson does not enforce NetworkPolicies: running Pods still reach each other';
 
 /** The `service-proxy` controller, which takes the place of kube-proxy and CoreDNS. */
 export function serviceProxyController(
@@ -24,18 +30,30 @@ export function serviceProxyController(
   network: ClusterNetwork,
 ): Controller {
   const services = context.lister(SERVICES);
+  const nodes = context.lister(NODES);
+  const policies = context.lister(NETWORK_POLICIES);
+  const events = context.recorder('service-proxy');
   const directory = directoryOf(context);
   const view: ClusterView = {
     apiIp: () => services.get('default/kubernetes')?.spec.clusterIP,
+    nodeIps: () =>
+      nodes
+        .all()
+        .filter((node) => isSimulated(node) && !hasFailed(node))
+        .map(({ metadata }) => nodeIp(metadata.name)),
     routes: () => services.all().flatMap((each) => routesOf(each, directory.slicesOf(each))),
     recordsOf: (name) => recordsOf(name, directory),
   };
   // After a reset, a Pod may start before the first reconcile, which also reports any failure.
   network.follow(view).catch(() => undefined);
+  const routes = (): readonly string[] => [ROUTES_KEY];
   return {
-    watches: [watch(SERVICES, () => KEYS), watch(ENDPOINT_SLICES, () => KEYS)],
-    async reconcile() {
-      await network.follow(view);
+    for: NETWORK_POLICIES,
+    watches: [watch(SERVICES, routes), watch(ENDPOINT_SLICES, routes), watch(NODES, routes)],
+    async reconcile(key) {
+      if (key === ROUTES_KEY) await network.follow(view);
+      const policy = policies.get(key);
+      if (policy !== undefined) events.warning(policy, 'ProcessLimitation', NOT_ENFORCED);
       return undefined;
     },
   };

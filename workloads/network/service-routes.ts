@@ -1,7 +1,7 @@
 /** Where the addresses and node ports of a Service lead, as kube-proxy decides it. Pure. */
 import type { Endpoint, EndpointSlice, Service } from '../../apiserver/controllers';
 import type { Route, Target } from '../cluster-network';
-import { nodeIp } from '../kubelet/addresses';
+import { nodeIp } from '../kubelet';
 
 type Candidate = Endpoint & Target;
 
@@ -17,7 +17,7 @@ export function isReady({ conditions }: Endpoint): boolean {
   return conditions?.ready !== false;
 }
 
-/** `externalTrafficPolicy` has no effect, as every client is inside the cluster. */
+/** `externalTrafficPolicy` has no effect: every client counts as inside the cluster. */
 export function routesOf(service: Service, slices: readonly EndpointSlice[]): readonly Route[] {
   const { metadata, spec, status } = service;
   const clusterIps = clusterIpsOf(service);
@@ -26,10 +26,12 @@ export function routesOf(service: Service, slices: readonly EndpointSlice[]): re
     ...(spec.externalIPs ?? []),
     ...(status.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []),
   ];
-  const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
+  const seconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   return (spec.ports ?? []).flatMap(({ name = '', protocol = 'TCP', port, nodePort }) => {
     const candidates = slices.flatMap((slice) => candidatesOf(slice, name, protocol));
-    const route = { protocol, port, affinitySeconds, targets: targetsOf(candidates) };
+    const affinity =
+      seconds === undefined ? undefined : { scope: `${metadata.uid}/${name}`, seconds };
+    const route = { protocol, port, affinity, targets: targetsOf(candidates) };
     const targets = spec.internalTrafficPolicy === 'Local' ? byNode(candidates) : route.targets;
     return [
       ...clusterIps.map((ip) => ({ ...route, ip, targets })),

@@ -8,6 +8,9 @@ type Lookup = ClusterView['recordsOf'];
 
 const CODES = { ok: 0, formatError: 1, serverFailure: 2, noSuchName: 3, notImplemented: 4 };
 const OPCODE_BITS = 0x7800;
+const HEADER_BYTES = 12;
+const ANSWER_COUNT_OFFSET = 6;
+const POINTER_TO_QUESTION = Buffer.from([0xc0, HEADER_BYTES]);
 const TTL_SECONDS = 5;
 const ALIASES_MAX = 8;
 const UDP_BYTES = { plain: 512, extended: 4_096 };
@@ -54,7 +57,7 @@ function respond(bytes: Buffer, lookup: Lookup, bytesMax?: number): Buffer | und
     const { type, id, flags = 0, questions = [], additionals = [] } = dns.decode(bytes);
     if (type !== 'query') return undefined;
     const { code, answers = [] } =
-      (flags & OPCODE_BITS) === 0 ? resolve(questions, lookup) : { code: CODES.notImplemented };
+      (flags & OPCODE_BITS) === 0 ? resolve(questions, lookup, id) : { code: CODES.notImplemented };
     const edns = additionals.find((each) => each.type === 'OPT');
     const offered = Math.max(edns?.udpPayloadSize ?? 0, UDP_BYTES.plain);
     const udpPayloadSize = Math.min(offered, UDP_BYTES.extended);
@@ -76,17 +79,31 @@ function respond(bytes: Buffer, lookup: Lookup, bytesMax?: number): Buffer | und
 function encodeWithin(bytesMax: number, head: Packet, all: readonly Answer[]): Buffer {
   const { encode, encodingLength, TRUNCATED_RESPONSE } = codec();
   let size = encodingLength(head);
-  const answers = all.filter((answer) => {
-    size += encodingLength({ answers: [answer] }) - encodingLength({});
-    return size <= bytesMax;
-  });
+  const answers = all
+    .map((answer) => encodeAnswer(answer, head.questions?.[0]?.name))
+    .filter(({ length }) => (size += length) <= bytesMax);
   const flags = (head.flags ?? 0) | (answers.length < all.length ? TRUNCATED_RESPONSE : 0);
-  return encode({ ...head, flags, answers });
+  const frame = encode({ ...head, flags });
+  frame.writeUInt16BE(answers.length, ANSWER_COUNT_OFFSET);
+  const end = encodingLength({ questions: head.questions });
+  return Buffer.concat([frame.subarray(0, end), ...answers, frame.subarray(end)]);
 }
 
+/** The library compresses no name, so that only a quarter of the addresses would fit a datagram. */
+function encodeAnswer(answer: Answer, asked: string | undefined): Buffer {
+  const bytesOf = (name: string): Buffer =>
+    codec()
+      .encode({ answers: [{ ...answer, name }] })
+      .subarray(HEADER_BYTES);
+  if (answer.name !== asked) return bytesOf(answer.name);
+  return Buffer.concat([POINTER_TO_QUESTION, bytesOf('.').subarray(1)]);
+}
+
+/** The answers rotate with the query's `id`, so that clients spread over a headless Service. */
 function resolve(
   [question, ...others]: readonly Question[],
   lookup: Lookup,
+  id = 0,
 ): { readonly code: number; readonly answers?: readonly Answer[] } {
   if (question === undefined || others.length > 0) return { code: CODES.formatError };
   const answers: Answer[] = [];
@@ -95,6 +112,7 @@ function resolve(
     // An alias of an outside name exists, although it leads to no address.
     if (records === undefined && answers.length === 0) return { code: CODES.noSuchName };
     const found = (records ?? []).filter(({ type }) => type === question.type || type === 'CNAME');
+    found.push(...found.splice(0, id % found.length));
     answers.push(...found.map((record) => ({ ...record, name, ttl: TTL_SECONDS })));
     const [first] = found;
     if (first?.type !== 'CNAME' || question.type === 'CNAME') return { code: CODES.ok, answers };

@@ -5,7 +5,7 @@ import { GATEWAY_IP } from '../../../workloads';
 import { Holder } from './holder';
 import { inNetworkOf, POD_SYSCTLS, shell, sysctl, type Programs } from './programs';
 import { groupOf } from './rules';
-import { SocketMaker } from './socket-maker';
+import { LOOPBACK, SocketMaker } from './socket-maker';
 
 /** Where a host is attached. */
 export interface Attachment {
@@ -16,33 +16,35 @@ export interface Attachment {
   readonly nodeIp: string;
 }
 
-/** Longer than the default period of a probe. */
-const IDLE_MS_MAX = 15_000;
+/** Probes use a Node's loopback interface, and a new process could miss their timeout. */
+const IDLE_MS_MAX = { pod: 15_000, node: 3_600_000 };
 
 /** Its holder is a shell. The kernel removes its link and route with the namespace. */
 export class Host extends Holder {
   readonly #programs: Programs;
+  readonly #idleMsMax: number;
   #inside: { readonly maker: SocketMaker; readonly idle: NodeJS.Timeout } | undefined;
 
   constructor(programs: Programs, attachment: Attachment) {
     const script = shell(scriptOf(attachment));
     super(programs, [...inNetworkOf(attachment.routerPid), 'unshare', '--net', ...script]);
     this.#programs = programs;
+    this.#idleMsMax = IDLE_MS_MAX[attachment.ip === attachment.nodeIp ? 'node' : 'pod'];
   }
 
-  /** Connects to its loopback interface. That takes a large process, which soon ends again. */
+  /** Connects to its loopback interface. That takes a large process, which ends when it is idle. */
   async connectInside(host: string, port: number): Promise<Socket> {
     const pid = await this.pid;
     if (this.#inside === undefined) {
       const maker = new SocketMaker(this.#programs, inNetworkOf(pid));
-      this.#inside = { maker, idle: setTimeout(() => void this.#leave(), IDLE_MS_MAX) };
+      this.#inside = { maker, idle: setTimeout(() => void this.#leave(), this.#idleMsMax) };
       void maker.ended.then(() => (this.#inside?.maker === maker ? this.#leave() : undefined));
     }
     this.#inside.idle.refresh();
-    return this.#inside.maker.connect(host, port);
+    return this.#inside.maker.connectFirst(host === 'localhost' ? LOOPBACK : [host], port);
   }
 
-  /** Rethrows the failure of a connection to its address, with the most common cause if it applies. */
+  /** Rethrows the failure of a connection to its address, and names a common cause. */
   async explain(error: Error, port: number): Promise<never> {
     const sockets = await readFile(`/proc/${await this.pid}/net/tcp`, 'utf8').catch(() => '');
     const listener = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')} 00000000:0000`;

@@ -1,9 +1,9 @@
-/** Where the cluster's network cannot be built, a Pod has a loopback interface and the API server. */
+/** Without the cluster's network, a Pod has a loopback interface and the API server. */
 import { isIPv4, type AddressInfo, type Socket } from 'node:net';
 import { SERVICE_NAMES } from '../../../runtime/pki/profiles';
 import type { PodLink } from './pod-link';
 import { IN_NEW_NETWORK, POD_SYSCTLS, type Programs } from './programs';
-import { Connections, SocketMaker } from './socket-maker';
+import { Connections, LOOPBACK, SocketMaker } from './socket-maker';
 
 /** Where the Pod reaches the API server at port 443. Connections to the Pod do not use it. */
 const API_HOST = '127.0.0.2';
@@ -19,13 +19,8 @@ export async function openLonePod(
   const relay = (socket: Socket): void => connections.relay(socket, apiAddress());
   try {
     const pid = await maker.pid;
-    await programs.run(pid, POD_SYSCTLS);
-    const hasAddress =
-      isIPv4(ip) &&
-      (await programs.run(pid, [`ip address add ${ip} dev lo`]).then(
-        () => true,
-        () => false,
-      ));
+    const addresses = isIPv4(ip) ? [`ip address add ${ip} dev lo || :`] : [];
+    await programs.run(pid, [...POD_SYSCTLS, ...addresses]);
     const https = await maker.listen(API_HOST, 443, relay);
     const api = await maker.listen('127.0.0.1', 0, relay);
     return {
@@ -37,8 +32,7 @@ export async function openLonePod(
       vacate: (ports) => {
         if (ports.includes(443)) https.close();
       },
-      connect: async (port, host = ip) =>
-        connections.add(await maker.connect(host === ip && !hasAddress ? 'localhost' : host, port)),
+      connect: async (port) => connections.add(await maker.connectFirst([...LOOPBACK, ip], port)),
       close: () => maker.close(),
     };
   } catch (error) {

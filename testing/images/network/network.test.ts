@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { isPodReady, type Pod, type Service } from '../../../apiserver/controllers';
+import { isPodReady, type Event, type Pod, type Service } from '../../../apiserver/controllers';
 import { GATEWAY_IP, type Route } from '../../../workloads';
 import { startKeelson, type Keelson } from '../..';
 import { findProcess, listProcesses } from '../../command/process-table';
@@ -126,6 +126,12 @@ test('a cluster', async (t) => {
   await t.test('affinity and a local traffic policy narrow the choice', async (t) => {
     await addService(k, 'narrow', { sessionAffinity: 'ClientIP' });
     t.match(await a(`all('narrow', 81)`), /^[ab]$/);
+    for (const name of ['a', 'b', 'a']) {
+      for (const selector of [{ name }, { app: 'web' }]) {
+        await addService(k, 'narrow', { sessionAffinity: 'ClientIP', selector });
+        t.equal(await a(`all('narrow', 81)`), name, 'an endpoint that returns takes no client');
+      }
+    }
     await addService(k, 'narrow', { sessionAffinity: 'None', internalTrafficPolicy: 'Local' });
     t.same([await a(`all('narrow', 81)`), await b(`all('narrow', 81)`)], ['a', 'b']);
   });
@@ -143,6 +149,11 @@ test('a cluster', async (t) => {
     await addService(k, 'loop', { type: 'ExternalName', externalName: `loop.${ZONE}` });
     await a(`echo.send('no query', 53, '${GATEWAY_IP}'), 0`);
     t.equal(await b(`tcp('A.Peers')`), 'a');
+    const firsts = `Array.from({ length: 40 }, async () => (await dig('peers.${ZONE}'))[0])`;
+    t.ok(
+      (await b(`Promise.all(${firsts}).then((ips) => new Set(ips).size > 1)`)) === true,
+      'answers rotate',
+    );
     t.equal(await b(`all('alias', 81)`), 'a,b');
     const reverse = `${web.spec.clusterIP?.split('.').reverse().join('.')}.in-addr.arpa`;
     t.same(await b(`dig('${reverse}', 'PTR')`), [`web.${ZONE}`]);
@@ -196,6 +207,28 @@ test('a cluster', async (t) => {
     await k.reset(snapshot);
     t.equal(await b(`all('web', 81)`), 'a,b');
   });
+
+  await t.test(
+    'a failed Node serves no node port, and a NetworkPolicy gets an Event',
+    async (t) => {
+      await k.nodes.fail(two);
+      await k.apply({
+        apiVersion: 'networking.k8s.io/v1',
+        kind: 'NetworkPolicy',
+        metadata: { name: 'deny' },
+        spec: {},
+      });
+      const isOnPolicy = ({ involvedObject }: Event) => involvedObject.name === 'deny';
+      const events = await k.waitFor(
+        { resource: 'events' },
+        (all: Event[]) => all.some(isOnPolicy),
+        WAIT,
+      );
+      t.equal(events.find(isOnPolicy)?.reason, 'ProcessLimitation');
+      await settle(k);
+      t.equal(await a(`all('${ofB.hostIP}', ${web.spec.ports?.[0]?.nodePort})`), 'ECONNREFUSED');
+    },
+  );
 });
 
 test("connections go to the Pod's address, and a lost network is opened again", async (t) => {
@@ -222,29 +255,39 @@ test('more routes than fit one transaction take effect', async (t) => {
   const link = await network.join({ ip, networking: NETWORKING });
   t.teardown(() => link.close());
   t.same(link.warnings, []);
+  await t.rejects(network.join({ ip, networking: NETWORKING }), /Another Pod has the address/);
   const targets = Array.from({ length: 300 }, (_, i) => ({ ip, port: i + 1 }));
-  const route = { ip: '10.96.0.2', protocol: 'UDP', affinitySeconds: 9 };
+  const route = { ip: '10.96.0.2', protocol: 'UDP', affinity: { scope: 'a', seconds: 9 } };
   const routes: Route[] = [
     ...targets.map((target) => ({ ...route, port: target.port, targets: [target] })),
     { ...route, port: 999, targets },
     { ...route, ip: 'fd00::1', port: 1, targets },
   ];
-  const view = { apiIp: () => undefined, routes: () => routes, recordsOf: () => undefined };
+  const view = {
+    apiIp: () => undefined,
+    nodeIps: () => [],
+    routes: () => routes,
+    recordsOf: () => undefined,
+  };
   await t.resolves(network.follow(view));
   await t.resolves(network.follow({ ...view, routes: () => [] }));
   await network.close();
   t.equal(findProcess(link.pid), undefined);
 });
 
-test('where nftables fails, a Pod runs alone and says why', async (t) => {
+test('where nftables keeps failing, a Pod runs alone and says why', async (t) => {
   const folder = t.testdir();
-  writeFileSync(join(folder, 'nft'), '#!/bin/sh\necho no kernel support >&2; exit 1', {
-    mode: 0o755,
+  const linkWith = async (script: string) => {
+    writeFileSync(join(folder, 'nft'), `#!/bin/sh\n${script}`, { mode: 0o755 });
+    const network = new ServerNetwork(describeCaller({}), () => '', [folder, '/usr/sbin', '/sbin']);
+    const link = await network.join({ ip: '198.18.0.7', networking: NETWORKING });
+    await link.close();
+    await network.close();
+    return link;
+  };
+  t.match(await linkWith('echo no kernel support >&2; exit 1'), {
+    warnings: [/no other Pod, Service or DNS.*no kernel support/],
+    hosts: /kubernetes.default.svc/,
   });
-  const env = { PATH: `${folder}:${process.env['PATH']}` };
-  const { openPod } = await openRuntime(t, 'isolated', { env });
-  const pod = await openPod('web', { ip: '198.18.0.7', networking: NETWORKING });
-  const { warnings, ended } = await start(pod, { args: ['-c', 'cat /etc/hosts'] });
-  t.match(warnings, [/no other Pod, Service or DNS.*no kernel support/]);
-  t.match(await ended, { code: 0, output: /kubernetes.default.svc/ });
+  t.same((await linkWith('rm "$0"; exit 1')).warnings, [], 'but not after one failure');
 });

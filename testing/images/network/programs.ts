@@ -4,7 +4,7 @@ import { delimiter } from 'node:path';
 import type { Caller } from '../environment';
 import { findOnPath } from '../mappings';
 
-/** The `PATH` of a user without root often lacks them. */
+/** They precede `PATH`, which may lack them, and under npm may have another program named `nft`. */
 const SYSTEM_FOLDERS = ['/usr/sbin', '/sbin', '/usr/bin', '/bin'];
 const PACKAGES = { ip: 'iproute2', nft: 'nftables', unshare: 'util-linux' };
 const RUN_MS_MAX = 60_000;
@@ -43,8 +43,8 @@ export class Programs {
   /** The packages that a cluster's network needs, and that are not installed. */
   readonly missing: readonly string[];
 
-  constructor(caller: Caller) {
-    const searchPath = [...caller.searchPath, ...SYSTEM_FOLDERS];
+  constructor(caller: Caller, systemFolders: readonly string[] = SYSTEM_FOLDERS) {
+    const searchPath = [...systemFolders, ...caller.searchPath];
     this.env = { PATH: searchPath.join(delimiter) };
     this.missing = Object.entries(PACKAGES)
       .filter(([program]) => findOnPath(program, { ...caller, searchPath }) === undefined)

@@ -15,7 +15,7 @@ import { Host } from './host';
 import type { PodLink } from './pod-link';
 import { IN_NEW_NETWORK, sysctl, type Programs } from './programs';
 import { RuleTable } from './rule-table';
-import { ANY_NODE, DEAD_END } from './rules';
+import { ANY_NODE, DEAD_END, type Routing } from './rules';
 import { Connections, SocketMaker } from './socket-maker';
 
 /** A host, and the Pods that use it. Only a Node has several, and rules of its own. */
@@ -43,7 +43,9 @@ route add default dev ${DEAD_END}
 
 /** The router's namespace, and the hosts that are attached to it. */
 export class Router {
+  /** Resolves before its hosts end. */
   readonly ended: Promise<void>;
+  readonly #released: Promise<void>;
   readonly #programs: Programs;
   readonly #view: () => ClusterView;
   readonly #maker: SocketMaker;
@@ -58,8 +60,12 @@ export class Router {
     this.#programs = programs;
     this.#view = view;
     this.#maker = new SocketMaker(programs, IN_NEW_NETWORK);
-    this.#table = new RuleTable(programs, this.#maker.pid, () => this.#routes());
-    this.ended = this.#maker.ended.then(async () => {
+    this.#table = new RuleTable(programs, this.#maker.pid, () => ({
+      routes: this.#routes(),
+      nodeIps: [ANY_NODE, ...view().nodeIps()],
+    }));
+    this.ended = this.#maker.ended;
+    this.#released = this.ended.then(async () => {
       this.#connections.destroy();
       await Promise.all([...this.#members.values()].map(({ host }) => host.close()));
     });
@@ -69,7 +75,8 @@ export class Router {
   async start(apiAddress: () => string): Promise<void> {
     const [maker, connections] = [this.#maker, this.#connections];
     const lookup: ClusterView['recordsOf'] = (name) => this.#view().recordsOf(name);
-    await Promise.all([this.#programs.run(await maker.pid, SETUP, LINKS), this.#table.update()]);
+    await this.#programs.run(await maker.pid, SETUP, LINKS);
+    await this.#table.update();
     await maker.listen(GATEWAY_IP, API_PORT, (each) => connections.relay(each, apiAddress()));
     await maker.listen(GATEWAY_IP, DNS_PORT, (each) => serveTcp(connections.add(each), lookup));
     serveUdp(await maker.bind(GATEWAY_IP, DNS_PORT), lookup);
@@ -90,6 +97,8 @@ export class Router {
   async attach(ip: string, networking: PodNetworking): Promise<PodLink> {
     const routerPid = await this.#maker.pid;
     const pod = { ...networking };
+    if (ip !== pod.nodeIp && this.#members.has(ip))
+      throw new Error(`Another Pod has the address ${ip}.`);
     const { host, pods } = this.#members.get(ip) ?? this.#addHost(routerPid, ip, pod.nodeIp);
     pods.add(pod);
     const connections = new Connections();
@@ -120,18 +129,18 @@ export class Router {
 
   /** Connects to any address of the cluster. */
   async connect(ip: string, port: number): Promise<Socket> {
-    return this.#connections.add(await this.#maker.connect(ip, port));
+    return this.#connections.add(await this.#maker.connectFirst([ip], port));
   }
 
   async close(): Promise<void> {
     await this.#maker.close();
-    await this.ended;
+    await this.#released;
   }
 
   #addHost(routerPid: number, ip: string, nodeIp: string): Member {
     const host = new Host(this.#programs, { routerPid, index: ++this.#lastIndex, ip, nodeIp });
-    const table =
-      ip === nodeIp ? new RuleTable(this.#programs, host.pid, () => this.#ownPorts(ip)) : undefined;
+    const routing = (): Routing => ({ routes: this.#ownPorts(ip), nodeIps: [] });
+    const table = ip === nodeIp ? new RuleTable(this.#programs, host.pid, routing) : undefined;
     const member = { host, table, pods: new Set<PodNetworking>() };
     this.#members.set(ip, member);
     return member;

@@ -1,21 +1,22 @@
 /** The nftables rules of one network namespace. */
-import type { Route } from '../../../workloads';
 import type { Programs } from './programs';
-import { BASE_RULES, rulesOf, transactions, type Rules } from './rules';
+import { BASE_RULES, rulesOf, transactions, type Routing, type Rules } from './rules';
 
 /** Sends the kernel only what has changed. */
 export class RuleTable {
   readonly #send: (transaction: string) => Promise<void>;
-  readonly #routes: () => readonly Route[];
-  /** Undefined at first and after a failure, when all rules are written anew. */
+  readonly #routing: () => Routing;
+  /** Undefined at first and after a failure, when all rules are written again. */
   #applied: Rules | undefined;
+  #marks = new Map<string, number>();
+  #lastMark = 0;
   #last: Promise<unknown> = Promise.resolve();
   #waiting: Promise<void> | undefined;
 
-  constructor(programs: Programs, pid: Promise<number>, routes: () => readonly Route[]) {
+  constructor(programs: Programs, pid: Promise<number>, routing: () => Routing) {
     // nft opens its input by name, which fails for the socket that Node.js gives a child.
     this.#send = async (transaction) => programs.run(await pid, ['cat | nft -f -'], transaction);
-    this.#routes = routes;
+    this.#routing = routing;
   }
 
   /** Resolves once the current routes are in effect. Calls during an update share the next one. */
@@ -25,9 +26,20 @@ export class RuleTable {
     return this.#waiting;
   }
 
+  /** A target that returns gets a new mark, or it would take its old clients from another. */
+  #wanted(): Rules {
+    const known = this.#marks;
+    this.#marks = new Map();
+    return rulesOf(this.#routing(), (target) => {
+      const mark = this.#marks.get(target) ?? known.get(target) ?? ++this.#lastMark;
+      this.#marks.set(target, mark);
+      return mark;
+    });
+  }
+
   async #apply(): Promise<void> {
     this.#waiting = undefined;
-    const [before, after] = [this.#applied, rulesOf(this.#routes())];
+    const [before, after] = [this.#applied, this.#wanted()];
     this.#applied = undefined;
     const all = [...transactions(before ?? new Map(), after)];
     if (before === undefined) all[0] = BASE_RULES + (all[0] ?? '');

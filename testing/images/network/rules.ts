@@ -3,8 +3,18 @@ import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import type { Route, Target } from '../../../workloads';
 
-/** The commands that add and remove each route, by the name of its chain. */
+/** The commands that add and remove each route and Node, by a name. */
 export type Rules = ReadonlyMap<string, Readonly<Record<'add' | 'remove', readonly string[]>>>;
+
+/** What rules are made from. */
+export interface Routing {
+  readonly routes: readonly Route[];
+  /** The addresses that have the node ports. */
+  readonly nodeIps: readonly string[];
+}
+
+/** Gives the number under which the clients of a target are remembered. */
+type MarkOf = (target: string) => number;
 
 /** The interface of the router's default route. Whatever would leave by it is refused. */
 export const DEAD_END = 'outside';
@@ -18,6 +28,7 @@ const COMMANDS_MAX = 150;
 /** Replaces all rules with those that need no route. */
 export const BASE_RULES = `flush ruleset
 table ${TABLE} {
+  set nodes { type ipv4_addr; }
   ${dispatch('nat')}
   ${dispatch('zone')}
   set hairpins { type ipv4_addr . ipv4_addr; }
@@ -46,7 +57,7 @@ function dispatch(stage: string): string {
   map ${stage}_nodes { type inet_proto . inet_service : verdict; }
   chain ${stage}_lookup {
     ip daddr . meta l4proto . th dport vmap @${stage}_addresses
-    ip daddr ${ANY_NODE}/17 meta l4proto . th dport vmap @${stage}_nodes
+    ip daddr @nodes meta l4proto . th dport vmap @${stage}_nodes
   }`;
 }
 
@@ -58,12 +69,17 @@ export function groupOf(nodeIp: string): number {
   return numberOf(nodeIp) >>> 1;
 }
 
-/** Of two routes for one address and port, the later applies. Those that cannot work are left out. */
-export function rulesOf(routes: readonly Route[]): Rules {
+/** Of two routes for one address and port, the later applies. Unusable ones are left out. */
+export function rulesOf({ routes, nodeIps }: Routing, markOf: MarkOf): Rules {
   const usable = routes
     .map((route) => ({ ...route, targets: route.targets.filter(isValid) }))
     .filter(({ ip = ANY_NODE, port, targets }) => isValid({ ip, port }) && targets.length > 0);
-  return new Map(usable.map((route) => [nameOf(route), commandsOf(route)]));
+  const rules = new Map(usable.map((route) => [nameOf(route), commandsOf(route, markOf)]));
+  for (const ip of nodeIps) {
+    const element = `element ${TABLE} nodes { ${ip} }`;
+    rules.set(ip, { add: [`add ${element}`], remove: [`delete ${element}`] });
+  }
+  return rules;
 }
 
 /** The transactions that lead from `before` to `after`. A route changes at once if it fits one. */
@@ -88,12 +104,12 @@ function nameOf({ ip = 'nodes', protocol, port }: Route): string {
   return `${ip}_${PROTOCOLS.get(protocol)}_${port}`;
 }
 
-function commandsOf(route: Route): Record<'add' | 'remove', readonly string[]> {
+function commandsOf(route: Route, markOf: MarkOf): Record<'add' | 'remove', readonly string[]> {
   const { ip, protocol, port, targets } = route;
   const key = [ip ?? [], PROTOCOLS.get(protocol), port].flat().join(' . ');
-  const stages = new Map([['nat', natRules(route)]]);
+  const stages = new Map([['nat', natRules(route, markOf)]]);
   if (protocol === 'UDP') {
-    // A flow would keep a lost target for as long as it sends. In another zone it starts anew.
+    // A flow would keep a lost target for as long as it sends. In another zone it starts again.
     const zone = 1 + (numberOf(JSON.stringify(targets)) % 65_535);
     stages.set('zone', [`ct original zone set ${zone}`]);
   }
@@ -115,7 +131,7 @@ function commandsOf(route: Route): Record<'add' | 'remove', readonly string[]> {
 }
 
 /** Each target takes its share of what the earlier ones left. A known client skips the draw. */
-function natRules({ protocol, targets, affinitySeconds }: Route): readonly string[] {
+function natRules({ protocol, targets, affinity }: Route, markOf: MarkOf): readonly string[] {
   const known: string[] = [];
   const drawn: string[] = [];
   for (const [index, { ip, port, onlyFrom }] of targets.entries()) {
@@ -124,10 +140,10 @@ function natRules({ protocol, targets, affinitySeconds }: Route): readonly strin
     const remaining = targets.slice(index).filter((each) => each.onlyFrom === onlyFrom).length;
     const draw = `numgen random mod ${remaining} 0`;
     const send = `dnat to ${ip}:${port}`;
-    if (affinitySeconds === undefined) drawn.push(`${match} ${draw} ${send}`);
+    if (affinity === undefined) drawn.push(`${match} ${draw} ${send}`);
     else {
-      const mark = `meta mark set ${numberOf(`${protocol} ${send}`)}`;
-      const remember = `update @affinity { ip saddr . meta mark timeout ${affinitySeconds}s }`;
+      const mark = `meta mark set ${markOf(`${affinity.scope} ${ip}:${port}`)}`;
+      const remember = `update @affinity { ip saddr . meta mark timeout ${affinity.seconds}s }`;
       known.push(`${match} ${mark} ip saddr . meta mark @affinity ${remember} ${send}`);
       drawn.push(`${match} ${draw} ${mark} ${remember} ${send}`);
     }

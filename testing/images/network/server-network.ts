@@ -1,23 +1,35 @@
 /** Gives the Pods of one server their networks. It starts nothing before the first Pod. */
 import { isIPv4, type Socket } from 'node:net';
-import type { ClusterNetwork, ClusterView, PodIdentity } from '../../../workloads';
+import {
+  GATEWAY_IP,
+  type ClusterNetwork,
+  type ClusterView,
+  type PodIdentity,
+} from '../../../workloads';
 import type { Caller } from '../environment';
 import { openLonePod } from './lone-pod';
 import type { PodLink } from './pod-link';
 import { Programs } from './programs';
 import { Router } from './router';
 
+const SHORTAGE = /EAGAIN|E[MN]FILE|ENOMEM|fork|temporarily|allocate memory/;
+
 /** Implements {@link ClusterNetwork}. */
 export class ServerNetwork implements ClusterNetwork {
   readonly #programs: Programs;
   readonly #apiAddress: () => string;
-  #view: ClusterView = { apiIp: () => undefined, routes: () => [], recordsOf: () => undefined };
+  #view: ClusterView = {
+    apiIp: () => undefined,
+    nodeIps: () => [],
+    routes: () => [],
+    recordsOf: () => undefined,
+  };
   /** The router, or why this system cannot have one. */
   #router: Promise<Router | string> | undefined;
 
   /** Pods reach the API server, at the `host:port` of `apiAddress`, through a relay. */
-  constructor(caller: Caller, apiAddress: () => string) {
-    this.#programs = new Programs(caller);
+  constructor(caller: Caller, apiAddress: () => string, systemFolders?: readonly string[]) {
+    this.#programs = new Programs(caller, systemFolders);
     this.#apiAddress = apiAddress;
   }
 
@@ -31,7 +43,8 @@ export class ServerNetwork implements ClusterNetwork {
   async join({ ip = '', networking }: Pick<PodIdentity, 'ip' | 'networking'>): Promise<PodLink> {
     if (networking === undefined) return openLonePod(this.#programs, this.#apiAddress, ip);
     // Any user who can write a Pod's status chooses its address, which goes into scripts.
-    const router = isIPv4(ip) ? await (this.#router ??= this.#open()) : 'it has no IPv4 address';
+    const isUsable = isIPv4(ip) && !/^(0|127)\./.test(ip) && ip !== GATEWAY_IP;
+    const router = isUsable ? await (this.#router ??= this.#open()) : `"${ip}" cannot be routed`;
     if (router instanceof Router) return router.attach(ip, networking);
     const warning = `The Pod reaches the API server, but no other Pod, Service or DNS: ${router}`;
     return { ...(await openLonePod(this.#programs, this.#apiAddress, ip)), warnings: [warning] };
@@ -50,7 +63,8 @@ export class ServerNetwork implements ClusterNetwork {
     if (router instanceof Router) await router.close();
   }
 
-  async #open(): Promise<Router | string> {
+  /** A system that forbids a step fails twice in the same way. Any other failure may pass. */
+  async #open(lastFailure?: string): Promise<Router | string> {
     const { missing } = this.#programs;
     if (missing.length > 0) return `install ${missing.join(' and ')}`;
     const router = new Router(this.#programs, () => this.#view);
@@ -58,7 +72,10 @@ export class ServerNetwork implements ClusterNetwork {
       await router.start(this.#apiAddress);
     } catch (error) {
       await router.close();
-      return `the network could not be set up (${(error as Error).message})`;
+      const { message } = error as Error;
+      if (lastFailure === undefined) return this.#open(message);
+      if (message !== lastFailure || SHORTAGE.test(message)) this.#router = undefined;
+      return `the network could not be set up (${message})`;
     }
     // If it is killed, its containers end too, and their restart opens another.
     void router.ended.then(() => (this.#router = undefined));

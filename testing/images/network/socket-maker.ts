@@ -22,6 +22,9 @@ export interface SocketReply {
   readonly code?: string;
 }
 
+/** The addresses of `localhost`. */
+export const LOOPBACK = ['127.0.0.1', '::1'];
+
 /** Open connections. Each would keep its namespace alive. */
 export class Connections {
   readonly #sockets = new Set<Socket>();
@@ -59,12 +62,14 @@ export class SocketMaker extends Holder {
     });
   }
 
-  /** `host` is an IP address or `localhost`. */
-  async connect(host: string, port: number): Promise<Socket> {
-    if (host !== 'localhost') return this.#request('connect', host, port);
-    return this.connect('127.0.0.1', port).catch((error: unknown) =>
-      this.connect('::1', port).catch(() => Promise.reject(error as Error)),
-    );
+  /** Tries IP addresses in turn. Rejects with the failure of the first. */
+  async connectFirst([ip = '', ...others]: readonly string[], port: number): Promise<Socket> {
+    try {
+      return await this.#request('connect', ip, port);
+    } catch (error) {
+      if (others.length === 0) throw error;
+      return this.connectFirst(others, port).catch(() => Promise.reject(error as Error));
+    }
   }
 
   async listen(host: string, port: number, accept: (socket: Socket) => void): Promise<Server> {

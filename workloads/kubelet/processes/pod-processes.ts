@@ -11,7 +11,6 @@ import type {
   Service,
 } from '../../../apiserver/controllers';
 import type { SimulationContext } from '../../context';
-import { networkingOf } from '../../network/pod-networking';
 import { normal, warning, type Notice } from '../../notices';
 import {
   ContainerStartError,
@@ -25,6 +24,7 @@ import type { ClaimData } from './claim-data';
 import { identityOf, launchOf, mountedVolumes } from './container-launch';
 import { ContainerRun } from './container-run';
 import { omissionsOf } from './pod-fields';
+import { networkingOf } from './pod-networking';
 import { readSources } from './pod-sources';
 import { PodVolumes } from './pod-volumes';
 import { RunLog, type EndedLogs } from './run-log';

@@ -44,7 +44,8 @@ export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<s
     timeoutSeconds < Infinity ? afterSlices(target.clock, timeoutSeconds * 1000, end) : end;
   const host = (probe.httpGet ?? probe.tcpSocket)?.host || undefined;
   const connect = async (port: number): Promise<Duplex> => {
-    const socket = await target.connect(port, host);
+    // A kubelet's `localhost` is the Node's, not the Pod's.
+    const socket = await target.connect(port, host === 'localhost' ? '127.0.0.1' : host);
     // The request reports an error; without a listener, a late one would end the server.
     socket.on('error', () => undefined);
     onAbort(signal, () => socket.destroy());

@@ -1,6 +1,6 @@
 /** The host ports and the resolver configuration of a Pod. Pure. */
-import type { Pod } from '../../apiserver/controllers';
-import { CLUSTER_DOMAIN, GATEWAY_IP, type PodNetworking, type Route } from '../cluster-network';
+import type { Pod } from '../../../apiserver/controllers';
+import { CLUSTER_DOMAIN, GATEWAY_IP, type PodNetworking, type Route } from '../../cluster-network';
 
 type DnsConfig = NonNullable<Pod['spec']['dnsConfig']>;
 
