@@ -1,11 +1,28 @@
 /** Runs in a network namespace, and makes sockets there for the server, its parent. */
 import type { SendHandle } from 'node:child_process';
 import { createSocket } from 'node:dgram';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
+import { pipeline } from 'node:stream';
 import type { SocketReply, SocketRequest } from '../testing/images/network/socket-maker';
 
 function reply(message: SocketReply, handle?: SendHandle, onSent?: () => void): void {
   process.send?.(message, handle, {}, () => onSent?.());
+}
+
+/** The server names an address, and gets an empty line or the code of an error. */
+function relay(outer: Socket): void {
+  outer.on('error', () => undefined);
+  outer.once('data', (request: Buffer) => {
+    const [host = '', port] = request.toString().split(' ');
+    const inner = connect({ host, port: Number(port), allowHalfOpen: true, noDelay: true });
+    const fail = ({ code = 'EINVAL' }: NodeJS.ErrnoException): void => void outer.end(code);
+    inner.on('error', fail).once('connect', () => {
+      inner.off('error', fail);
+      outer.write('\n');
+      pipeline(outer, inner, () => undefined);
+      pipeline(inner, outer, () => undefined);
+    });
+  });
 }
 
 process.on('message', ({ id, kind, host, port }: SocketRequest) => {
@@ -22,4 +39,7 @@ process.on('message', ({ id, kind, host, port }: SocketRequest) => {
   }
 });
 process.on('disconnect', () => process.exit());
+const [path] = process.argv.slice(2);
+if (path !== undefined)
+  createServer({ allowHalfOpen: true }, relay).listen({ path, backlog: 4_096 });
 process.stdout.write(`${process.pid}\n`);

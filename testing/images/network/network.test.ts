@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { isPodReady, type Event, type Pod, type Service } from '../../../apiserver/controllers';
 import { GATEWAY_IP, type Route } from '../../../workloads';
@@ -246,6 +247,22 @@ test("connections go to the Pod's address, and a lost network is opened again", 
     process.kill(router!.pid, 'SIGKILL');
     t.equal(await server.exited, 137);
   }
+});
+
+test('a busy server opens many connections in one turn of its event loop', async (t) => {
+  const { openPod } = await openRuntime(t, 'isolated');
+  const pod = await openPod('web', { ip: '198.18.0.7', networking: NETWORKING });
+  const script = `net.createServer((c) => c.end('hi')).listen(80, () => console.log('up'))`;
+  await (await start(pod, { image: 'node', args: ['-e', script] })).printed(/up/);
+  let turns = 0;
+  const busy = setInterval(() => {
+    turns++;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  });
+  t.teardown(() => clearInterval(busy));
+  const greetings = Array.from({ length: 200 }, async () => text(await pod.connect(80)));
+  t.same(await Promise.all(greetings), Array(200).fill('hi'));
+  t.ok(turns < 150, `${turns} turns`);
 });
 
 test('more routes than fit one transaction take effect', async (t) => {

@@ -30,10 +30,13 @@ export function inNetworkOf(pid: number): readonly string[] {
   return ['nsenter', '--target', String(pid), '--user', '--net', '--preserve-credentials', '--'];
 }
 
+/** Covered by a tmpfs for such a command, so that its files are private and end with it. */
+export const PRIVATE_FOLDER = '/dev/pts';
+
 /** The words before a command that gets a network with only a loopback interface. */
 export const IN_NEW_NETWORK = [
   ...['bwrap', '--unshare-user', '--unshare-net', '--uid', '0', '--gid', '0'],
-  ...['--die-with-parent', '--dev-bind', '/', '/'],
+  ...['--die-with-parent', '--dev-bind', '/', '/', '--tmpfs', PRIVATE_FOLDER],
   ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_BIND_SERVICE', '--'],
 ];
 

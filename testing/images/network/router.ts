@@ -13,10 +13,10 @@ import { GATEWAY_IP, type ClusterView, type PodNetworking, type Route } from '..
 import { serveTcp, serveUdp } from './dns';
 import { Host } from './host';
 import type { PodLink } from './pod-link';
-import { IN_NEW_NETWORK, sysctl, type Programs } from './programs';
+import { sysctl, type Programs } from './programs';
 import { RuleTable } from './rule-table';
 import { ANY_NODE, DEAD_END, type Routing } from './rules';
-import { Connections, SocketMaker } from './socket-maker';
+import { Connections, RelayingSocketMaker } from './socket-maker';
 
 /** A host, and the Pods that use it. Only a Node has several, and rules of its own. */
 interface Member {
@@ -48,7 +48,7 @@ export class Router {
   readonly #released: Promise<void>;
   readonly #programs: Programs;
   readonly #view: () => ClusterView;
-  readonly #maker: SocketMaker;
+  readonly #maker: RelayingSocketMaker;
   readonly #table: RuleTable;
   readonly #connections = new Connections();
   /** By address. */
@@ -59,7 +59,7 @@ export class Router {
   constructor(programs: Programs, view: () => ClusterView) {
     this.#programs = programs;
     this.#view = view;
-    this.#maker = new SocketMaker(programs, IN_NEW_NETWORK);
+    this.#maker = new RelayingSocketMaker(programs);
     this.#table = new RuleTable(programs, this.#maker.pid, () => ({
       routes: this.#routes(),
       nodeIps: [ANY_NODE, ...view().nodeIps()],
@@ -129,7 +129,7 @@ export class Router {
 
   /** Connects to any address of the cluster. */
   async connect(ip: string, port: number): Promise<Socket> {
-    return this.#connections.add(await this.#maker.connectFirst([ip], port));
+    return this.#connections.add(await this.#maker.connect(ip, port));
   }
 
   async close(): Promise<void> {

@@ -3,12 +3,13 @@
  * `bin/pod-network.ts` only makes them there, and passes them here.
  */
 import type { Socket as UdpSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { connect, isIP, type Server, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { parseAddress, type HostPort } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
 import { Holder } from './holder';
-import type { Programs } from './programs';
+import { IN_NEW_NETWORK, PRIVATE_FOLDER, type Programs } from './programs';
 
 /** `bind` asks for a UDP socket, and the others for TCP. */
 export interface SocketRequest extends HostPort {
@@ -52,8 +53,8 @@ export class SocketMaker extends Holder {
   #lastId = 0;
 
   /** `prefix` are the words that lead into the namespace. */
-  constructor(programs: Programs, prefix: readonly string[]) {
-    super(programs, [...prefix, process.execPath, builtPath('bin/pod-network.ts')], 'ipc');
+  constructor(programs: Programs, prefix: readonly string[], args: readonly string[] = []) {
+    super(programs, [...prefix, process.execPath, builtPath('bin/pod-network.ts'), ...args], 'ipc');
     this.child.on('message', ({ id, code = 'ECONNRESET' }: SocketReply, handle) => {
       this.#pending.get(id)?.(handle ?? code);
     });
@@ -86,20 +87,52 @@ export class SocketMaker extends Holder {
 
   async #request<T>(kind: SocketRequest['kind'], host: string, port: number): Promise<T> {
     await this.pid;
+    checkAddress(host, port);
     const id = ++this.#lastId;
     const result = await new Promise<object | string>((resolve) => {
       this.#pending.set(id, resolve);
-      // This machine's resolver could carry a name outside.
-      if (isIP(host) === 0) resolve('ENOTFOUND');
-      else if (!Number.isInteger(port) || port < 0 || port > 65_535) resolve('EINVAL');
-      else {
-        this.child.send({ id, kind, host, port } satisfies SocketRequest, (error) => {
-          if (error !== null) resolve('ECONNREFUSED');
-        });
-      }
+      this.child.send({ id, kind, host, port } satisfies SocketRequest, (error) => {
+        if (error !== null) resolve('ECONNREFUSED');
+      });
     });
     this.#pending.delete(id);
     if (typeof result !== 'string') return result as T;
-    throw Object.assign(new Error(`${kind} ${result} ${host}:${port}`), { code: result });
+    throw socketError(kind, result, { host, port });
   }
+}
+
+const RELAY_PATH = `${PRIVATE_FOLDER}/relay`;
+
+/**
+ * Has a new namespace, and also relays connections. Node.js passes only one socket in each turn of
+ * the event loop, so on a busy server the probes of all Pods would queue without end.
+ */
+export class RelayingSocketMaker extends SocketMaker {
+  constructor(programs: Programs) {
+    super(programs, IN_NEW_NETWORK, [RELAY_PATH]);
+  }
+
+  async connect(host: string, port: number): Promise<Socket> {
+    checkAddress(host, port);
+    const socket = connect(`/proc/${await this.pid}/root${RELAY_PATH}`);
+    socket.write(`${host} ${port}`);
+    await once(socket, 'readable');
+    const read = (size?: number): string => (socket.read(size) as Buffer | null)?.toString() ?? '';
+    const first = read(1);
+    if (first === '\n') return socket;
+    const code = first + read() || 'ECONNRESET';
+    socket.destroy();
+    throw socketError('connect', code, { host, port });
+  }
+}
+
+function checkAddress(host: string, port: number): void {
+  // This machine's resolver could carry a name outside.
+  if (isIP(host) === 0) throw socketError('connect', 'ENOTFOUND', { host, port });
+  if (!Number.isInteger(port) || port < 0 || port > 65_535)
+    throw socketError('connect', 'EINVAL', { host, port });
+}
+
+function socketError(call: string, code: string, { host, port }: HostPort): Error {
+  return Object.assign(new Error(`${call} ${code} ${host}:${port}`), { code });
 }
