@@ -29,6 +29,7 @@ export {
   type ContainerLaunch,
   type ContainerMount,
   type ContainerProcess,
+  type ExecSupervisor,
   type ContainerSecurity,
   type ImageStore,
   type PodIdentity,

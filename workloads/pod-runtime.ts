@@ -150,8 +150,19 @@ export class ContainerStartError extends Error {}
 export interface ContainerEntry extends EnteredContainer {
   /** Whether it has this machine's files in place of its image's. */
   readonly isMapped: boolean;
-  /** The command outlives its client, unless `kill` aborts. */
-  exec(command: readonly string[], client: ClientStreams, kill?: AbortSignal): Promise<number>;
+  /** The command outlives its client. */
+  exec(
+    command: readonly string[],
+    client: ClientStreams,
+    supervisor?: ExecSupervisor,
+  ): Promise<number>;
+}
+
+/** The kubelet's hold on the command of a probe or hook. */
+export interface ExecSupervisor {
+  /** Kills the command. */
+  readonly signal: AbortSignal;
+  readonly onStart?: () => void;
 }
 
 /** A container lacks the program of a command. */

@@ -6,7 +6,7 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientStreams, TerminalSize } from '../../../apiserver/http';
 import { onAbort } from '../../../base/async/abortable';
-import { MissingProgramError } from '../../../workloads';
+import { MissingProgramError, type ExecSupervisor } from '../../../workloads';
 import { familyOf } from '../../command/process-table';
 import { sendSignal } from '../../command/process-tree';
 import { exitCodeOf } from '../../command/start-command';
@@ -52,7 +52,7 @@ export async function execIn(
   target: ExecTarget,
   command: readonly string[],
   client: ClientStreams,
-  kill?: AbortSignal,
+  supervisor?: ExecSupervisor,
 ): Promise<number> {
   const child = await launch(target, await wordsOf(target, command, client));
   const { plan, programs } = target;
@@ -77,12 +77,13 @@ export async function execIn(
   });
   let keepAlive = (): void => undefined;
   const code = await exitCodeIn(status, () => {
-    keepAlive = onAbort(kill, end);
+    keepAlive = onAbort(supervisor?.signal, end);
+    supervisor?.onStart?.();
     client.onResize?.(resizer(() => family()[1], programs));
   });
   keepAlive();
   child.stdin.destroy();
-  await Promise.race(kill ? [closed, sleep(DRAIN_MS, undefined, { ref: false })] : [closed]);
+  await Promise.race(supervisor ? [closed, sleep(DRAIN_MS, undefined, { ref: false })] : [closed]);
   if (code !== undefined) return code;
   if (child.signalCode !== null) return exitCodeOf(child.signalCode);
   if (target.signal.aborted) throw new Error(STOPPED);

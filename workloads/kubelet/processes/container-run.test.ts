@@ -125,7 +125,7 @@ t.test("a mapped container's probe is excused only for files of its image", asyn
   );
   const passes = async (text: string) => {
     output = text;
-    return (await action(['check'], new AbortController().signal)) === undefined;
+    return (await action(['check'], new AbortController())) === undefined;
   };
   const missing = (path: string) => `/bin/cat: ${path}: No such file or directory`;
   for (const text of [...['/healthy', '/tmp/a', 'a/b'].map(missing), 'database not found'])

@@ -1,12 +1,12 @@
 /** The command of an exec probe or hook. */
 import { Writable } from 'node:stream';
 import type { Container } from '../../../apiserver/controllers';
-import { MissingProgramError, type ContainerEntry } from '../../pod-runtime';
+import { MissingProgramError, type ContainerEntry, type ExecSupervisor } from '../../pod-runtime';
 
-/** Resolves with the output of a failure, and rejects if it cannot start. `signal` kills it. */
+/** Resolves with the output of a failure, and rejects if it cannot start. */
 export type ExecAction = (
   command: readonly string[],
-  signal: AbortSignal,
+  supervisor: ExecSupervisor,
 ) => Promise<string | undefined>;
 
 /** The kubelet's limit. */
@@ -30,7 +30,8 @@ export function execAction(
 ): ExecAction {
   /** The commands that have succeeded, and so lack nothing. */
   const proven = new Set<string>();
-  return async (command, signal) => {
+  return async (command, supervisor) => {
+    const { signal } = supervisor;
     const mayLack = entry.isMapped && !proven.has(command.join(' '));
     let bytes = Buffer.alloc(0);
     const output = new Writable({
@@ -41,7 +42,11 @@ export function execAction(
     });
     let lack: string | undefined;
     try {
-      const code = await entry.exec(command, { stdout: output, stderr: output, signal }, signal);
+      const code = await entry.exec(
+        command,
+        { stdout: output, stderr: output, signal },
+        supervisor,
+      );
       if (code === 0) {
         proven.add(command.join(' '));
         return undefined;

@@ -10,7 +10,7 @@ export async function runHook(
 ): Promise<string | undefined> {
   if (exec !== undefined) {
     return target
-      .exec?.(exec.command ?? [], target.signal)
+      .exec?.(exec.command ?? [], target)
       .catch((error: unknown) => (error as Error).message);
   }
   if (sleep !== undefined) {

@@ -40,8 +40,10 @@ const SERVING_STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'
 export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
   const { timeoutSeconds = 1 } = probe;
   const { signal, end } = childSignal(target.signal);
-  const cancel =
-    timeoutSeconds < Infinity ? afterSlices(target.clock, timeoutSeconds * 1000, end) : end;
+  let cancel = end;
+  const startTimer = (): void => {
+    if (timeoutSeconds < Infinity) cancel = afterSlices(target.clock, timeoutSeconds * 1000, end);
+  };
   const host = (probe.httpGet ?? probe.tcpSocket)?.host || undefined;
   const connect = async (port: number): Promise<Duplex> => {
     // A kubelet's `localhost` is the Node's, not the Pod's.
@@ -52,15 +54,17 @@ export async function attemptProbe(probe: Probe, target: ProbeTarget): Promise<s
     return socket;
   };
   try {
-    return await abortable(
-      check(probe, {
-        ...target,
-        podIp: host?.replace(/^.*:.*$/, '[$&]') ?? target.podIp,
-        connect,
+    if (probe.exec !== undefined) {
+      // k8s: the time that the runtime takes to start a command does not count.
+      const running = target.exec?.(commandOf(probe, target.container), {
         signal,
-      }),
-      signal,
-    );
+        onStart: startTimer,
+      });
+      return running && (await abortable(running, signal));
+    }
+    startTimer();
+    const podIp = host?.includes(':') ? `[${host}]` : (host ?? target.podIp);
+    return await abortable(check(probe, { ...target, podIp, connect }), signal);
   } catch (error) {
     if (probe.exec === undefined) {
       return signal.aborted ? `no answer within ${timeoutSeconds}s` : (error as Error).message;
@@ -92,7 +96,7 @@ function afterSlices(clock: Clock, timeoutMs: number, onTimeout: () => void): Ca
 async function check(probe: Probe, target: ProbeTarget): Promise<string | undefined> {
   const { httpGet, tcpSocket, grpc } = probe;
   const action = httpGet ?? tcpSocket ?? grpc;
-  if (action === undefined) return target.exec?.(commandOf(probe, target.container), target.signal);
+  if (action === undefined) return undefined;
   const port = probedPort(target.container, probe);
   if (port === undefined) return `the container has no port named "${action.port}"`;
   if (httpGet !== undefined) return checkHttp(httpGet, port, target);
