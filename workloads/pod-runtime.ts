@@ -30,6 +30,8 @@ export interface ImageStore {
     image: string,
     program: string | undefined,
   ): { readonly id: string; readonly user: string } | undefined;
+  /** Also if a mapping takes its place in containers. */
+  loaded(image: string): object | undefined;
   onLoad(listener: () => void, signal: AbortSignal): void;
   /** For the report at the server's end. */
   noteSimulated(image: string, container: string): void;
@@ -125,6 +127,8 @@ export interface ContainerMount {
   readonly mountPath: string;
   readonly subPath: string | undefined;
   readonly isReadOnly: boolean;
+  /** For an `image` volume, which stays empty unless that image is loaded. */
+  readonly image?: string | undefined;
   /** For an `emptyDir` whose medium is `Memory`. */
   readonly memory?: { readonly bytesMax: number | undefined };
 }

@@ -51,6 +51,10 @@ export class Catalog implements ImageStore {
     return [...new Set([...this.#current().values()].map(({ name }) => name))];
   }
 
+  loaded(name: string): LoadedImage | undefined {
+    return this.#current().get(fullName(name));
+  }
+
   runs(image: string): boolean {
     return this.#mappingsOf(image).length > 0 || this.#current().has(fullName(image));
   }
@@ -107,7 +111,7 @@ export class Catalog implements ImageStore {
     const fitting = this.#mappingsOf(name).filter((each) => isForProgram(each, program));
     for (const each of fitting) this.#matched.add(each);
     const mapping = fitting.sort(bySpecificity).at(-1);
-    const image = this.#current().get(fullName(name));
+    const image = this.loaded(name);
     if (mapping === undefined || (image !== undefined && mapping.image.includes('*'))) {
       return image && { kind: 'loaded', image };
     }

@@ -63,6 +63,7 @@ testAt(t, 'isolated', "the image's configuration applies unless the Pod has its 
   const own = { args: ['arg'], env: { B: 'c' }, workingDir: '/new', security: { runAsUser: 9 } };
   t.equal(await output(own), '1 9:0 /new / a=1 c arg');
   t.equal(await output({ command: ['id', '-g'], security: { runAsGroup: 3 } }), '3');
+  t.match(await output({ command: ['cat', '/proc/1/environ'], env: { 'a-1.b': 'c' } }), 'a-1.b=c');
   await t.rejects(output({ command: ['ls'] }), /ls: No such file/);
   await t.rejects(output({ security: { runAsUser: 6 } }), /NUL/);
   await t.rejects(output({ workingDir: '/out/x' }), /Cannot create \/out\/x/);
@@ -107,6 +108,15 @@ testAt(t, 'isolated', "containers share their Pod's volumes, memory and processe
   t.equal(await first.exited, 143);
   const daemon = await sh('echo $(setsid sh -c "echo \\$\\$; exec sleep 60 >&2" &)');
   t.match(await sh(`kill -0 ${daemon}`), /No such process/, 'a daemon ends with its container');
+});
+
+testAt(t, 'isolated', 'a volume shows an image, and nothing is written to it', async (t) => {
+  const { pod, sh } = await openApp(t);
+  const image = (subPath: string) => ({ ...mount('v', '/v', subPath), image: 'app:1' });
+  const mounts = [image('etc')];
+  t.match(await run(pod, 'cat /v/key; : > /v/key', { mounts }), /^K.*Read-only/);
+  await t.rejects(sh(':', { mounts, workingDir: '/v/new' }), /image at \/v is read-only/);
+  await t.rejects(sh(':', { mounts: [image('var/run')] }), /has no folder/);
 });
 
 testAt(t, 'isolated', 'a subPath that becomes a link after its check is not mounted', async (t) => {

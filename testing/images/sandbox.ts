@@ -16,7 +16,7 @@ import type { Catalog, Origin } from './catalog';
 import { podArguments } from './entry-point';
 import type { Container, PodLevel, PodSetting, Started } from './level';
 import { readTerminationLog, terminationLogMount } from './termination-log';
-import { Volumes, type Mount } from './volumes';
+import { imageMount, Volumes, type Mount } from './volumes';
 
 /** A container whose process runs. */
 export interface RunningContainer extends ContainerProcess {
@@ -114,8 +114,17 @@ export class Sandbox implements PodSandbox {
   }
 
   async #mountsOf(launch: ContainerLaunch): Promise<Mount[]> {
+    const { images } = this.#options;
     const mounts: Mount[] = [];
     for (const mount of launch.mounts) {
+      const image = mount.image === undefined ? undefined : images.loaded(mount.image);
+      if (image !== undefined) {
+        mounts.push(imageMount(image.root, mount));
+        continue;
+      }
+      if (mount.image !== undefined && images.failsUnknown) {
+        throw new Error(`Image ${mount.image} of the volume ${mount.volume} is not loaded.`);
+      }
       const folder = this.#volumes.folderOf(mount.volume);
       const seenAt =
         mount.memory && (await this.#level.mountMemory?.(folder, mount.memory.bytesMax));

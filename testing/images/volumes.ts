@@ -20,7 +20,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ContainerMount, VolumeFile } from '../../workloads';
-import { createBelow, isWithin, namesOf, realPathOf, statOf } from './paths';
+import { createBelow, isWithin, namesOf, realPathOf, resolveInRoot, statOf } from './paths';
 
 /** A mount, with the file or folder behind it. */
 export interface Mount {
@@ -32,6 +32,8 @@ export interface Mount {
   readonly isReadOnly: boolean;
   /** For a `subPath` that containers can change: the volume's folder, which it must not leave. */
   readonly confinedTo?: string | undefined;
+  /** Whether the source is in the cache of images, where no mount point may be created. */
+  readonly isImage?: boolean;
   /** Those that it shows of a volume with files. */
   readonly files?: readonly VolumeFile[] | undefined;
 }
@@ -119,6 +121,19 @@ export class Volumes {
       files: written.files?.filter(({ path }) => isWithin(`/${path}`, join('/', subPath))),
     };
   }
+}
+
+/** The mount of an `image` volume, whose file system is at `root`. */
+export function imageMount(
+  root: string,
+  { volume, mountPath, subPath = '' }: ContainerMount,
+): Mount {
+  const [target, source] = [resolve('/', mountPath), root + resolveInRoot(root, subPath)];
+  if (target === '/') throw new Error(`The volume ${volume} cannot be mounted at /.`);
+  if (statOf(source)?.isDirectory() !== true) {
+    throw new Error(`The image of the volume ${volume} has no folder /${subPath}.`);
+  }
+  return { target, source, isFile: false, isReadOnly: true, isImage: true };
 }
 
 function topNamesOf(files: readonly VolumeFile[] = []): ReadonlySet<string> {

@@ -132,7 +132,11 @@ export function createInVolume(
 ): boolean {
   const outer = layers.findLast((each) => isWithin(path, each.target));
   if (outer?.source === undefined) return false;
-  createBelow(outer.source, relative(outer.target, path), kind);
+  const inner = relative(outer.target, path);
+  if (outer.isImage === true && statOf(join(outer.source, inner)) === undefined) {
+    throw new Error(`Cannot create ${path}: the image at ${outer.target} is read-only.`);
+  }
+  createBelow(outer.source, inner, kind);
   return true;
 }
 

@@ -55,7 +55,14 @@ export function launchOf(
       projectionsOf(volume) !== undefined;
     const subPath = subPathOf(mount, variables);
     return [
-      { volume: mount.name, mountPath: mount.mountPath, subPath, isReadOnly, ...memoryOf(volume) },
+      {
+        volume: mount.name,
+        mountPath: mount.mountPath,
+        subPath,
+        isReadOnly,
+        image: volume.image?.reference,
+        ...memoryOf(volume),
+      },
     ];
   });
   return {

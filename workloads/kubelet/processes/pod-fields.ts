@@ -13,6 +13,8 @@ export interface Subject {
   readonly container: Container;
   readonly level: PodRuntime['level'];
   readonly isLoaded: boolean;
+  /** Whether an image is loaded, for a volume. */
+  readonly hasImage?: (name: string) => boolean;
 }
 
 type Values = Readonly<Record<string, unknown>>;
@@ -181,10 +183,17 @@ const VOLUME: Verdicts = {
   },
   persistentVolumeClaim: honoured('claimName readOnly'),
   ephemeral: irrelevant('volumeClaimTemplate'),
+  image: {
+    reference: reported(
+      'the image is not loaded, so the volume is empty',
+      (value, { hasImage }) => hasImage?.(value as string) !== true,
+    ),
+    pullPolicy: reported('no registry is asked', (value) => value === 'Always'),
+  },
   hostPath: reported('the volume is not mounted'),
   ...all(
     `awsElasticBlockStore azureDisk azureFile cephfs cinder csi fc flexVolume flocker
-      gcePersistentDisk gitRepo glusterfs image iscsi nfs photonPersistentDisk portworxVolume
+      gcePersistentDisk gitRepo glusterfs iscsi nfs photonPersistentDisk portworxVolume
       quobyte rbd scaleIO storageos vsphereVolume`,
     reported('the volume is an empty folder that lasts as long as the Pod'),
   ),

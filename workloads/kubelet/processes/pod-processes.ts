@@ -242,12 +242,13 @@ export class PodProcesses {
   }
 
   #omissionsOf({ spec, image }: SimulatedContainer): readonly string[] {
-    const { level } = this.#parts.runtime;
+    const { level, images } = this.#parts.runtime;
     return omissionsOf({
       pod: this.pod,
       container: spec,
       level,
       isLoaded: image?.kind === 'loaded',
+      hasImage: (name) => images?.loaded(name) !== undefined,
     });
   }
 
