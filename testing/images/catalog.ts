@@ -39,7 +39,7 @@ export class Catalog implements ImageStore {
     this.#options = options;
   }
 
-  /** Adds those of the folder, then these. A name that was loaded before now leads to the new image. */
+  /** Adds those of the folder, then these. A name leads to its latest image. */
   add(images: readonly LoadedImage[]): void {
     for (const image of [...(this.#options.dir?.readNew() ?? []), ...images]) {
       for (const alias of aliasesOf(image.name, image.digests)) this.#loaded.set(alias, image);

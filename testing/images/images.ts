@@ -1,4 +1,4 @@
-/** The entry to images: checks the commands, loads the archives, chooses the level, and opens Pod runtimes. */
+/** Checks the commands, loads the archives, chooses the level, and opens Pod runtimes. */
 import { resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import type { ImageOptions } from '../../runtime/options';

@@ -19,7 +19,7 @@ export interface Mapping {
   readonly paths: readonly string[];
 }
 
-/** `key` is `IMAGE[#PROGRAM]`. Throws a `CommandError` if it cannot match, or the command cannot run. */
+/** `key` is `IMAGE[#PROGRAM]`. Throws a `CommandError` for a bad key or command. */
 export function mappingOf(
   key: string,
   command: string | readonly string[],

@@ -4,7 +4,7 @@
  *     nsenter                      exits with the command's code
  *      └─ sh, then bwrap           the shell mounts a loaded image; bwrap builds the stage
  *          └─ bwrap                below `script`, if the container has a terminal
- *              └─ bwrap            only as process 1 for a mapped command, which may not expect that role
+ *              └─ bwrap            process 1 for a mapped command, which may not expect that role
  *                  └─ the command  receives the signals
  */
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -46,7 +46,7 @@ export interface FirstProcess extends Pick<Started, 'command' | 'pid'> {
   readonly streams: Pick<ConsoleParts, 'stdin' | 'stdout' | 'stderr'>;
 }
 
-/** Descriptor 3 carries a process's options, 4 its status, 5 its filter, and 6 the stage's options. */
+/** Descriptor 3 carries a process's options, 4 its status, 5 its filter, and 6 the stage's. */
 export const FIRST_DESCRIPTOR = 7;
 /** The words between bubblewrap's path and a command. */
 export const PROCESS_WORDS: readonly string[] = ['--args', '3', '--json-status-fd', '4', '--'];
@@ -153,7 +153,7 @@ function commandOf(child: ChildProcess, readers: readonly ChildProcess[]): Start
   };
 }
 
-/** The ids down to the command's, once it has replaced bubblewrap's child. Empty if that has exited. */
+/** The ids down to the command's, once it has replaced bubblewrap's child; none after its exit. */
 async function findProgram(command: Started['command'], depth: number): Promise<readonly number[]> {
   const exited = command.exited.then(() => true);
   let family: readonly number[] = [];

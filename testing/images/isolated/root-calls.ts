@@ -1,7 +1,7 @@
 /**
  * A seccomp filter under which root's calls to change an owner or its own id succeed, and do
  * nothing. They would fail, because a container has only one id, and images such as nginx's would
- * not start. Whoever was meant to get a file can use it, since each user owns all files. Pure.
+ * not start. The intended owner of a file can use it, since each user owns all files. Pure.
  */
 
 interface Calls {

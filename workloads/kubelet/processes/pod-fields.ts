@@ -22,7 +22,7 @@ type Condition = (value: unknown, subject: Subject, siblings: Values) => boolean
 /** Says why a value is not honoured, if it is not. */
 type Report = (...given: Parameters<Condition>) => string | undefined;
 
-/** Only a field without fields of its own is `honoured`; the other verdicts cover all below them. */
+/** Only a field without fields of its own is `honoured`; other verdicts cover all below them. */
 export interface Verdicts {
   readonly [field: string]: 'honoured' | 'irrelevant' | Report | Verdicts;
 }
