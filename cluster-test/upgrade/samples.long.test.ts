@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { builtPath, packageRoot } from '../../base/node/package-info';
+import { programsLayer, savedEntries, tarOf } from '../../testing/images/archive/test-support';
 import { freePorts } from '../fault-injection/harness/processes';
 import { findHelm, findKubectl, newestKubectl, run } from '../launch/kubectl';
 import { KEELSON, keelson } from '../launch/process-cluster';
@@ -17,6 +18,8 @@ import { ALL_RELEASES, whyUnavailable } from './release';
 import { scriptsOf, setUpOf } from './samples/commands';
 import { distinct, readPages } from './samples/pages';
 import { moduleOf, portsOf, promisedOutput } from './samples/programs';
+
+type Files = Record<string, string | Buffer>;
 
 const TIMEOUT_MS = 180_000;
 /** The reader's own programs. */
@@ -37,8 +40,24 @@ const STUBS = {
 /** The blocks of a tutorial depend on each other, so `tutorials.long.test.ts` follows them. */
 const pages = readPages().filter(({ path }) => !path.endsWith('/tutorial.md'));
 
+/** The archive of an image that acts as `bin/manager`, if the sample names it. */
+function archiveFor(sample: string): Files {
+  if (!sample.includes('operator.tar')) return {};
+  const layers = [programsLayer(['sh', 'sleep'])];
+  const config = { Entrypoint: ['/bin/sh', '-c', STUBS['bin/manager']] };
+  const name = 'example.com/operator:latest';
+  return { 'operator.tar': tarOf(savedEntries({ name, layers, config })) };
+}
+
+/** Loading an image needs the level `isolated`. */
+function whyNotLoadable(sample: string): string | false {
+  if (!sample.includes('operator.tar')) return false;
+  const { status } = spawnSync('bwrap', ['--unshare-all', '--ro-bind', '/', '/', 'true']);
+  return status !== 0 && 'needs bubblewrap';
+}
+
 /** Runs a program in a new project, and stops the clusters that it leaves. Returns its output. */
-async function runInProject(t: Test, files: Record<string, string>, ...command: string[]) {
+async function runInProject(t: Test, files: Files, ...command: string[]) {
   const project = fs.mkdtempSync(join(tmpdir(), 'keelson-sample-'));
   fs.cpSync(join(packageRoot(), 'cluster-test/upgrade/samples/project'), project, {
     recursive: true,
@@ -50,7 +69,8 @@ async function runInProject(t: Test, files: Record<string, string>, ...command: 
   }
   const programs = [process.execPath, findKubectl(), findHelm(newestKubectl)].map(dirname);
   const PATH = [join(project, 'bin'), ...programs, process.env['PATH']].join(delimiter);
-  const env = { PATH, TMPDIR: join(project, 'tmp'), NODE: process.execPath, KEELSON };
+  const folders = { TMPDIR: join(project, 'tmp'), XDG_CACHE_HOME: join(project, 'cache') };
+  const env = { PATH, ...folders, NODE: process.execPath, KEELSON };
   const [file = '', ...args] = command;
   const { exitCode, stdout, stderr } = await run(file, args, { cwd: project, env, ms: TIMEOUT_MS });
   for (const name of fs.readdirSync(project)) {
@@ -75,13 +95,14 @@ for (const release of ALL_RELEASES) {
 for (const [where, samples] of distinct(pages, ({ programs }) =>
   programs.length > 0 ? [programs] : [],
 )) {
-  t.test(`${where}: the programs run`, async (t) => {
+  t.test(`${where}: the programs run`, { skip: whyNotLoadable(samples.join()) }, async (t) => {
     const fixed = portsOf(samples);
     const free = await freePorts(fixed.length);
     const ports = new Map(fixed.map((port, i) => [port, free[i]]));
     const files = Object.fromEntries(samples.map((code, i) => [`${i}.mjs`, moduleOf(code, ports)]));
     const main = builtPath('cluster-test/upgrade/samples/main.ts');
-    const stdout = await runInProject(t, files, process.execPath, main, ...Object.keys(files));
+    const all = { ...files, ...archiveFor(samples.join()) };
+    const stdout = await runInProject(t, all, process.execPath, main, ...Object.keys(files));
     const promised = samples.flatMap(promisedOutput);
     t.strictSame(
       stdout.split('\n').filter((line) => promised.includes(line)),
@@ -93,8 +114,10 @@ for (const [where, samples] of distinct(pages, ({ programs }) =>
 const hasEtcdTools = ['etcdctl', 'jq'].every((name) => !spawnSync(name, ['--help']).error);
 
 for (const [where, script] of distinct(pages, (page) => page.transcripts.flatMap(scriptsOf))) {
-  const skip = script.includes('etcdctl') && !hasEtcdTools && 'needs etcdctl and jq';
+  const lacksTools = script.includes('etcdctl') && !hasEtcdTools;
+  const skip = lacksTools ? 'needs etcdctl and jq' : whyNotLoadable(script);
   t.test(`${where}: ${script.split('\n')[0]}`, { skip }, async (t) => {
-    await runInProject(t, {}, 'bash', '-c', `. ./prelude.sh\n${setUpOf(script)}\n${script}`);
+    const whole = `. ./prelude.sh\n${setUpOf(script)}\n${script}`;
+    await runInProject(t, archiveFor(script), 'bash', '-c', whole);
   });
 }
