@@ -2,7 +2,6 @@
  * The Kubernetes API as a function, independent of transport. `http/server/server.ts` serves it on
  * a socket; tests and controllers call it directly.
  */
-import type { Duplex } from 'node:stream';
 
 /** A client certificate that the TLS layer verified against the cluster's CA. */
 export interface VerifiedCertificate {
@@ -42,11 +41,6 @@ export interface ApiResponse {
   readonly hasMessages?: true;
   /** From an aggregated API server: passed on as it arrives, without buffering or compression. */
   readonly isProxied?: true;
-  /** With status 101: takes over the connection. On a WebSocket, each chunk is a message. */
-  readonly upgrade?: {
-    readonly protocol: string;
-    readonly serve: (connection: Duplex) => Promise<void>;
-  };
 }
 
 /** The whole API as a function. It never rejects: failures become Status responses. */

@@ -6,6 +6,15 @@ import { pipeline } from 'node:stream/promises';
 import type { ApiRequest, ApiResponse } from '../../machinery/api-handler';
 import { isTokenProtocol, upgradeOf } from './request-head';
 
+/** A response that may switch protocols. */
+export interface UpgradeResponse extends ApiResponse {
+  /** With status 101: takes over the connection. On a WebSocket, each chunk is a message. */
+  readonly upgrade?: {
+    readonly protocol: string;
+    readonly serve: (connection: Duplex) => Promise<void>;
+  };
+}
+
 /** A request to upgrade the connection to another protocol. */
 export interface UpgradeRequest {
   readonly request: IncomingMessage;
@@ -32,7 +41,7 @@ const LINGER_MS = 30_000;
 const INCOMING_BYTES_MAX = 32 * 2 ** 20;
 
 /** Whether {@link switchProtocols} must send this response. */
-export function isSwitching(request: ApiRequest, answer: ApiResponse): boolean {
+export function isSwitching(request: ApiRequest, answer: UpgradeResponse): boolean {
   const isWatch = answer.hasMessages === true && !(answer.body instanceof Uint8Array);
   return answer.upgrade !== undefined || (isWatch && upgradeOf(request) === 'websocket');
 }
@@ -40,7 +49,7 @@ export function isSwitching(request: ApiRequest, answer: ApiResponse): boolean {
 /** Resolves when nothing is left to do. A watch sends each chunk as one message (K35). */
 export async function switchProtocols(
   upgrade: UpgradeRequest,
-  answer: ApiResponse,
+  answer: UpgradeResponse,
   accept: AcceptWebSocket,
 ): Promise<void> {
   const body = answer.body as AsyncIterable<Uint8Array>;

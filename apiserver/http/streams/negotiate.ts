@@ -2,11 +2,11 @@
 import type { Duplex } from 'node:stream';
 import { whenAborted } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
-import type { ApiResponse } from '../../machinery/api-handler';
 import { textResponse } from '../encoding/respond';
 import type { RequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
 import { isTokenProtocol, upgradeOf } from '../server/request-head';
+import type { UpgradeResponse } from '../server/upgrade';
 
 /** A connection after the handshake. */
 export interface Upgraded {
@@ -33,7 +33,7 @@ export function negotiate(
   { request, signal }: RequestContext,
   { watches }: HandlerParts,
   service: StreamService,
-): ApiResponse {
+): UpgradeResponse {
   const isSpdy = upgradeOf(request) === 'spdy';
   const accepted = isSpdy ? service.spdy : service.websocket;
   const names = request.headers[isSpdy ? SPDY_HEADER : 'sec-websocket-protocol'] ?? '';
