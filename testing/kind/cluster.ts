@@ -1,4 +1,4 @@
-/** A cluster of `keelson kind` as other processes see it: a data directory, locked by its server. */
+/** A cluster of `keelson kind` as other processes see it: a directory, locked by its server. */
 import {
   closeSync,
   existsSync,

@@ -1,4 +1,4 @@
-/** Parses kind's configuration as kind does: any scalar is a string, and no field may be unknown. */
+/** Parses a configuration as kind does: any scalar is a string, and no field may be unknown. */
 import { parseAllDocuments } from 'yaml';
 import type { Json } from '../../apiserver/machinery/object';
 import { Section } from '../../runtime/client/control/kubeconfig/section';

@@ -1,4 +1,4 @@
-/** Reads `kubeadmConfigPatches` as flat settings, and remembers which of them nobody asked for. */
+/** Reads `kubeadmConfigPatches` as flat settings, and remembers which of them were never read. */
 import { isAtLeast, type KubernetesVersion } from '../../apiserver/features';
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import type { Json } from '../../apiserver/machinery/object';

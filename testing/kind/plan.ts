@@ -129,7 +129,7 @@ function networkOf(networking: Section, warn: Warn): Partial<ClusterOptions> {
   };
 }
 
-/** Whoever reaches the cluster may run code as its owner, so nothing listens beyond loopback. */
+/** Any client of the cluster may run code as its owner, so nothing listens beyond loopback. */
 function loopbackAt(section: Section, name: string, warn: Warn): string {
   const address = section.text(name);
   if (isIpv4(address) && address.startsWith('127.')) return address;

@@ -8,7 +8,7 @@ import { systemCode } from '../../base/node';
 import type { Defer } from '../../runtime/service';
 import type { PortMapping } from './plan';
 
-/** Resolves with a sentence that names the port. As with Docker, a refused dial closes the client. */
+/** Resolves with a sentence naming the port. As with Docker, a refused dial closes the client. */
 export async function mapPort(
   { host, port, node, nodePort }: PortMapping,
   dial: () => Promise<Duplex>,

@@ -15,7 +15,7 @@ import { mapPort } from './port-mappings';
 /** A server whose Nodes are Ready. */
 export interface KindServer extends RunningService {
   readonly images: Images;
-  /** Sentences for whoever created it. */
+  /** Sentences for the user who created it. */
   readonly notices: readonly string[];
   readonly ended: Promise<void>;
 }

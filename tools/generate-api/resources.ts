@@ -64,7 +64,8 @@ export function readResources(version: KubernetesVersion): readonly FoundResourc
     } else {
       const isNamespaced = attributes.namespaced === true;
       const { storedAs = {} } = attributes;
-      const storedVersion = typeof storedAs === 'string' ? storedAs : (storedAs[version] ?? kind.version);
+      const storedVersion =
+        typeof storedAs === 'string' ? storedAs : (storedAs[version] ?? kind.version);
       const parts = { verbs, subresources, subresourceBodies };
       resources.push({ ...kind, resource: name, isNamespaced, storedVersion, ...parts });
     }

@@ -1,4 +1,4 @@
-/** The kinds of cert-manager that the stand-in serves. What it does not read has no inner schema. */
+/** cert-manager's kinds that the stand-in serves. What it does not read has no inner schema. */
 import { kindOf, type Kind } from '../../apiserver/controllers';
 import type { JsonObject, KubernetesObject } from '../../apiserver/machinery/object';
 import { SUBJECT_TYPES, USAGES } from './certificate-terms';

@@ -40,7 +40,7 @@ export function keyPairOf(secret: KubernetesObject | undefined): KeyPair {
   return { certificate: secretText(secret, 'tls.crt'), key: secretText(secret, 'tls.key') };
 }
 
-/** Writes the Ready condition and these other fields, unless the status has them. A revision stays. */
+/** Writes the Ready condition and these fields, unless the status has them. A revision stays. */
 export async function writeStatus(
   { client, clock }: Step,
   { kind, object }: { readonly kind: Kind; readonly object: KubernetesObject },

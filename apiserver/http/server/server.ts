@@ -173,8 +173,8 @@ export class ApiHttpServer {
   }
 
   /**
-   * Serves a WebSocket or SPDY handshake. A request whose handler has no use for it gets an ordinary
-   * response, after which the connection closes.
+   * Serves a WebSocket or SPDY handshake. A request whose handler has no use for it gets an
+   * ordinary response, after which the connection closes.
    */
   #upgrade(upgrade: UpgradeRequest): void {
     const { request, socket } = upgrade;

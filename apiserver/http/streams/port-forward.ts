@@ -1,7 +1,7 @@
 /**
  * The protocols of `portforward`. Each TCP connection has a channel for data and one for an error.
- * With SPDY, also inside a WebSocket, the client opens such pairs as it likes. A plain WebSocket has
- * one pair for each port in its URL.
+ * With SPDY, also inside a WebSocket, the client opens such pairs as it likes. A plain WebSocket
+ * has one pair for each port in its URL.
  */
 import { finished } from 'node:stream/promises';
 import { onAbort, whenAborted } from '../../../base/async/abortable';

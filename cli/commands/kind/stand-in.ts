@@ -1,4 +1,4 @@
-/** The stand-in for kind. As there, results go to standard output and the rest to standard error. */
+/** The stand-in for kind. As there, results go to standard output, the rest to standard error. */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

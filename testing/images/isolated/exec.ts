@@ -1,4 +1,4 @@
-/** A further process in a container, with the user, capabilities, variables and files of its first. */
+/** A container's further process, with the user, capabilities, variables and files of its first. */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';

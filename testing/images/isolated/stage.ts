@@ -1,6 +1,6 @@
 /**
  * A container's file system is built in a folder of its stage: a mount namespace that also has this
- * machine's programs. For each process of the container, bubblewrap then makes that folder the root.
+ * machine's programs. For each process of the container, bubblewrap makes that folder the root.
  *
  * `nsenter` alone cannot add a process: root would have every capability there, and the image has
  * no program to drop them. Pure.

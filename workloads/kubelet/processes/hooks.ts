@@ -1,4 +1,4 @@
-/** The `postStart` and `preStop` hooks of a container. They keep real time, and end with its run. */
+/** A container's `postStart` and `preStop` hooks. They keep real time, and end with its run. */
 import { delay } from '../../../base/ports/clock';
 import type { Container, LifecycleHandler } from '../../../apiserver/controllers';
 import { attemptProbe, type ProbeTarget } from './probe-attempt';
