@@ -170,7 +170,7 @@ export const IMAGE_SETTINGS = {
   unknownImages: {
     kind: 'text',
     placeholder: '<action>',
-    help: 'what images do that are neither loaded nor mapped (default: simulate)',
+    help: 'what to do with images that are neither loaded nor mapped (default: simulate)',
     choices: ['simulate', 'fail'],
     requires: 'workloads',
   },
@@ -178,7 +178,7 @@ export const IMAGE_SETTINGS = {
   imageLevel: {
     kind: 'text',
     placeholder: '<level>',
-    help: 'whether their Pods get their own mounts and network (default: isolated, if bubblewrap works)',
+    help: 'whether running Pods get their own mounts and network (default: isolated, if bubblewrap works)',
     choices: ['isolated', 'shared'],
     requires: 'images',
   },
