@@ -213,6 +213,17 @@ t.test('the stand-in for cert-manager', async (t) => {
     t.match(await ready(`${CERTIFICATES}/kept`), { status: 'False', reason: 'SecretRejected' });
   });
 
+  await t.test('keeps a Secret to which 0.4.0 gave a common name', async (t) => {
+    await addCertificate('old', { commonName: 'old' });
+    const certificate = await file('old');
+    await send('PATCH', `${SECRET_PATH}/old`, {
+      metadata: { annotations: { 'keelson.dev/revision': null } },
+    });
+    await send('PATCH', `${CERTIFICATES}/old`, { spec: { commonName: null } });
+    t.match(await ready(`${CERTIFICATES}/old`), { status: 'True', observedGeneration: 2 });
+    t.equal(await file('old'), certificate);
+  });
+
   await t.test('what it cannot do is not Ready, and says why', async (t) => {
     await addIssuer('acme', { acme: { server: 'https://acme.example.com' } });
     await addIssuer('no-ca', { ca: { secretName: 'web' } });

@@ -24,9 +24,10 @@ const HOUR_NANOS = 3_600_000_000_000;
 const COMMON_NAME_BYTES_MAX = 64;
 
 /** What to issue, or a message that says what is wrong with the spec. */
-export function certificateSpecOf({
-  spec,
-}: KubernetesObject): Omit<CertificateSpec, 'nowMs'> | string {
+export function certificateSpecOf(
+  { spec }: KubernetesObject,
+  defaultCommonName = '',
+): Omit<CertificateSpec, 'nowMs'> | string {
   const unsupported = UNSUPPORTED.find((field) => isSet(valueAt(spec, field)));
   if (unsupported !== undefined) {
     return `keelson's stand-in for cert-manager does not support spec.${unsupported}`;
@@ -65,7 +66,7 @@ export function certificateSpecOf({
     ...names,
     // The ASN.1 library misreads an IPv6 address that ends in dotted decimals.
     ipAddresses: names.ipAddresses.map((ip) => ipaddr.process(ip).toString()),
-    subject: subjectOf(valueAt(spec, 'subject'), commonName),
+    subject: subjectOf(valueAt(spec, 'subject'), commonName || defaultCommonName),
     purposes: [...new Set(textsAt(spec, 'usages').flatMap((usage) => PURPOSES[usage] ?? []))],
     isCa: isTrueAt(spec, 'isCA'),
     key,

@@ -50,7 +50,7 @@ export async function reconcileCertificate(step: Step, object: KubernetesObject)
   }
   const nowMs = step.realClock.wallMs();
   const validity = step.pki.inspect(keyPairOf(secret));
-  const metadata = secretMetadata(object, spec);
+  const metadata = formerMetadata(object, secret) ?? secretMetadata(object, spec);
   const { [ISSUED_FOR]: issuedFor, [REVISION]: revision } = secret?.metadata.annotations ?? {};
   if (
     secret &&
@@ -75,15 +75,31 @@ export async function reconcileCertificate(step: Step, object: KubernetesObject)
   const chain = ca && chainOf(step, ca);
   if (ca && !chain) return writeStatus(step, subject, BROKEN_CHAIN);
   const pair = await step.pki.issue({ ...spec, nowMs }, ca && keyPairOf(ca), fits && key);
+  const issued = secretMetadata(object, spec);
   const next = String((numberAt(object, 'status', 'revision') ?? 0) + 1);
   await writeSecret(step, object, secret, {
-    metadata: { ...metadata, annotations: { ...metadata.annotations, [REVISION]: next } },
+    metadata: { ...issued, annotations: { ...issued.annotations, [REVISION]: next } },
     stringData: {
       'tls.crt': [pair.certificate, ...(chain?.intermediates ?? [])].join(''),
       'tls.key': pair.key,
       'ca.crt': chain?.top ?? pair.certificate,
     },
   });
+}
+
+/**
+ * Defined if keelson 0.4.0, which used the object's name as the default common name, issued the
+ * Secret for this spec. It stays, since an upgrade must not replace a key.
+ */
+function formerMetadata(
+  object: KubernetesObject,
+  secret: KubernetesObject | undefined,
+): SecretMetadata | undefined {
+  const { annotations = {} } = secret?.metadata ?? {};
+  const spec = certificateSpecOf(object, object.metadata.name);
+  if (typeof spec === 'string' || REVISION in annotations) return undefined;
+  const metadata = secretMetadata(object, spec);
+  return metadata.annotations[ISSUED_FOR] === annotations[ISSUED_FOR] ? metadata : undefined;
 }
 
 /** Two Certificates with one Secret would replace each other's content forever. */
