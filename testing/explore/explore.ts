@@ -75,19 +75,22 @@ export async function explore(
 ): Promise<ExploreReport> {
   const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
   const { command = [], cwd, env, plans = [], steps = [] } = options;
-  const scenario = readScenario(options.scenario, env, options);
+  const read = readScenario(options.scenario, env, options);
   const selection = { plans, steps };
-  checkSelection(selection, scenario);
+  checkSelection(selection, read);
   const ended = new AbortController();
   const signal = AbortSignal.any([hooks.signal, ended.signal]);
   const { onOutput } = hooks;
-  const origin = await startOrigin(scenario, { command, env, onOutput }, context);
+  const origin = await startOrigin(read, { command, env, onOutput }, context);
+  const { scenario } = origin;
   const jobs = new Jobs({ command, cwd, env, onOutput, scenario, origin, context, signal });
   try {
     const limits = jobLimits(scenario, origin, hooks.hold === undefined ? options.jobs : 1);
     const pool = new RunPool({ ...limits, runnerOf: (job, onIdle) => jobs.runnerOf(job, onIdle) });
     const parts = { scenario, selection, options, hooks, jobs, pool, clock: context.clock };
-    const report = await new Exploration(parts).run();
+    const found = await new Exploration(parts).run();
+    const unused = (scenario.imageArchives && origin.images?.unused()) ?? [];
+    const report = { ...found, warnings: [...found.warnings, ...unused] };
     await hooks.hold?.(report, (await jobs.testbedOf(1)).adminKubeconfig);
     return report;
   } finally {

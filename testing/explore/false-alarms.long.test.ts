@@ -1,8 +1,12 @@
 /** One correct operator for each cause of a false alarm that a real operator has shown. */
-import { dirname } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { buildSync } from 'esbuild';
 import t, { type Test } from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { freePort } from '../worker/webhook-serving';
+import { programsLayer, savedEntries, tarOf } from '../images/archive/test-support';
+import { testAt } from '../images/test-support';
 import { explore, type ExploreOptions } from './explore';
 import type { ExploreReport } from './report/report';
 import { formatReport } from './report/text';
@@ -151,6 +155,41 @@ t.test('a kill restarts all replicas, and finds a bug of theirs', async (t) => {
   const finding = { symptoms, replay: /--plan kill-\w+ --hold$/ };
   t.match(report.findings, { length: 1, 0: finding }, formatReport(report));
 });
+
+testAt(
+  t,
+  'isolated',
+  'a kill restarts a loaded operator, and spares other loaded images',
+  async (t) => {
+    const containers = [
+      { name: 'db', image: 'db', command: ['sleep', '999'] },
+      { name: 'b', image: 'forgotten' },
+    ];
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'db' }, spec: { containers } };
+    const steps = `\n  - { wait: pod/db, for: condition=Ready }${APPLY}`;
+    const manifests = ['crd.json', ...OPERATOR_MANIFESTS, pod];
+    const scenario = writeScenario(t, steps, { manifests, imageArchives: ['op.tar', 'db=db.tar'] });
+    const write = (name: string, content: string | Buffer) =>
+      writeFileSync(join(t.testdirName, name), content);
+    const entryPoints = untidyOperator().slice(1);
+    const [script] = buildSync({
+      entryPoints,
+      bundle: true,
+      platform: 'node',
+      write: false,
+    }).outputFiles;
+    const layers = [{ ...programsLayer(['node']), 'op.js': script?.text ?? '' }];
+    const config = { Entrypoint: ['node', '/op.js', 'forgetful'] };
+    write('op.tar', tarOf(savedEntries({ name: IMAGE, layers, config })));
+    write('db.tar', tarOf(savedEntries({ layers: [programsLayer(['sleep'])] })));
+    const options = { env: { ...env, XDG_CACHE_HOME: t.testdirName }, plans: ['kill'], steps: [2] };
+    const report = await explore({ scenario, ...options });
+    const ofSite = { message: /^Site default\/a .*status/ };
+    const symptoms = { length: 2, 0: ofSite, 1: ofSite };
+    t.match(report.findings, { length: 1, 0: { symptoms } }, formatReport(report));
+    t.match(report.warnings.join(), /Simulated images include forgotten/);
+  },
+);
 
 t.test('there must be exactly one operator', async (t) => {
   const scenario = writeScenario(t, APPLY, { images: { other: untidyOperator() } });

@@ -25,6 +25,8 @@ const FIELDS = [
   'workloads',
   'controllers',
   'images',
+  'imageArchives',
+  'unknownImages',
   'webhooks',
   'ready',
   'serviceAccount',
@@ -89,7 +91,8 @@ function scenarioOf(
   const { manifests, workloads, controllers, steps, ...rest } = fields;
   if (steps.items().length === 0) reject(steps, 'at least one step is required');
   const images = imagesOf(rest.images, { cwd: resolve(dirname(source.file)), env });
-  const hasImages = Object.keys(images).length > 0;
+  const imageArchives = rest.imageArchives.texts();
+  const hasImages = Object.keys(images).length + imageArchives.length > 0;
   if (hasImages && workloads.value === false) reject(workloads, '"images" needs workloads');
   const hasWorkloads = selectionOf('workloads', workloads) ?? hasImages;
   // In this order, each knows the CRDs that come before it.
@@ -105,6 +108,12 @@ function scenarioOf(
     workloads: hasWorkloads,
     controllers: selectionOf('controllers', controllers) ?? true,
     images,
+    ...(imageArchives.length > 0 && { imageArchives }),
+    ...(rest.unknownImages.value !== undefined && {
+      unknownImages: hasImages
+        ? rest.unknownImages.choice(['simulate', 'fail'])
+        : reject(rest.unknownImages, 'it needs "images" or "imageArchives"'),
+    }),
     webhooks: webhooksOf(rest.webhooks),
     ready: readinessOf(rest.ready),
     serviceAccount: serviceAccountOf(rest.serviceAccount),

@@ -2,6 +2,7 @@
 import { CommandError } from '../../base/failure';
 import { learnBaseline, type Baseline } from './model/baseline';
 import type { Recording } from './model/recording';
+import { givenImages } from './model/operator-objects';
 import type { Scenario } from './model/scenario';
 import { unknownKindProblems } from './read/ignore';
 import { symptomLines } from './report/text';
@@ -107,7 +108,7 @@ function cleanRunError(
   const lines = [...denials, ...symptoms.flatMap(symptomLines), ...others].map((line) =>
     line.replace(FLAG_HINT, ''),
   );
-  const isConnected = scenario.webhooks !== undefined || Object.keys(scenario.images).length > 0;
+  const isConnected = scenario.webhooks !== undefined || givenImages(scenario).length > 0;
   if (!isConnected && lines.some((line) => line.includes('failed calling webhook'))) {
     lines.push(
       'To connect the webhooks of the operator, add "images" or "webhooks" to the scenario.',

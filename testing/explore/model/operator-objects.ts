@@ -9,7 +9,7 @@ import type { Scenario } from './scenario';
 
 /** The operator's part of the cluster. */
 export interface OperatorObjects {
-  /** The objects of the manifests that have a mapped image, such as `Deployment system/manager`. */
+  /** The objects of the manifests that have its image, such as `Deployment system/manager`. */
   readonly workloads: readonly string[];
   /** The service accounts of their Pods. */
   readonly accounts: readonly NonNullable<Scenario['serviceAccount']>[];
@@ -17,13 +17,32 @@ export interface OperatorObjects {
   readonly includes: (object: KubernetesObject) => boolean;
 }
 
+type Installation = Pick<Scenario, 'manifests' | 'images' | 'loadedImages'>;
+
+/** The images and archives that the scenario names; none if the operator is a command. */
+export function givenImages({ images, imageArchives = [] }: Scenario): readonly string[] {
+  return [...Object.keys(images), ...imageArchives];
+}
+
+/** Whether its containers are the operator's. Those of other loaded images run undisturbed. */
+export function isOperatorImage(
+  { images, loadedImages = [] }: Installation,
+  image: string,
+): boolean {
+  const patterns = Object.keys(images).map((key) => key.replace(/#.*/, ''));
+  return loadedImages.includes(image) || patterns.some((each) => matchesImage(each, image));
+}
+
+/** Those of a Pod's containers, or of a workload's. */
+export function imagesIn(object: KubernetesObject): readonly string[] {
+  return objectsAt(podOf(object), 'spec', 'containers').map((each) => textAt(each, 'image'));
+}
+
 /** It includes nothing if the operator is a command. */
-export function operatorObjects(scenario: Pick<Scenario, 'manifests' | 'images'>): OperatorObjects {
+export function operatorObjects(scenario: Installation): OperatorObjects {
   const objects = scenario.manifests.map(({ object }) => object);
-  const isMapped = (container: JsonObject): boolean =>
-    Object.keys(scenario.images).some((image) => matchesImage(image, textAt(container, 'image')));
   const workloads = objects.filter((each) =>
-    objectsAt(podOf(each), 'spec', 'containers').some(isMapped),
+    imagesIn(each).some((image) => isOperatorImage(scenario, image)),
   );
   const neighboursOf = (object: KubernetesObject): readonly JsonObject[] =>
     workloads

@@ -72,6 +72,11 @@ export interface Scenario {
   readonly controllers: boolean | readonly string[];
   /** By image: a program and its arguments, with absolute paths. Empty if none is mapped. */
   readonly images: Readonly<Record<string, readonly string[]>>;
+  /** Each as `[NAME=]FILE`, relative to the scenario. */
+  readonly imageArchives?: readonly string[];
+  readonly unknownImages?: 'simulate' | 'fail';
+  /** Once the archives are loaded: the operator's images, as the manifests spell them. */
+  readonly loadedImages?: readonly string[];
   /** Where the operator serves the webhooks of the manifests; undefined if it does not. */
   readonly webhooks: { readonly host?: string; readonly port?: number } | undefined;
   readonly ready: Readiness | undefined;

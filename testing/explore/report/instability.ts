@@ -1,5 +1,6 @@
 /** Decides when a search is not worth going on with, and says what would help. */
 import type { Symptom } from '../model/recording';
+import { givenImages } from '../model/operator-objects';
 import type { Scenario } from '../model/scenario';
 import type { PlanResult } from './report';
 
@@ -28,14 +29,14 @@ function unstableOf(plans: readonly PlanResult[]): readonly PlanResult[] {
   return plans.filter(({ status }) => status === 'unstable');
 }
 
-function adviceFor({ type, object }: Symptom, { ready, images }: Scenario): string {
+function adviceFor({ type, object }: Symptom, scenario: Scenario): string {
   if (object !== undefined) {
     const ignore = `If it is free to vary, add ${object.kind} or its field to "ignore".`;
     return `If it settles later, add a "wait" step or raise "patience". ${ignore}`;
   }
   if (type === 'busy') return 'Raise "timeout", or add what keeps changing to "ignore".';
   if (type === 'exit') return 'If operators cannot run at once, use --jobs 1.';
-  const hasReadiness = ready !== undefined || Object.keys(images).length > 0;
+  const hasReadiness = scenario.ready !== undefined || givenImages(scenario).length > 0;
   const advice = 'If the step depends on an earlier one, put a "wait" step before it.';
   return hasReadiness ? advice : `If the operator starts slowly, set "ready". ${advice}`;
 }

@@ -1,6 +1,6 @@
 /** The local processes of one server with `images`. None runs until it is released. */
 import type { Duplex } from 'node:stream';
-import type { ProcessControl } from '../../../apiserver/workloads';
+import type { ProcessControl, ProcessFilter } from '../../../apiserver/workloads';
 import { fromUtf8 } from '../../../base/encoding/bytes';
 import type {
   MemoryServer,
@@ -35,9 +35,11 @@ export class OperatorPods {
   }
 
   /** Sends SIGKILL, and holds them down. */
-  async kill(): Promise<void> {
-    this.#release ??= this.processes.hold();
-    await this.processes.kill();
+  async kill(filter?: ProcessFilter): Promise<void> {
+    const release = this.processes.hold(filter);
+    this.release();
+    this.#release = release;
+    await this.processes.kill(filter);
   }
 
   async connect(podUid: string, port: number): Promise<Duplex | undefined> {
@@ -56,6 +58,7 @@ export function heldRuntime(
     return {
       level: runtime.level,
       network: runtime.network,
+      images: runtime.images,
       skipsReadinessDelay: true,
       onControl: (processes) => {
         PODS_BY_CONTROL.set(processes, new OperatorPods(processes, sandboxes));
@@ -72,19 +75,14 @@ export function heldRuntime(
 }
 
 function withOutput(sandbox: PodSandbox, show: (text: string) => void): PodSandbox {
-  return {
-    writeVolume: (name, files) => sandbox.writeVolume(name, files),
-    shareVolume: (name, id) => sandbox.shareVolume(name, id),
-    apiAddress: () => sandbox.apiAddress(),
-    connect: (port) => sandbox.connect(port),
-    close: () => sandbox.close(),
-    start: (launch) =>
-      sandbox.start({
-        ...launch,
-        onOutput: (chunk) => {
-          launch.onOutput(chunk);
-          show(fromUtf8(chunk));
-        },
-      }),
-  };
+  const start = sandbox.start.bind(sandbox);
+  sandbox.start = (launch) =>
+    start({
+      ...launch,
+      onOutput: (chunk, ...rest) => {
+        launch.onOutput(chunk, ...rest);
+        show(fromUtf8(chunk));
+      },
+    });
+  return sandbox;
 }

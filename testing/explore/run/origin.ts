@@ -12,12 +12,14 @@ import { startMemoryServer, type MemoryServer } from '../../../runtime/memory/st
 import type { ServiceContext } from '../../../runtime/service';
 import { loadImages, type Images } from '../../images/images';
 import { webhookServing } from '../../worker/webhook-serving';
-import { operatorObjects } from '../model/operator-objects';
+import { givenImages, imagesIn, operatorObjects } from '../model/operator-objects';
 import type { Scenario } from '../model/scenario';
 import { heldRuntime } from './operator-pods';
 
 /** A server, and what its forks share. */
 export interface Origin {
+  /** With its `loadedImages`. */
+  readonly scenario: Scenario;
   readonly server: MemoryServer;
   readonly pki: MemoryPki;
   /** Undefined if the operator is a command. */
@@ -37,15 +39,28 @@ export interface OriginOptions {
 
 /** Installs the manifests. Rejects with a `CommandError` unless there is exactly one operator. */
 export async function startOrigin(
-  scenario: Scenario,
+  read: Scenario,
   { command, env, onOutput }: OriginOptions,
   context: ServiceContext,
 ): Promise<Origin> {
-  const { controllers, workloads, features } = scenario;
+  const { controllers, workloads, features, file } = read;
+  checkOperator(read, command);
+  const others = [...(read.imageArchives ?? [])];
+  // The operator is what is mapped, or else what the first archive holds.
+  const imageArchives = others.splice(0, Object.keys(read.images).length > 0 ? 0 : 1);
+  const caller = { env, cwd: dirname(file) };
+  const images =
+    command.length > 0 ? undefined : await loadImages({ ...read, imageArchives }, caller);
+  const installed = read.manifests.flatMap(({ object }) => imagesIn(object));
+  const scenario = { ...read, loadedImages: installed.filter((each) => images?.runs(each)) };
   const { accounts } = operatorObjects(scenario);
-  checkOperator(scenario, command, accounts);
-  const caller = { env, cwd: dirname(scenario.file) };
-  const images = command.length > 0 ? undefined : await loadImages(scenario, caller);
+  if (images !== undefined && accounts.length === 0) {
+    const names = [...Object.keys(read.images), ...images.loadedNames()].join(', ');
+    throw new CommandError(
+      `No workload in the "manifests" of ${file} has one of the images ${names}.`,
+    );
+  }
+  for (const archive of others) await images?.load(archive);
   const nowMs = context.clock.wallMs();
   const pki = await createMemoryPki([], nowMs);
   const user = userOf(scenario.serviceAccount);
@@ -62,16 +77,12 @@ export async function startOrigin(
   const server = await startMemoryServer({ ...options, ...features }, context);
   const operatorUsers =
     images === undefined ? [user.name] : accounts.map((each) => userOf(each).name);
-  return { server, pki, images, operator, operatorUsers };
+  return { scenario, server, pki, images, operator, operatorUsers };
 }
 
-function checkOperator(
-  { file, images, webhooks, serviceAccount }: Scenario,
-  command: readonly string[],
-  accounts: readonly unknown[],
-): void {
-  const names = Object.keys(images).join(', ');
-  if (names === '') {
+function checkOperator(scenario: Scenario, command: readonly string[]): void {
+  const { file, webhooks, serviceAccount } = scenario;
+  if (givenImages(scenario).length === 0) {
     if (command.length > 0) return;
     throw new CommandError(`There is no operator: give its command, or add "images" to ${file}.`);
   }
@@ -82,13 +93,9 @@ function checkOperator(
   ];
   if (surplus !== undefined) {
     throw new CommandError(
-      `With "images" in ${file}, the operator runs as its manifests say. Leave out ${surplus}.`,
+      `With images in ${file}, the operator runs as its manifests say. Leave out ${surplus}.`,
     );
   }
-  if (accounts.length > 0) return;
-  throw new CommandError(
-    `No workload in the "manifests" of ${file} has one of the images ${names}.`,
-  );
 }
 
 function userOf(account: Scenario['serviceAccount']): { name: string; groups: readonly string[] } {

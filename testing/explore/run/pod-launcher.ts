@@ -4,7 +4,7 @@ import { isPodTerminal, type Pod } from '../../../apiserver/controllers';
 import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
 import type { ProcessInfo } from '../../../apiserver/workloads';
 import type { Clock } from '../../../base/ports/clock';
-import { matchesImage } from '../../../workloads';
+import { isOperatorImage } from '../model/operator-objects';
 import type { Scenario } from '../model/scenario';
 import { servedPorts } from '../model/served-ports';
 import type { Launcher } from './operator';
@@ -35,13 +35,15 @@ export class PodLauncher implements Launcher {
   #stopListening: (() => void) | undefined;
   /** Since when each workload has had a ready Pod. */
   #servingSinceMs = Infinity;
+  readonly #isOwn = ({ image }: { readonly image: string }): boolean =>
+    isOperatorImage(this.#launch.scenario, image);
 
   constructor(launch: PodLaunch) {
     this.#launch = launch;
   }
 
   get isBusy(): boolean {
-    return this.#list().some(({ pid }) => pid !== undefined && isBusy(pid));
+    return this.#launch.pods.processes.list().some(({ pid }) => pid !== undefined && isBusy(pid));
   }
 
   /** Those of the last crash, or else of each container. */
@@ -74,12 +76,12 @@ export class PodLauncher implements Launcher {
   }
 
   kill(): Promise<void> {
-    return this.#launch.pods.kill();
+    return this.#launch.pods.kill(this.#isOwn);
   }
 
   stop(): Promise<void> {
     this.#stopListening?.();
-    return this.kill();
+    return this.#launch.pods.kill();
   }
 
   findExit(isReady: boolean): Promise<string | undefined> {
@@ -114,7 +116,7 @@ export class PodLauncher implements Launcher {
   }
 
   #list(): readonly ProcessInfo[] {
-    return this.#launch.pods.processes.list();
+    return this.#launch.pods.processes.list().filter(this.#isOwn);
   }
 
   #runsOf({ metadata }: Pod): readonly ProcessInfo[] {
@@ -123,11 +125,8 @@ export class PodLauncher implements Launcher {
     );
   }
 
-  #mappedContainers({ spec }: Pod): Pod['spec']['containers'] {
-    const patterns = Object.keys(this.#launch.scenario.images);
-    return spec.containers.filter(({ image = '' }) =>
-      patterns.some((pattern) => matchesImage(pattern, image)),
-    );
+  #ownContainers({ spec }: Pod): Pod['spec']['containers'] {
+    return spec.containers.filter(({ image = '' }) => this.#isOwn({ image }));
   }
 
   async #pods(signal: AbortSignal): Promise<readonly Pod[]> {
@@ -135,7 +134,7 @@ export class PodLauncher implements Launcher {
     const list = await loopback.send({ method: 'GET', path: '/api/v1/pods', signal });
     return (objectsAt(list, 'items') as unknown as readonly Pod[])
       .filter((pod) => !isPodTerminal(pod) && pod.metadata.deletionTimestamp === undefined)
-      .filter((pod) => this.#mappedContainers(pod).length > 0);
+      .filter((pod) => this.#ownContainers(pod).length > 0);
   }
 
   /** The status may still be that of the process before. */
@@ -144,7 +143,7 @@ export class PodLauncher implements Launcher {
     return (
       pod.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ===
         true &&
-      this.#mappedContainers(pod).every(({ name }) =>
+      this.#ownContainers(pod).every(({ name }) =>
         runs.some(({ container, isReady }) => container === name && isReady),
       )
     );

@@ -21,6 +21,8 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { call, get, inform } from './kube-client';
 
+/** A Pod is called at its own address. */
+const HOST = process.env['KUBECONFIG'] === undefined ? '0.0.0.0' : '127.0.0.1';
 const SITES = '/apis/example.com/v1/namespaces/default/sites';
 const MAPS = '/api/v1/namespaces/default/configmaps';
 
@@ -68,7 +70,7 @@ function serve(): void {
   const folder = env['KEELSON_WEBHOOK_CERT_DIR'];
   if (folder === undefined) return;
   const [cert, key] = ['tls.crt', 'tls.key'].map((file) => readFileSync(join(folder, file)));
-  createServer({ cert, key }, admit).listen(Number(env['KEELSON_WEBHOOK_PORT']), '127.0.0.1');
+  createServer({ cert, key }, admit).listen(Number(env['KEELSON_WEBHOOK_PORT']), HOST);
 }
 
 async function main(): Promise<void> {
@@ -85,7 +87,7 @@ async function main(): Promise<void> {
   }
   createPlainServer((_, response) =>
     response.writeHead(isWorking || has('eager') ? 200 : 503).end(),
-  ).listen(Number(env[has('port') ? 'PORT' : 'KEELSON_PORT']), '127.0.0.1');
+  ).listen(Number(env[has('port') ? 'PORT' : 'KEELSON_PORT']), HOST);
   if (has('install')) {
     const install = {
       metadata: { name: 'install' },
