@@ -4,6 +4,7 @@ import { CLIENT_KINDS } from '../../../apiserver/control/findings/finding';
 import {
   ControlClient,
   ControlError,
+  type CallOptions,
   type ControlTarget,
 } from '../../../runtime/client/control/client';
 import { formatFindings } from '../../../runtime/client/control/format-findings';
@@ -30,14 +31,18 @@ export async function runFindings(flags: FindingsFlags): Promise<void> {
 /** Calls the route over a connection of its own. */
 export async function fetchFindings(
   target: ControlTarget,
-  { acrossResets, finalizerTimeout }: Pick<FindingsFlags, 'acrossResets' | 'finalizerTimeout'>,
+  {
+    acrossResets,
+    finalizerTimeout,
+    idleTimeoutMs,
+  }: Pick<FindingsFlags, 'acrossResets' | 'finalizerTimeout'> & Pick<CallOptions, 'idleTimeoutMs'>,
   deleted = false,
 ): Promise<FindingPage> {
   const client = new ControlClient(target);
   try {
     const query = { acrossResets, finalizerMs: finalizerTimeout };
     const read = (more: object): Promise<FindingPage> =>
-      client.call<FindingPage>('GET', 'findings', { query: { ...query, ...more } });
+      client.call<FindingPage>('GET', 'findings', { query: { ...query, ...more }, idleTimeoutMs });
     return await read({ workloads: true, deleted }).catch((error: unknown) => {
       // An older server rejects the parameter.
       if (error instanceof ControlError && error.status === 400) return read({});

@@ -15,6 +15,9 @@ import { startDetached } from '../up/detach';
 import { exportKubeconfig, type Call } from './call';
 import { loadFromTool } from './load';
 
+/** A server that hangs must not hold up its deletion. */
+const FINDINGS_TIMEOUT_MS = 5_000;
+
 /** Resolves when the Nodes are Ready, so `--wait` has nothing to wait for. */
 export async function createCluster(call: Call): Promise<void> {
   try {
@@ -85,7 +88,9 @@ async function remove({ cluster, kubeconfig, say }: Call): Promise<void> {
 
 async function findingsOf({ paths }: KindCluster): Promise<string> {
   const target = findControlTarget({ dataDir: paths.root });
-  return formatFindings(await fetchFindings(target, { acrossResets: true }));
+  return formatFindings(
+    await fetchFindings(target, { acrossResets: true, idleTimeoutMs: FINDINGS_TIMEOUT_MS }),
+  );
 }
 
 function goList(names: readonly string[]): string {

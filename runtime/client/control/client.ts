@@ -33,7 +33,7 @@ export interface CallOptions {
   readonly body?: unknown;
   readonly signal?: AbortSignal | undefined;
   /** How long the server may stay silent; 0 for no limit. */
-  readonly idleTimeoutMs?: number;
+  readonly idleTimeoutMs?: number | undefined;
   /** Parses the response of `call`; `JSON.parse` by default. */
   readonly parse?: (text: string) => unknown;
 }

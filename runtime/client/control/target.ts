@@ -1,6 +1,6 @@
 /** Finds an API server and its credentials from a data directory or a kubeconfig. */
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { loadConfigFile } from '../../apiserver/config-file';
 import { UP_SETTINGS } from '../../cluster-settings';
@@ -36,7 +36,11 @@ export function findControlTarget(options: TargetOptions): FoundTarget {
   const ofKind = isOpen ? folderOfContext(options.context) : undefined;
   if (ofKind !== undefined) {
     if (!existsSync(dataPaths(ofKind).kubeconfig)) throw new CommandError(KIND_HINT);
-    return { ...findControlTarget({ dataDir: ofKind }), unreachableHint: KIND_HINT };
+    return {
+      ...findControlTarget({ dataDir: ofKind }),
+      context: basename(ofKind),
+      unreachableHint: KIND_HINT,
+    };
   }
   const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
   return loadConfigFile('kubeconfig', file, (text) => {

@@ -1,0 +1,112 @@
+/** The stand-in for kind as processes, driven the way suites drive it. */
+import { strictEqual } from 'node:assert';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import t, { type Test } from 'tap';
+import { removeFolder } from '../../../testing/command/remove-folder';
+import { programsLayer, savedEntries, tarOf } from '../../../testing/images/archive/test-support';
+import { testAt } from '../../../testing/images/test-support';
+import { clientOf, installKind } from '../../../testing/kind/test-support';
+import { waitFor } from '../../fault-injection/harness/processes';
+
+const CONFIG = `
+kind: Cluster
+apiVersion: kind.x-k8s.io/v1alpha4
+name: shop
+nodes:
+- image: kindest/node:v1.34.0
+  extraMounts: [{hostPath: /a, containerPath: /a}]
+- role: worker
+  labels: {fast: true}
+  extraPortMappings: [{containerPort: 8080}]`;
+
+const ECHO = 'net.createServer((socket) => socket.pipe(socket)).listen(80)';
+
+async function install(t: Test, flags: string) {
+  const home = mkdtempSync(join(tmpdir(), 'keelson-kind-'));
+  writeFileSync(join(home, 'docker'), '#!/bin/sh\ntest "$1 $2" = "save -o" && cp "$4.tar" "$3"', {
+    mode: 0o755,
+  });
+  const installed = await installKind(home, flags, { CONTAINER_TOOL: join(home, 'docker') });
+  t.teardown(() => installed.kind('delete clusters -A').finally(() => removeFolder(home)));
+  return { ...installed, home, kubeconfig: () => readFileSync(join(home, '.kube/config'), 'utf8') };
+}
+
+testAt(t, 'isolated', 'a suite creates a cluster, runs its image and deletes it', async (t) => {
+  const { home, kind, attempt, keelson, kubeconfig } = await install(
+    t,
+    `--image node=${process.execPath}`,
+  );
+  const image = { name: 'app:1', layers: [programsLayer(['sh', 'sleep'])] };
+  writeFileSync(join(home, 'app:1.tar'), tarOf(savedEntries(image)));
+  const created = await kind('create cluster --config=- --wait 1m', CONFIG);
+  t.equal(created.stdout, '');
+  t.match(created.stderr, 'warning: nodes[0].extraMounts has no effect');
+  const { send, runPod } = clientOf(home);
+  const worker = {
+    metadata: { labels: { fast: 'true' } },
+    status: { nodeInfo: { kubeletVersion: /^v1\.34/ } },
+  };
+  t.match(JSON.parse(await send('/api/v1/nodes')), { items: { length: 2, 1: worker } });
+  t.match(await send('/apis/cert-manager.io/v1/issuers'), 'IssuerList');
+  t.equal((await kind('get kubeconfig -n=shop')).stdout.trim(), kubeconfig().trim());
+
+  const loaded = await attempt('load --name shop docker-image app:1 node missing');
+  t.match(loaded, {
+    code: 1,
+    stderr: /app:1.* loaded\n.*"node" is mapped.*\nERROR: image: "missing" not present/,
+  });
+  const app = await runPod('app', {
+    image: 'app:1',
+    command: ['sh', '-c', 'echo /bin/*; sleep 999'],
+  });
+  await runPod('forgotten', { image: 'db' });
+  await runPod('echo', {
+    image: 'node',
+    args: ['-e', ECHO],
+    ports: [{ containerPort: 80, hostPort: 8080 }],
+    readinessProbe: { tcpSocket: { port: 80 }, periodSeconds: 1 },
+  });
+  const port = Number(/:(\d+) leads to port 8080/.exec(created.stderr)?.[1]);
+  if ((await send('/api/v1/events')).includes('install '))
+    t.pass('ports', { skip: 'Pods have no network' });
+  else t.equal(await text(connect(port, '127.0.0.1').end('hello')), 'hello');
+  await kind('export logs logs --name shop');
+  const log = `logs/shop-worker/pods/default_app_${app.metadata.uid}/main/0.log`;
+  t.match(readFileSync(join(home, log), 'utf8'), 'Z /bin/sh /bin/sleep\n');
+
+  t.match(await keelson('fault add error --code 503 --resource secrets --context kind-shop'), {
+    code: 0,
+  });
+  await t.rejects(send('/api/v1/secrets'), /"code":5/);
+  t.match((await kind('delete cluster --name shop')).stderr, /Simulated images include db /);
+  t.notMatch(kubeconfig(), 'kind-shop');
+  t.strictSame(readdirSync(join(home, '.local/state/keelson/kind')), []);
+});
+
+t.test('a name is taken once, and is free again when its server has died', async (t) => {
+  const { home, kind, attempt, serverPid, kubeconfig } = await install(t, '--image-level shared');
+  const both = await Promise.all([attempt('create cluster -q'), attempt('create cluster -q')]);
+  t.match(both.map(({ stderr }) => stderr).sort(), [/^$/, /^ERROR: .* already exist/]);
+  t.equal((await kind('get nodes --all-clusters')).stdout, 'kind-control-plane\n');
+  t.match(await attempt('load image-archive a.tar'), {
+    code: 1,
+    stderr: 'needs the level "isolated"',
+  });
+  process.kill(serverPid('kind'), 'SIGKILL');
+  await waitFor('its end', async () => strictEqual((await kind('get clusters')).stdout, ''));
+  writeFileSync(join(home, 'broken'), 'users: 7');
+  t.match(await attempt('create cluster --kubeconfig broken'), {
+    code: 1,
+    stderr: 'users must be a list',
+  });
+  t.notOk(
+    existsSync(join(home, '.local/state/keelson/kind/kind-kind')),
+    'a failure leaves nothing',
+  );
+  await kind('delete cluster');
+  t.notMatch(kubeconfig(), 'kind-kind');
+});
