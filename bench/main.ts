@@ -5,6 +5,7 @@ import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
 import { runtimeOf } from './harness/comparison';
 import { benchInspection } from './inspection/inspection';
+import { benchKind } from './kind/kind';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchMaintenance } from './maintenance/maintenance';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
@@ -19,6 +20,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing [--node PATH]...
+       npm run bench -- kind
        npm run bench -- workloads [--only PART,...]
        npm run bench -- inspection [--seconds N]
 
@@ -36,6 +38,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
           (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
+  kind    the stand-in for kind: a cluster's start, a Pod's start, and memory per Pod
   workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
           (both from PATH); parts: ${Object.keys(WORKLOAD_PARTS).join(', ')}
   inspection  what an open inspection page costs a large, busy cluster
@@ -58,6 +61,7 @@ const BENCHMARKS = [
   'failover',
   'operators',
   'testing',
+  'kind',
   'workloads',
   'inspection',
 ];
@@ -90,6 +94,7 @@ async function main(): Promise<number> {
   }
   const runtimes = (values.node ?? [process.execPath]).map(runtimeOf);
   if (name === 'testing') return benchTestKit(runtimes);
+  if (name === 'kind') return benchKind();
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
