@@ -60,7 +60,7 @@ export interface Assembly {
 /** Builds the function that serves every API request. */
 export function assembleHandler(options: ApiServerOptions, assembly: Assembly): ApiHandler {
   const { definitions, types, limits, parts, storages, shutdown, requestMetrics } = assembly;
-  const { clock, random, logger, kv } = options;
+  const { clock, random, logger, kv, serviceAccountTokens: tokens } = options;
   const authorizer = options.authorizer(parts);
   const { admission, enforcingConfigurations } = assembleAdmission(options, assembly, authorizer);
   const forStores = storeOptions({ admission, clock, random, limits, types });
@@ -91,7 +91,6 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     removedVersions: options.failAsKubernetes === true ? 'fail' : 'warn',
   });
   parts.runBeside((signal) => custom.run(signal));
-  const tokens = options.serviceAccountTokens;
   const authenticators = [assembly.loopback, ...options.authenticators(parts)];
   const handlerParts = {
     clock,

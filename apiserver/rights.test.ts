@@ -154,7 +154,7 @@ t.test(
     });
     t.match((await bind('none', 'nothing')).json, {
       code: 404,
-      message: 'clusterroles.rbac.authorization.k8s.io "nothing" not found',
+      message: 'rolebindings.rbac.authorization.k8s.io "nothing" not found',
     });
     const updated = await as(api, 'lead', ['PUT', `${roles}/fine`], {
       body: { metadata: { name: 'fine' }, rules: [more] },

@@ -345,21 +345,13 @@ t.test(
     } as const;
     const objects = [{ object, json: Buffer.from(JSON.stringify(object)) }];
     const request = { printer, objects, metadata: {}, version: 'v1', nowMs: 0 } as const;
+    const partial = { kind: 'PartialObjectMetadata', apiVersion: 'meta.k8s.io/v1' };
     t.strictSame(tableOf({ ...request, includeObject: 'Metadata', includeColumns: true }), {
       kind: 'Table',
       apiVersion: 'meta.k8s.io/v1',
       metadata: {},
       columnDefinitions: printer.columns,
-      rows: [
-        {
-          cells: ['a'],
-          object: {
-            kind: 'PartialObjectMetadata',
-            apiVersion: 'meta.k8s.io/v1',
-            metadata: { name: 'a', labels: { x: 'y' } },
-          },
-        },
-      ],
+      rows: [{ cells: ['a'], object: { ...partial, metadata: object.metadata } }],
     });
     const later = tableOf({ ...request, includeObject: 'Object', includeColumns: false });
     t.match(later, { columnDefinitions: null, rows: [{ object }] });

@@ -77,7 +77,9 @@ export class RbacEscalation implements AdmissionPlugin {
     const path = isLocal ? `${namespace}/${name}` : name;
     // The role may have been created just before.
     const role = await storage.get(path, { kind: 'consistent' });
-    if (role === undefined) throw notFound({ group: RBAC_GROUP, resource }, name);
+    // k8s names the resource of the request, with the name of the role.
+    const bindings = namespace === '' ? 'clusterrolebindings' : 'rolebindings';
+    if (role === undefined) throw notFound({ group: RBAC_GROUP, resource: bindings }, name);
     await this.#demand(write, rulesOf(role.object['rules']));
   }
 

@@ -43,8 +43,8 @@ export async function handleList(
   return showList(context, representation, { list, resource, parts });
 }
 
-function failOnBadVersion({ resourceVersion }: ListOptions): void {
-  if (/^\d*$/.test(resourceVersion)) return;
+function failOnBadVersion({ resourceVersion, continueToken }: ListOptions): void {
+  if (continueToken !== '' || /^\d*$/.test(resourceVersion)) return;
   const shown = JSON.stringify(resourceVersion);
   const message = `resourceVersion: Invalid value: ${shown}: strconv.ParseUint: parsing ${shown}: invalid syntax`;
   throw new ApiError({ code: 500, reason: '', message });

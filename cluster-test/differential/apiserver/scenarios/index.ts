@@ -1,4 +1,4 @@
-/** Suites that also state what they expect, such as of webhooks and policies. Their cases run in order. */
+/** Suites that also state what they expect. Their cases run in order. */
 import type { Suite } from '../cases/case';
 import { AGGREGATION_SUITE } from './aggregation';
 import { CONVERSION_SUITES } from './conversion';

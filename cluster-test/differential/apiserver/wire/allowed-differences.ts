@@ -78,7 +78,8 @@ export const ALLOWED_ON_THE_WIRE: readonly AllowedDifference[] = [
     ...inCode,
     reason: 'discovery ignores the Content-Type of a GET',
     caseName: /^wire-unstored: GET .*content-type/,
-    at: /^(200|406) for 415/,
+    at: /^(200|406) for/,
+    reference: /^415|representations: $/,
   },
   {
     ...inCode,
@@ -110,7 +111,18 @@ export const ALLOWED_ON_THE_WIRE: readonly AllowedDifference[] = [
     caseName: /^wire-\S+ (GET|HEAD) \S*\?.*accept: (?!([^\]]*, ?)?application\/json[,\]])/,
     at: /^406 for (400|422)/,
   },
-  { ...inCode, reason: TWO_FAULTS, caseName: /^wire-\S+ PATCH .*\]$/, at: /^415 for 406/ },
+  {
+    ...inCode,
+    reason: TWO_FAULTS,
+    caseName: /^wire-\S+ PATCH .*(\]$|accept: )/,
+    at: /^415 for 406/,
+  },
+  {
+    ...inCode,
+    reason: TWO_FAULTS,
+    keelson: /^field label not supported/,
+    reference: /^ListOptions/,
+  },
   {
     reason: TWO_FAULTS,
     caseName: /^wire-(widgets|gadgets): PATCH .*DeleteOptions/,
