@@ -178,7 +178,11 @@ testAt(
       platform: 'node',
       write: false,
     }).outputFiles;
-    const layers = [{ ...programsLayer(['node']), 'op.js': script?.text ?? '' }];
+    // Some builds of Node.js find their libraries through `bin/../lib`.
+    const files = Object.entries(programsLayer(['node'])).map(
+      ([path, file]) => [path.replace(/.*\/\.\.\//, ''), file] as const,
+    );
+    const layers = [{ ...Object.fromEntries(files), 'op.js': script?.text ?? '' }];
     const config = { Entrypoint: ['node', '/op.js', 'forgetful'] };
     write('op.tar', tarOf(savedEntries({ name: IMAGE, layers, config })));
     write('db.tar', tarOf(savedEntries({ layers: [programsLayer(['sleep'])] })));
