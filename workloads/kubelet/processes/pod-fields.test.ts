@@ -1,7 +1,7 @@
 /** The verdicts on a Pod's fields, and other pure parts of a container's start. */
 import t from 'tap';
-import { readApiFile } from '../../../base/node/api-files';
 import type { Container, Pod } from '../../../apiserver/controllers';
+import { builtTypesOf } from '../../../apiserver/schema/test-support/built-types';
 import { fieldValue } from '../downward-api';
 import { omissionsOf, POD_FIELDS, type Subject, type Verdicts } from './pod-fields';
 import { EndedLogs, RunLog } from './run-log';
@@ -14,9 +14,8 @@ interface Schema {
 }
 
 void t.test('each field of a Pod has a verdict, and each verdict a field', async (t) => {
-  const { definitions } = JSON.parse(readApiFile('schemas.json')) as {
-    definitions: Record<string, Schema>;
-  };
+  const types = builtTypesOf('latest');
+  const definition = (name = '') => (types.definition(name) ?? {}) as Schema;
   const mismatches = (
     schema: Schema | undefined,
     verdict: Verdicts[string] | undefined,
@@ -24,7 +23,7 @@ void t.test('each field of a Pod has a verdict, and each verdict a field', async
   ): string[] => {
     if (schema === undefined || verdict === undefined) return [path];
     if (verdict === 'irrelevant' || typeof verdict === 'function') return [];
-    const { properties = {} } = definitions[(schema.items ?? schema).$ref ?? ''] ?? {};
+    const { properties = {} } = definition((schema.items ?? schema).$ref);
     const below = verdict === 'honoured' ? {} : verdict;
     return Object.keys({ ...properties, ...below }).flatMap((name) =>
       mismatches(properties[name], below[name], `${path}.${name}`),
@@ -32,7 +31,7 @@ void t.test('each field of a Pod has a verdict, and each verdict a field', async
   };
   const spec = { $ref: 'io.k8s.api.core.v1.PodSpec' };
   t.same(mismatches(spec, POD_FIELDS, 'spec'), []);
-  definitions['io.k8s.api.core.v1.HostAlias']!.properties!['added'] = {};
+  definition('io.k8s.api.core.v1.HostAlias').properties!['added'] = {};
   t.same(mismatches(spec, POD_FIELDS, 'spec'), ['spec.hostAliases.added']);
 });
 

@@ -47,6 +47,8 @@ const NO_PRIVILEGES = 'a container gets no privileges or devices of this machine
 const NO_PROFILE = 'no security profile is applied';
 
 const ISOLATED = reported(SHARED, (value, { level }) => level === 'shared' && value !== false);
+const OWNER = reported(ONE_ID);
+const UNSUPPORTED = reported('it is not supported');
 const PROFILE = reported(NO_PROFILE, (value) => (value as Values)['type'] !== 'Unconfined');
 const GROUP = reported(
   `${ONE_ID}, though it can use the files of this one`,
@@ -74,7 +76,11 @@ const RESOURCES: Verdicts = {
 
 const ACTIONS: Verdicts = {
   exec: honoured('command'),
-  httpGet: { ...honoured('host path port scheme'), httpHeaders: honoured('name value') },
+  httpGet: {
+    ...honoured('host path port scheme'),
+    protocol: UNSUPPORTED,
+    httpHeaders: honoured('name value'),
+  },
   tcpSocket: honoured('host port'),
 };
 
@@ -109,6 +115,7 @@ const CONTAINER: Verdicts = {
   },
   volumeMounts: {
     ...honoured('name mountPath subPath subPathExpr'),
+    bindMountOptions: UNSUPPORTED,
     // Every Pod has such a mount for its token, which no program writes.
     readOnly: reported(
       SHARED,
@@ -125,7 +132,7 @@ const CONTAINER: Verdicts = {
     ...ACTIONS,
     ...honoured('initialDelaySeconds timeoutSeconds periodSeconds terminationGracePeriodSeconds'),
     ...honoured('successThreshold failureThreshold'),
-    grpc: honoured('port service'),
+    grpc: { ...honoured('port service'), mode: UNSUPPORTED },
   }),
   lifecycle: {
     ...all('postStart preStop', { ...ACTIONS, sleep: honoured('seconds') }),
@@ -154,24 +161,29 @@ const CONTAINER: Verdicts = {
   },
 };
 
-const KEYS: Verdicts = { ...honoured('optional'), items: honoured('key mode path') };
-const DOWNWARD_FILES: Verdicts = { items: { ...DOWNWARD, ...honoured('mode path') } };
+const DEFAULTS: Verdicts = { ...honoured('defaultMode'), defaultUser: OWNER };
+const KEYS: Verdicts = {
+  ...honoured('optional'),
+  items: { ...honoured('key mode path'), user: OWNER },
+};
+const DOWNWARD_FILES: Verdicts = { items: { ...DOWNWARD, ...honoured('mode path'), user: OWNER } };
 
 const VOLUME: Verdicts = {
   ...honoured('name'),
-  configMap: { ...KEYS, ...honoured('name defaultMode') },
-  secret: { ...KEYS, ...honoured('secretName defaultMode') },
-  downwardAPI: { ...DOWNWARD_FILES, ...honoured('defaultMode') },
+  configMap: { ...KEYS, ...DEFAULTS, ...honoured('name') },
+  secret: { ...KEYS, ...DEFAULTS, ...honoured('secretName') },
+  downwardAPI: { ...DOWNWARD_FILES, ...DEFAULTS },
   projected: {
-    ...honoured('defaultMode'),
+    ...DEFAULTS,
     sources: {
       ...all('configMap secret', { ...KEYS, ...honoured('name') }),
       ...all('clusterTrustBundle podCertificate', reported('the volume lacks these files')),
       downwardAPI: DOWNWARD_FILES,
-      serviceAccountToken: honoured('audience expirationSeconds path'),
+      serviceAccountToken: { ...honoured('audience expirationSeconds path'), user: OWNER },
     },
   },
   emptyDir: {
+    mode: UNSUPPORTED,
     medium: reported(
       'the folder is on disk',
       (value, { level }) => value !== 'Memory' || level === 'shared',
@@ -210,7 +222,7 @@ export const POD_FIELDS: Verdicts = {
   ...honoured('serviceAccountName serviceAccount automountServiceAccountToken enableServiceLinks'),
   ...irrelevant(`nodeName nodeSelector affinity tolerations topologySpreadConstraints schedulerName
     schedulingGates schedulingGroup priority priorityClassName preemptionPolicy overhead os
-    imagePullSecrets`),
+    imagePullSecrets evictionResponders`),
   ...all('containers initContainers', CONTAINER),
   ephemeralContainers: ANY_CONTAINER,
   volumes: VOLUME,
