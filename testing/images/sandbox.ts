@@ -11,7 +11,7 @@ import type {
   VolumeFile,
 } from '../../workloads';
 import { sendSignal } from '../command/process-tree';
-import { discardFolder, removeFolder } from '../command/remove-folder';
+import { discardFolder } from '../command/remove-folder';
 import type { Catalog, Origin } from './catalog';
 import { podArguments } from './entry-point';
 import type { Container, PodLevel, PodSetting, Started } from './level';
@@ -67,11 +67,11 @@ export class Sandbox implements PodSandbox {
     });
   }
 
-  shareVolume(name: string, id: string): () => void {
+  shareVolume(name: string, id: string): () => Promise<void> {
     this.#checkOpen();
     const folder = join(this.#options.serverFolder, `volume-${encodeURIComponent(id)}`);
     this.#volumes.share(name, folder);
-    return () => removeFolder(folder);
+    return () => discardFolder(folder);
   }
 
   async start(launch: ContainerLaunch): Promise<RunningContainer> {

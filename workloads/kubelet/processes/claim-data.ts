@@ -23,18 +23,17 @@ export class ClaimData {
     if (!previous && current?.status.phase === 'Bound') this.#restored.add(current.metadata.uid);
     return [];
   });
-  readonly #logger: ControllerContext['logger'];
   readonly #events: EventRecorder;
   readonly #volumeOf: (claimKey: string) => PersistentVolume | undefined;
   /** The uids of those that were bound before the term. */
   readonly #restored = new Set<string>();
   /** By the PersistentVolume's uid. */
-  readonly #removals = new Map<string, () => void>();
+  readonly #removals = new Map<string, () => Promise<void>>();
+  #removing = Promise.resolve();
 
   constructor(context: ControllerContext) {
     const claims = context.lister(PERSISTENT_VOLUME_CLAIMS);
     const volumes = context.lister(PERSISTENT_VOLUMES);
-    this.#logger = context.logger;
     this.#events = context.recorder('kubelet');
     this.#volumeOf = (key) => volumes.get(claims.get(key)?.spec.volumeName ?? '');
   }
@@ -52,8 +51,9 @@ export class ClaimData {
   }
 
   /** Call it after the Pods have ended. */
-  close(): void {
+  close(): Promise<void> {
     for (const uid of this.#removals.keys()) this.#remove(uid);
+    return this.#removing;
   }
 
   #lackOf(volume: PersistentVolume): string | undefined {
@@ -63,11 +63,7 @@ export class ClaimData {
   }
 
   #remove(uid: string): void {
-    try {
-      this.#removals.get(uid)?.();
-    } catch (error) {
-      this.#logger.warn("failed to remove a volume's files", { cause: (error as Error).message });
-    }
+    this.#removing = this.#removing.then(this.#removals.get(uid));
     this.#removals.delete(uid);
   }
 }

@@ -218,7 +218,7 @@ export class ProcessRunner {
     this.#host.readyUids.clear();
     for (const { pod } of all) if (isPodReady(pod)) this.#host.readyUids.add(pod.metadata.uid);
     await Promise.all(all.map((each) => each.close()));
-    this.#parts.claims.close();
+    await this.#parts.claims.close();
   }
 
   async #carryOut(known: PodProcesses, step: Step): Promise<void> {
