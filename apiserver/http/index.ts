@@ -45,6 +45,5 @@ export type {
   ClientStreams,
   EnteredContainer,
   PodAccess,
-  PortDialer,
   TerminalSize,
 } from './streams/pod-access';
