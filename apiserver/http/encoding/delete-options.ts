@@ -7,7 +7,7 @@ import { badRequest } from '../../machinery/status';
 import type { PropagationPolicy, ResourceDefinition } from '../../registry';
 import type { Preconditions } from '../../storage';
 import { readOptionalObject } from './body';
-import type { RequestContext } from '../request-context';
+import type { ResourceRequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
 import { dryRunErrors, invalidOptions } from './write-options';
 
@@ -26,12 +26,17 @@ const KIND = { group: 'meta.k8s.io', version: 'v1', kind: 'DeleteOptions' };
 
 /** Reads and validates the options. As in Kubernetes, a body replaces the query entirely. */
 export async function readDeleteOptions(
-  context: RequestContext,
+  context: ResourceRequestContext,
   { types, limits }: Pick<HandlerParts, 'types' | 'limits'>,
 ): Promise<DeleteOptions> {
   const body = await readOptionalObject(context, limits.requestBodyBytesMax, { types, kind: KIND });
   if (body !== undefined) checkKind(body);
-  return deleteOptionsOf(body ?? fromQuery(context.request.query));
+  const options = deleteOptionsOf(body ?? fromQuery(context.request.query));
+  const { group, resource } = context.info;
+  // k8s: for a Namespace alone, this means the foreground.
+  const isForeground =
+    group === '' && resource === 'namespaces' && options.orphanDependents === false;
+  return isForeground ? { ...options, propagationPolicy: 'Foreground' } : options;
 }
 
 /** Validates options that are already parsed, such as those embedded in an Eviction. */

@@ -48,6 +48,7 @@ export const REQUEST_FORM_SUITE: Suite = {
       send('GET', `${CONFIG_MAPS}?limit=`, /^400/),
       send('DELETE', `${MAP}?dryRun=`, /^422/),
       send('DELETE', `${MAP}?uid=other`, /^409/),
+      send('DELETE', `${NAMESPACE}?orphanDependents=0&dryRun=All`, /^202 .*foregroundDeletion/),
       send('DELETE', `${MAP}?orphanDependents=1&dryRun=All`, /"finalizers":\["orphan"\]/),
       {
         ...send(
