@@ -133,7 +133,7 @@ t.test('a StorageVersionMigration rewrites every object, or fails', async (t) =>
   }
   t.match((await api.get(`${CRDS}/widgets.example.com`)).text, '"storedVersions":["v2"]');
   await migrate('gadgets');
-  await api.clock.advance(2 * MINUTE_MS);
+  api.clock.advance(2 * MINUTE_MS);
   await reaches('gadgets', 'Failed');
 });
 

@@ -6,7 +6,7 @@ import { withCondition } from '../crd/schema';
 import { isTrueAt, objectAt, objectsAt, textAt } from '../machinery/fields';
 import { apiVersionOf, groupResourceName, type KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
-import { formatTime } from '../machinery/time';
+import { formatTime, parseTime } from '../machinery/time';
 import type { ResourceDefinition } from '../registry';
 import { readPages } from './collection-pages';
 import { DEFINITIONS } from './definitions';
@@ -44,7 +44,7 @@ export function storageMigration(context: ControllerContext): Controller {
       const served = resources.served().find((each) => groupResourceName(each) === name);
       const resource = served && resources.ofKind(apiVersionOf(served), served.kind);
       if (resource === undefined) {
-        const ageMs = clock.wallMs() - Date.parse(found.metadata.creationTimestamp);
+        const ageMs = clock.wallMs() - (parseTime(found.metadata.creationTimestamp) ?? 0);
         if (ageMs < RESOURCE_WAIT_MS) return { requeueAfterMs: 1000 };
         await report(context, found, 'Failed', `the resource ${name} does not exist`);
         return undefined;

@@ -1,4 +1,5 @@
 /** Checks the signature of a PodCertificateRequest, and its signer's response. */
+import { validityOf, type Validity } from '../../../base/tls/validity';
 import { pemBlocks, requestedKey } from '../../auth';
 import {
   forbiddenField,
@@ -11,6 +12,7 @@ import { numberAt, objectsAt, textAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { KubernetesObject } from '../../machinery/object';
 import { invalid } from '../../machinery/status';
+import { parseTime } from '../../machinery/time';
 import type { AdmissionParts } from '../parts';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
 import type { CertificateReader } from './certificate-content';
@@ -76,20 +78,20 @@ function chainErrors(request: KubernetesObject, nowMs: number): readonly FieldEr
       requiredField(`status.${name}`, 'must be present and consistent with the issued certificate'),
     ),
   ];
-  return errors.length > 0 ? errors : timeErrors(request, leaf, nowMs).slice(0, 1);
+  return errors.length > 0 ? errors : timeErrors(request, validityOf(leaf), nowMs).slice(0, 1);
 }
 
 function timeErrors(
   { spec, status }: KubernetesObject,
-  leaf: { readonly validFrom: string; readonly validTo: string },
+  leaf: Validity,
   nowMs: number,
 ): readonly FieldError[] {
-  const [start = 0, end = 0, refresh = 0] = TIMES.map((name) => Date.parse(textAt(status, name)));
+  const [start = 0, end = 0, refresh = 0] = TIMES.map((name) => parseTime(textAt(status, name)));
   const longestMs = (numberAt(spec, 'maxExpirationSeconds') ?? 0) * 1000;
   const rules = [
-    ['notBefore', start === Date.parse(leaf.validFrom), "must be the leaf certificate's"],
+    ['notBefore', start === leaf.notBeforeMs, "must be the leaf certificate's"],
     ['notBefore', Math.abs(start - nowMs) < 5 * MINUTE_MS, 'must be within 5 minutes of now'],
-    ['notAfter', end === Date.parse(leaf.validTo), "must be the leaf certificate's"],
+    ['notAfter', end === leaf.notAfterMs, "must be the leaf certificate's"],
     ['certificateChain', end - start >= 60 * MINUTE_MS, 'lifetime must be >= 1 hour'],
     ['certificateChain', end - start <= longestMs, 'lifetime must be <= spec.maxExpirationSeconds'],
     ['beginRefreshAt', refresh - start >= 10 * MINUTE_MS, 'must be >= notBefore + 10 minutes'],

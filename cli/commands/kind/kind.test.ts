@@ -12,7 +12,7 @@ import { parseCommandLine } from './command-line';
 const plan = (text: string, overrides: Overrides = {}) =>
   planCluster(`kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\n${text}`, overrides);
 
-t.test('flags stand anywhere, and are empty or false as in Go', async (t) => {
+t.test('flags stand anywhere, and are empty or false as in Go', (t) => {
   const read = (line: string) => parseCommandLine(line.split(' '));
   t.strictSame(read('-v=3 create -n a cluster --retain=false --image='), {
     command: 'create cluster',
@@ -28,9 +28,10 @@ t.test('flags stand anywhere, and are empty or false as in Go', async (t) => {
     'load docker-image': 'IMAGE...',
   };
   for (const [line, message] of Object.entries(wrong)) t.throws(() => read(line), { message });
+  t.end();
 });
 
-t.test("Nodes have kind's names, labels and taints", async (t) => {
+t.test("Nodes have kind's names, labels and taints", (t) => {
   const role = 'node-role.kubernetes.io/control-plane';
   t.strictSame(plan('').nodes, [
     { name: 'kind-control-plane', labels: { [role]: '' }, taints: [] },
@@ -46,9 +47,10 @@ t.test("Nodes have kind's names, labels and taints", async (t) => {
       ['b-worker2', '1.10', undefined],
     ],
   );
+  t.end();
 });
 
-t.test('patches apply by their kind and version, and the rest is named', async (t) => {
+t.test('patches apply by their kind and version, and the rest is named', (t) => {
   const config = `
 featureGates: {NoSuchGate: yes}
 networking: {podSubnet: 10.1.0.0/16, apiServerAddress: 0.0.0.0, apiServerPort: 7443}
@@ -84,9 +86,10 @@ kubeadmConfigPatches:
   const older = plan(config, { image: 'kindest/node:v1.35.0' });
   t.strictSame(older.nodes[1]?.taints, []);
   t.match(older.warnings.at(-1), 'JoinConfiguration for kubeadm.k8s.io/v1beta4');
+  t.end();
 });
 
-t.test('a cluster that cannot be is an error', async (t) => {
+t.test('a cluster that cannot be is an error', (t) => {
   const wrong = {
     'nodes: [{role: worker}]': 'at least one control-plane',
     'nodes: [{role: master}]': 'nodes[0].role must be',
@@ -99,6 +102,7 @@ t.test('a cluster that cannot be is an error', async (t) => {
     'name: a\nname: b': 'line 4',
   };
   for (const [text, message] of Object.entries(wrong)) t.throws(() => plan(text), { message });
+  t.end();
 });
 
 t.test(

@@ -13,7 +13,7 @@ interface Schema {
   readonly properties?: Record<string, Schema>;
 }
 
-void t.test('each field of a Pod has a verdict, and each verdict a field', async (t) => {
+void t.test('each field of a Pod has a verdict, and each verdict a field', (t) => {
   const types = builtTypesOf('latest');
   const definition = (name = '') => (types.definition(name) ?? {}) as Schema;
   const mismatches = (
@@ -33,9 +33,10 @@ void t.test('each field of a Pod has a verdict, and each verdict a field', async
   t.same(mismatches(spec, POD_FIELDS, 'spec'), []);
   definition('io.k8s.api.core.v1.HostAlias').properties!['added'] = {};
   t.same(mismatches(spec, POD_FIELDS, 'spec'), ['spec.hostAliases.added']);
+  t.end();
 });
 
-void t.test("an Event names the container's fields that are not honoured", async (t) => {
+void t.test("an Event names the container's fields that are not honoured", (t) => {
   const container: Container = {
     name: 'c',
     imagePullPolicy: 'Always',
@@ -61,14 +62,16 @@ void t.test("an Event names the container's fields that are not honoured", async
   t.match(paths({ level: 'shared' }), /limits; .runAsUser, .capabilities.drop; .capabilities.add/);
   t.equal(paths({ container: { name: 'c' } }), '');
   t.same(securityOf(pod, container).capabilities, ['CHOWN']);
+  t.end();
 });
 
-void t.test('annotations are quoted as by Go', async (t) => {
+void t.test('annotations are quoted as by Go', (t) => {
   const pod = { metadata: { annotations: { a: 'é\x1b\u00a0' } } } as unknown as Pod;
   t.equal(fieldValue(pod, 'metadata.annotations'), String.raw`a="é\x1b\u00a0"`);
+  t.end();
 });
 
-void t.test('the log of an ended run stays whole until many larger ones follow', async (t) => {
+void t.test('the log of an ended run stays whole until many larger ones follow', (t) => {
   const ended = new EndedLogs();
   const logs = Array.from({ length: 17 }, () => {
     const log = new RunLog({ wallMs: () => 0 }, ended);
@@ -80,4 +83,5 @@ void t.test('the log of an ended run stays whole until many larger ones follow',
     logs.slice(0, 2).map((log) => log.tail(9).length),
     [800_000, 1_200_000],
   );
+  t.end();
 });
