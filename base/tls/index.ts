@@ -4,3 +4,4 @@ export { openSslSuitesOf } from './cipher-suites';
 export { ClientTrust } from './client-trust';
 export { chainOf, leadsTo, peerChainOf, type PeerChain } from './peer-chain';
 export { certificatesIn, trustAnchors } from './trust-anchors';
+export { validityOf, type Validity } from './validity';

@@ -1,5 +1,5 @@
 /** Checks the signature of a PodCertificateRequest, and its signer's response. */
-import { validityOf, type Validity } from '../../../base/tls/validity';
+import { validityOf, type Validity } from '../../../base/tls';
 import { pemBlocks, requestedKey } from '../../auth';
 import {
   forbiddenField,
