@@ -49,6 +49,8 @@ export const CLUSTER_CHANGES = {
   QuotaAgeColumnLast: '1.33',
   /** A warning for a quota whose requests exceed its limits. */
   QuotaRequestWarnings: '1.35',
+  /** The path of an error in a RuntimeClass's tolerations has `tolerations` only once. */
+  RuntimeClassTolerationPath: '1.35',
   ServiceAccountsWithoutSecretsColumn: '1.35',
   /** The quota scope `VolumeAttributesClass`. */
   VolumeAttributesClassScope: '1.33',

@@ -82,6 +82,8 @@ export const WORKLOAD_CHANGES = {
   DRAKeyErrorsAtMap: '1.36',
   /** The field selector `spec.pool.name` of ResourceSlices. */
   DRAPoolSelector: '1.37',
+  /** Gates that are off drop a claim's tolerations and `distinctAttribute`, and keep its time. */
+  DRARevisedClaimDrops: '1.35',
   /** A ResourceSlice has either devices or counter sets, with other limits. */
   DRASeparateCounterSlices: '1.35',
   /** The status of a ResourceClaim owns no metadata in `managedFields`. */

@@ -11,6 +11,8 @@ export interface GatedFields {
   readonly drop: Fill;
   /** The change from which they are dropped. Before it, they are left to validation. */
   readonly since?: FeatureGate;
+  /** The change from which they are no longer dropped. */
+  readonly before?: FeatureGate;
   /** Whether a stored object uses the feature through a field that is never dropped. */
   readonly isUsedBy?: (old: KubernetesObject) => boolean;
 }
@@ -30,8 +32,9 @@ export function dropping(
 ) => KubernetesObject {
   const drops = features.map((feature) => ({ ...feature, drop: ofObject(feature.drop) }));
   return (object, old, { gates }) =>
-    drops.reduce((kept, { gate, drop, since, isUsedBy }) => {
+    drops.reduce((kept, { gate, drop, since, before, isUsedBy }) => {
       if (gates.isEnabled(gate) || (since !== undefined && !gates.isEnabled(since))) return kept;
+      if (before !== undefined && gates.isEnabled(before)) return kept;
       const dropped = drop(kept);
       if (dropped === kept || old === undefined) return dropped;
       return drop(old) !== old || isUsedBy?.(old) === true ? kept : dropped;

@@ -229,6 +229,7 @@ const distinctCidrs = always(fields({ spec: fields({ podCIDRs: uniqueItems }) })
 
 const dropConfigSource = fill.ofObject(fill.inside('spec', fill.without('configSource')));
 const dropFeatures = dropping([
+  gated('NodeDeclaredFeatures', fill.inside('status', fill.without('declaredFeatures'))),
   gated('SupplementalGroupsPolicy', fill.inside('status', fill.without('features'))),
 ]);
 
@@ -252,7 +253,6 @@ export const nodeKind: GatedKind = (gates) => ({
       'InPlacePodVerticalScalingSchedulerPreemption',
       fill.inside('spec', fill.without('podPreemptionPolicy')),
     ),
-    gated('NodeDeclaredFeatures', fill.inside('status', fill.without('declaredFeatures'))),
   ],
   prepare: (node, old, context) => dropFeatures(dropConfigSource(node), old, context),
   initialStatus: statusOf,

@@ -115,7 +115,7 @@ const OLDER_CAUSES: readonly OlderCause[] = [
     was: ({ field }) => dnsLabel('', field),
   },
   {
-    before: 'DeclarativeClassValidation',
+    before: 'RuntimeClassTolerationPath',
     error: /^scheduling\.tolerations\[\d+\]\./,
     was: (error) => [{ ...error, field: error.field.replace('[', '.tolerations[') }],
   },

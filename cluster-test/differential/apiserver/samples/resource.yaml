@@ -15,6 +15,7 @@ deviceclass:
 resourceclaim:
   apiVersion: resource.k8s.io/v1
   kind: ResourceClaim
+  x-gated: { DRAConsumableCapacity: [spec.devices.constraints.1] }
   spec:
     devices:
       requests:

@@ -120,7 +120,7 @@ node:
       }
   - status: { declaredFeatures: [B, A] }
     causes: ['status.declaredFeatures[1] Invalid']
-    before: { '1.36': { result: { status: { declaredFeatures: null } } } }
+    before: { '1.35': { result: { status: { declaredFeatures: null } } } }
 resourcequota:
   - create: { spec: { hard: { requests.cpu: '5' } } }
     warning: 'requests.cpu (5) should be less than limits.cpu (4)'
@@ -131,7 +131,8 @@ runtimeclass:
   - create: { handler: '', scheduling: { tolerations: [{ operator: Other, key: a }] } }
     causes: [handler Required, 'scheduling.tolerations[0].operator NotSupported']
     before:
-      '1.36':
+      '1.36': { causes: [handler Invalid, 'scheduling.tolerations[0].operator NotSupported'] }
+      '1.35':
         { causes: [handler Invalid, 'scheduling.tolerations.tolerations[0].operator NotSupported'] }
 pv:
   - create: { spec: { csi: { driver: '' } } }
@@ -178,3 +179,10 @@ csinode:
     before:
       '1.33': { causes: [CSINodeDriver Invalid] }
       '1.35': { causes: [spec.drivers Invalid] }
+resourceclaim:
+  - create: { spec: { devices: { constraints: [{ distinctAttribute: example.com/slot }] } } }
+    before:
+      { '1.35': {}, '1.36': { causes: ['spec.devices.constraints[0].matchAttribute Required'] } }
+  - status: { allocation: { allocationTimestamp: '2020-01-01T00:00:00Z' } }
+    causes: [status.allocation Invalid]
+    before: { '1.35': {} }

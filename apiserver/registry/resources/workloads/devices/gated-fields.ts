@@ -2,7 +2,7 @@
 import type { FieldName } from '../../../../machinery/field-names';
 import { objectAt, objectsAt } from '../../../../machinery/fields';
 import { all, each, inside, without, type Fill } from '../../defaults/fill';
-import { dropping, gated } from '../../gated-fields';
+import { dropping, gated, type GatedFields } from '../../gated-fields';
 
 function inValues(name: FieldName, drop: Fill): Fill {
   return (owner) =>
@@ -58,11 +58,25 @@ const inRequests = (drop: Fill): Fill =>
     inside('devices', each('requests', inside('exactly', drop), each('firstAvailable', drop))),
   );
 const claimedCapacity = inRequests(without('capacity'));
-const derivedAttributes = inRequests(without('derivedAttributes'));
 const inResults = (drop: Fill): Fill => inside('devices', each('results', drop));
 
-/** For a ResourceClaim and its status. Kubernetes keeps `distinctAttribute` and `tolerations`. */
+const distinct = inside(
+  'spec',
+  inside('devices', each('constraints', without('distinctAttribute'))),
+);
+
+const claimSpecGates: readonly GatedFields[] = [
+  { ...gated('DRAConsumableCapacity', distinct), since: 'DRARevisedClaimDrops' },
+  gated('DRADerivedAttributes', inRequests(without('derivedAttributes'))),
+  {
+    ...gated('DRADeviceTaints', inRequests(without('tolerations'))),
+    since: 'DRARevisedClaimDrops',
+  },
+];
+
+/** For a ResourceClaim and its status. */
 export const dropGatedClaimFields = dropping([
+  ...claimSpecGates,
   {
     gate: 'DRAConsumableCapacity',
     isUsedBy: ({ spec }) =>
@@ -78,9 +92,13 @@ export const dropGatedClaimFields = dropping([
   },
   gated(
     'DRADeviceBindingConditions',
-    inside('status', inside('allocation', without('allocationTimestamp'), inResults(conditions))),
+    inside('status', inside('allocation', inResults(conditions))),
   ),
-  gated('DRADerivedAttributes', derivedAttributes),
+  {
+    gate: 'DRADeviceBindingConditions',
+    before: 'DRARevisedClaimDrops',
+    drop: inside('status', inside('allocation', without('allocationTimestamp'))),
+  },
   gated(
     'DRAOptionalNodeOperations',
     inside('status', inside('allocation', inResults(without('skipNodeOperations')))),
@@ -90,5 +108,5 @@ export const dropGatedClaimFields = dropping([
 /** For a ResourceClaimTemplate. */
 export const dropGatedClaimTemplateFields = dropping([
   gated('DRAConsumableCapacity', inside('spec', claimedCapacity)),
-  gated('DRADerivedAttributes', inside('spec', derivedAttributes)),
+  ...claimSpecGates.map((feature) => ({ ...feature, drop: inside('spec', feature.drop) })),
 ]);

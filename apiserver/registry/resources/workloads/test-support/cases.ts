@@ -1,8 +1,7 @@
 /**
  * Reads `cases/*.yaml`. A case creates a minimal object with some changes, may then patch it, and
- * says what the last response holds. Causes and warnings were recorded from kube-apiserver 1.34,
- * with the feature gates of 1.36; those of a case marked `since` follow the source of 1.36. Those
- * under `upTo` were recorded from 1.32, 1.33 and 1.34, and follow the source for 1.35.
+ * says what the last response holds. Causes and warnings are those of kube-apiserver up to 1.36,
+ * and follow the source for 1.37.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
