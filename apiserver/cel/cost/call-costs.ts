@@ -3,7 +3,7 @@
  * cel-go's own). A function that is not in the table costs 1.
  */
 import type { Type } from '../cel-type';
-import { declaredSize, itemPlace, literalNumber, sizeOf, type Part } from './part';
+import { declaredSize, itemPlace, literalCount, literalNumber, sizeOf, type Part } from './part';
 import {
   exactly,
   patternFactor,
@@ -210,12 +210,12 @@ const costs: Readonly<Record<string, Cost>> = {
   '.distinct': ({ first }) => listOf(productOf(sizeOf(first), sizeOf(first)), 2),
   '.reverse': ({ first }) => listOf(sizeOf(first)),
   '.flatten': ({ first, second, parameters }) =>
-    listOf(sizeOf(first), parameters.length === 1 ? 1 : (literalNumber(second) ?? Infinity)),
+    listOf(sizeOf(first), parameters.length === 1 ? 1 : (literalCount(second) ?? Infinity)),
   '.slice': ({ first, second, third }) => {
-    const end = third === undefined ? undefined : literalNumber(third);
-    return listOf(exactly((end ?? sizeOf(first).max) - (literalNumber(second) ?? 0)));
+    const end = third === undefined ? undefined : literalCount(third);
+    return listOf(exactly((end ?? sizeOf(first).max) - (literalCount(second) ?? 0)));
   },
-  'lists.range': ({ first }) => listOf(exactly(literalNumber(first) ?? Infinity)),
+  'lists.range': ({ first }) => listOf(exactly(literalCount(first) ?? Infinity)),
   'sets.contains': crossed(1),
   'sets.intersects': crossed(1),
   'sets.equivalent': crossed(2),

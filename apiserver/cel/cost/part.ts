@@ -55,3 +55,9 @@ export function typeSize({ name, of: [item] }: Type): Size | undefined {
 export function literalNumber({ node }: Part): number | undefined {
   return node.op === 'value' && typeof node.args === 'bigint' ? Number(node.args) : undefined;
 }
+
+/** The same for the list extensions, whose estimates count a negative literal as zero. */
+export function literalCount(part: Part): number | undefined {
+  const value = literalNumber(part);
+  return value === undefined ? undefined : Math.max(0, value);
+}

@@ -24,6 +24,7 @@ export const EXPRESSIONS: readonly (readonly [KubernetesVersion, string, RegExp?
   ['1.33', '[1].first().hasValue()', /undeclared reference to 'first'/],
   ['1.33', 'optional.unwrap([optional.of(1)]) == [1]', /undeclared reference to 'optional'/],
   ['1.34', "isSemver('1.0.0')", /undeclared reference to 'isSemver'/],
+  ['1.35', '[1].slice(-100000000, 0) == []', /undeclared reference to 'slice'/],
   ['1.35', '[2, 1].sort() == [1, 2]', /undeclared reference to 'sort'/],
   ['1.35', '[1].sortBy(v, v) == [1]', /undeclared reference to 'sortBy'/],
   ['1.35', 'lists.range(1) == [0]', /undeclared reference to 'lists'/],
