@@ -54,7 +54,7 @@ export async function withLinksBelow(
   if (typeof location === 'string') {
     return { ...response, headers: { ...response.headers, location: urlBelow(mount, location) } };
   }
-  if (!/^text\/html\s*(;|$)/.test(String(type))) return response;
+  if (response.status === 206 || !/^text\/html\s*(;|$)/.test(String(type))) return response;
   const body = await wholeIfShort(response.body, PAGE_BYTES_MAX);
   const page = body instanceof Uint8Array ? decoded(body, encoding !== undefined) : undefined;
   if (page === undefined) return { ...response, body };

@@ -55,7 +55,10 @@ export interface Surroundings {
 /** Advances a container whose turn to run has come. */
 export function stepContainer(container: SimulatedContainer, around: Surroundings): Step {
   const { state, lastState } = container.status;
-  if (container.process?.run?.isCreating === true) return container;
+  if (container.process?.run?.isCreating === true) {
+    const last = endReplacedRun(container)?.status.state?.terminated;
+    return last === undefined ? container : wait(container, last, CREATING);
+  }
   if (state?.running !== undefined) {
     return showNewRun(container, around.nowMs) ?? keepRunning(container, around);
   }
@@ -70,13 +73,21 @@ export function stepContainer(container: SimulatedContainer, around: Surrounding
   );
 }
 
+const CREATING: StartProblem = { reason: 'ContainerCreating', message: '', events: [] };
+
+/** Undefined unless the status still shows a process as running whose successor has started. */
+function endReplacedRun(container: SimulatedContainer): Step | undefined {
+  const { state, containerID } = container.status;
+  const { exit, containerId: previousId } = container.process?.previousRun ?? {};
+  const isShown = state?.running !== undefined && previousId === containerID;
+  return isShown && exit !== undefined ? terminate(container, exit, exit.atMs) : undefined;
+}
+
 /** Undefined unless a process has started that the status does not show yet. */
 function showNewRun(container: SimulatedContainer, nowMs: number): Step | undefined {
-  const { state, lastState, containerID } = container.status;
-  const { exit, containerId: previousId } = container.process?.previousRun ?? {};
-  if (state?.running !== undefined && exit !== undefined && previousId === containerID) {
-    return showNewRun(terminate(container, exit, exit.atMs), nowMs);
-  }
+  const ended = endReplacedRun(container);
+  if (ended !== undefined) return showNewRun(ended, nowMs);
+  const { state, lastState } = container.status;
   const last = state?.terminated ?? lastState?.terminated;
   const run = state?.running === undefined ? container.process?.run : undefined;
   if (run?.restartCount !== nextRestartCount(container, last)) return undefined;
@@ -255,7 +266,8 @@ function start(
     `${container.pod.metadata.uid}/${container.spec.name}/${restartCount}`,
     nowMs,
   );
-  return begin(container, last, { containerId: id, restartCount, startedMs: nowMs }, nowMs);
+  const run = { spec: container.spec, containerId: id, restartCount, startedMs: nowMs };
+  return begin(container, last, run, nowMs);
 }
 
 function nextRestartCount(
@@ -278,18 +290,17 @@ function orderStart(
   const exitCode = container.status.state?.terminated?.exitCode;
   if (exitCode === undefined || isRestarted(container, exitCode)) return { ...container, order };
   // Its spec has changed. Left terminated, it would end the Pod.
-  const creating = { reason: 'ContainerCreating', message: '', events: [] };
-  return { ...wait(container, last, creating), order };
+  return { ...wait(container, last, CREATING), order };
 }
 
 function begin(
   container: SimulatedContainer,
   last: ContainerStateTerminated | undefined,
-  run: Pick<RunView, 'containerId' | 'restartCount' | 'startedMs'>,
+  run: Pick<RunView, 'spec' | 'containerId' | 'restartCount' | 'startedMs'>,
   nowMs: number,
 ): Step {
-  const { spec, rule } = container;
-  const { name, image = '' } = spec;
+  const { rule } = container;
+  const { name, image = '' } = run.spec;
   const digest =
     container.image?.kind === 'loaded' ? container.image.id : `sha256:${digestOf(image)}`;
   const status: ContainerStatus = {

@@ -2,7 +2,7 @@
  * What the state machine knows of a container that runs as a local process, and what it orders in
  * return. The process is the truth, and the container's status follows it.
  */
-import type { ContainerStatus } from '../../apiserver/controllers';
+import type { Container, ContainerStatus } from '../../apiserver/controllers';
 
 /** How a process ended. */
 export interface ProcessExit {
@@ -13,6 +13,8 @@ export interface ProcessExit {
 
 /** One run of a container. Times are the cluster's. */
 export interface RunView {
+  /** As at its start. The Pod may have changed since. */
+  readonly spec: Container;
   readonly containerId: string;
   readonly restartCount: number;
   readonly startedMs: number;

@@ -345,3 +345,34 @@ t.test('a slow reader of a log gets no lines from after its request', async (t) 
   log.write(Buffer.from(`${'new'.padEnd(999)}\n`.repeat(12_000)));
   t.equal((await chunks.next()).done, true);
 });
+
+t.test('the status follows the process through changes of its image', async (t) => {
+  const sim = await startProcessSimulation(t);
+  const { runtime } = sim;
+  runtime.entry = {
+    isMapped: false,
+    attach: () => Promise.resolve(),
+    exec: () => Promise.resolve(0),
+  };
+  const setImage = (name: string, value: string) => {
+    const patch = [{ op: 'replace', path: '/spec/containers/0/image', value }];
+    return sim.client.patch(PODS, { metadata: named(name) }, patch, { type: 'json' });
+  };
+  const statusOf = async (name: string) => (await sim.pod(name)).status.containerStatuses?.[0];
+  await sim.run('slow', {
+    containers: [{ ...OPERATOR, lifecycle: { postStart: { sleep: { seconds: 5 } } } }],
+  });
+  await sim.advance(5_000);
+  await setImage('slow', 'local/operator:2').then(sim.idle);
+  runtime.last.exit(0);
+  t.has(await statusOf('slow'), { ready: false, lastState: { terminated: { exitCode: 0 } } });
+  await sim.advance(5_000);
+  t.has(await statusOf('slow'), { ready: true, restartCount: 1 });
+
+  runtime.duringStart = () => setImage('quick', 'local/operator:3');
+  await sim.run('quick', { containers: [OPERATOR] });
+  t.same(runtime.last.signals, ['SIGTERM'], 'a process that was outdated at its start');
+  runtime.last.exit(0);
+  t.has(await statusOf('quick'), { ready: true, image: 'local/operator:3' });
+  t.equal(runtime.last.launch.image, 'local/operator:3');
+});
