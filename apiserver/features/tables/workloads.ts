@@ -87,7 +87,7 @@ export const WORKLOAD_CHANGES = {
   /** A ResourceSlice has either devices or counter sets, with other limits. */
   DRASeparateCounterSlices: '1.35',
   /** The status of a ResourceClaim owns no metadata in `managedFields`. */
-  DRAStatusOwnsNoMetadata: '1.36',
+  DRAStatusOwnsNoMetadata: '1.35',
   /** A device may have 16 taints, and they may have the effect `None`. */
   DRATaintEffectNone: '1.35',
   /** An empty name of a CSI or DRA driver is not also reported as malformed. */

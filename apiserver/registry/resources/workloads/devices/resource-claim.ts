@@ -27,8 +27,11 @@ export const resourceClaimKind: GatedKind = (gates) => ({
   returnsDeletedObject: true,
   defaults: resourceClaimDefaults,
   prepare: dropGatedClaimFields,
+  // In 1.34, a device counts as deallocated if it is sent with a share that is then dropped.
   prepareForStatusUpdate: (claim, old, context) =>
-    prepareClaimStatus(dropGatedClaimFields(claim, old, context), old),
+    gates.isEnabled('DRARevisedClaimDrops')
+      ? prepareClaimStatus(dropGatedClaimFields(claim, old, context), old)
+      : dropGatedClaimFields(prepareClaimStatus(claim, old), old, context),
   validate({ spec }, old) {
     if (old !== undefined && gates.isEnabled('DRADeclarativeValidation')) return [];
     const origin = old === undefined ? 'new' : 'unchanged';
