@@ -66,8 +66,9 @@ export const MIGRATION_SUITE: Suite = {
       get(`${THINGS}/applied`, /^200/),
       get(`${THINGS}?limit=1`, /^200/),
       post(THINGS, thing('v2', 'new'), /^201/),
-      ...['', 'resourceVersion=0', 'labelSelector=a&limit=1', 'watch=1&timeoutSeconds=1'].map(
-        (query) => get(`${THINGS}?${query}`, /^429 .*invalid group\/version/),
+      // A plain list is a 429 too, but a 500 with an etcd too old for consistent reads from cache.
+      ...['resourceVersion=0', 'labelSelector=a&limit=1', 'watch=1&timeoutSeconds=1'].map((query) =>
+        get(`${THINGS}?${query}`, /^429 .*invalid group\/version/),
       ),
     ],
     'the version comes back': [
