@@ -9,5 +9,6 @@ export interface Validity {
 
 /** When a certificate is valid. */
 export function validityOf({ validFrom, validTo }: X509Certificate): Validity {
+  // eslint-disable-next-line no-restricted-globals -- parses dates, reads no clock
   return { notBeforeMs: Date.parse(validFrom), notAfterMs: Date.parse(validTo) };
 }
