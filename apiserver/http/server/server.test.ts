@@ -2,7 +2,7 @@
 import { on, once } from 'node:events';
 import { Agent, request as httpsRequest } from 'node:https';
 import t from 'tap';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import { issueCertificate, RealClock, acceptWebSocket } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { DEFAULT_API_SERVER_LIMITS } from '../../limits';
@@ -281,6 +281,35 @@ t.test('shutdown aborts responses that outlast the grace period', async (t) => {
   await target.server.close();
   await Promise.all([cut, stream.aborted]);
   t.pass();
+});
+
+t.test("a program's own sendMessages serves a watch", async (t) => {
+  const stream = new Stream();
+  const ca = pki.authority.certificate;
+  const server = new ApiHttpServer({
+    handle: async (request) => ({ ...(await stream.handle(request)), hasMessages: true }),
+    async sendMessages({ request, socket, head, isProtocol }, messages, options) {
+      t.strictSame([isProtocol('binary.k8s.io'), options], [true, { binary: false }]);
+      const peer = await new Promise<WebSocket>((resolve) => {
+        new WebSocketServer({ noServer: true }).handleUpgrade(request, socket, head, resolve);
+      });
+      for await (const message of messages) peer.send(message);
+      peer.close();
+    },
+    clock: new RealClock(),
+    logger: nullLogger,
+    limits: DEFAULT_API_SERVER_LIMITS,
+    certificate: pki.serving.certificate,
+    key: pki.serving.key,
+    clientCa: ca,
+  });
+  const port = await server.listen({ host: '127.0.0.1', port: 0 });
+  t.teardown(() => server.close());
+  const client = new WebSocket(`wss://127.0.0.1:${port}/api/v1/pods?watch=1`, { ca });
+  stream.push('event');
+  t.equal(String((await once(client, 'message'))[0]), 'event');
+  stream.end();
+  await once(client, 'close');
 });
 
 t.test('listening on a port in use rejects with EADDRINUSE', async (t) => {

@@ -22,13 +22,17 @@ import { Http1Exchange } from './http1-exchange';
 import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
 import { TokenRequests, type RequestSelector } from './token-requests';
-import { isSwitching, switchProtocols, type AcceptWebSocket, type UpgradeRequest } from './upgrade';
+import {
+  isSwitching,
+  switchProtocols,
+  type UpgradeRequest,
+  type WebSocketOptions,
+} from './upgrade';
 import { errorResponse } from '../encoding/respond';
 
 /** The handler, dependencies and TLS material of a server. */
-export interface ApiHttpServerOptions {
+export interface ApiHttpServerOptions extends WebSocketOptions {
   readonly handle: ApiHandler;
-  readonly acceptWebSocket: AcceptWebSocket;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits: ApiServerLimits;
@@ -208,7 +212,7 @@ export class ApiHttpServer {
       if (upgrade !== undefined && isSwitching(apiRequest, answer)) {
         upgrade.socket.once('close', exchange.close);
         response.detachSocket(upgrade.socket);
-        await switchProtocols(upgrade, answer, this.#options.acceptWebSocket);
+        await switchProtocols(upgrade, answer, this.#options);
       } else await exchange.write(answer, this.#isStopping);
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);

@@ -23,7 +23,7 @@ export interface UpgradeRequest {
 }
 
 /** Implemented by `acceptWebSocket` of `base/node`. */
-export type AcceptWebSocket = (
+type AcceptWebSocket = (
   upgrade: UpgradeRequest,
   terms: {
     readonly protocol: string;
@@ -32,6 +32,17 @@ export type AcceptWebSocket = (
     readonly incomingBytesMax: number;
   },
 ) => Promise<Duplex | undefined>;
+
+/** How a server speaks WebSocket. It needs one of the two. */
+export interface WebSocketOptions {
+  readonly acceptWebSocket?: AcceptWebSocket;
+  /** Responds with a WebSocket that carries each chunk as a message. It serves only watches. */
+  readonly sendMessages?: (
+    upgrade: UpgradeRequest & { readonly isProtocol: (name: string) => boolean },
+    messages: AsyncIterable<Uint8Array>,
+    options?: { readonly binary: boolean },
+  ) => Promise<void>;
+}
 
 /** Watch clients send only pings and a close frame. */
 const WATCH_INCOMING_BYTES_MAX = 4096;
@@ -50,15 +61,18 @@ export function isSwitching(request: ApiRequest, answer: UpgradeResponse): boole
 export async function switchProtocols(
   upgrade: UpgradeRequest,
   answer: UpgradeResponse,
-  accept: AcceptWebSocket,
+  { acceptWebSocket: accept = rejectWebSocket, sendMessages }: WebSocketOptions,
 ): Promise<void> {
   const body = answer.body as AsyncIterable<Uint8Array>;
   if (answer.upgrade === undefined) {
+    const isProtocol = (name: string): boolean => !isTokenProtocol(name);
+    const binary = String(answer.headers['content-type']).includes('protobuf');
+    if (sendMessages) return sendMessages({ ...upgrade, isProtocol }, body, { binary });
     const offered = upgrade.request.headers['sec-websocket-protocol']?.split(/[\s,]+/);
     const messages = await accept(upgrade, {
-      protocol: offered?.find((name) => !isTokenProtocol(name)) ?? '',
+      protocol: offered?.find(isProtocol) ?? '',
       headerLines: [],
-      isBinary: String(answer.headers['content-type']).includes('protobuf'),
+      isBinary: binary,
       incomingBytesMax: WATCH_INCOMING_BYTES_MAX,
     });
     if (messages === undefined) await body[Symbol.asyncIterator]().return?.();
@@ -81,6 +95,10 @@ export async function switchProtocols(
           incomingBytesMax: INCOMING_BYTES_MAX,
         });
   if (connection !== undefined) await serve(connection);
+}
+
+function rejectWebSocket(): Promise<never> {
+  return Promise.reject(new Error('This request needs the option acceptWebSocket.'));
 }
 
 function acceptRaw({ socket, head }: UpgradeRequest, headerLines: readonly string[]): Duplex {
