@@ -2,7 +2,7 @@
 import { isIPv4, type AddressInfo, type Socket } from 'node:net';
 import { SERVICE_NAMES } from '../../../runtime/pki/profiles';
 import type { PodLink } from './pod-link';
-import { IN_NEW_NETWORK, POD_SYSCTLS, type Programs } from './programs';
+import { POD_SYSCTLS, type Programs } from './programs';
 import { Connections, LOOPBACK, SocketMaker } from './socket-maker';
 
 /** Where the Pod reaches the API server at port 443. Connections to the Pod do not use it. */
@@ -14,7 +14,7 @@ export async function openLonePod(
   apiAddress: () => string,
   ip = '',
 ): Promise<PodLink> {
-  const maker = new SocketMaker(programs, IN_NEW_NETWORK);
+  const maker = new SocketMaker(programs, programs.inNewNetwork);
   const connections = new Connections();
   const relay = (socket: Socket): void => connections.relay(socket, apiAddress());
   try {

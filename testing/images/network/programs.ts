@@ -33,9 +33,8 @@ export function inNetworkOf(pid: number): readonly string[] {
 /** Covered by a tmpfs for such a command, so that its files are private and end with it. */
 export const PRIVATE_FOLDER = '/dev/pts';
 
-/** The words before a command that gets a network with only a loopback interface. */
-export const IN_NEW_NETWORK = [
-  ...['bwrap', '--unshare-user', '--unshare-net', '--uid', '0', '--gid', '0'],
+const NEW_NETWORK_OPTIONS = [
+  ...['--unshare-user', '--unshare-net', '--uid', '0', '--gid', '0'],
   ...['--die-with-parent', '--dev-bind', '/', '/', '--tmpfs', PRIVATE_FOLDER],
   ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_BIND_SERVICE', '--'],
 ];
@@ -45,10 +44,14 @@ export class Programs {
   readonly env: { readonly PATH: string };
   /** The packages that a cluster's network needs, and that are not installed. */
   readonly missing: readonly string[];
+  /** The words before a command that gets a network with only a loopback interface. */
+  readonly inNewNetwork: readonly string[];
 
   constructor(caller: Caller, systemFolders: readonly string[] = SYSTEM_FOLDERS) {
     const searchPath = [...systemFolders, ...caller.searchPath];
     this.env = { PATH: searchPath.join(delimiter) };
+    // The containers' bubblewrap, since the system's may not be allowed to make namespaces.
+    this.inNewNetwork = [findOnPath('bwrap', caller) ?? 'bwrap', ...NEW_NETWORK_OPTIONS];
     this.missing = Object.entries(PACKAGES)
       .filter(([program]) => findOnPath(program, { ...caller, searchPath }) === undefined)
       .map(([, name]) => name);

@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream';
 import { parseAddress, type HostPort } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
 import { Holder } from './holder';
-import { IN_NEW_NETWORK, PRIVATE_FOLDER, type Programs } from './programs';
+import { PRIVATE_FOLDER, type Programs } from './programs';
 
 /** `bind` asks for a UDP socket, and the others for TCP. */
 export interface SocketRequest extends HostPort {
@@ -109,7 +109,7 @@ const RELAY_PATH = `${PRIVATE_FOLDER}/relay`;
  */
 export class RelayingSocketMaker extends SocketMaker {
   constructor(programs: Programs) {
-    super(programs, IN_NEW_NETWORK, [RELAY_PATH]);
+    super(programs, programs.inNewNetwork, [RELAY_PATH]);
   }
 
   async connect(host: string, port: number): Promise<Socket> {
