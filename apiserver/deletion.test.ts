@@ -276,6 +276,8 @@ t.test('a new server finishes a namespace deletion that another one began', asyn
   await first.post(url, configMap('a', { finalizers: ['a.b/c'] }));
   await first.delete('/api/v1/namespaces/n');
   await first.until(async () => 'deletionTimestamp' in (await first.get(`${url}/a`)).json.metadata);
+  const again = await first.delete('/api/v1/namespaces/n?orphanDependents=false');
+  t.notMatch(again.text, 'foregroundDeletion', 'a repeated delete sets no policy');
   await first.close();
 
   const second = await startTestApi(t, { kv: first.kv, controllers: CONTROLLER_NAMES });

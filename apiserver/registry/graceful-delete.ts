@@ -10,7 +10,12 @@
  */
 import { sameJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
-import { deletionFinalizers, pendingFinalizers, type PropagationPolicy } from './finalizers';
+import {
+  deletionFinalizers,
+  pendingFinalizers,
+  specFinalizers,
+  type PropagationPolicy,
+} from './finalizers';
 import { isMarkedDeleted, withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
 import { formatTime, parseTime } from '../machinery/time';
@@ -35,6 +40,9 @@ export function decideDeletion(
   object: KubernetesObject,
   { requestedSeconds, propagationPolicy, nowMs }: DeletionWish,
 ): DeletionDecision {
+  // k8s: a Namespace that is being emptied takes no other policy.
+  if (isMarkedDeleted(object) && specFinalizers(definition, object).length > 0)
+    return { kind: 'keep' };
   // k8s: a negative grace period is treated as one second (K47).
   const requested = requestedSeconds !== undefined && requestedSeconds < 0 ? 1 : requestedSeconds;
   const period = definition.strategy.gracePeriodSeconds(object, requested);
