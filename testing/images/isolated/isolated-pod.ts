@@ -5,8 +5,10 @@ import type { Duplex } from 'node:stream';
 import type { Caller } from '../environment';
 import type { Container, PodLevel, PodSetting, Started } from '../level';
 import { findOnPath } from '../mappings';
+import { Holder } from '../network/holder';
 import type { PodLink } from '../network/pod-link';
-import { ServerNetwork } from '../network/server-network';
+import { Programs, shell } from '../network/programs';
+import type { ServerNetwork } from '../network/server-network';
 import { isWithin } from '../paths';
 import type { Mount } from '../volumes';
 import { containerEntry } from './container-entry';
@@ -37,9 +39,11 @@ export async function findBubblewrap(
   if (nsenter === undefined) throw new Error('nsenter, of util-linux, is not installed');
   const env = { PATH: ['/usr/bin', '/bin', ...caller.searchPath].join(delimiter) };
   const programs = { bwrap, nsenter, env, bindsDescriptors: false };
-  let link: PodLink | undefined;
+  const tools = new Programs(caller);
+  const network = new Holder(tools, [...tools.inNewNetwork, ...shell(['echo $$', 'read end'])]);
   let namespaces: PodNamespaces | undefined;
   try {
+    const pid = await network.pid;
     const files = fileSystemOptions({
       mounts: [],
       bind: () => [],
@@ -48,8 +52,7 @@ export async function findBubblewrap(
       hidden: caller.hidden,
       folders: [],
     });
-    link = await new ServerNetwork(caller, () => '').join({});
-    namespaces = await PodNamespaces.open(programs, enterWords(nsenter, link.pid, ['--net']));
+    namespaces = await PodNamespaces.open(programs, enterWords(nsenter, pid, ['--net']));
     const trial = [
       ...[bwrap, ...stageOptions(files), '--'],
       ...[bwrap, '--unshare-user', '--unshare-pid', '--unshare-uts', ...ENTER_ROOT],
@@ -61,7 +64,7 @@ export async function findBubblewrap(
     throw new Error(`bubblewrap does not work here (${firstLine || 'no message'})`, { cause });
   } finally {
     await namespaces?.close();
-    await link?.close();
+    await network.close();
   }
 }
 
