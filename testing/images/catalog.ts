@@ -51,6 +51,11 @@ export class Catalog implements ImageStore {
     return [...new Set([...this.#current().values()].map(({ name }) => name))];
   }
 
+  /** Every full name that leads to a loaded image. */
+  loadedAliases(): readonly string[] {
+    return [...this.#current().keys()];
+  }
+
   loaded(name: string): LoadedImage | undefined {
     return this.#current().get(fullName(name));
   }

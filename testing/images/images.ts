@@ -59,8 +59,9 @@ export class Images {
     return this.#catalog.loadedNames();
   }
 
-  runs(image: string): boolean {
-    return this.#catalog.runs(image);
+  /** See {@link Catalog.loadedAliases}. */
+  loadedAliases(): readonly string[] {
+    return this.#catalog.loadedAliases();
   }
 
   /** Sentences about the mappings that no Pod has used, and the images that were only simulated. */

@@ -5,6 +5,7 @@
 import { objectAt, objectsAt, textAt } from '../../../apiserver/machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
 import { matchesImage } from '../../../workloads';
+import { fullName } from '../../images/archive/names';
 import type { Scenario } from './scenario';
 
 /** The operator's part of the cluster. */
@@ -17,7 +18,7 @@ export interface OperatorObjects {
   readonly includes: (object: KubernetesObject) => boolean;
 }
 
-type Installation = Pick<Scenario, 'manifests' | 'images' | 'loadedImages'>;
+type Installation = Pick<Scenario, 'manifests' | 'images' | 'loadedImages' | 'operandImages'>;
 
 /** The images and archives that the scenario names; none if the operator is a command. */
 export function givenImages({ images, imageArchives = [] }: Scenario): readonly string[] {
@@ -26,15 +27,19 @@ export function givenImages({ images, imageArchives = [] }: Scenario): readonly 
 
 /** Whether its containers are the operator's. Those of other loaded images run undisturbed. */
 export function isOperatorImage(
-  { images, loadedImages = [] }: Installation,
+  { images, loadedImages = [], operandImages = [] }: Installation,
   image: string,
 ): boolean {
-  const patterns = Object.keys(images).map((key) => key.replace(/#.*/, ''));
-  return loadedImages.includes(image) || patterns.some((each) => matchesImage(each, image));
+  const name = fullName(image);
+  const patterns = Object.keys(images)
+    .map((key) => key.replace(/#.*/, ''))
+    // A loaded image runs in place of a mapping with a wildcard.
+    .filter((each) => !each.includes('*') || !operandImages.includes(name));
+  return loadedImages.includes(name) || patterns.some((each) => matchesImage(each, image));
 }
 
 /** Those of a Pod's containers, or of a workload's. */
-export function imagesIn(object: KubernetesObject): readonly string[] {
+function imagesIn(object: KubernetesObject): readonly string[] {
   return objectsAt(podOf(object), 'spec', 'containers').map((each) => textAt(each, 'image'));
 }
 

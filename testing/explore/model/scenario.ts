@@ -75,8 +75,10 @@ export interface Scenario {
   /** Each as `[NAME=]FILE`, relative to the scenario. */
   readonly imageArchives?: readonly string[];
   readonly unknownImages?: 'simulate' | 'fail';
-  /** Once the archives are loaded: the operator's images, as the manifests spell them. */
+  /** Once the archives are loaded: the full names of the operator's images in them. */
   readonly loadedImages?: readonly string[];
+  /** Likewise, those of the other images. */
+  readonly operandImages?: readonly string[];
   /** Where the operator serves the webhooks of the manifests; undefined if it does not. */
   readonly webhooks: { readonly host?: string; readonly port?: number } | undefined;
   readonly ready: Readiness | undefined;

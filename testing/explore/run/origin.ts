@@ -12,7 +12,7 @@ import { startMemoryServer, type MemoryServer } from '../../../runtime/memory/st
 import type { ServiceContext } from '../../../runtime/service';
 import { loadImages, type Images } from '../../images/images';
 import { webhookServing } from '../../worker/webhook-serving';
-import { givenImages, imagesIn, operatorObjects } from '../model/operator-objects';
+import { givenImages, operatorObjects } from '../model/operator-objects';
 import type { Scenario } from '../model/scenario';
 import { heldRuntime } from './operator-pods';
 
@@ -51,16 +51,17 @@ export async function startOrigin(
   const caller = { env, cwd: dirname(file) };
   const images =
     command.length > 0 ? undefined : await loadImages({ ...read, imageArchives }, caller);
-  const installed = read.manifests.flatMap(({ object }) => imagesIn(object));
-  const scenario = { ...read, loadedImages: installed.filter((each) => images?.runs(each)) };
+  const names = [...Object.keys(read.images), ...(images?.loadedNames() ?? [])].join(', ');
+  const loadedImages = images?.loadedAliases() ?? [];
+  for (const archive of others) await images?.load(archive);
+  const operandImages = images?.loadedAliases().filter((each) => !loadedImages.includes(each));
+  const scenario = { ...read, loadedImages, operandImages: operandImages ?? [] };
   const { accounts } = operatorObjects(scenario);
   if (images !== undefined && accounts.length === 0) {
-    const names = [...Object.keys(read.images), ...images.loadedNames()].join(', ');
     throw new CommandError(
       `No workload in the "manifests" of ${file} has one of the images ${names}.`,
     );
   }
-  for (const archive of others) await images?.load(archive);
   const nowMs = context.clock.wallMs();
   const pki = await createMemoryPki([], nowMs);
   const user = userOf(scenario.serviceAccount);
