@@ -243,7 +243,7 @@ test("connections go to the Pod's address, and a lost network is opened again", 
     await t.resolves(pod.connect(80, 'localhost'));
     const router = listProcesses()
       .filter(({ parent }) => parent === process.pid)
-      .find(({ pid }) => /^bwrap.*pod-network/.test(readFileSync(`/proc/${pid}/cmdline`, 'utf8')));
+      .find(({ pid }) => /bwrap.*pod-network/.test(readFileSync(`/proc/${pid}/cmdline`, 'utf8')));
     process.kill(router!.pid, 'SIGKILL');
     t.equal(await server.exited, 137);
   }
