@@ -6,7 +6,7 @@ import { MemoryEngine } from '../../engine';
 import type { Operation } from '../../kv';
 import { Bench, put } from '../test-support';
 
-async function openOnDisk(t: Test, { diskMs = 5, cachedMs = 0, isReadable = true }) {
+async function openOnDisk(t: Test, { diskMs = 5, cachedMs = 0, isReadable = true, bytes = 0 }) {
   const engine = new MemoryEngine();
   const seen = { blockedMs: 0, prefetched: 0, atOnce: 0 };
   const bench = await Bench.open(engine, { clock: { monotonicMs: () => seen.blockedMs } });
@@ -24,7 +24,7 @@ async function openOnDisk(t: Test, { diskMs = 5, cachedMs = 0, isReadable = true
     await (isReadable ? Promise.resolve() : Promise.reject(new Error('EIO')));
     running -= 1;
     for (const key of keys) cached.add(bytesId(key));
-    return [];
+    return [new Uint8Array(bytes)];
   });
   return { bench, seen };
 }
@@ -60,6 +60,12 @@ t.test('a slow transaction makes the next batch prefetch, and cached keys end th
   const { prefetched } = seen;
   await bench.apply(put('k0', 'v'));
   t.equal(seen.prefetched, prefetched);
+});
+
+t.test('a prefetch of large values ends after 8 MiB and the reads in flight', async (t) => {
+  const { bench, seen } = await openOnDisk(t, { bytes: 2 ** 20 });
+  await bench.apply(...puts(100));
+  t.ok(seen.prefetched >= 8 && seen.prefetched <= 16, `${seen.prefetched} values`);
 });
 
 t.test('a prefetch that fails or does not help is not repeated', async (t) => {
