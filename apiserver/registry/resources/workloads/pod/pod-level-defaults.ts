@@ -31,13 +31,13 @@ export function withPodLevelDefaults(spec: JsonObject, gates: FeatureGates): Jso
   if (!gates.isEnabled('PodLevelResourcesFixDefaulting') || !hasPodLevelAmounts(spec)) return spec;
   const { limits, requests } = withRequests(spec);
   const containers = containerLists.flatMap((list) => listAt(spec, list));
-  const sums = only(
+  const sums = filterAmounts(
     sumOf(spec, 'limits'),
     (name) =>
       name in requests &&
       containers.every((each) => valueAt(each, 'resources', 'limits', name) !== undefined),
   );
-  const larger = only(
+  const larger = filterAmounts(
     requests,
     (name) => name in sums && amountOf(requests[name]) > amountOf(sums[name]),
   );
@@ -48,12 +48,15 @@ export function withPodLevelDefaults(spec: JsonObject, gates: FeatureGates): Jso
 function withRequests(spec: JsonObject): Resources {
   const requested = objectAt(spec, 'resources', 'requests');
   const limits = {
-    ...only(sumOf(spec, 'limits'), (name) => isHugePages(name) && requested[name] === undefined),
+    ...filterAmounts(
+      sumOf(spec, 'limits'),
+      (name) => isHugePages(name) && requested[name] === undefined,
+    ),
     ...objectAt(spec, 'resources', 'limits'),
   };
   const requests = {
-    ...only(limits, isPodLevelResource),
-    ...only(sumOf(spec, 'requests'), (name) => name === 'cpu' || name === 'memory'),
+    ...filterAmounts(limits, isPodLevelResource),
+    ...filterAmounts(sumOf(spec, 'requests'), (name) => name === 'cpu' || name === 'memory'),
     ...requested,
   };
   return { limits, requests };
@@ -67,6 +70,6 @@ function sumOf(spec: JsonObject, list: keyof Resources): JsonObject {
   return amountsJson(amountsOfContainers(spec, list));
 }
 
-function only(amounts: JsonObject, isKept: (name: string) => boolean): JsonObject {
+function filterAmounts(amounts: JsonObject, isKept: (name: string) => boolean): JsonObject {
   return Object.fromEntries(Object.entries(amounts).filter(([name]) => isKept(name)));
 }
