@@ -11,10 +11,13 @@ import { benchMaintenance } from './maintenance/maintenance';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
+import { WORK_PARTS } from './work/subjects';
+import { benchWork } from './work/work';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
        npm run bench -- etcd [--only PART,...] [--seconds N] [--node PATH]...
+       npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
@@ -29,6 +32,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           in the part native, keelson over its own protocol;
           parts: ${Object.keys(ETCD_PARTS).join(', ')}
+  work    calls, promises, heap bytes and, with Linux's perf, system calls and instructions
+          of one request in each process; parts: ${Object.keys(WORK_PARTS).join(', ')}
   maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
           with a defragmentation; needs 2.5 times the data of all members on disk
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
@@ -46,6 +51,9 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --only PART   these parts (default: all)
   --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
+  --beside BUILD  also count a release from 0.4.0 on, or the folder of a built checkout
+  --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
+  --functions   list the calls of each function, and count nothing else
   --seconds N   how long each load is measured (default 5)
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
@@ -56,6 +64,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
 const BENCHMARKS = [
   'store',
   'etcd',
+  'work',
   'maintenance',
   'kubernetes',
   'failover',
@@ -65,7 +74,7 @@ const BENCHMARKS = [
   'workloads',
   'inspection',
 ];
-const NUMBERS = ['seconds', 'versions', 'tries', 'gib', 'members', 'minutes'] as const;
+const NUMBERS = ['seconds', 'versions', 'tries', 'gib', 'members', 'minutes', 'in-flight'] as const;
 
 const FLAGS = {
   json: { type: 'boolean', default: false },
@@ -77,6 +86,9 @@ const FLAGS = {
   gib: { type: 'string', default: '8' },
   members: { type: 'string', default: '1' },
   minutes: { type: 'string', default: '10' },
+  beside: { type: 'string', multiple: true },
+  'in-flight': { type: 'string', default: '1' },
+  functions: { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h', default: false },
 } as const;
 
@@ -105,6 +117,11 @@ async function main(): Promise<number> {
   } else if (name === 'etcd') {
     const parts = partsOf(ETCD_PARTS, only);
     return parts === undefined ? 2 : benchEtcd(parts, seconds, runtimes);
+  } else if (name === 'work') {
+    const parts = partsOf(WORK_PARTS, only);
+    const { beside = [], functions: listsFunctions } = values;
+    const options = { beside, listsFunctions, inFlight: number('in-flight') };
+    return parts === undefined ? 2 : benchWork(parts, options);
   } else if (name === 'maintenance') {
     const size = { gib: number('gib'), members: number('members'), minutes: number('minutes') };
     return benchMaintenance(size, runtimes);

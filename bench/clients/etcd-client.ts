@@ -32,6 +32,10 @@ export class EtcdClient {
     await this.#call(KV.put, { key, value });
   }
 
+  async get(key: Uint8Array): Promise<void> {
+    await this.#call(KV.range, { key });
+  }
+
   /** All puts in one transaction. */
   async putAll(pairs: readonly Pair[]): Promise<void> {
     const success = pairs.map(([key, value]) => ({ requestPut: { key, value } }));
@@ -58,6 +62,12 @@ export class EtcdClient {
   async term(): Promise<number> {
     const { status } = Maintenance;
     return status.response.decode(await this.#call(status, {})).raftTerm;
+  }
+
+  async isLeader(): Promise<boolean> {
+    const { status } = Maintenance;
+    const { header, leader } = status.response.decode(await this.#call(status, {}));
+    return header?.memberId === leader;
   }
 
   /** Opens watches of a prefix on one stream; resolves when all are there. */

@@ -4,7 +4,10 @@ import { connect, type ClientHttp2Session } from 'node:http2';
 import { join } from 'node:path';
 import { tokenFileText, type TokenUser } from '../../cluster-test/launch/kube-apiserver';
 import { Workspace } from '../../cluster-test/launch/workspace';
-import { ProcessCluster } from '../../cluster-test/launch/process-cluster';
+import {
+  ProcessCluster,
+  type ProcessClusterOptions,
+} from '../../cluster-test/launch/process-cluster';
 
 /** How a client reaches the API; plain data, so that a worker can be told. */
 export interface ApiTarget {
@@ -30,15 +33,15 @@ export interface ApiCluster {
 /** Starts three replicas and an API server, with users beside the administrator. */
 export async function startApiCluster(
   users: readonly string[],
-  execPath = process.execPath,
-): Promise<ApiCluster> {
+  launch: Omit<ProcessClusterOptions, 'dataDir'> = { node: [process.execPath] },
+): Promise<ApiCluster & { readonly leader: () => Promise<number> }> {
   const workspace = new Workspace('bench');
   const { directory } = workspace;
   const tokens = join(directory, 'tokens');
   writeFileSync(tokens, tokenFileText(benchUsers(users)));
   const cluster = await ProcessCluster.start(['--token-file', tokens], {
     dataDir: directory,
-    node: [execPath],
+    ...launch,
   });
   const url = /https:\/\/[^ ]+:\d+/.exec(cluster.output)?.[0] ?? '';
   const authority = readFileSync(join(directory, 'pki', 'api-ca.crt'), 'utf8');
@@ -50,6 +53,10 @@ export async function startApiCluster(
     apiServer: Number(processes.find(({ role }) => role === 'apiserver')?.pid),
     pids: processes.map(({ pid }) => pid),
     supervisor: cluster.supervisorPid,
+    leader: async () => {
+      const leader = (await cluster.status()).find(({ role }) => role === 'leader');
+      return Number(processes.find(({ name }) => name === leader?.name)?.pid);
+    },
     target,
     close: () => cluster.destroy().then(() => workspace.close()),
   };

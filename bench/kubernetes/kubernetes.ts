@@ -83,7 +83,7 @@ export async function benchKubernetes(
     for (const runtime of [undefined, ...runtimes]) {
       const cluster = await (runtime === undefined
         ? startKubeApiserver([USER])
-        : startApiCluster([USER], runtime.execPath));
+        : startApiCluster([USER], { node: [runtime.execPath] }));
       clusters.push(cluster);
       cold.push(await sample(cluster, first, { requests: SMALL.objects }));
       if (parts.includes('cold')) idleAfterCold.push(await cpuPercent(cluster, IDLE_SECONDS));

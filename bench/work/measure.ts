@@ -1,0 +1,81 @@
+/** Runs a cluster with a probe in each process, and reads the probes around each load. */
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { builtPath } from '../../base/node/package-info';
+import { Workspace } from '../../cluster-test/launch/workspace';
+import { sumUsage } from '../harness/process-usage';
+import { runLoad } from '../harness/workload';
+import { startKernelCounts, type KernelCounts } from './kernel-counts';
+import type { ProbeSettings, Reading } from './probe';
+import type { Launch, Subject } from './subjects';
+
+/** What one process did during one load. */
+export interface ProcessWork extends Reading, KernelCounts {
+  readonly cpuSeconds: number;
+}
+
+/** The work of a role's processes during one load. */
+export interface RoleWork {
+  readonly title: string;
+  readonly requests: number;
+  readonly processes: readonly ProcessWork[];
+}
+
+/** How a cluster is run. */
+export interface Run extends Launch {
+  readonly isTraced: boolean;
+  readonly inFlight: number;
+}
+
+const COLD_REQUESTS = 500;
+const WARM_UP = { requests: 5_000, inFlight: 4 };
+const WARM_REQUESTS = 2_000;
+
+/** The work for the first requests of a new cluster, and for some after a warm-up. */
+export async function measureWork(
+  start: (launch: Launch) => Promise<Subject>,
+  { command, node, isTraced, inFlight }: Run,
+): Promise<RoleWork[]> {
+  const workspace = new Workspace('work');
+  const { directory } = workspace;
+  process.env['KEELSON_PROBE'] = JSON.stringify({ directory, isTraced } satisfies ProbeSettings);
+  const probe = `--require=${builtPath('bench/work/probe.ts')}`;
+  const subject = await start({ command, node: [...node, probe] });
+  const count = async (phase: string, requests: number): Promise<RoleWork[]> => {
+    const roles = Object.entries(subject.roles).map(async ([role, pids]) => {
+      const stops = await Promise.all(pids.map((pid) => startCounts(directory, pid)));
+      return { title: `${phase}, ${role}`, stops };
+    });
+    const started = await Promise.all(roles);
+    await runLoad(subject.request, { requests, inFlight });
+    const stopped = started.map(async ({ title, stops }) => {
+      return { title, requests, processes: await Promise.all(stops.map((stop) => stop())) };
+    });
+    return Promise.all(stopped);
+  };
+  try {
+    const cold = await count('cold', COLD_REQUESTS);
+    // Traced code is never optimized.
+    if (!isTraced) await runLoad(subject.request, WARM_UP);
+    return [...cold, ...(await count('warm', isTraced ? COLD_REQUESTS : WARM_REQUESTS))];
+  } finally {
+    await subject.close();
+    await workspace.close();
+  }
+}
+
+async function startCounts(directory: string, pid: number): Promise<() => Promise<ProcessWork>> {
+  const read = (): Promise<Reading> =>
+    json(connect(join(directory, String(pid)))) as Promise<Reading>;
+  // The first reading covers the whole start, and takes long.
+  await read();
+  const stop = await startKernelCounts(pid);
+  await read();
+  const cpuBefore = sumUsage([pid]).cpuSeconds;
+  return async () => {
+    const cpuSeconds = sumUsage([pid]).cpuSeconds - cpuBefore;
+    const [kernel, reading] = await Promise.all([stop(), read()]);
+    return { ...kernel, ...reading, cpuSeconds };
+  };
+}

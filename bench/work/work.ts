@@ -1,0 +1,77 @@
+/** `npm run bench -- work`: what a request costs each process, in counts, which time hardly moves. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { KEELSON } from '../../cluster-test/launch/process-cluster';
+import { ALL_RELEASES, releasedCommand } from '../../cluster-test/upgrade/release';
+import { functionsOf, isOwn, listCalls, sumCalls } from './function-calls';
+import { measureWork, type ProcessWork, type RoleWork } from './measure';
+import { WORK_PARTS } from './subjects';
+
+/** What to run beside today's build, and what to print. */
+export interface WorkOptions {
+  /** Releases, or folders of built checkouts. */
+  readonly beside: readonly string[];
+  readonly inFlight: number;
+  /** Only traces, and lists the calls of each function. */
+  readonly listsFunctions: boolean;
+}
+
+type Columns = Readonly<Record<string, (work: ProcessWork) => number | undefined>>;
+
+const TRACED: Columns = {
+  calls: ({ scripts = [] }) => sumCalls(functionsOf(scripts)),
+  'own calls': ({ scripts = [] }) => sumCalls(functionsOf(scripts).filter(isOwn)),
+  promises: ({ promises }) => promises,
+};
+const UNTRACED: Columns = {
+  'heap bytes': ({ heapBytes }) => heapBytes,
+  'system calls': ({ systemCalls }) => systemCalls,
+  instructions: ({ instructions }) => instructions,
+  'CPU µs': ({ cpuSeconds }) => cpuSeconds * 1e6,
+};
+
+/** Prints a table for each part and build. Returns the exit code. */
+export async function benchWork(
+  parts: readonly (keyof typeof WORK_PARTS)[],
+  { beside, inFlight, listsFunctions }: WorkOptions,
+): Promise<number> {
+  const builds = beside.map((name) => ({ name, command: commandOf(name) }));
+  const missing = builds.find(({ command }) => !existsSync(command));
+  if (missing !== undefined) {
+    console.error(`Invalid --beside ${missing.name}: neither a release nor a built checkout`);
+    return 2;
+  }
+  for (const part of parts) {
+    for (const { name, command } of [...builds, { name: 'this build', command: KEELSON }]) {
+      const run = (isTraced: boolean): Promise<RoleWork[]> =>
+        measureWork(WORK_PARTS[part], { command, node: [process.execPath], inFlight, isTraced });
+      const traced = await run(true);
+      const untraced = listsFunctions ? [] : await run(false);
+      printRow(`\n${part}: ${name}`, Object.keys({ ...TRACED, ...UNTRACED }));
+      for (const [i, role] of traced.entries()) {
+        printRow(role.title, [...cellsOf(TRACED, role), ...cellsOf(UNTRACED, untraced[i])]);
+        if (!listsFunctions || role.title.startsWith('cold')) continue;
+        console.log(listCalls(functionsOf(role.processes[0]?.scripts ?? []), role.requests));
+      }
+    }
+  }
+  return 0;
+}
+
+function commandOf(name: string): string {
+  const release = ALL_RELEASES.find((each) => each === name);
+  return release === undefined ? resolve(name, 'dist/bin/keelson.js') : releasedCommand(release);
+}
+
+function cellsOf(columns: Columns, role: RoleWork | undefined): string[] {
+  const { processes = [], requests = 0 } = role ?? {};
+  return Object.values(columns).map((pick) => {
+    const total = processes.reduce((sum, work) => sum + (pick(work) ?? NaN), 0);
+    const mean = total / processes.length / requests;
+    return Number.isNaN(mean) ? '-' : mean.toFixed(mean < 100 ? 1 : 0);
+  });
+}
+
+function printRow(title: string, cells: readonly string[]): void {
+  console.log(title.padEnd(24) + cells.map((cell) => cell.padStart(14)).join(''));
+}
