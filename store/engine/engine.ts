@@ -71,6 +71,8 @@ export interface KvEngine {
    * well before the engine would start a new log file on its own (S4).
    */
   readonly unflushedBytes: number;
+  /** Whether its own merges lag behind the writes. A {@link KvEngine.reclaim} would delay them. */
+  hasMergeBacklog(): boolean;
   /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined;
   /** Values in the order of the keys. */

@@ -31,6 +31,7 @@ import { splitAtTables } from './level-manifest';
 import { recoverLevelFiles } from './level-recovery';
 import { LevelSnapshots } from './level-snapshots';
 import { repairSplitKeys, splitKeys } from './level-split-keys';
+import { showsMergeBacklog } from './level-stats';
 import { NativeGarbage } from './native-garbage';
 import { tableBytesFor } from './table-size';
 
@@ -38,6 +39,7 @@ import { tableBytesFor } from './table-size';
 type Database = Level<Uint8Array, Uint8Array> & {
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
+  getProperty(name: string): string;
 };
 
 /** LevelDB's skip list and record headers take about this much beside key and value. */
@@ -276,6 +278,10 @@ class LevelEngine implements KvEngine {
 
   async flush(onRoom?: () => void): Promise<void> {
     await this.#flush({ start: EMPTY_RANGE_KEY, end: EMPTY_RANGE_KEY }, onRoom);
+  }
+
+  hasMergeBacklog(): boolean {
+    return showsMergeBacklog(this.#unlessClosed(() => this.#database.getProperty('leveldb.stats')));
   }
 
   async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {

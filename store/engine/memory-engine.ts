@@ -227,6 +227,10 @@ export class MemoryEngine implements KvEngine {
     await this.#wait('flush');
   }
 
+  hasMergeBacklog(): boolean {
+    return false;
+  }
+
   /** Only flushes: deleted data takes no memory. */
   reclaim(_range: EngineRange, onRoom?: () => void): Promise<void> {
     return this.flush(onRoom);

@@ -2,8 +2,12 @@
  * Frees the space of removed records, while applies and reads continue. It works in pieces, because
  * LevelDB deletes the files of a merge under the lock that every read takes: 2 GiB at once would
  * block the event loop for a second. Each piece is a flush, since LevelDB switches its log (S4).
+ *
+ * Each piece also rewrites all of level 1, and has priority over the merges that drain that level.
+ * Pieces in a row would let it grow until writes stall, so each waits for those merges first.
  */
 import type { Serial } from '../../base/async/serial';
+import { delay, type Clock } from '../../base/ports/clock';
 import { writeAgain, type EngineRange, type KvEngine } from '../engine';
 import type { AppliedRecord } from '../mvcc';
 import type { Flusher } from './flusher';
@@ -12,8 +16,13 @@ import type { StateExport } from './snapshot/state-export';
 
 /** About how much one piece covers, at least. */
 export const PIECE_BYTES_MIN = 32 * 1024 * 1024;
+/** The same where pieces may have to wait: in a whole pass, and while merges are behind. */
+const LARGE_PIECE_BYTES = 4 * PIECE_BYTES_MIN;
 /** Each piece also rewrites the tables at its ends, and a large store has large tables. */
 const PIECES_MAX = 64;
+/** Under a load that keeps the merges behind, space is still freed. */
+const BACKLOG_WAIT_MS_MAX = 30_000;
+const BACKLOG_POLL_MS = 100;
 
 /** The parts of a state that it works on. */
 export interface ReclaimerOptions {
@@ -21,6 +30,7 @@ export interface ReclaimerOptions {
   /** Serializes work with the state's applies. */
   readonly serial: Serial;
   readonly flusher: Flusher;
+  readonly clock: Clock | undefined;
   readonly views: Pick<ReadViews, 'close'>;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
@@ -69,7 +79,7 @@ export class Reclaimer {
    */
   async run(range: EngineRange, mode: 'reclaim' | 'rewrite', bytes?: number): Promise<void> {
     const { engine, isClosed } = this.#options;
-    const pieceBytes = bytes ?? (await this.pieceBytes());
+    const pieceBytes = bytes ?? Math.max(LARGE_PIECE_BYTES, await this.pieceBytes());
     if (isClosed()) return;
     for (const piece of await engine.split(range, pieceBytes)) await this.#runPiece(piece, mode);
   }
@@ -77,12 +87,15 @@ export class Reclaimer {
   /** About how much one piece should cover now. */
   async pieceBytes(): Promise<number> {
     const { engine, isClosed } = this.#options;
-    return Math.max(PIECE_BYTES_MIN, isClosed() ? 0 : (await engine.sizeBytes()) / PIECES_MAX);
+    if (isClosed()) return PIECE_BYTES_MIN;
+    const bytesMin = engine.hasMergeBacklog() ? LARGE_PIECE_BYTES : PIECE_BYTES_MIN;
+    return Math.max(bytesMin, (await engine.sizeBytes()) / PIECES_MAX);
   }
 
   /** Later flushes, and so applies, do not wait for its merges, which can take many seconds. */
   async #runPiece(piece: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
     const { engine, flusher, views, applied } = this.#options;
+    await this.#waitForMerges();
     let merging = Promise.resolve();
     const flush = (onRoom?: () => void): Promise<void> =>
       new Promise((resolve, reject) => {
@@ -100,6 +113,14 @@ export class Reclaimer {
     });
     await merging;
     await flusher.idle();
+  }
+
+  async #waitForMerges(): Promise<void> {
+    const { engine, clock, isClosed } = this.#options;
+    for (let waitedMs = 0; waitedMs < BACKLOG_WAIT_MS_MAX; waitedMs += BACKLOG_POLL_MS) {
+      if (clock === undefined || isClosed() || !engine.hasMergeBacklog()) return;
+      await delay(clock, BACKLOG_POLL_MS);
+    }
   }
 
   async #betweenFlushes(job: () => Promise<void>): Promise<void> {

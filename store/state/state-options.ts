@@ -20,8 +20,8 @@ export interface StateStoreOptions {
   /** Memory for records read before writes. */
   readonly cacheBytes?: number;
   readonly batchLimits?: BatchLimits;
-  /** Times the lookups of an apply. Without it, no keys are prefetched. */
-  readonly clock?: Pick<Clock, 'monotonicMs'>;
+  /** Without it, no keys are prefetched, and reclaiming does not wait for the engine's merges. */
+  readonly clock?: Clock | undefined;
   /**
    * Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`,
    * `sweepBeforeBatch`.
@@ -43,7 +43,7 @@ export const STATE_DEFAULTS = {
   cacheBytes: 4 * 1024 * 1024,
   // About 50 ms of work.
   batchLimits: { keysMax: 2_000, bytesMax: 8 * 1024 * 1024 },
-  clock: { monotonicMs: (): number => 0 },
+  clock: undefined,
   faults: noFaults,
   onApplied: (): void => undefined,
 } as const;

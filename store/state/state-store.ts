@@ -89,7 +89,7 @@ export class StateStore {
 
   private constructor(options: StateStoreOptions, opened: OpenedState) {
     this.#options = { ...STATE_DEFAULTS, ...options };
-    const { engine, cacheBytes, faults, batchLimits } = this.#options;
+    const { engine, cacheBytes, faults, batchLimits, clock } = this.#options;
     this.#engine = engine;
     this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
     this.#syncEveryBatch = this.#options.syncEveryBatch;
@@ -104,7 +104,7 @@ export class StateStore {
     const sweeps = (): SweepQueue => this.#position.sweeps;
     const memory = { leases: this.#leases, members, alarms, auth, sessions: opened.sessions };
     this.#sessionsHash.set(opened.sessions.hash);
-    this.#lookups = new KeyLookups(engine, sweeps, this.#options.clock);
+    this.#lookups = new KeyLookups(engine, sweeps, clock);
     this.#source = new CurrentSource({ lookups: this.#lookups, ...memory, cacheBytes });
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
@@ -117,7 +117,7 @@ export class StateStore {
     const isClosed = (): boolean => this.#isClosed;
     const common = { engine, serial: this.#serial, views: this.#views, isClosed };
     const flusher = this.#flusher;
-    const reclaimer = new Reclaimer({ ...common, flusher, applied: () => this.#applied });
+    const reclaimer = new Reclaimer({ ...common, flusher, clock, applied: () => this.#applied });
     this.sweeper = new Sweeper({
       ...common,
       flusher,

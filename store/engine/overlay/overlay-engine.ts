@@ -125,6 +125,10 @@ export class OverlayEngine implements KvEngine {
     await this.base.flush(onRoom);
   }
 
+  hasMergeBacklog(): boolean {
+    return this.base.hasMergeBacklog();
+  }
+
   async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {
     await this.#drain();
     await this.base.reclaim(range, onRoom, onFlushed);

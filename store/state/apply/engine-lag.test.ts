@@ -1,5 +1,6 @@
 /** Goal: commands share a batch unless one reads what another has changed, and none can tell. */
 import t from 'tap';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { utf8 } from '../../../base/encoding/bytes';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
@@ -14,7 +15,7 @@ async function runSeed(seed: number): Promise<void> {
   const commands = new Commands(new SeededRandom(`batch ${seed}`));
   // With some seeds every lookup is slow, so keys are prefetched.
   let nowMs = 0;
-  const clock = { monotonicMs: () => (nowMs += seed % 3) };
+  const clock = Object.assign(new ManualClock(), { monotonicMs: () => (nowMs += seed % 3) });
   const [together, alone] = [await Bench.open(undefined, { clock }), await Bench.open()];
   for (const bench of [together, alone]) await bench.apply(...commands.setUp());
   for (let step = 0; step < 25; step++) {

@@ -1,5 +1,6 @@
 /** Goal: a batch does not wait for the disk once for each key. Method: a model page cache. */
 import t, { type Test } from 'tap';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import type { CommandBody } from '../../command';
 import { MemoryEngine } from '../../engine';
@@ -9,7 +10,9 @@ import { Bench, put } from '../test-support';
 async function openOnDisk(t: Test, { diskMs = 5, cachedMs = 0, isReadable = true, bytes = 0 }) {
   const engine = new MemoryEngine();
   const seen = { blockedMs: 0, prefetched: 0, atOnce: 0 };
-  const bench = await Bench.open(engine, { clock: { monotonicMs: () => seen.blockedMs } });
+  const bench = await Bench.open(engine, {
+    clock: Object.assign(new ManualClock(), { monotonicMs: () => seen.blockedMs }),
+  });
   const getSync = engine.getSync.bind(engine);
   const cached = new Set<string>();
   let running = 0;

@@ -29,6 +29,7 @@ const PREFETCHED_KEYS = 256;
 const PREFETCHED_BYTES = 8 * 1024 * 1024;
 /** Each is one short job, so even with four threads a sync waits for only two. */
 const READS_AT_ONCE = 8;
+const STOPPED_CLOCK: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 };
 
 /** Looks up current records, and notices when that waits for the disk. */
 export class KeyLookups {
@@ -39,7 +40,7 @@ export class KeyLookups {
   #coldness = 0;
   #prefetchedIndex = 0;
 
-  constructor(engine: KvEngine, sweeps: () => SweepQueue, clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(engine: KvEngine, sweeps: () => SweepQueue, clock = STOPPED_CLOCK) {
     this.#engine = engine;
     this.#sweeps = sweeps;
     this.#clock = clock;
