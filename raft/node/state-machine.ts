@@ -9,17 +9,19 @@ export interface AppliedState {
   readonly confState: ConfState;
 }
 
-/** Applies committed entries; creates and installs snapshots. A rejection is fatal (R95). */
+/** Applies committed entries; creates and installs snapshots. A failure is fatal (R95). */
 export interface StateMachine {
   /** The applied state at startup; index 0 and no voters for a new state machine. */
   applied(): AppliedState;
   /**
-   * Applies whole entries in order, one batch: resolves when their effects and the new applied
-   * index are in the engine. At most one entry changes the membership, and it is the last;
-   * `confState` is the configuration after it. A change that Raft rejected leaves it as it was:
-   * such an entry has no effect here either.
+   * Applies whole entries in order, as one batch. Returns undefined if their effects and the new
+   * applied index are in the engine already, or else a promise that resolves when they are.
+   *
+   * At most one entry changes the membership, and it is the last; `confState` is the configuration
+   * after it. A change that Raft rejected leaves it as it was: such an entry has no effect here
+   * either.
    */
-  apply(entries: readonly Entry[], confState: ConfState): Promise<void>;
+  apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined;
   /** The highest applied index that survives a power loss; the log is kept above it (R40). */
   durableAppliedIndex(): Index;
   /**
