@@ -24,6 +24,7 @@ interface Job {
   readonly fd: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
+  readonly startMs: number;
   /** Bytes of it already written by earlier requests. */
   done: number;
   readonly resolve: () => void;
@@ -36,10 +37,13 @@ export class DiskWorker {
   readonly #data = new Uint8Array(new SharedArrayBuffer(DATA_BYTES));
   readonly #worker: Worker;
   readonly #waiting: Job[] = [];
+  readonly #onSynced: ((seconds: number) => void) | undefined;
   #current: Job | undefined;
   #failure: Error | undefined;
 
-  constructor() {
+  /** `onSynced` gets the duration of each write. */
+  constructor(onSynced?: (seconds: number) => void) {
+    this.#onSynced = onSynced;
     // The thread's code is the text of one self-contained function, so that it starts in
     // milliseconds and needs no path to itself, compiled or not.
     this.#worker = new Worker(
@@ -66,7 +70,7 @@ export class DiskWorker {
   writeAndSync(fd: number, offset: number, bytes: Uint8Array): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
-      const job: Job = { fd, offset, bytes, done: 0, resolve, reject };
+      const job: Job = { fd, offset, bytes, startMs: performance.now(), done: 0, resolve, reject };
       if (this.#current === undefined) {
         this.#worker.ref();
         this.#start(job);
@@ -111,6 +115,7 @@ export class DiskWorker {
     this.#current = undefined;
     if (next === undefined) this.#worker.unref();
     else this.#start(next);
+    this.#onSynced?.((performance.now() - job.startMs) / 1_000);
     if (answer === null) job.resolve();
     else job.reject(Object.assign(new Error(answer.message), { code: answer.code }));
   }

@@ -51,8 +51,8 @@ export class RealDisk implements Disk {
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile> {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
     const fd = await openAsync(this.#resolve(path), flags, FILE_MODE);
-    const worker = (): DiskWorker => (this.#worker ??= new DiskWorker());
-    return new RealFile(fd, worker, this.#onLogSync);
+    const worker = (): DiskWorker => (this.#worker ??= new DiskWorker(this.#onLogSync));
+    return new RealFile(fd, worker);
   }
 
   async readFile(path: string): Promise<Uint8Array | undefined> {
@@ -150,13 +150,11 @@ async function readSparsely(handle: FileHandle): Promise<Uint8Array> {
 class RealFile implements DiskFile {
   readonly #fd: number;
   readonly #worker: () => DiskWorker;
-  readonly #onLogSync: RealDiskOptions['onLogSync'];
   #isClosed = false;
 
-  constructor(fd: number, worker: () => DiskWorker, onLogSync: RealDiskOptions['onLogSync']) {
+  constructor(fd: number, worker: () => DiskWorker) {
     this.#fd = fd;
     this.#worker = worker;
-    this.#onLogSync = onLogSync;
   }
 
   async readAt(offset: number, length: number, spare?: Uint8Array): Promise<Uint8Array> {
@@ -190,14 +188,7 @@ class RealFile implements DiskFile {
 
   writeAndSync(offset: number, bytes: Uint8Array): Promise<void> {
     this.#assertOpen();
-    const tell = this.#onLogSync;
-    const startMs = performance.now();
-    const written = this.#worker().writeAndSync(this.#fd, offset, bytes);
-    if (tell === undefined) return written;
-    const onDone = (): void => tell((performance.now() - startMs) / 1_000);
-    // The caller handles a failure, by ending the process (R61).
-    written.then(onDone, () => undefined);
-    return written;
+    return this.#worker().writeAndSync(this.#fd, offset, bytes);
   }
 
   async sync(): Promise<void> {

@@ -4,10 +4,10 @@
  */
 import { assert } from '../../base/assert';
 import type { DiskFile } from '../../base/ports/disk';
-import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
+import type { FaultPoint } from '../../base/ports/fault-point';
 import type { Random } from '../../base/ports/random';
 import type { HardState, Index } from '../core';
-import { batchBytes, encodeBatch, type LogEnd } from './batch';
+import { encodeBatch, type LogEnd } from './batch';
 import { BatchBuffer, BLOCK_BYTES, SECTOR_BYTES } from './record';
 import type { CountedSegment, RecoveredLog } from './recover';
 import type { Reserve } from './reserve';
@@ -49,7 +49,6 @@ export interface LogWriterOptions {
 /** Appends batches to segments; one call at a time. */
 export class LogWriter {
   readonly #options: LogWriterOptions;
-  readonly #faultPoint: FaultPoint;
   readonly #buffer = new BatchBuffer();
   #active: ActiveSegment | undefined;
   /** The next batch's offset in the active segment, and the values that it continues from. */
@@ -62,7 +61,6 @@ export class LogWriter {
 
   constructor(options: LogWriterOptions, found: RecoveredLog | undefined, hardState: HardState) {
     this.#options = options;
-    this.#faultPoint = options.faultPoint ?? noFaults;
     this.#chain = found?.lastBatch.chainBefore ?? 0;
     this.#batch = found?.highestBatch ?? 0;
     this.#sequence = found?.highestSequence ?? 0;
@@ -81,20 +79,17 @@ export class LogWriter {
   }
 
   /**
-   * Makes room for a batch of these records. Returns the new segment if it had to start one, true
-   * if the active one has room, and false if there is no space. Small batches may use the vote
-   * reserve.
+   * Makes room for a batch of `size` bytes. Returns the new segment if it had to start one, true if
+   * the active one has room now, and false if there is no space.
    */
   async makeRoom(
-    records: readonly ScannedRecord[],
+    size: number,
     isSmall: boolean,
     previous: number,
   ): Promise<CountedSegment | boolean> {
     const { reserve, files } = this.#options;
-    const size = batchBytes(records);
-    if (this.#hasRoom(size, isSmall)) return true;
     if (!(await reserve.ensure())) return false;
-    if (this.#hasRoom(size, isSmall)) return true;
+    if (this.hasRoom(size, isSmall)) return true;
     try {
       return await this.startSegment({ prevEnd: this.#offset, batchSize: size, previous });
     } catch (error) {
@@ -104,7 +99,8 @@ export class LogWriter {
     }
   }
 
-  #hasRoom(size: number, isSmall: boolean): boolean {
+  /** Whether the active segment takes a batch. Small ones may use the vote reserve. */
+  hasRoom(size: number, isSmall: boolean): boolean {
     const bytes = this.#active?.header.bytes ?? 0;
     const kept = Math.min(VOTE_SPACE_BYTES_MAX, Math.max(2 * BLOCK_BYTES, Math.floor(bytes / 4)));
     const isKept = !isSmall && !this.#options.reserve.hasSpare;
@@ -150,6 +146,7 @@ export class LogWriter {
     /** At the start of a segment: the previous end of the log. */
     readonly position: LogEnd | undefined;
   }): Promise<void> {
+    const { faultPoint } = this.#options;
     const active = this.#active;
     assert(active !== undefined, 'a segment is open');
     const { records, end, position } = batch;
@@ -170,9 +167,9 @@ export class LogWriter {
       },
     );
     assert(this.#offset + bytes.length <= active.header.bytes, 'a batch fits its segment');
-    await this.#faultPoint('walBeforeWrite');
+    if (faultPoint) await faultPoint('walBeforeWrite');
     await active.file.writeAndSync(this.#offset, bytes);
-    await this.#faultPoint('walAfterSync');
+    if (faultPoint) await faultPoint('walAfterSync');
     this.#batch += 1;
     this.#offset += bytes.length;
     this.#chain = this.#buffer.chain;

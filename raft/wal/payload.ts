@@ -54,8 +54,11 @@ export function decodeHardState(bytes: Uint8Array, at = 0): HardState {
   };
 }
 
+const sealBytes = new Uint8Array(SEAL_BYTES);
+
+/** The bytes are valid until the next call. */
 export function encodeSeal(seal: Seal): Uint8Array {
-  const bytes = new Uint8Array(SEAL_BYTES);
+  const bytes = sealBytes.fill(0);
   const view = viewOf(bytes);
   writeU64(view, 0, seal.batch, true);
   writeU64(view, 8, seal.recordCount, true);

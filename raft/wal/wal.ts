@@ -262,27 +262,25 @@ export class Wal {
   }
 
   async #write(batch: Batch, finished: readonly Save[]): Promise<boolean> {
-    if (batch.mustSync) {
-      this.#syncBeganMs = this.#options.clock.monotonicMs();
-      const isWritten = await this.#writeSynced(batch);
-      this.#syncBeganMs = undefined;
-      if (!isWritten) return false;
-    } else {
+    if (!batch.mustSync) {
       this.#hardState = newerHardState(this.#hardState, batch.hardState);
+      return true;
     }
-    for (const save of finished) this.log.append(save.entries);
-    return true;
-  }
-
-  async #writeSynced(batch: Batch): Promise<boolean> {
+    this.#syncBeganMs = this.#options.clock.monotonicMs();
     const { snapshot, entries } = batch;
     // A stale or duplicate snapshot, which ends before the log's start (R41).
     const isOld = snapshot !== undefined && snapshot.index < this.log.firstIndex() - 1;
     const mark = isOld ? undefined : snapshot;
     const records = mark === undefined ? entries.map(entryRecord) : [snapshotRecord(mark)];
     const previous = this.#segments.at(-1)?.header.sequence ?? 0;
-    const room = await this.#writer.makeRoom(records, !entries.some(hasData), previous);
-    if (room === false) return false;
+    const size = batchBytes(records);
+    const isSmall = !entries.some(hasData);
+    const room =
+      this.#writer.hasRoom(size, isSmall) || (await this.#writer.makeRoom(size, isSmall, previous));
+    if (room === false) {
+      this.#syncBeganMs = undefined;
+      return false;
+    }
     const position = room === true ? undefined : this.#writer.end;
     if (room !== true) this.#segments.push(room);
     this.#hardState = newerHardState(this.#hardState, batch.hardState);
@@ -291,6 +289,8 @@ export class Wal {
     await this.#writer.write({ records, hardState: this.#hardState, end, position });
     if (mark !== undefined) this.log.install(mark.index, mark.term);
     if (room !== true) this.#reserve.prepare();
+    this.#syncBeganMs = undefined;
+    for (const save of finished) this.log.append(save.entries);
     return true;
   }
 
