@@ -10,6 +10,7 @@ import { RealDisk } from '../../base/node';
 import { engineConformance } from './conformance';
 import { openLevelEngine } from './level-engine';
 import { LevelFiles } from './level-files';
+import { showsMergeBacklog } from './level-stats';
 import { MemoryEngine } from './memory-engine';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-engine-'));
@@ -202,5 +203,16 @@ t.test('LevelDB keeps the space of what was deleted until it is reclaimed', asyn
   t.ok((await engine.sizeBytes()) >= full);
   await engine.reclaim({ start: utf8('k') });
   t.ok((await engine.sizeBytes()) < 100_000);
+  await engine.close();
+});
+
+t.test("a merge backlog shows in the size of LevelDB's level 1", async (t) => {
+  const stats = (...rows: string[]) =>
+    ['Level  Files Size(MB) Time(sec) Read(MB) Write(MB)', '-----', ...rows].join('\n');
+  t.ok(showsMergeBacklog(stats('  0        1       16   0 0 0', '  1       20       41   0 0 0')));
+  t.notOk(showsMergeBacklog(stats('  1       40        9   90 90 90', '  2    1    99   0 0 0')));
+  t.notOk(showsMergeBacklog(stats('  0        1       64   90 90 90')));
+  const engine = await openLevelEngine({ directory: freshDirectory() });
+  t.notOk(engine.hasMergeBacklog());
   await engine.close();
 });
