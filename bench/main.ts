@@ -16,7 +16,7 @@ import { benchWork } from './work/work';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
-       npm run bench -- etcd [--only PART,...] [--seconds N] [--node PATH]...
+       npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
@@ -30,8 +30,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   store   puts on three replicas during a compaction, next to three etcd members where etcd
           is installed (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
-          in the part native, keelson over its own protocol;
-          parts: ${Object.keys(ETCD_PARTS).join(', ')}
+          in the part native, keelson over its own protocol; the last part needs kube-apiserver
+          and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
   work    calls, promises, heap bytes and, with Linux's perf, system calls and instructions
           of one request in each process; parts: ${Object.keys(WORK_PARTS).join(', ')}
   maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
@@ -57,8 +57,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --seconds N   how long each load is measured (default 5)
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
+  --members N   on each side (default 3, and 1 for maintenance)
   --gib N       the size of the large store's values (default 8)
-  --members N   its members (default 1)
   --minutes N   how long it is overwritten (default 10)`;
 
 const BENCHMARKS = [
@@ -84,7 +84,7 @@ const FLAGS = {
   versions: { type: 'string', default: '1000000' },
   tries: { type: 'string', default: '20' },
   gib: { type: 'string', default: '8' },
-  members: { type: 'string', default: '1' },
+  members: { type: 'string' },
   minutes: { type: 'string', default: '10' },
   beside: { type: 'string', multiple: true },
   'in-flight': { type: 'string', default: '1' },
@@ -99,6 +99,7 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
+  values.members ??= name === 'maintenance' ? '1' : '3';
   for (const flag of NUMBERS) {
     if (Number(values[flag]) > 0) continue;
     console.error(`Invalid --${flag} ${values[flag]}: a number above 0 is needed`);
@@ -116,7 +117,8 @@ async function main(): Promise<number> {
     await benchStore(parts, { versions: number('versions') }, { json });
   } else if (name === 'etcd') {
     const parts = partsOf(ETCD_PARTS, only);
-    return parts === undefined ? 2 : benchEtcd(parts, seconds, runtimes);
+    const size = { seconds, members: number('members') };
+    return parts === undefined ? 2 : benchEtcd(parts, size, runtimes);
   } else if (name === 'work') {
     const parts = partsOf(WORK_PARTS, only);
     const { beside = [], functions: listsFunctions } = values;

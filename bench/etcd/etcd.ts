@@ -1,4 +1,4 @@
-/** `npm run bench -- etcd`: three replicas beside three etcd members. */
+/** `npm run bench -- etcd`: replicas beside as many etcd members. */
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { KV } from '../../store/etcd/proto';
@@ -14,9 +14,11 @@ import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
 import type { EtcdPeer } from '../harness/etcd-peer';
 import { fillGroup, groupPrefix, VALUE } from '../harness/keys';
 import { sumUsage } from '../harness/process-usage';
+import { printVersions } from '../kubernetes/kubernetes';
 import { grpcDriver, nativeDriver, READ_KEY, type Driver } from './drivers';
 import { measureFanOut } from './fan-out';
 import { runGrpcLoad, type Workload } from './load';
+import { benchUnderKubernetes } from './under-kubernetes';
 
 interface Context {
   /** etcd, then keelson on each runtime. */
@@ -30,6 +32,7 @@ export const ETCD_PARTS = {
   requests: benchGrpc,
   native: benchNative,
   watch: benchWatch,
+  'kube-apiserver': benchKubeApiserver,
 } as const;
 
 const REQUEST_ROWS = [
@@ -51,7 +54,7 @@ const FILL_CACHES = { inFlight: 1, requests: 6 };
 /** Runs the comparison and prints it; returns the exit code. */
 export async function benchEtcd(
   parts: readonly (keyof typeof ETCD_PARTS)[],
-  seconds: number,
+  { seconds, members }: { readonly seconds: number; readonly members: number },
   runtimes: readonly Runtime[],
 ): Promise<number> {
   const version = etcdVersion('etcd');
@@ -59,10 +62,11 @@ export async function benchEtcd(
     console.error('This benchmark needs etcd on PATH (Debian: etcd-server, Homebrew: etcd).');
     return 2;
   }
+  if (parts.includes('kube-apiserver') && !printVersions()) return 2;
   const peers: EtcdPeer[] = [];
   try {
-    peers.push(await startEtcd(version));
-    for (const { execPath } of runtimes) peers.push(await startKeelsonAsEtcd(execPath));
+    peers.push(await startEtcd(version, members));
+    for (const { execPath } of runtimes) peers.push(await startKeelsonAsEtcd(execPath, members));
     printHead(`etcd ${version}`, runtimes);
     for (const name of new Set(parts)) await ETCD_PARTS[name]({ peers, seconds });
   } finally {
@@ -76,7 +80,7 @@ async function benchGrpc(context: Context): Promise<void> {
   const results = context.peers.map((peer) => ({
     value: sumUsage(peer.pids()).residentPeakBytes / 1e6,
   }));
-  const title = 'peak resident memory of the three members so far';
+  const title = 'peak resident memory of all members so far';
   printComparison({ title, unit: ' MB', better: 'lower', results });
 }
 
@@ -146,4 +150,8 @@ async function benchWatch({ peers }: Context): Promise<void> {
   }
   const title = 'events to 1,000 watches of one prefix';
   printComparison({ title, unit: '/s', better: 'higher', results });
+}
+
+function benchKubeApiserver({ peers, seconds }: Context): Promise<void> {
+  return benchUnderKubernetes(peers, seconds);
 }

@@ -1,15 +1,15 @@
-/** Three etcd members on loopback: defaults of the installed version, plaintext, synced to disk. */
+/** etcd members on loopback: defaults of the installed version, plaintext, synced to disk. */
 import { startEtcdCluster, type EtcdProcess } from '../../cluster-test/launch/etcd-process';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';
 
-/** Starts the three members and waits until they serve. */
-export function startEtcdMembers(): Promise<readonly EtcdProcess[]> {
-  return startEtcdCluster('etcd', 3, { isOnDisk: true });
+/** Starts the members and waits until they serve. */
+export function startEtcdMembers(count = 3): Promise<readonly EtcdProcess[]> {
+  return startEtcdCluster('etcd', count, { isOnDisk: true });
 }
 
 /** The members as the peer of a store benchmark. */
-export async function startEtcd(version: string): Promise<EtcdPeer> {
-  const members = await startEtcdMembers();
+export async function startEtcd(version: string, count = 3): Promise<EtcdPeer> {
+  const members = await startEtcdMembers(count);
   return etcdPeer({
     name: 'etcd',
     version,

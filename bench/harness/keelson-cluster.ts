@@ -21,7 +21,7 @@ import { pidsOf } from './process-usage';
 import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import type { Pair, StorePeer } from './peer';
 
-/** Three running replicas. */
+/** Running replicas. */
 export interface Replicas {
   readonly members: readonly {
     readonly name: string;
@@ -32,15 +32,23 @@ export interface Replicas {
   readonly close: () => Promise<void>;
 }
 
-/** Starts three replicas, and resolves when they listen. One that exits stays down. */
+/** Starts replicas, and resolves when they listen. One that exits stays down. */
 export async function startReplicas(
   profile: keyof typeof PROFILES,
   execPath = process.execPath,
+  replicas = 3,
 ): Promise<Replicas> {
   const workspace = new Workspace('bench');
   const paths = dataPaths(workspace.directory);
   const cluster = await prepareCluster(
-    { ...LOCAL_DEFAULTS, dataDir: paths.root, apiservers: 0, restart: false, logLevel: 'error' },
+    {
+      ...LOCAL_DEFAULTS,
+      dataDir: paths.root,
+      replicas,
+      apiservers: 0,
+      restart: false,
+      logLevel: 'error',
+    },
     {
       profile,
       log: console.error,
@@ -73,9 +81,9 @@ function plaintextFlags(paths: DataPaths, name: string): readonly string[] {
   ];
 }
 
-/** Starts three replicas to be asked over etcd's API, and waits until they answer. */
-export async function startKeelsonAsEtcd(execPath: string): Promise<EtcdPeer> {
-  const { members, close } = await startReplicas('default', execPath);
+/** Starts replicas to be asked over etcd's API, and waits until they answer. */
+export async function startKeelsonAsEtcd(execPath: string, count: number): Promise<EtcdPeer> {
+  const { members, close } = await startReplicas('default', execPath, count);
   return etcdPeer({
     name: 'keelson',
     version: packageVersion(),
