@@ -1,13 +1,14 @@
 /** kube-apiserver on three etcd members with default settings, with all links through relays. */
 import { connect, createServer, type Server } from 'node:net';
 import { pipeline } from 'node:stream';
+import { freePorts } from '../../base/test-support/free-ports';
 import {
   planEtcdCluster,
   startMember,
   type EtcdMember,
   type EtcdProcess,
 } from '../../cluster-test/launch/etcd-process';
-import { freePorts, waitFor } from '../../cluster-test/fault-injection/harness/processes';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import { Links } from '../../testing/faults/links';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
 import type { FaultName, Subject } from './subject';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import { freePorts } from '../fault-injection/harness/processes';
+import { freePorts } from '../../base/test-support/free-ports';
 import { Workspace, type Program } from './workspace';
 
 /** The name and addresses of a member. */

@@ -1,9 +1,9 @@
 /** The launcher of the real kube-apiserver, on loopback, for tests and benchmarks. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePorts } from '../../base/test-support/free-ports';
 import { get1, type Target } from '../../apiserver/test-support/tls-client';
 import { createAuthority, createSigningKey, issueCertificate, publicKeyOf } from '../../base/node';
-import { freePorts } from '../fault-injection/harness/processes';
 import { Workspace, type Program, type ProgramOptions } from './workspace';
 
 /** A user whose bearer token is its name. */

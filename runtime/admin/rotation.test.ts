@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { reserveAddress } from '../../base/test-support/free-ports';
 import { get1, open1, session2, type Http1Request } from '../../apiserver/test-support/tls-client';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
@@ -12,7 +13,7 @@ import { startApiServer } from '../apiserver/start-apiserver';
 import type { ClusterOptions } from '../cluster/options';
 import { prepareCluster } from '../cluster/start-cluster';
 import { stopCluster } from '../cluster/stop-cluster';
-import { dataPaths, freeAddress, updateClusterFile } from '../data-dir/data-directory';
+import { dataPaths, updateClusterFile } from '../data-dir/data-directory';
 import { writeKubeconfig } from '../data-dir/kubeconfig';
 import { bundleDirectory } from '../cluster/machines/admin-directory';
 import { checkBundle } from '../cluster/machines/check-bundle';
@@ -36,8 +37,8 @@ const rotate = (dataDir: string, step: RotationStep, force = false) =>
 async function init(t: Test) {
   const root = t.testdir();
   const dataDir = join(root, 'prod');
-  const address = await freeAddress('127.0.0.1', context.random, new Set());
-  const apiAddress = await freeAddress('127.0.0.1', context.random, new Set([address]));
+  const address = await reserveAddress();
+  const apiAddress = await reserveAddress();
   const port = Number(apiAddress.split(':')[1]);
   await initCluster({ dataDir, members: [{ name: 'a', address }], apiPort: port });
   const bundle = dataPaths(bundleDirectory(dataDir, 'a'));
@@ -162,7 +163,7 @@ t.test('a bad copy revokes no token, and unknown or stopped members block a step
   await rotate(dataDir, 'reissue');
   copy();
 
-  const address = await freeAddress('127.0.0.1', context.random, new Set());
+  const address = await reserveAddress();
   await addMember('b', { dataDir, address });
   await t.rejects(rotate(dataDir, 'drop'), /b \(.*connection refused/);
   const paths = dataPaths(dataDir);

@@ -3,12 +3,13 @@
  * responses. The random operations leave out membership, maintenance, locks and elections.
  */
 import { once } from 'node:events';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { utf8 } from '../../../base/encoding/bytes';
 import { SeededRandom } from '../../../base/ports/random';
 import type { Revision } from '../../../store';
 import * as api from '../../../store/etcd/proto';
 import { EtcdCaller, idOf } from '../../../store/test-support/etcd-member';
-import { freePorts, waitFor } from '../../fault-injection/harness/processes';
+import { waitFor } from '../../fault-injection/harness/processes';
 import { startEtcdFollower, startKeelsonFollower, type Follower } from './follower';
 
 const { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch } = api;

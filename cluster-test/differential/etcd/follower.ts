@@ -2,13 +2,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { RealClock } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import { startReplica } from '../../../runtime/replica/start-replica';
 import { KV, Maintenance } from '../../../store/etcd/proto';
 import { ALL_KEYS, EtcdCaller } from '../../../store/test-support/etcd-member';
-import { freePorts, waitFor } from '../../fault-injection/harness/processes';
+import { waitFor } from '../../fault-injection/harness/processes';
 import { startEtcdCluster } from '../../launch/etcd-process';
 
 /** A follower of a running cluster. */

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
-import { freePorts } from '../../fault-injection/harness/processes';
 import { ManualHosts } from './manual-hosts';
 import { eventually, keelson, ProcessCluster } from '../../launch/process-cluster';
 

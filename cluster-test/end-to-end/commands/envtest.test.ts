@@ -6,11 +6,12 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { createSigningKey } from '../../../base/node';
 import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { writeAssets } from '../../../testing/envtest/assets';
 import { runKeelson } from '../../fault-injection/harness/command';
-import { freePorts, waitFor } from '../../fault-injection/harness/processes';
+import { waitFor } from '../../fault-injection/harness/processes';
 
 const DEFAULT = '/api/v1/namespaces/default';
 

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { dataPaths, requireClusterFile } from '../../../runtime/data-dir/data-directory';
-import { freePorts } from '../../fault-injection/harness/processes';
 import { ManualHosts } from './manual-hosts';
 import { eventually } from '../../launch/process-cluster';
 

@@ -11,9 +11,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { utf8 } from '../../../base/encoding/bytes';
 import { connectStore } from '../../../runtime/library/store/connect-store';
-import { freePorts } from '../../fault-injection/harness/processes';
 import { ManualHosts } from './manual-hosts';
 import { eventually, keelson, ProcessCluster } from '../../launch/process-cluster';
 

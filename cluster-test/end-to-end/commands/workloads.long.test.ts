@@ -1,9 +1,9 @@
 /** Simulated workloads in real processes: under `keelson serve`, and with a killed API server. */
 import t from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import type { Job } from '../../../apiserver/controllers';
 import { connectStore } from '../../../runtime/library/store/connect-store';
 import { startCluster } from '../../../testing';
-import { freePorts } from '../../fault-injection/harness/processes';
 import { Kubectl } from '../../launch/kubectl';
 import { ManualHosts } from './manual-hosts';
 

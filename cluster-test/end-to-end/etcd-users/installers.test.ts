@@ -7,10 +7,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { stringify } from 'yaml';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { packageRoot } from '../../../base/node/package-info';
 import { etcdCaller, newAuthority } from '../../../runtime/replica/test-support/real-members';
 import { KV } from '../../../store/etcd/proto';
-import { freePorts } from '../../fault-injection/harness/processes';
 import { Workspace } from '../../launch/workspace';
 import { INSTALLERS } from './installers';
 

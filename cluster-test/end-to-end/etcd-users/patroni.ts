@@ -3,7 +3,8 @@ import { execFile, execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts, waitFor } from '../../fault-injection/harness/processes';
+import { freePorts } from '../../../base/test-support/free-ports';
+import { waitFor } from '../../fault-injection/harness/processes';
 import { Workspace, type Program } from '../../launch/workspace';
 import { missingPrograms } from '../../launch/programs';
 

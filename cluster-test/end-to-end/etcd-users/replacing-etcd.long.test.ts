@@ -2,9 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { packageRoot } from '../../../base/node/package-info';
 import { newAuthority } from '../../../runtime/replica/test-support/real-members';
-import { freePorts, waitFor } from '../../fault-injection/harness/processes';
+import { waitFor } from '../../fault-injection/harness/processes';
 import { Workspace } from '../../launch/workspace';
 import { missingPrograms, startKubeApiserver } from '../../launch/programs';
 import { KubernetesWriter } from './kubernetes-writer';

@@ -1,8 +1,8 @@
 /** Members of `keelson etcd` with authentication on, where the user `app` owns `app/`. */
+import { reserveAddress } from '../../../base/test-support/free-ports';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock, systemRandom, WsNetwork } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
-import { freeAddress } from '../../../runtime/data-dir/data-directory';
 import { StoreClient } from '../../../store/client';
 import { Auth, Cluster, KV, PERMISSION_TYPES } from '../../../store/etcd/proto';
 import { EtcdCaller } from '../../../store/test-support/etcd-member';
@@ -36,7 +36,6 @@ export class UserCluster {
   readonly founders: Member[] = [];
   readonly programs: Program[] = [];
   readonly #members: Member[] = [];
-  readonly #addresses = new Set<string>();
 
   /** Starts one founder for each command. */
   async start(commands: readonly string[]): Promise<void> {
@@ -104,23 +103,17 @@ export class UserCluster {
   }
 
   async #plan(): Promise<Member> {
-    const address = await this.#freeAddress();
+    const address = await reserveAddress();
     const member = {
       name: `m${this.#members.length}`,
       address,
-      peerUrl: `http://${await this.#freeAddress()}`,
+      peerUrl: `http://${await reserveAddress()}`,
       etcd: new EtcdCaller(address),
       root: nativeClient(address, 'root'),
       app: nativeClient(address, 'app'),
     };
     this.#members.push(member);
     return member;
-  }
-
-  async #freeAddress(): Promise<string> {
-    const address = await freeAddress('127.0.0.1', systemRandom().random, this.#addresses);
-    this.#addresses.add(address);
-    return address;
   }
 
   #run(member: Member, command = TODAY): Program {

@@ -4,9 +4,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemRandom } from '../../../base/node';
+import { reserveAddress } from '../../../base/test-support/free-ports';
 import { packageRoot } from '../../../base/node/package-info';
-import { freeAddress } from '../../../runtime/data-dir/data-directory';
 import type { RecordsCommand, WorkerCalls, WorkerStart } from './worker';
 
 type Call = Exclude<keyof WorkerCalls, 'ended' | symbol>;
@@ -22,8 +21,7 @@ export class MemberProcesses {
   /** Gives these members an address. */
   async declare(...names: readonly string[]): Promise<void> {
     for (const name of names) {
-      const taken = new Set(Object.values(this.addresses));
-      this.addresses[name] = await freeAddress('127.0.0.1', systemRandom().random, taken);
+      this.addresses[name] = await reserveAddress();
     }
   }
 

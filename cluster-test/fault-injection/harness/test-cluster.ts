@@ -5,17 +5,14 @@
  */
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { join } from 'node:path';
+import { reserveAddress } from '../../../base/test-support/free-ports';
 import { installNativeCrc32, RealClock, systemRandom } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
 import { delay } from '../../../base/ports/clock';
 import type { Cluster } from '../../../runtime/cluster/cluster';
-import { apiServerNames, apiUrl, LOCAL_DEFAULTS, LOOPBACK } from '../../../runtime/cluster/options';
+import { apiServerNames, apiUrl, LOCAL_DEFAULTS } from '../../../runtime/cluster/options';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
-import {
-  dataPaths,
-  freeAddress,
-  makePrivateDirectory,
-} from '../../../runtime/data-dir/data-directory';
+import { dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';
 import { Guard } from '../../../testing/faults/guard';
 import { routedNodeArgs, Routes } from '../../../testing/faults/routes';
 import type { NamedMember } from '../../../runtime/options';
@@ -120,7 +117,7 @@ export class TestCluster implements RunningCluster {
     const cluster: TestCluster = new TestCluster(options, prepared);
     try {
       for (const name of apiServerNames(settings)) {
-        cluster.#apiAddresses.set(name, await cluster.#freeAddress());
+        cluster.#apiAddresses.set(name, await reserveAddress());
       }
       await cluster.#routes.connect(cluster.#names, prepared.members);
       await prepared.start();
@@ -180,7 +177,7 @@ export class TestCluster implements RunningCluster {
   /** Allocates a name and an address for a new replica, and opens the links to and from it. */
   async prepareReplica(): Promise<NamedMember> {
     const name = `replica-${++this.#lastReplica}`;
-    const replica = { name, address: await this.#freeAddress() };
+    const replica = { name, address: await reserveAddress() };
     await this.#routes.connect([name], this.#cluster.members);
     await this.#routes.connect(this.#names, [replica]);
     return replica;
@@ -209,12 +206,6 @@ export class TestCluster implements RunningCluster {
 
   get #names(): readonly string[] {
     return [...this.replicas, ...this.#apiAddresses.keys()];
-  }
-
-  #freeAddress(): Promise<string> {
-    const replicas = this.#cluster.members.map(({ address }) => address);
-    const taken = new Set([...replicas, ...this.#apiAddresses.values()]);
-    return freeAddress(LOOPBACK, this.#random, taken);
   }
 
   #startChild(spec: ChildSpec, events: ChildEvents): RunningChild {

@@ -1,12 +1,12 @@
 /** `keelson cluster-test --power-cuts`: runs trials up to a number of cuts, and sums them up. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { CommandError } from '../../../base/failure';
 import { SeededRandom } from '../../../base/ports/random';
 import { renderTable } from '../../../base/table';
 import { Guard } from '../../../testing/faults/guard';
 import { compileLibrary } from '../harness/disk/preload-library';
-import { freePorts } from '../harness/processes';
 import { Load } from './load';
 import type { MachineRoom } from './machine';
 import { drawTrials, type PlannedTrial } from './plan';

@@ -1,12 +1,13 @@
 /** Power cuts at each step of `--force-new-cluster`, and in the first start before it. */
 import { join } from 'node:path';
 import t from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { systemRandom } from '../../../base/node';
 import { Guard } from '../../../testing/faults/guard';
 import type { Trap } from '../harness/disk/control-file';
 import { TOTAL_LOSS } from '../harness/disk/file-model';
 import { compileLibrary } from '../harness/disk/preload-library';
-import { freePorts, waitFor } from '../harness/processes';
+import { waitFor } from '../harness/processes';
 import { Workspace } from '../../launch/workspace';
 import { run } from '../../launch/kubectl';
 import { KEELSON } from '../../launch/process-cluster';

@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { reserveAddress } from '../../../base/test-support/free-ports';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
@@ -16,7 +17,7 @@ import { restoreCluster } from '../../admin/restore';
 import { saveSnapshot } from '../../admin/snapshot';
 import { resolveAdvertised } from '../../apiserver/advertised';
 import { loadServing } from '../../apiserver/serving-certificates';
-import { dataPaths, freeAddress } from '../../data-dir/data-directory';
+import { dataPaths } from '../../data-dir/data-directory';
 import { openEtcd } from '../../etcd/client';
 import { CertificateReloader, loadOnce } from '../../pki/certificate-reloader';
 import { pkiPaths, readPem } from '../../pki/pki';
@@ -35,7 +36,7 @@ const plan = (text: string) => planCluster('0123456789abcdef', { members: member
 
 async function init(t: Test, flags = {}) {
   const dataDir = join(t.testdir(), 'prod');
-  const address = await freeAddress('127.0.0.1', context.random, new Set());
+  const address = await reserveAddress();
   const options = { dataDir, members: [{ name: 'a', address }], ...flags };
   await initCluster(options);
   const bundle = dataPaths(bundleDirectory(dataDir, 'a'));
@@ -125,7 +126,7 @@ t.test('a bundle has only its own keys, all is private, and nothing is overwritt
 
 t.test('commands that issue certificates need the CA keys, and never replace them', async (t) => {
   const { dataDir, admin, bundle } = await init(t);
-  const address = await freeAddress('127.0.0.1', context.random, new Set());
+  const address = await reserveAddress();
   await t.rejects(renewCertificates(bundle.root, Date.now()), /bundle of a and has no CA keys/);
   await t.rejects(addMember('b', { dataDir: bundle.root, address }), /has no CA keys/);
   await t.rejects(addMember('b', { dataDir }), /requires --address/);
@@ -191,8 +192,8 @@ t.test('the bundles of a moved and of a restored member', async (t) => {
   const replica = await start(bundle.root);
   const backup = join(dataDir, 'backup');
   await saveSnapshot(backup, { dataDir });
-  const typo = await freeAddress('127.0.0.1', context.random, new Set());
-  const address = await freeAddress('127.0.0.1', context.random, new Set([typo]));
+  const typo = await reserveAddress();
+  const address = await reserveAddress();
   await addMember('b', { dataDir, address: typo });
   await moveMember('b', { dataDir, address });
   const giveUp = (reason: string) => {

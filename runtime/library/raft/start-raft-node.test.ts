@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { format } from 'node:util';
 import t, { type Test } from 'tap';
 import { WebSocket } from 'ws';
-import { createAuthority, issueCertificate, systemRandom } from '../../../base/node';
-import { freeAddress } from '../../data-dir/data-directory';
+import { reserveAddress } from '../../../base/test-support/free-ports';
+import { createAuthority, issueCertificate } from '../../../base/node';
 import {
   createNetwork,
   startRaftNode,
@@ -26,9 +26,8 @@ async function setUp(t: Test, ids: readonly string[]) {
     rmSync(root, { recursive: true, force: true });
   });
   const members: Record<string, string> = {};
-  const { random } = systemRandom();
   for (const id of ids) {
-    members[id] = await freeAddress('127.0.0.1', random, new Set(Object.values(members)));
+    members[id] = await reserveAddress();
   }
   const start = async (id: string, extra: object = {}) => {
     let count = 0;

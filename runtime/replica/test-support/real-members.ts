@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import type { Test } from 'tap';
+import { reserveAddress } from '../../../base/test-support/free-ports';
 import {
   createAuthority,
   issueCertificate,
@@ -12,7 +13,6 @@ import {
 } from '../../../base/node';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { EtcdCaller } from '../../../store/test-support/etcd-member';
-import { freeAddress } from '../../data-dir/data-directory';
 import type { NamedMember } from '../../options';
 import { startReplica, type RunningReplica, type StartReplicaOptions } from '../start-replica';
 
@@ -49,10 +49,8 @@ export async function newAuthority(directory: string, name: string): Promise<Iss
 
 /** Members named m0, m1 and so on, at free addresses. */
 export async function planMembers(count: number): Promise<readonly NamedMember[]> {
-  const taken = new Set<string>();
-  while (taken.size < count)
-    taken.add(await freeAddress('127.0.0.1', systemRandom().random, taken));
-  return [...taken].map((address, index) => ({ name: `m${index}`, address }));
+  const addresses = await Promise.all(Array.from({ length: count }, reserveAddress));
+  return addresses.map((address, index) => ({ name: `m${index}`, address }));
 }
 
 /** Starts a member below `dataDir`, and closes it at the test's teardown. */
