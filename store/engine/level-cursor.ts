@@ -3,11 +3,9 @@ import type { Iterator, Level } from 'level';
 import { Serial } from '../../base/async/serial';
 import { EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
 import type { EngineEntry, EngineIterator, EngineRange } from './engine';
+import { END_KEY } from './level-keys';
 
 type Database = Level<Uint8Array, Uint8Array>;
-
-/** Sorts above every key. */
-const END_KEY = new Uint8Array(32).fill(0xff);
 
 /** The state at the time of its creation. After a failed read, all reads fail. */
 export class LevelCursor {

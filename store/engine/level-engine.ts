@@ -27,6 +27,7 @@ import { LevelCursor } from './level-cursor';
 import { openError, readError } from './level-errors';
 import { codeOf, type LevelFiles } from './level-files';
 import { LevelGuard } from './level-guard';
+import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
 import { splitAtTables } from './level-manifest';
 import { recoverLevelFiles } from './level-recovery';
 import { LevelSnapshots } from './level-snapshots';
@@ -44,13 +45,6 @@ type Database = Level<Uint8Array, Uint8Array> & {
 
 /** LevelDB's skip list and record headers take about this much beside key and value. */
 const CHANGE_OVERHEAD_BYTES = 48;
-/** Sorts above every key. It is deleted only to have a write to sync. */
-const FLUSH_KEY = new Uint8Array(32).fill(0xff);
-/**
- * Sorts above `FLUSH_KEY`, so no table file covers it. LevelDB merges all files that overlap the
- * range to compact, and a flush would otherwise wait for a merge of all new data, up to 1.3 s.
- */
-const EMPTY_RANGE_KEY = new Uint8Array(33).fill(0xff);
 /** Larger blocks save system calls. */
 const BLOCK_BYTES = 16 * 1024;
 const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
@@ -150,6 +144,7 @@ class LevelEngine implements KvEngine {
   #flushingBytes = 0;
   #unsyncedBytes = 0;
   #writesInFlight = 0;
+  #flushes = 0;
   #hasNewLog = false;
   /** Set during a flush that overlaps writes: checks whether the flush has finished. */
   #lookForEnd: (() => void) | undefined;
@@ -296,7 +291,7 @@ class LevelEngine implements KvEngine {
 
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
   async #flush(
-    { start, end = FLUSH_KEY }: EngineRange,
+    { start, end = END_KEY }: EngineRange,
     onRoom?: () => void,
   ): Promise<{ readonly compacted: Promise<void> }> {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
@@ -304,7 +299,7 @@ class LevelEngine implements KvEngine {
     await this.#snapshots.age();
     const before = await this.#logs();
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
-    await this.#database.del(FLUSH_KEY, { sync: true } as object);
+    await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
     const compacted = this.#database
       .compactRange(start, end)
       .finally(() => void this.#compactions.delete(compacted));
@@ -360,11 +355,11 @@ class LevelEngine implements KvEngine {
 
   async sizeBytes(range?: EngineRange): Promise<number> {
     if (range !== undefined) {
-      return this.#database.approximateSize(range.start, range.end ?? FLUSH_KEY);
+      return this.#database.approximateSize(range.start, range.end ?? END_KEY);
     }
     // Read first: a flush that ends meanwhile must count twice rather than not at all.
     const inMemory = this.#unflushedBytes + this.#flushingBytes;
-    const tables = await this.#database.approximateSize(new Uint8Array(0), FLUSH_KEY);
+    const tables = await this.#database.approximateSize(new Uint8Array(0), END_KEY);
     return tables + inMemory;
   }
 

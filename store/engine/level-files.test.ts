@@ -365,3 +365,14 @@ t.test('a larger quota makes larger tables, up to a limit', async (t) => {
   t.equal(await tablesAt(8 * 2 ** 30), 3);
   t.equal(await tablesAt(Number.MAX_SAFE_INTEGER), 2);
 });
+
+t.test(
+  'a new table ends before the last did, so that a manual merge leaves it alone',
+  async (t) => {
+    const engine = await open('last keys');
+    for (const value of ['1', '2']) await write(engine, [['a', utf8(value)]]);
+    const [older, newer] = (await filesIn('last keys').tables()).values();
+    t.ok(newer!.largest < older!.largest);
+    await engine.close();
+  },
+);
