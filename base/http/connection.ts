@@ -127,14 +127,15 @@ export class Http2Connection {
     const { clock, onStream, separator } = this.#options;
     this.#openStreams += 1;
     this.#heldHeaderBytes += headerBytes;
+    const stream = new Http2Stream(native, this.#streamOptions);
     native.on('close', () => {
       this.#openStreams -= 1;
       this.#heldHeaderBytes -= headerBytes;
-      this.#lastActiveMs = clock.monotonicMs();
+      if (this.#openStreams === 0) this.#lastActiveMs = clock.monotonicMs();
       if (native.aborted || native.rstCode !== constants.NGHTTP2_NO_ERROR) this.#countReset();
       this.#endIfDrained();
+      stream.release();
     });
-    const stream = new Http2Stream(native, this.#streamOptions);
     stream.attach(onStream(stream, requestHeaders(parsed, raw, separator)));
   }
 

@@ -17,7 +17,9 @@ const NOT_ASCII = /[\u0080-\u00ff]/;
 
 /** Returns the size of a list of alternating names and values. */
 export function headerListBytes(raw: readonly string[]): number {
-  return raw.reduce((bytes, text) => bytes + text.length + OVERHEAD_BYTES, 0);
+  let bytes = 0;
+  for (const text of raw) bytes += text.length + OVERHEAD_BYTES;
+  return bytes;
 }
 
 /**

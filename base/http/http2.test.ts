@@ -239,6 +239,19 @@ t.test('malformed input that Node ignores never reaches a handler', async (t) =>
   }
 });
 
+t.test('a body that arrives with its headers ends only at END_STREAM', async (t) => {
+  const port = await startEcho(t, { isMasked: true });
+  const begun = [open(), frame(FRAME.data, 0, 1, '61')];
+  t.equal(await outcomeOf(port, [...begun, lastData('62')]), 'served ab');
+  const stream = openSession(t, port).request({ ':method': 'POST', ':path': '/' });
+  stream.write('a');
+  await once(stream, 'readable');
+  t.equal((await stream.end('b').toArray()).join(''), 'ab');
+  for (const [name, ...frames] of MALFORMED_REQUESTS) {
+    t.match(await outcomeOf(port, frames), /^(RST_STREAM|GOAWAY) [1-9]/, name);
+  }
+});
+
 t.test('floods end the connection', async (t) => {
   const port = await startEcho(t);
   const begin = frame(FRAME.headers, 0, 1, GET);
@@ -332,7 +345,7 @@ t.test('headers of open calls are limited, and the limit frees up when they end'
 });
 
 t.test('a PING flood closes the connection', async (t) => {
-  const socket = connect(await startEcho(t), '127.0.0.1');
+  const socket = connect(await startEcho(t, { isMasked: true }), '127.0.0.1');
   t.teardown(() => socket.destroy());
   socket.on('error', () => undefined);
   socket.write(PREFACE);

@@ -10,7 +10,7 @@ const LEFT_MAX = 1_024;
 
 /** A FIFO queue of chunks that tracks the memory they hold. */
 export class SendQueue {
-  readonly #pieces: Uint8Array[] = [];
+  #pieces: Uint8Array[] = [];
   /** How often each piece is queued. Most responses are one piece, and never need it. */
   #counts: Map<Uint8Array, number> | undefined;
   #first = 0;
@@ -53,13 +53,13 @@ export class SendQueue {
     this.#heldBytes -= PLACE_BYTES + (count > 1 ? 0 : piece.length);
     this.#first += 1;
     if (this.#first === this.#pieces.length || this.#first === LEFT_MAX) {
-      this.#pieces.splice(0, this.#first);
+      this.#pieces = this.#pieces.slice(this.#first);
       this.#first = 0;
     }
   }
 
   clear(): void {
-    this.#pieces.length = 0;
+    this.#pieces = [];
     this.#counts = undefined;
     this.#first = this.#heldBytes = 0;
   }

@@ -5,7 +5,7 @@
  */
 /* eslint-disable no-restricted-globals -- orders work against Node's own stream callbacks */
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
-import { Readable } from 'node:stream';
+import { Duplex, Readable } from 'node:stream';
 import { reuseChunk } from '../encoding/chunk-pool';
 import type { Clock } from '../ports/clock';
 import { SendQueue } from './send-queue';
@@ -47,6 +47,9 @@ const SEPARATE_CHUNKS_MAX = 32;
  * (RFC 9113 8.1). curl loses a response that arrives together with the reset.
  */
 const DISCARD_MS = 1_000;
+/** Node.js would add a missing `endStream` to its copy, which is slow before version 22. */
+const WITH_TRAILERS = { waitForTrailers: true, sendDate: false, endStream: false };
+const WITHOUT_TRAILERS = { waitForTrailers: false, sendDate: true, endStream: false };
 
 /** The server's side of a stream. */
 export class Http2Stream {
@@ -59,6 +62,7 @@ export class Http2Stream {
   /** The copy that is being written, if there is one. */
   #joinedBytes = 0;
   #trailers: OutgoingHttpHeaders | undefined;
+  #isUploading = true;
   #isWriting = false;
   #isEnding = false;
   #isClosed = false;
@@ -66,15 +70,6 @@ export class Http2Stream {
   constructor(native: ServerHttp2Stream, options: StreamOptions) {
     this.#native = native;
     this.#options = options;
-    native.on('close', () => this.#close());
-    // After a reset with NO_ERROR, Node would wait for the body to be read, then emit 'end'.
-    native.on('aborted', () => process.nextTick(() => native.destroy()));
-    native.on('end', () => {
-      if (!native.closed) this.#reader?.onEnd();
-      // Deferred until the last write has completed: otherwise Node builds an error for it.
-      else if (!native.destroyed) setImmediate(() => native.destroy());
-    });
-    if (!native.endAfterHeaders) native.on('data', (chunk: Buffer) => this.#receive(chunk));
   }
 
   /** Memory held by response data that the client has not yet taken. */
@@ -91,17 +86,27 @@ export class Http2Stream {
     return this.#native.headersSent;
   }
 
-  /** Sets the reader, before any data arrives. */
+  /** Sets the reader, and gives it what has arrived with the headers: usually the whole body. */
   attach(reader: StreamReader): void {
-    if (this.#isClosed) return;
-    this.#reader = reader;
-    if (this.#native.endAfterHeaders) reader.onEnd();
+    if (!this.#isClosed) this.#reader = reader;
+    const native = this.#native;
+    const body = readWholeBody(native);
+    if (body === null) {
+      // After a reset with NO_ERROR, Node would wait for the body to be read, then emit 'end'.
+      native.on('aborted', () => process.nextTick(() => native.destroy()));
+      native.on('end', () => (native.closed ? destroyLater(native) : this.#receiveEnd()));
+    } else this.#receive(body);
+    if (body !== null || native.endAfterHeaders) {
+      // Node resets a stream that neither flows nor is paused, which could overtake the response.
+      native.pause();
+      this.#receiveEnd();
+    } else native.on('data', (chunk: Buffer) => this.#receive(chunk));
   }
 
   /** Asks for more of the request body. */
   grant(): void {
+    if (this.#ungrantedBytes >= READ_AHEAD_BYTES) this.#native.resume();
     this.#ungrantedBytes = 0;
-    if (this.#native.isPaused()) this.#native.resume();
   }
 
   /** Sends `100 Continue`. */
@@ -113,29 +118,30 @@ export class Http2Stream {
   respond(headers: OutgoingHttpHeaders, { hasTrailers = false } = {}): void {
     const native = this.#native;
     if (!this.#canSend) return;
-    // Node.js would add a missing `endStream` to its copy, which is slow before version 22.
-    const options = { waitForTrailers: hasTrailers, sendDate: !hasTrailers, endStream: false };
-    native.respond(headers, options);
+    native.respond(headers, hasTrailers ? WITH_TRAILERS : WITHOUT_TRAILERS);
     if (hasTrailers) native.on('wantTrailers', () => native.sendTrailers(this.#trailers ?? {}));
   }
 
   /** Queues a chunk of the response. The caller must not change it, and gives up a pooled one. */
   write(chunk: Uint8Array): void {
-    if (this.#isEnding || !this.#canSend || this.#native.writableEnded) return;
-    if (chunk.length === 0) return;
-    this.#queue.push(chunk);
-    this.#report();
+    if (this.#isEnding || !this.#canSend || chunk.length === 0) return;
+    this.#enqueue(chunk);
     this.#scheduleFlush();
   }
 
-  /** Ends the response. Without an earlier `respond`, `trailers` are its only headers. */
-  end(trailers?: OutgoingHttpHeaders): void {
+  /**
+   * Ends the response, after writing `last`. Without an earlier `respond`, `trailers` are its only
+   * headers. The reader's `onClose` is never called from here.
+   */
+  end(last: readonly Uint8Array[] = [], trailers?: OutgoingHttpHeaders): void {
     if (this.#isEnding || !this.#canSend) return;
     this.#isEnding = true;
     this.#trailers = trailers;
     if (!this.hasResponded) this.#native.respond(trailers, { endStream: true });
+    for (const chunk of last) if (chunk.length > 0) this.#enqueue(chunk);
     this.grant();
-    this.#scheduleFlush();
+    if (this.#isWriting || this.#queue.length === 0) this.#scheduleFlush();
+    else this.#flush();
   }
 
   /** Resets an unfinished stream. Once headers are sent, the client sees INTERNAL_ERROR. */
@@ -148,7 +154,19 @@ export class Http2Stream {
       if (native.headersSent) native.destroy(new Error(`The stream was reset: ${code}`));
       else native.close(RESET_CODES[code]);
     });
-    this.#close();
+    this.release();
+  }
+
+  /** Drops what is queued, and tells the reader. The connection calls it when the stream is gone. */
+  release(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#queue.clear();
+    this.#joinedBytes = 0;
+    this.#report();
+    const reader = this.#reader;
+    this.#reader = undefined;
+    reader?.onClose();
   }
 
   get #canSend(): boolean {
@@ -164,6 +182,18 @@ export class Http2Stream {
     this.#native.pause();
   }
 
+  #receiveEnd(): void {
+    this.#isUploading = false;
+    this.#reader?.onEnd();
+  }
+
+  #enqueue(chunk: Uint8Array): void {
+    // Node itself ends a response that may have no body, such as a 204.
+    if (this.#native.writableEnded) return;
+    this.#queue.push(chunk);
+    this.#report();
+  }
+
   /** Deferred, so that the chunks of one tick and the end of the stream share frames. */
   #scheduleFlush(): void {
     if (this.#isWriting) return;
@@ -174,19 +204,19 @@ export class Http2Stream {
   #flush(): void {
     const native = this.#native;
     if (!this.#canSend) return;
-    const chunks = this.#queue.peek(BATCH_BYTES);
-    const count = chunks.length;
-    const batch = count > SEPARATE_CHUNKS_MAX ? this.#join(chunks) : [...chunks];
-    const last = batch.pop();
-    if (last === undefined) {
-      this.#isWriting = false;
+    this.#isWriting = this.#queue.length > 0;
+    if (!this.#isWriting) {
       if (this.#isEnding) this.#finish();
       else this.#reader?.onDrain();
       return;
     }
-    native.cork();
-    for (const chunk of batch) native.write(chunk);
-    native.write(last, (error) => {
+    const chunks = this.#queue.peek(BATCH_BYTES);
+    const count = chunks.length;
+    if (count > 1) {
+      native.cork();
+      for (const chunk of this.#joined(chunks.slice(0, -1))) native.write(chunk);
+    }
+    native.write(chunks[count - 1], (error) => {
       // After a failure or a reset, the socket may still be reading the chunks.
       if (!error && !native.destroyed) chunks.forEach(reuseChunk);
       this.#joinedBytes = 0;
@@ -196,27 +226,25 @@ export class Http2Stream {
     });
     if (this.#isEnding && count === this.#queue.length) {
       if (this.#trailers !== undefined) this.#options.onTrailersDue();
+      else if (!native.endAfterHeaders) native.destroy = destroyAfterWrite;
       native.end();
     } else native.uncork();
   }
 
-  /** Joins all but the last chunk, which may be of any size. */
-  #join(chunks: readonly Uint8Array[]): Uint8Array[] {
-    const joined = Buffer.concat(chunks.slice(0, -1));
+  /** Not for the last chunk of a batch, which may be of any size. */
+  #joined(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
+    if (chunks.length < SEPARATE_CHUNKS_MAX) return chunks;
+    const joined = Buffer.concat(chunks);
     this.#joinedBytes = joined.length;
     this.#report();
-    return [joined, ...chunks.slice(-1)];
+    return [joined];
   }
 
   #finish(): void {
-    const native = this.#native;
-    // Node resets a stream that was never read, which could overtake the end of the response.
-    native.resume();
-    if (!native.writableEnded) native.end();
+    if (!this.#native.writableEnded) this.#native.end();
     // A gRPC client keeps its side of a streaming call open until it sees the reset.
-    const isUploading = !native.endAfterHeaders && !native.readableEnded;
-    if (isUploading) this.#resetAfter(this.#trailers === undefined ? DISCARD_MS : 1);
-    this.#close();
+    if (this.#isUploading) this.#resetAfter(this.#trailers === undefined ? DISCARD_MS : 1);
+    this.release();
   }
 
   #resetAfter(ms: number): void {
@@ -230,23 +258,36 @@ export class Http2Stream {
     native.on('close', cancel);
   }
 
-  #close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#queue.clear();
-    this.#joinedBytes = 0;
-    this.#report();
-    const reader = this.#reader;
-    this.#reader = undefined;
-    reader?.onClose();
-  }
-
   #report(): void {
     const change = this.queuedBytes - this.#reportedBytes;
     if (change === 0) return;
     this.#reportedBytes += change;
     this.#options.onQueued(change);
   }
+}
+
+/** Returns null unless a small body is complete: only then does `read` give less than was asked. */
+function readWholeBody(native: ServerHttp2Stream): Buffer | null {
+  const bytes = native.readableLength;
+  // Asking for more than the high-water mark would raise it.
+  if (bytes === 0 || bytes >= native.readableHighWaterMark) return null;
+  return native.read(bytes + 1) as Buffer | null;
+}
+
+/**
+ * Node destroys a stream as it sends the last frame. When that write then completes, it builds an
+ * error with a stack trace, for nobody.
+ */
+function destroyAfterWrite(this: ServerHttp2Stream, error?: Error): ServerHttp2Stream {
+  this.destroy = (Duplex.prototype as ServerHttp2Stream).destroy;
+  if (!this.closed || this.session?.destroyed !== false || error) return this.destroy(error);
+  process.nextTick(destroyLater, this);
+  return this;
+}
+
+/** Runs after the completion of a write that the socket took at once. */
+function destroyLater(native: ServerHttp2Stream): void {
+  if (!native.destroyed) setImmediate(() => native.destroy());
 }
 
 /** Each chunk that a paused stream buffers, even of one byte, would retain a 64 KiB read buffer. */

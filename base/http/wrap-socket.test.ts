@@ -35,7 +35,7 @@ t.test('a response and its trailers leave in one write', async (t) => {
         stream.respond({ ':status': '200' }, { hasTrailers: true });
         stream.write(Buffer.from('the body'));
         // Huffman coding would lengthen this value, so it is sent as it is.
-        stream.end({ 'x-trailer': '{{{{' });
+        stream.end([], { 'x-trailer': '{{{{' });
         return { onData: ignore, onEnd: ignore, onDrain: ignore, onClose: ignore };
       },
     });
@@ -53,22 +53,66 @@ t.test('a response and its trailers leave in one write', async (t) => {
   );
 });
 
+/** Emits `written` for each write. */
+function recordingSocket(): Duplex {
+  return new Duplex({
+    read: ignore,
+    write(chunk, _encoding, done) {
+      this.emit('written', String(chunk));
+      done();
+    },
+  });
+}
+
 t.test('a held write leaves even if no trailers follow', async (t) => {
   for (const finish of ['wait', 'end', 'destroy'] as const) {
-    const socket = new Duplex({
-      read: ignore,
-      write: (chunk, _encoding, done) => {
-        socket.emit('written', String(chunk));
-        done();
-      },
-    });
+    const socket = recordingSocket();
     const relay = new SocketRelay(socket, (chunk) => chunk);
     const written = once(socket, 'written');
     relay.expectTrailers();
-    relay.write('data');
+    relay.write(Buffer.from('data'));
     if (finish !== 'wait') relay[finish]();
     t.same(await written, ['data'], finish);
   }
+});
+
+t.test("one acknowledgement of grpc-go's bandwidth probe waits, and nothing else", async (t) => {
+  const probe = frame(FRAME.ping, 1, 0, '02041010090e0707');
+  const keepalive = frame(FRAME.ping, 1, 0, '00'.repeat(8));
+  const dataHead = frame(FRAME.data, 0, 1, probe.toString('hex')).subarray(0, 9);
+  const writes: string[] = [];
+  const socket = recordingSocket().on('written', (text: string) => writes.push(text));
+  const relay = new SocketRelay(socket);
+  const sentAtOnce = (...chunks: Buffer[]): boolean => {
+    relay.cork();
+    for (const chunk of chunks) relay.write(chunk);
+    relay.uncork();
+    return writes.pop() === String(Buffer.concat(chunks));
+  };
+  t.ok(sentAtOnce(keepalive));
+  t.ok(sentAtOnce(dataHead, probe), 'a body with the same bytes');
+  t.notOk(sentAtOnce(probe));
+  t.ok(sentAtOnce(probe), 'a second one, so that none pile up');
+  t.same(await once(socket, 'written'), [String(probe)]);
+});
+
+t.test('backpressure passes through in both directions', async (t) => {
+  let finishWrite = ignore;
+  const socket = new Duplex({
+    read: ignore,
+    write: (_chunk, _encoding, done) => (finishWrite = done),
+  });
+  const events: string[] = [];
+  const relay = new SocketRelay(socket).on('data', (chunk) => events.push(String(chunk))).pause();
+  relay.write(Buffer.alloc(100_000), () => events.push('sent'));
+  for (const text of ['a', 'b']) socket.push(text);
+  await once(socket, 'pause');
+  t.equal(events.length, 0);
+  finishWrite();
+  relay.resume();
+  socket.push(null);
+  await once(relay, 'close');
+  t.equal(events.join(''), 'sentab');
 });
 
 function masked(bytes: Buffer, chunkBytes: number): Buffer {

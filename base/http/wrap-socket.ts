@@ -2,8 +2,9 @@
  * Keeps a socket's events in JavaScript. Given a bare socket, `node:http2` takes over its native
  * handle and can miss a connection reset during a write, which leaves the session's streams open.
  *
- * It also joins a response and its trailers, which Node writes some turns of the event loop apart.
- * Two writes would cost two system calls, and wake the client twice.
+ * It also saves packets, each of which costs both sides a system call and a wake-up. It joins a
+ * response and its trailers, which Node writes some turns of the event loop apart, and it paces
+ * the bandwidth probes of Go's gRPC client.
  */
 /* eslint-disable no-restricted-globals -- counts turns of the event loop, as Node's writes do */
 import { Duplex } from 'node:stream';
@@ -12,22 +13,39 @@ import { Duplex } from 'node:stream';
 const SMALL_WRITE_BYTES = 64 * 1024;
 /** Node needs three. Flow control or a reset can keep the trailers from coming at all. */
 const HOLD_TURNS_MAX = 5;
+/**
+ * Acknowledges the PING by which grpc-go sizes its windows. It sends one for every response unless
+ * one is outstanding, so prompt answers double the packets of a call. Keepalives have other bytes.
+ */
+const PROBE_ACK = Buffer.from('00000806010000000002041010090e0707', 'hex');
+const PROBE_DELAY_MS = 20;
 
 type Done = (error?: Error | null) => void;
 
-/** A stream that relays a socket and closes with it. */
+/**
+ * Relays a socket and closes with it. The socket has buffers for both directions, so this replaces
+ * those of `Duplex`: Node writes each part of a frame by itself, and pauses for every write.
+ */
 export class SocketRelay extends Duplex {
   readonly #socket: Duplex;
+  #isPaused = true;
+  #isCorked = false;
   #expectsTrailers = false;
-  #held: Buffer[] = [];
+  /** Chunks that the socket has not got yet, their size, and their writers' callbacks. */
+  readonly #chunks: Buffer[] = [];
+  #bytes = 0;
+  readonly #callbacks: Done[] = [];
   #holdTimer: NodeJS.Immediate | undefined;
+  #probeTimer: NodeJS.Timeout | undefined;
 
-  constructor(socket: Duplex, transform: (chunk: Buffer) => Buffer) {
+  constructor(socket: Duplex, transform?: (chunk: Buffer) => Buffer) {
     super();
     this.#socket = socket;
     socket.on('data', (chunk: Buffer) => {
-      if (!this.push(transform(chunk))) socket.pause();
+      if (this.#isPaused) socket.pause().unshift(chunk);
+      else this.emit('data', transform?.(chunk) ?? chunk);
     });
+    socket.on('drain', () => this.#acknowledge());
     for (const event of ['end', 'error', 'close']) socket.on(event, () => this.destroy());
   }
 
@@ -36,69 +54,98 @@ export class SocketRelay extends Duplex {
     this.#expectsTrailers = true;
   }
 
-  override _read(): void {
-    this.#socket.resume();
+  override pause(): this {
+    this.#isPaused = true;
+    return this;
   }
 
-  override _writev(writes: { readonly chunk: Buffer }[], done: Done): void {
-    const chunks = writes.map(({ chunk }) => chunk);
-    const isSmall = chunks.reduce((bytes, { length }) => bytes + length, 0) < SMALL_WRITE_BYTES;
-    // With unsent bytes, `done` must wait for the socket: that is the backpressure.
-    const isFree = this.#held.length === 0 && this.#socket.writableLength === 0;
-    const holds = this.#expectsTrailers && isSmall && isFree;
+  override resume(): this {
+    this.#isPaused = false;
+    this.#socket.resume();
+    return this;
+  }
+
+  override cork(): void {
+    this.#isCorked = true;
+  }
+
+  override write(chunk: Buffer, encoding?: BufferEncoding | Done, done?: Done): boolean {
+    const callback = typeof encoding === 'function' ? encoding : done;
+    if (callback !== undefined) this.#callbacks.push(callback);
+    this.#chunks.push(chunk);
+    this.#bytes += chunk.length;
+    if (!this.#isCorked) this.uncork();
+    return true;
+  }
+
+  override uncork(): void {
+    this.#isCorked = false;
+    const mayHold = this.#holdTimer === undefined && this.#bytes < SMALL_WRITE_BYTES;
+    if (this.#isProbeAck()) this.#delayProbeAck();
+    else if (this.#expectsTrailers && mayHold) this.#sendAfter(HOLD_TURNS_MAX);
+    else this.#send();
     this.#expectsTrailers = false;
-    if (holds) {
-      this.#held = chunks;
-      this.#releaseAfter(HOLD_TURNS_MAX);
-      done();
-      return;
-    }
-    const all = this.#takeHeld().concat(chunks);
-    if (isSmall) this.#socket.write(Buffer.concat(all), done);
-    else this.#writeEach(all, done);
+    // Node neither writes nor reads until it is called back: that is the backpressure.
+    if (!this.#socket.writableNeedDrain) this.#acknowledge();
   }
 
   override _final(done: Done): void {
-    this.#release();
+    this.#send();
     this.#socket.end(done);
   }
 
   override _destroy(_error: Error | null, done: Done): void {
-    this.#release();
+    clearTimeout(this.#probeTimer);
+    this.#send();
     this.#socket.destroy();
     done(null);
   }
 
-  #writeEach(chunks: readonly Buffer[], done: Done): void {
-    this.#socket.cork();
-    for (const [i, chunk] of chunks.entries()) {
-      this.#socket.write(chunk, i === chunks.length - 1 ? done : undefined);
+  #acknowledge(): void {
+    for (const done of this.#callbacks.splice(0)) done();
+  }
+
+  /** Node writes whole frames, so a write of only these bytes is never part of a body. */
+  #isProbeAck(): boolean {
+    if (this.#bytes !== PROBE_ACK.length || this.#probeTimer !== undefined) return false;
+    return this.#chunks[0]?.equals(PROBE_ACK) === true;
+  }
+
+  #delayProbeAck(): void {
+    this.#take();
+    this.#probeTimer = setTimeout(() => {
+      this.#probeTimer = undefined;
+      if (this.#socket.writable) this.#socket.write(PROBE_ACK);
+    }, PROBE_DELAY_MS);
+  }
+
+  #sendAfter(turns: number): void {
+    if (turns === 0) this.#send();
+    else this.#holdTimer = setImmediate(() => this.#sendAfter(turns - 1));
+  }
+
+  #send(): void {
+    const socket = this.#socket;
+    const bytes = this.#bytes;
+    const chunks = this.#take();
+    if (bytes === 0 || !socket.writable) return;
+    if (bytes < SMALL_WRITE_BYTES) socket.write(Buffer.concat(chunks));
+    else {
+      socket.cork();
+      for (const chunk of chunks) socket.write(chunk);
+      socket.uncork();
     }
-    this.#socket.uncork();
   }
 
-  #releaseAfter(turns: number): void {
-    if (turns === 0) this.#release();
-    else this.#holdTimer = setImmediate(() => this.#releaseAfter(turns - 1));
-  }
-
-  #release(): void {
-    const held = this.#takeHeld();
-    if (held.length > 0 && this.#socket.writable) this.#socket.write(Buffer.concat(held));
-  }
-
-  #takeHeld(): Buffer[] {
+  #take(): Buffer[] {
     clearImmediate(this.#holdTimer);
-    const held = this.#held;
-    this.#held = [];
-    return held;
+    this.#holdTimer = undefined;
+    this.#bytes = 0;
+    return this.#chunks.splice(0);
   }
 }
 
 /** Wraps `socket`. `transform` may rewrite incoming bytes. */
-export function wrapSocket(
-  socket: Duplex,
-  transform: (chunk: Buffer) => Buffer = (chunk) => chunk,
-): Duplex {
+export function wrapSocket(socket: Duplex, transform?: (chunk: Buffer) => Buffer): Duplex {
   return new SocketRelay(socket, transform);
 }

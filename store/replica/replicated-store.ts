@@ -128,17 +128,18 @@ export class ReplicatedStore implements ServedStore {
     });
   }
 
-  async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
-    refuse(checkKey(key));
+  get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
+    const refusal = checkKey(key);
+    if (refusal !== undefined) return Promise.reject(refusal);
     return this.#read(options, ({ ranges }) => ranges.get(key, options.revision));
   }
 
-  async list(range: KeyRange, options: ListOptions = {}): Promise<ListResult> {
+  list(range: KeyRange, options: ListOptions = {}): Promise<ListResult> {
     const read = { ...options, bytesMax: STORE_LIMITS.listBytesMax };
     return this.#read(options, ({ ranges }) => ranges.list(range, read));
   }
 
-  async count(range: KeyRange, options: ReadOptions = {}): Promise<CountResult> {
+  count(range: KeyRange, options: ReadOptions = {}): Promise<CountResult> {
     return this.#read(options, ({ ranges }) => ranges.count(range, options.revision));
   }
 
@@ -346,17 +347,17 @@ export class ReplicatedStore implements ServedStore {
     { serializable, signal }: ReadOptions,
     read: (state: ServedState) => Promise<T>,
   ): Promise<T> {
-    const { state, restart } = this.#options;
+    const { state, restart, reads } = this.#options;
     refuse(this.#overload());
     if (serializable === true && restart.pending !== undefined)
       await abortable(restart.pending, signal);
     if (serializable !== true && hasAlarm(state.alarms(), 'corrupt')) throw disagreement('read');
     for (;;) {
       if (signal?.aborted === true) throw signal.reason;
-      if (serializable === true) return abortable(this.#checked(read(state)), signal);
-      const confirmation = await abortable(this.#options.reads.confirm(), signal);
+      const confirmation =
+        serializable === true ? undefined : await abortable(reads.confirm(), signal);
       const answer = await abortable(this.#checked(read(state)), signal);
-      if (confirmation.stands()) return answer;
+      if (confirmation?.stands() !== false) return answer;
     }
   }
 

@@ -56,16 +56,17 @@ export interface CallMeter {
 /** Called when a call starts. */
 export type MeterCall = (method: MeteredMethod, metadata: Call<never>['metadata']) => CallMeter;
 
-/** Implements a method with one request and one response. */
+/** Implements a method with one request and one response. `answer` may throw or reject. */
 export function onUnary<Request extends object, Response extends object>(
   method: Method<'unary', Request, Response>,
   answer: (request: Request, call: Call<Response>) => Promise<Given<Response>>,
 ): Implementation {
-  const open = (call: Call<Response>): Receiver<Request> =>
-    new OneRequest(call, async (request) => {
-      call.send(await answer(request, call));
+  const work: Work<Request, Response> = (request, call) =>
+    answer(request, call).then((response) => {
+      call.send(response);
+      call.end();
     });
-  return { method, open };
+  return { method, open: (call) => new OneRequest(call, work) };
 }
 
 /** Implements a server stream. The next response is pulled only when there is room for it. */
@@ -73,14 +74,14 @@ export function onServerStream<Request extends object, Response extends object>(
   method: Method<'serverStream', Request, Response>,
   answers: (request: Request, call: Call<Response>) => AsyncIterable<Given<Response>>,
 ): Implementation {
-  const open = (call: Call<Response>): Receiver<Request> =>
-    new OneRequest(call, async (request, room) => {
-      for await (const message of answers(request, call)) {
-        call.send(message);
-        if (!(await room())) return;
-      }
-    });
-  return { method, open };
+  const work: Work<Request, Response> = async (request, call, receiver) => {
+    for await (const message of answers(request, call)) {
+      call.send(message);
+      if (!(await receiver.room())) break;
+    }
+    call.end();
+  };
+  return { method, open: (call) => new OneRequest(call, work) };
 }
 
 /** Implements a bidirectional stream. */
@@ -91,16 +92,21 @@ export function onDuplex<Request extends object, Response extends object>(
   return { method, open };
 }
 
-type Work<Request> = (request: Request, room: () => Promise<boolean>) => Promise<void>;
+/** Answers a request and ends the call, unless it fails. */
+type Work<Request, Response> = (
+  request: Request,
+  call: Call<Response>,
+  receiver: OneRequest<Request, Response>,
+) => Promise<void>;
 
-class OneRequest<Request> implements Receiver<Request> {
-  readonly #call: Call<never>;
-  readonly #work: Work<Request>;
+class OneRequest<Request, Response> implements Receiver<Request> {
+  readonly #call: Call<Response>;
+  readonly #work: Work<Request, Response>;
   #request: Request | undefined;
   #isClosed = false;
   #wake: (() => void) | undefined;
 
-  constructor(call: Call<never>, work: Work<Request>) {
+  constructor(call: Call<Response>, work: Work<Request, Response>) {
     this.#call = call;
     this.#work = work;
   }
@@ -111,13 +117,13 @@ class OneRequest<Request> implements Receiver<Request> {
   }
 
   finished(): void {
-    if (this.#request === undefined) {
-      this.#call.end(wrongCount('none'));
-      return;
+    const end = (error: unknown): void => this.#call.end(error);
+    try {
+      if (this.#request === undefined) throw wrongCount('none');
+      this.#work(this.#request, this.#call, this).catch(end);
+    } catch (error) {
+      end(error);
     }
-    this.#work(this.#request, () => this.#room())
-      .then(() => this.#call.end())
-      .catch((error: unknown) => this.#call.end(error));
   }
 
   drained(): void {
@@ -130,7 +136,7 @@ class OneRequest<Request> implements Receiver<Request> {
   }
 
   /** Resolves when there is room; with false if the call is over. */
-  async #room(): Promise<boolean> {
+  async room(): Promise<boolean> {
     // A closed call never drains.
     if (!this.#isClosed && this.#call.isCongested) {
       await new Promise<void>((resolve) => (this.#wake = resolve));

@@ -63,17 +63,14 @@ export class ServerCall implements Call<object> {
     if (this.#method === undefined || this.#hasEnded) return;
     if (!this.#stream.hasResponded) this.#stream.respond(HEADERS, { hasTrailers: true });
     const pieces = framePieces(this.#method.response, message);
-    for (const piece of pieces) this.#stream.write(piece);
     this.meter?.sent(pieces.reduce((sum, piece) => sum + piece.length, 0));
+    if (this.#method.kind === 'unary') this.#end(pieces, undefined);
+    else for (const piece of pieces) this.#stream.write(piece);
   }
 
   end(error?: unknown): void {
     if (this.#hasEnded) return;
-    const failure = error === undefined ? undefined : this.#options.toGrpcError(error);
-    this.#hasEnded = true;
-    this.meter?.ended(failure?.code ?? 'ok');
-    const trailers = trailersOf(failure);
-    this.#stream.end(this.#stream.hasResponded ? { ...trailers } : { ...HEADERS, ...trailers });
+    this.#end([], error === undefined ? undefined : this.#options.toGrpcError(error));
   }
 
   /** The stream is over. */
@@ -81,5 +78,12 @@ export class ServerCall implements Call<object> {
     if (!this.#hasEnded) this.meter?.ended('cancelled');
     this.#hasEnded = true;
     this.#signal?.close();
+  }
+
+  #end(last: readonly Uint8Array[], failure: GrpcError | undefined): void {
+    this.#hasEnded = true;
+    this.meter?.ended(failure?.code ?? 'ok');
+    const trailers = trailersOf(failure);
+    this.#stream.end(last, this.#stream.hasResponded ? trailers : { ...HEADERS, ...trailers });
   }
 }

@@ -110,7 +110,7 @@ export class GrpcServer {
     if (kind !== 'unary') this.#calls.add(call);
     const receiver = implementation.open(call);
     const { messageBytesMax, memory } = this.#options;
-    const onClose = (): void => void this.#calls.delete(call);
+    const onClose = kind === 'unary' ? nothing : () => void this.#calls.delete(call);
     return new RequestPump({
       stream,
       type: request,

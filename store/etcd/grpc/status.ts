@@ -28,10 +28,7 @@ export const GRPC_CODES = {
 export type GrpcErrorCode = Exclude<keyof typeof GRPC_CODES, 'ok'>;
 
 /** The trailers that end a call. */
-export interface GrpcTrailers {
-  readonly 'grpc-status': string;
-  readonly 'grpc-message'?: string;
-}
+export type GrpcTrailers = Readonly<{ 'grpc-status': string; 'grpc-message'?: string }>;
 
 /** A call that ended with another code than `ok`. */
 export class GrpcError extends Error {

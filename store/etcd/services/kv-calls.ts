@@ -48,38 +48,46 @@ export function kvCalls(
   const sourceOf = (call: Call<never>): RangeSource => {
     return { store: access.storeOf(call), catchUp, memory, call };
   };
-  const run = async (call: Call<never>, txn: Txn, attempt?: TxnAttempt): Promise<TxnResult> => {
-    const result = await access.storeOf(call).txn(txn, attempt).catch(rejectLargeAnswer);
-    checkTxnAnswer(result, memory);
-    return result;
+  const run = <T>(
+    call: Call<never>,
+    txn: Txn,
+    respond: (result: TxnResult) => T,
+    attempt?: TxnAttempt,
+  ): Promise<T> => {
+    const applied = access.storeOf(call).txn(txn, attempt);
+    return applied.then((result) => {
+      checkTxnAnswer(result, memory);
+      return respond(result);
+    }, rejectLargeAnswer);
   };
-  const write = (call: Call<never>, operation: Operation): Promise<TxnResult> =>
-    run(call, { compare: [], success: [operation], failure: [] });
   return [
-    onUnary(KV.range, async (request, call) => {
-      const operation = toRangeOperation(request);
-      const found = await hotRanges.read(sourceOf(call), operation, request.serializable);
-      const { revision, keyValues: kvs, more, count, encoded } = found;
-      const response = { header: headerOf(member, revision), kvs, more, count };
-      return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
-    }),
+    onUnary(KV.range, (request, call) =>
+      hotRanges
+        .read(sourceOf(call), toRangeOperation(request), request.serializable)
+        .then(({ revision, keyValues: kvs, more, count, encoded }) => {
+          const response = { header: headerOf(member, revision), kvs, more, count };
+          return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
+        }),
+    ),
     onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call), request)),
-    onUnary(KV.put, async (request, call) => {
-      const { revision, results } = await write(call, toPut(request));
-      const { previous } = results[0] as Answer<'put'>;
-      return { header: headerOf(member, revision), prevKv: previous };
-    }),
-    onUnary(KV.deleteRange, async (request, call) => {
-      const { revision, results } = await write(call, toDeletion(request));
-      const { deleted, previous } = results[0] as Answer<'deleteRange'>;
-      return { header: headerOf(member, revision), deleted, prevKvs: previous };
-    }),
-    onUnary(KV.txn, async (request, call) => {
-      const attempt = isSerializable(request) ? { serializable: true } : undefined;
-      const result = await run(call, toTxn(request), attempt);
-      const { succeeded, results, revision } = result;
-      const responses = results.map((each) => toResponse(each, revision));
-      return { header: headerOf(member, revision), succeeded, responses };
+    onUnary(KV.put, (request, call) =>
+      run(call, txnOf(toPut(request)), ({ revision, results }) => {
+        const { previous } = results[0] as Answer<'put'>;
+        return { header: headerOf(member, revision), prevKv: previous };
+      }),
+    ),
+    onUnary(KV.deleteRange, (request, call) =>
+      run(call, txnOf(toDeletion(request)), ({ revision, results }) => {
+        const { deleted, previous } = results[0] as Answer<'deleteRange'>;
+        return { header: headerOf(member, revision), deleted, prevKvs: previous };
+      }),
+    ),
+    onUnary(KV.txn, (request, call) => {
+      const respond = ({ succeeded, results, revision }: TxnResult) => {
+        const responses = results.map((each) => toResponse(each, revision));
+        return { header: headerOf(member, revision), succeeded, responses };
+      };
+      return run(call, toTxn(request), respond, { serializable: isSerializable(request) });
     }),
     onUnary(KV.compact, async (request, call) => {
       const wanted = Math.max(0, request.revision) as Revision;
@@ -87,6 +95,10 @@ export function kvCalls(
       return { header: headerOf(member, revision) };
     }),
   ];
+}
+
+function txnOf(operation: Operation): Txn {
+  return { compare: [], success: [operation], failure: [] };
 }
 
 /** Streams a range response in parts. The last part has the header, `more` and the count. */

@@ -62,7 +62,22 @@ export interface RangeSource {
 }
 
 /** Reads the whole result of a range operation, across as many pages as it takes. */
-export async function readRange(
+export function readRange(
+  source: RangeSource,
+  operation: RangeOperation,
+  serializable: boolean,
+): Promise<RangeAnswer> {
+  const { range, revision, countOnly, keysOnly, selection } = operation;
+  const isGet = 'key' in range && !countOnly && !keysOnly && selection === undefined;
+  if (!isGet) return readList(source, operation, serializable);
+  return source.store.get(range.key, { revision, serializable }).then((found) => {
+    if (source.memory.isFull) throw refusal('tooManyRequests');
+    const keyValues = found.keyValue === undefined ? [] : [found.keyValue];
+    return { revision: found.revision, keyValues, more: false, count: keyValues.length };
+  });
+}
+
+async function readList(
   source: RangeSource,
   operation: RangeOperation,
   serializable: boolean,
@@ -84,17 +99,10 @@ async function readOnce(
   operation: RangeOperation,
   serializable: boolean,
 ): Promise<RangeAnswer> {
-  const { store, memory } = source;
-  const { range, revision, countOnly, keysOnly, selection } = operation;
+  const { range, revision, countOnly, selection } = operation;
   if (countOnly) {
-    const counted = await store.count(asRange(range), { revision, serializable });
+    const counted = await source.store.count(asRange(range), { revision, serializable });
     return { ...counted, keyValues: [], more: false };
-  }
-  if ('key' in range && !keysOnly && selection === undefined) {
-    const found = await store.get(range.key, { revision, serializable });
-    const keyValues = found.keyValue === undefined ? [] : [found.keyValue];
-    if (memory.isFull) throw refusal('tooManyRequests');
-    return { revision: found.revision, keyValues, more: false, count: keyValues.length };
   }
   const { sortBy = 'key', order } = selection ?? {};
   if (sortBy === 'key' && order !== 'descending') {

@@ -295,11 +295,11 @@ export class UserStore {
     );
   }
 
-  async #read<T>(need: Need, read: () => Promise<T>): Promise<T> {
-    if (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
-    const answer = await read();
-    if (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
-    return answer;
+  #read<T>(need: Need, read: () => Promise<T>): Promise<T> {
+    const result = this.#refusedTo(need) === undefined ? read() : this.#catchUp(need).then(read);
+    return result.then((answer) =>
+      this.#refusedTo(need) === undefined ? answer : this.#catchUp(need).then(() => answer),
+    );
   }
 
   /** Not `async`, which would add a promise to every write, although most stores have no users. */
