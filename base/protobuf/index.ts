@@ -1,6 +1,5 @@
-/** Protobuf messages as plain typed objects, on code that protobufjs generates at build time. */
+/** Protobuf messages as plain typed objects, by generated code on protobufjs's runtime. */
 export type { DecodeOptions } from './checked-reader';
-export * as convert from './conversions';
 export type { FieldDescriptor, MessageDescriptor } from './descriptor';
 export { MessageBuffer } from './message-buffer';
 export { MessageType, type Given, type Of } from './message-type';

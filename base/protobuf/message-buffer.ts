@@ -1,15 +1,13 @@
 /** Collects encoded messages in a protobufjs writer, whose memory is reused. */
-import { Writer } from 'protobufjs/minimal';
+import type { Allocate } from '../encoding/byte-pool';
+import { CheckedWriter, type Encode } from './checked-writer';
 
 /** A writer that has grown beyond this is replaced once it is emptied. */
 const KEPT_BYTES_MAX = 512 * 1024;
 
-/** Encodes the fields of a message into a writer. */
-export type Encode = (message: object, writer: Writer) => Writer;
-
 /** Bytes that are being collected. `MessageType.write` adds to them. */
 export class MessageBuffer {
-  #writer = new Writer();
+  #writer = new CheckedWriter();
 
   /** Bytes written since the buffer was last emptied. */
   get length(): number {
@@ -18,9 +16,9 @@ export class MessageBuffer {
 
   /** Appends a message. If `encode` throws, nothing is appended. */
   append(encode: Encode, message: object): void {
-    const before = this.length;
+    const before = this.#writer.pos;
     try {
-      encode(message, this.#writer);
+      encode(this.#writer, message);
     } catch (error) {
       this.rewind(before);
       throw error;
@@ -29,11 +27,7 @@ export class MessageBuffer {
 
   /** Makes room for `bytes` more. Growing to megabytes step by step costs more than encoding. */
   reserve(bytes: number): void {
-    const size = this.length + bytes;
-    const capacity = this.#writer.buf.length;
-    if (size <= capacity) return;
-    this.#writer.buf = this.#writer.finishInto(new Uint8Array(Math.max(size, 2 * capacity)));
-    this.#writer.view = null;
+    this.#writer.reserve(bytes);
   }
 
   /** Drops everything after the first `length` bytes. */
@@ -49,9 +43,10 @@ export class MessageBuffer {
     return buf.length > KEPT_BYTES_MAX ? buf.subarray(0, pos) : buf.slice(0, pos);
   }
 
-  /** Like {@link take}, in Node's buffer pool and after `headroom` uninitialized bytes. */
-  takePooled(headroom: number): Uint8Array {
-    const bytes = this.#writer.finishInto(Buffer.allocUnsafe(headroom + this.length), headroom);
+  /** Like {@link take}, in memory from `allocate`, after `headroom` uninitialized bytes. */
+  takePooled(allocate: Allocate, headroom = 0): Uint8Array {
+    if (headroom === 0 && this.#writer.pos > KEPT_BYTES_MAX) return this.take();
+    const bytes = this.#writer.finishInto(allocate(headroom + this.#writer.pos), headroom);
     this.#empty();
     return bytes;
   }
@@ -66,7 +61,7 @@ export class MessageBuffer {
   }
 
   #empty(): void {
-    if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new Writer();
-    else this.#writer.reset();
+    if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new CheckedWriter();
+    else this.#writer.pos = 0;
   }
 }

@@ -1,7 +1,9 @@
 /** What a generated module exports for each message of its `.proto` file. */
-import { CheckedReader, type DecodeOptions } from './checked-reader';
+import type { Allocate } from '../encoding/byte-pool';
+import { CheckedReader, type Decode, type DecodeOptions } from './checked-reader';
+import type { Encode } from './checked-writer';
 import type { FieldDescriptor, MessageDescriptor } from './descriptor';
-import { MessageBuffer, type Encode } from './message-buffer';
+import { MessageBuffer } from './message-buffer';
 
 /** A message to encode: zero values may be left out, at any depth. */
 export type Given<T> = T extends number | string | boolean | Uint8Array | undefined
@@ -16,11 +18,12 @@ export type Of<Type> = Type extends MessageType<infer T> ? T : never;
 /** The generated functions of one message type. */
 export interface GeneratedCodec {
   readonly encode: Encode;
-  readonly decode: (reader: CheckedReader, length?: number) => object;
+  readonly decode: Decode;
   readonly describe: () => readonly FieldDescriptor[];
 }
 
 const scratch = new MessageBuffer();
+const nodePool: Allocate = (size) => Buffer.allocUnsafe(size);
 
 /** Encodes and decodes one type of message. Invalid values and bytes throw a `RangeError`. */
 export class MessageType<T extends object> implements MessageDescriptor {
@@ -44,12 +47,12 @@ export class MessageType<T extends object> implements MessageDescriptor {
   }
 
   /**
-   * Encodes into Node's buffer pool, for bytes that are not kept for long (R94). The message
-   * follows `headroom` uninitialized bytes, which the caller must fill.
+   * Encodes into Node's buffer pool, for bytes that are not kept for long (R94), or into what
+   * `allocate` returns. The message follows `headroom` uninitialized bytes, which the caller fills.
    */
-  encodePooled(message: Given<T>, headroom = 0): Uint8Array {
+  encodePooled(message: Given<T>, headroom = 0, allocate = nodePool): Uint8Array {
     this.write(scratch, message);
-    return scratch.takePooled(headroom);
+    return scratch.takePooled(allocate, headroom);
   }
 
   /** Appends to `buffer`. Concatenated messages decode as one, with their lists joined. */
@@ -58,12 +61,12 @@ export class MessageType<T extends object> implements MessageDescriptor {
   }
 
   decode(bytes: Uint8Array, options: DecodeOptions = {}): T {
-    const reader = new CheckedReader(bytes, options);
+    const reader = new CheckedReader(this, bytes, options);
     try {
       return this.#codec.decode(reader) as T;
     } catch (error) {
       // protobufjs also throws Error and TypeError for malformed input.
-      const { name } = reader.currentType ?? this;
+      const { name } = reader.type;
       throw new RangeError(`Invalid ${name}: ${(error as Error).message}`, { cause: error });
     }
   }

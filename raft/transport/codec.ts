@@ -3,7 +3,8 @@
  * are limited, and anything malformed throws a `RangeError`, which closes the link (R93).
  */
 import { assert } from '../../base/assert';
-import { utf8, viewOf } from '../../base/encoding/bytes';
+import { bytePool } from '../../base/encoding/byte-pool';
+import { utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import type { DecodeOptions } from '../../base/protobuf';
 import type { MemberId, Message, Proposal } from '../core';
@@ -59,6 +60,8 @@ const BATCH_DECODING: DecodeOptions = {
   childrenMax: Math.max(RAFT_LIMITS.messagesPerFrameMax, RAFT_LIMITS.entriesPerMessageMax),
 };
 
+const framePool = bytePool();
+
 export function encodeHello(hello: Hello): Uint8Array {
   const address = utf8(hello.address);
   const clientUrls = hello.clientUrls?.map((url) => utf8(url));
@@ -102,13 +105,11 @@ function entriesBytes(entries: readonly Proposal[]): number {
 export function encodeBatch(messages: readonly Message[]): Uint8Array {
   assert(messages[0] !== undefined, 'a batch is not empty');
   const { from, to } = messages[0];
-  assert(
-    messages.every((message) => message.from === from && message.to === to),
-    'a batch has one sender and one receiver',
-  );
-  return sealFrame(
-    proto.Batch.encode({ crc: 0, from, to, messages: messages.map(messageToProto) }),
-  );
+  const mapped = messages.map((message) => {
+    assert(message.from === from && message.to === to, 'a batch has one sender and one receiver');
+    return messageToProto(message);
+  });
+  return sealFrame(proto.Batch.encodePooled({ crc: 0, from, to, messages: mapped }, 0, framePool));
 }
 
 /** Encodes data that the application of one member sends to that of another (N10). */
@@ -139,8 +140,15 @@ export function openFrame(frame: Uint8Array): Uint8Array {
   if (frame.length < CRC_BYTES || frame[0] !== CRC_TAG) {
     throw new RangeError('Raft frame does not start with a checksum');
   }
-  const content = frame.subarray(CRC_BYTES);
-  if (viewOf(frame).getUint32(1, true) !== crc32(content)) {
+  // Views on a plain array are cheaper than those on a Buffer, and each entry takes one.
+  const content = new Uint8Array(
+    frame.buffer,
+    frame.byteOffset + CRC_BYTES,
+    frame.length - CRC_BYTES,
+  );
+  let stored = 0;
+  for (let at = CRC_BYTES - 1; at > 0; at--) stored = stored * 256 + (frame[at] as number);
+  if (stored !== crc32(content)) {
     throw new RangeError('Raft frame has a checksum mismatch');
   }
   return content;
@@ -149,7 +157,8 @@ export function openFrame(frame: Uint8Array): Uint8Array {
 /** Fills in the checksum of a frame that was encoded with `crc: 0`. */
 export function sealFrame(frame: Uint8Array): Uint8Array {
   assert(frame[0] === CRC_TAG, 'a frame starts with its checksum');
-  viewOf(frame).setUint32(1, crc32(frame.subarray(CRC_BYTES)), true);
+  const crc = crc32(frame.subarray(CRC_BYTES));
+  for (let at = 1; at < CRC_BYTES; at++) frame[at] = crc >>> (8 * (at - 1));
   return frame;
 }
 

@@ -1,10 +1,12 @@
 /** Maps Raft's messages to those of `raft.proto`. Most kinds have the same shape in both. */
-import { concatBytes } from '../../base/encoding/bytes';
+import { bytePool } from '../../base/encoding/byte-pool';
 import type { Given } from '../../base/protobuf';
 import type { AppendResult, Entry, Index, MemberId, Message } from '../core';
 import type { Proposal, SnapshotMeta } from '../core';
 import { RAFT_LIMITS } from '../limits';
 import type * as proto from './generated/raft';
+
+const entryPool = bytePool();
 
 /** The sender and the receiver are left to the batch. */
 export function messageToProto(message: Message): Given<proto.Message> {
@@ -32,17 +34,16 @@ export function messageFromProto(message: proto.Message, from: MemberId, to: Mem
   const { term, body } = message;
   const { kind } = body;
   switch (kind) {
-    case 'appendEntries':
-      return { from, to, term, ...body, entries: entriesFromProto(body) };
-    case 'appendEntriesResponse':
-      return {
-        kind,
-        from,
-        to,
-        term,
-        result: appendResultFromProto(body),
-        ...(body.isPassive && { isPassive: true }),
-      };
+    case 'appendEntries': {
+      const { prevIndex, prevTerm, commitIndex } = body;
+      const entries = entriesFromProto(body);
+      return { kind, from, to, term, prevIndex, prevTerm, entries, commitIndex };
+    }
+    case 'appendEntriesResponse': {
+      const result = appendResultFromProto(body);
+      if (body.isPassive) return { kind, from, to, term, result, isPassive: true };
+      return { kind, from, to, term, result };
+    }
     case 'installSnapshot':
       return { kind, from, to, term, meta: snapshotMetaFromProto(body) };
     case 'readIndex':
@@ -84,12 +85,11 @@ function entriesFromProto({ prevIndex, entries }: proto.AppendEntries): readonly
   if (!Number.isSafeInteger(prevIndex + entries.length)) {
     throw new RangeError('Invalid AppendEntries: an entry index exceeds 2^53-1');
   }
-  const copies = copyData(entries);
-  return entries.map(({ term, kind }, at) => ({
+  return entries.map(({ term, kind, data }, at) => ({
     index: (prevIndex + 1 + at) as Index,
     term,
     kind,
-    data: copies[at] as Uint8Array,
+    data: copyData(data),
   }));
 }
 
@@ -98,16 +98,12 @@ function proposalsFromProto({ proposals }: proto.Propose): readonly Proposal[] {
   if (proposals.some(({ data }) => data.length > RAFT_LIMITS.entryBytesMax)) {
     throw new RangeError(`Invalid Propose: a proposal exceeds ${RAFT_LIMITS.entryBytesMax} bytes`);
   }
-  const copies = copyData(proposals);
-  return proposals.map(({ kind }, at) => ({ kind, data: copies[at] as Uint8Array }));
+  return proposals.map(({ kind, data }) => ({ kind, data: copyData(data) }));
 }
 
-/** One allocation for all entries of a message: they stay in memory together (R94). */
-function copyData(entries: readonly Proposal[]): readonly Uint8Array[] {
-  const copy = concatBytes(...entries.map(({ data }) => data));
-  let end = 0;
-  return entries.map(({ data }) => {
-    end += data.length;
-    return copy.subarray(end - data.length, end);
-  });
+/** Entries of about the same age share memory, and leave the log together (R94). */
+function copyData(data: Uint8Array): Uint8Array {
+  const copy = entryPool(data.length);
+  copy.set(data);
+  return copy;
 }

@@ -153,19 +153,11 @@ export class PeerTransport implements Transport {
   }
 
   send(messages: readonly Message[]): void {
-    const first = messages[0];
-    if (first === undefined || this.#isClosed) return;
-    if (messages.every((message) => message.to === first.to)) {
-      this.#peers.get(first.to)?.send(messages);
-      return;
+    if (this.#isClosed) return;
+    for (const peer of this.#peers.values()) {
+      const own = messages.filter(({ to }) => to === peer.known.id);
+      if (own.length > 0) peer.send(own);
     }
-    const byPeer = new Map<MemberId, Message[]>();
-    for (const message of messages) {
-      const group = byPeer.get(message.to);
-      if (group === undefined) byPeer.set(message.to, [message]);
-      else group.push(message);
-    }
-    for (const [id, group] of byPeer) this.#peers.get(id)?.send(group);
   }
 
   /**

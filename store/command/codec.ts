@@ -2,14 +2,18 @@
  * Commands as bytes of the log (`store.proto`). An unknown field is an error: a member that skipped
  * it would diverge. Keys and values of a decoded command are views on the input.
  */
+import { bytePool } from '../../base/encoding/byte-pool';
 import { hexIdFromBytes, hexIdToBytes } from '../../base/encoding/hex-id';
 import type { Given } from '../../base/protobuf';
 import { authChangeFromProto, authChangeToProto } from './auth-codec';
 import type { Command, CommandBody, CommandOrigin, RequestId } from './command';
 import * as proto from './generated/store';
-import { rangeFromProto, txnFromProto, txnToProto } from './txn-codec';
+import { rangeFromProto, txnFromProto } from './txn-codec';
 
 type ProtoBody = proto.Command['body'];
+
+const entryPool = bytePool();
+const rejectsUnknownFields = (): boolean => true;
 
 /** The bytes of a command, which the caller owns. */
 export function encodeCommand(command: Command): Uint8Array {
@@ -23,12 +27,12 @@ export function encodeCommandPooled(
   body: CommandBody,
   origin: CommandOrigin = {},
 ): Uint8Array {
-  return proto.Command.encodePooled(commandToProto(requestId, body, origin), headroom);
+  return proto.Command.encodePooled(commandToProto(requestId, body, origin), headroom, entryPool);
 }
 
 /** Decodes from `start` on; throws a `RangeError` for anything this version does not know. */
 export function decodeCommand(bytes: Uint8Array, start = 0): Command {
-  const options = { start, rejectsUnknownFields: () => true };
+  const options = { start, rejectsUnknownFields };
   const { requestId, body, caller, writeId, isQuotaExempt } = proto.Command.decode(bytes, options);
   return {
     requestId,
@@ -51,8 +55,6 @@ function commandToProto(
 function bodyToProto(body: CommandBody): Given<ProtoBody> {
   const { kind } = body;
   switch (kind) {
-    case 'txn':
-      return txnToProto(body.txn);
     case 'leaseExpire':
       return { ...body, leaseIds: body.leaseIds.map(hexIdToBytes) };
     case 'alarm': {
@@ -75,7 +77,7 @@ function bodyFromProto(body: ProtoBody): CommandBody {
       return { ...body, range };
     }
     case 'txn':
-      return { kind, txn: txnFromProto(body) };
+      return { kind, txn: txnFromProto(body.txn) };
     case 'leaseExpire':
       return { ...body, leaseIds: body.leaseIds.map((bytes) => hexIdFromBytes(bytes)) };
     case 'alarm': {

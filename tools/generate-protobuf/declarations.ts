@@ -1,7 +1,7 @@
 /** The `.d.ts` file of a generated module. */
 import type { Enum, OneOf, Service, Type } from 'protobufjs';
 import { methodsOf } from './methods';
-import { enumLiterals, plainProperties, propertyOf, taggedOneofs } from './properties';
+import { enumLiterals, isUnion, plainProperties, propertyOf, taggedOneof } from './properties';
 import type { Property } from './properties';
 import { camelCase, hasOption, isOwnFormat, optionValues, type Schema } from './schema';
 
@@ -41,11 +41,15 @@ function enumDeclaration(type: Enum): string {
 }
 
 function messageDeclaration(message: Type): readonly string[] {
+  const { name } = message;
+  const value = `export const ${name}: MessageType<${name}>;`;
+  const oneof = taggedOneof(message);
+  if (oneof && isUnion(message)) return [value, `export type ${name} =${unionOf(oneof)};`];
   return [
-    `export const ${message.name}: MessageType<${message.name}>;`,
-    `export interface ${message.name} {`,
+    value,
+    `export interface ${name} {`,
     ...plainProperties(message).map(propertyDeclaration),
-    ...taggedOneofs(message).map(unionDeclaration),
+    ...(oneof ? [`  readonly ${camelCase(oneof.name)}:${unionOf(oneof)};`] : []),
     '}',
   ];
 }
@@ -56,11 +60,12 @@ function propertyDeclaration({ field, name, type, zero }: Property): string {
   return `  readonly ${name}: ${type}${isOptional ? ' | undefined' : ''};`;
 }
 
-function unionDeclaration(oneof: OneOf): string {
-  const variants = oneof.fieldsArray
-    .map(propertyOf)
-    .map(({ name, type }) => `\n    | ({ readonly kind: '${name}' } & ${type})`);
-  return `  readonly ${camelCase(oneof.name)}:${variants.join('')};`;
+function unionOf(oneof: OneOf): string {
+  const variants = oneof.fieldsArray.map(propertyOf).map(({ name, type, under }) => {
+    const content = under === undefined ? type : `{ readonly ${under}: ${type} }`;
+    return `\n    | ({ readonly kind: '${name}' } & ${content})`;
+  });
+  return variants.join('');
 }
 
 function serviceDeclaration(service: Service): readonly string[] {

@@ -115,6 +115,35 @@ t.test('ids of 64 bits and counters up to 2^53-1 are exact (R90)', (t) => {
   t.end();
 });
 
+t.test('ids that share a half, and integers around each varint length, stay distinct', (t) => {
+  const halves = ['00000000', '00000001', '80000000', 'ffffffff'];
+  const ids = halves.flatMap((high) => halves.map((low) => high + low));
+  t.strictSame(
+    ids.map((memberId) => RequestId.decode(RequestId.encode({ memberId })).memberId),
+    ids,
+  );
+  const limits = [7, 14, 21, 28, 31, 32, 35, 49].flatMap((bits) => [
+    2 ** bits - 1,
+    2 ** bits,
+    -(2 ** bits),
+  ]);
+  const { RangeRequest } = etcd;
+  t.strictSame(
+    limits.map((limit) => RangeRequest.decode(RangeRequest.encode({ limit })).limit),
+    limits,
+  );
+  t.end();
+});
+
+t.test('valid encodings that keelson never writes are read as protobuf defines them', (t) => {
+  const { filters } = etcd.WatchCreateRequest.decode(fromHex('28 01 2a 02 00 01'));
+  t.strictSame(filters, [1, 0, 1], 'a list may be unpacked, packed or both');
+  const { version, modRevision } = etcd.Compare.decode(fromHex('20 05 30 00'));
+  t.strictSame([version, modRevision], [undefined, 0], 'the last field of a oneof wins');
+  t.equal(etcd.RangeRequest.decode(fromHex('18 05 18 8080808000')).limit, 0, 'a padded zero');
+  t.end();
+});
+
 t.test('malformed input is a RangeError that names the fault (R93)', (t) => {
   const rows = [
     ['etcdserverpb.PutRequest', '08 01', /PutRequest: wrong wire type 0 for field 1/],
@@ -122,6 +151,10 @@ t.test('malformed input is a RangeError that names the fault (R93)', (t) => {
     ['etcdserverpb.PutRequest', '0a 05 61', /out of range/],
     ['etcdserverpb.StatusRequest', '02 00', /field number 0/],
     ['etcdserverpb.AuthRoleAddRequest', '0a 01 ff', /not valid/],
+    ['etcdserverpb.TxnRequest', '0a 05 08 01', /Compare: index out of range/],
+    ['etcdserverpb.TxnRequest', '0a 02 1a 02 0a 00', /Compare: index out of range/],
+    ['etcdserverpb.WatchCreateRequest', '2a 01 80 01', /out of range/],
+    ['command', '0a 00 c202 02 08 00', /alarm_kind is missing/],
     ['command', '2a 00', /request_id is missing/],
     ['command', '0a 00 2a 00 3a 00', /more than one kind/],
     ['command', '0a 00 2a 09 08 8080808080808010', /revision exceeds 2\^53-1/],
