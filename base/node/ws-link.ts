@@ -4,11 +4,11 @@
  *   dial -> opening -> open -> closed          send() queues while open, else returns false
  *   accept ----------> open -> closed          onClose once, never from inside close()
  *
- * Frames of one turn leave in one write: the socket is corked at the first and uncorked after the
- * turn (1,000 frames of 300 B in flight: 2.2 instead of 9.5 µs CPU each side). A link that has
- * had nothing to read for `deadAfterMs` in spite of pings is dead (N8).
+ * Each frame is one write, so owners collect their messages in frames. A link that has had nothing
+ * to read for `deadAfterMs` in spite of pings is dead (N8).
  */
 import type { Socket } from 'node:net';
+import timers from 'node:timers';
 import { WebSocket, type RawData } from 'ws';
 import { assert } from '../assert';
 import type { CloseReason, Link, LinkHandler } from '../ports/network';
@@ -38,6 +38,9 @@ export const WS_NETWORK_LIMITS: WsNetworkLimits = {
   pingIntervalMs: 1_000,
   deadAfterMs: 4_000,
 };
+
+/** Taken at load, so that a user's test with fake timers still sends its requests. */
+const { setImmediate } = timers;
 
 /** A send that leaves more than this unsent asks for `onDrain`. */
 const DRAIN_MARK_BYTES = 64 * 1024;
@@ -77,8 +80,6 @@ export class WsLink implements Link {
   /** The last liveness check: its time, the bytes received by then, and the silence so far. */
   #look = { atMs: 0, bytes: 0, silentMs: 0 };
   #pingedMs = 0;
-  #corkedFrames = 0;
-  #wasBurst = false;
   /** Set while `onDrain` is pending: the buffered amount at which it fires. */
   #drainBelow: number | undefined;
 
@@ -151,7 +152,6 @@ export class WsLink implements Link {
       bytes: frame.length,
     });
     if (this.#traffic !== undefined) this.#traffic.sentBytes += frame.length;
-    this.#cork();
     // One Buffer, never an array of them: ws turns an array into that many zero bytes.
     const waiting = this.#webSocket.bufferedAmount + frame.length;
     if (waiting <= DRAIN_MARK_BYTES) {
@@ -165,6 +165,10 @@ export class WsLink implements Link {
     this.#drainBelow = drainMark(waiting);
     this.#webSocket.send(frame, () => this.#afterLargeSend());
     return true;
+  }
+
+  afterInput(run: () => void): void {
+    setImmediate(run);
   }
 
   pause(): void {
@@ -196,7 +200,6 @@ export class WsLink implements Link {
   end(): void {
     this.#state = 'closed';
     this.#drainBelow = undefined;
-    this.#uncork();
   }
 
   /**
@@ -236,27 +239,6 @@ export class WsLink implements Link {
     const { roundTripsMs } = this.#traffic;
     const ms = this.#heardMs - Number.parseFloat(payload.toString());
     if (Number.isFinite(ms) && roundTripsMs.push(ms) > ROUND_TRIPS_MAX) roundTripsMs.shift();
-  }
-
-  /**
-   * Holds frames back to the end of the turn. After a turn with several frames the next ones wait
-   * for the end of the poll phase instead, so that responses to requests read from several sockets
-   * share a write too; a lone frame is not delayed by that (25 µs).
-   */
-  #cork(): void {
-    this.#corkedFrames += 1;
-    if (this.#corkedFrames > 1) return;
-    this.#socket?.cork();
-    const uncork = (): void => this.#uncork();
-    if (this.#wasBurst) setImmediate(uncork);
-    else process.nextTick(uncork);
-  }
-
-  #uncork(): void {
-    if (this.#corkedFrames === 0) return;
-    this.#wasBurst = this.#corkedFrames > 1;
-    this.#corkedFrames = 0;
-    this.#socket?.uncork();
   }
 
   #afterLargeSend(): void {

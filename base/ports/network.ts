@@ -51,6 +51,11 @@ export interface Link {
   readonly receivedBytes?: number;
   /** Queues one frame; false if the link is not open, and then nothing was queued. */
   send(frame: Uint8Array): boolean;
+  /**
+   * Calls `run` once the input that is ready on all sockets has been handled. A link has this if
+   * each frame costs a system call, so that its owner can collect one frame until then.
+   */
+  afterInput?(run: () => void): void;
   /** Stops or continues the delivery of frames: backpressure towards the other end. */
   pause(): void;
   resume(): void;

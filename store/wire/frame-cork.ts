@@ -1,10 +1,13 @@
 /**
  * Batches the messages of one event loop turn into one frame, so that a thousand responses that
- * complete together cost one send. A microtask sends it, so nothing waits for a timer.
+ * complete together cost one send. Nothing waits for a timer.
  */
+import { bytePool } from '../../base/encoding/byte-pool';
 import type { Link } from '../../base/ports/network';
 import { WIRE_LIMITS } from './flow-control';
 import { MessageBuffer } from '../../base/protobuf';
+
+const framePool = bytePool();
 
 /** Callbacks before and after a frame is sent. */
 export interface CorkHooks {
@@ -18,11 +21,14 @@ export interface CorkHooks {
 export class FrameCork {
   /** Holds the frame being collected. */
   readonly writer = new MessageBuffer();
-  readonly #link: () => Link | undefined;
+  readonly #link: Link;
   readonly #hooks: CorkHooks;
   #isScheduled = false;
+  readonly #flushIfDue = (): void => {
+    if (this.#isScheduled) this.flush();
+  };
 
-  constructor(link: () => Link | undefined, hooks: CorkHooks = {}) {
+  constructor(link: Link, hooks: CorkHooks = {}) {
     this.#link = link;
     this.#hooks = hooks;
   }
@@ -35,10 +41,8 @@ export class FrameCork {
     }
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // A microtask, not a timer: it runs after the handlers of all promises settled so far.
-    void Promise.resolve().then(() => {
-      if (this.#isScheduled) this.flush();
-    });
+    if (this.#link.afterInput) this.#link.afterInput(this.#flushIfDue);
+    else void Promise.resolve().then(this.#flushIfDue);
   }
 
   /** Sends what was collected. */
@@ -46,7 +50,7 @@ export class FrameCork {
     this.#isScheduled = false;
     this.#hooks.beforeFlush?.();
     if (this.writer.length === 0) return;
-    const isSent = this.#link()?.send(this.writer.take()) ?? false;
+    const isSent = this.#link.send(this.writer.takePooled(framePool));
     this.#hooks.afterFlush?.(isSent);
   }
 }

@@ -67,7 +67,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
     largest: WIRE_LIMITS.frameBytesSoft - 1,
     use: (bytes) => {
       const link = new FakeLink();
-      const cork = new FrameCork(() => link);
+      const cork = new FrameCork(link);
       cork.writer.append((writer) => writer.raw(new Uint8Array(bytes)), {});
       cork.touch();
       return link.frames.length === 0 ? '' : 'sent before the turn has ended';
@@ -193,6 +193,19 @@ t.test('a write whose response is too large is still applied, and the error says
     const { keyValue } = await world.run(client.get(utf8('done')));
     t.same(keyValue?.value, utf8(`${reads}`), 'the write stands');
   }
+});
+
+t.test('responses share a frame until the link has handled its input', async (t) => {
+  const { link, connection } = await connected({ currentRevision: () => Promise.resolve(NONE) });
+  const due: (() => void)[] = [];
+  Object.assign(link, { afterInput: (run: () => void) => due.push(run) });
+  connection.onFrame(frameOf({ kind: 'ping' }));
+  await turn();
+  connection.onFrame(frameOf({ kind: 'currentRevision' }));
+  await turn();
+  for (const run of due) run();
+  const kinds = link.frames.map((frame) => readServerFrame(frame).map(({ body }) => body.kind));
+  t.strictSame(kinds, [['hello'], ['pong', 'revision']]);
 });
 
 /** A link that keeps what it is given. */

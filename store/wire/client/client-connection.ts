@@ -56,11 +56,11 @@ export class ClientConnection implements LinkHandler {
   constructor(network: Network, address: string, owner: ClientConnectionOwner) {
     this.address = address;
     this.#owner = owner;
-    this.#cork = new FrameCork(() => this.#link, {
+    this.#link = network.dial(address, 'kv', this);
+    this.#cork = new FrameCork(this.#link, {
       beforeFlush: () => this.#owner.beforeFlush(this),
       afterFlush: (isSent) => this.#afterFlush(isSent),
     });
-    this.#link = network.dial(address, 'kv', this);
   }
 
   get isGone(): boolean {

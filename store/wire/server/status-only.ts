@@ -25,7 +25,7 @@ export function serveStatusOnly(
   status: MemberStatus,
   isOwnPassword: (password: string) => boolean,
 ): LinkHandler {
-  const cork = new FrameCork(() => link);
+  const cork = new FrameCork(link);
   const write = (id: number, body: ServerBody): void => {
     writeServerMessage(cork.writer, id, body);
     cork.touch();

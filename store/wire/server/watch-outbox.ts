@@ -16,6 +16,7 @@ export type WatchEvents = Pick<
 >;
 
 interface EventsGroup extends WatchEvents {
+  readonly kind: 'events';
   readonly watchIds: number[];
   readonly place: number;
 }
@@ -44,7 +45,8 @@ export class WatchOutbox {
     const isFull = group === undefined && this.#eventsBytes > WIRE_LIMITS.frameBytesSoft;
     if (isLate || isFull) this.flush();
     if (group === undefined || isLate) {
-      group = { ...part, watchIds: [], place: this.#events.size };
+      const { revision, events, more } = part;
+      group = { kind: 'events', revision, events, more, watchIds: [], place: this.#events.size };
       this.#eventsBytes += eventsBytes(part.events);
       this.#events.set(part.events, group);
     }
@@ -64,15 +66,17 @@ export class WatchOutbox {
 
   /** Writes all that was collected. */
   flush(): void {
-    for (const group of this.#events.values()) {
-      writeServerMessage(this.#writer, 0, { kind: 'events', ...group });
+    // Every response calls this, and clearing a map allocates even if it is empty.
+    if (this.#events.size > 0) {
+      for (const group of this.#events.values()) writeServerMessage(this.#writer, 0, group);
+      this.#events.clear();
+      this.#places.clear();
+      this.#eventsBytes = 0;
+    } else if (this.#progress.size > 0) {
+      for (const [requestId, group] of this.#progress) {
+        writeServerMessage(this.#writer, requestId, { kind: 'progress', ...group });
+      }
+      this.#progress.clear();
     }
-    for (const [requestId, group] of this.#progress) {
-      writeServerMessage(this.#writer, requestId, { kind: 'progress', ...group });
-    }
-    this.#events.clear();
-    this.#places.clear();
-    this.#eventsBytes = 0;
-    this.#progress.clear();
   }
 }
