@@ -90,11 +90,22 @@ export function checkFields<Options>(
     throw new TypeError(`${caller}: expected an object of options, but got ${show(options)}`);
   }
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(rules, name));
+  checkValues(caller, options, rules, unknown);
+}
+
+/** Rejects the field `unknown` if there is one, and else the first value that breaks its rule. */
+export function checkValues(
+  caller: string,
+  options: Readonly<Record<string, unknown>>,
+  rules: Readonly<Record<string, Rule>>,
+  unknown: string | undefined,
+): void {
   if (unknown !== undefined) {
     const available = Object.keys(rules).join(', ') || 'none';
     throw new TypeError(`${caller}: unknown option "${unknown}". Available: ${available}.`);
   }
-  for (const [name, rule] of Object.entries<Rule>(rules)) {
+  for (const name of Object.keys(rules)) {
+    const rule = rules[name] as Rule;
     const value = options[name];
     if (value !== undefined || rule.isRequired === true) checkArgument(caller, name, value, rule);
   }

@@ -5,7 +5,7 @@
  */
 import {
   BOOLEAN,
-  checkFields,
+  checkValues,
   DURATION,
   isOptions,
   isRecord,
@@ -70,9 +70,10 @@ export function readFields<Options>(
 ): Options {
   const fields = fieldsOf(caller, given);
   const known = knownFields(fields, rules);
-  const absent = Object.entries<LenientRule>(rules).filter(([name]) => !(name in known));
-  const misread = Object.entries(fields).filter(([name, value]) => {
+  const misread = Object.keys(fields).find((name) => {
+    const value = fields[name];
     if (Object.hasOwn(rules, name) || value === undefined || value === null) return false;
+    const absent = Object.entries<LenientRule>(rules).filter(([option]) => !(option in known));
     if (unsupported.includes(name)) return true;
     if (absent.some(([, { aliases }]) => aliases?.includes(name))) return true;
     const [meant, rule] = absent.find(([option]) => isTypoOf(name, option)) ?? [];
@@ -80,7 +81,7 @@ export function readFields<Options>(
     if (meant !== undefined) warnOnce(caller, name, meant);
     return false;
   });
-  checkFields(caller, { ...known, ...Object.fromEntries(misread) } as Options, rules);
+  checkValues(caller, known, rules, misread);
   return known as Options;
 }
 
@@ -91,9 +92,9 @@ export function readExactFields<Options>(
   rules: Rules<Options>,
 ): Options {
   const fields = fieldsOf(caller, given);
-  const unknown = Object.entries(fields).filter(([name]) => !Object.hasOwn(rules, name));
+  const unknown = Object.keys(fields).find((name) => !Object.hasOwn(rules, name));
   const known = knownFields(fields, rules);
-  checkFields(caller, { ...known, ...Object.fromEntries(unknown) } as Options, rules);
+  checkValues(caller, known, rules, unknown);
   return known as Options;
 }
 
@@ -106,11 +107,13 @@ function fieldsOf(caller: string, given: unknown): Fields {
 }
 
 function knownFields(fields: Fields, rules: Readonly<Record<string, LenientRule>>): Fields {
-  const entries = Object.entries(rules).map(([name, { convert }]) => {
+  const known: Record<string, unknown> = {};
+  for (const name of Object.keys(rules)) {
+    const { convert } = rules[name] as LenientRule;
     const value = convert === undefined ? fields[name] : convert(fields[name]);
-    return [name, value] as const;
-  });
-  return Object.fromEntries(entries.filter(([, value]) => value !== undefined && value !== null));
+    if (value !== undefined && value !== null) known[name] = value;
+  }
+  return known;
 }
 
 function warnOnce(caller: string, name: string, meant: string): void {

@@ -3,6 +3,7 @@ import type { KeyValue, OperationResult, OptimisticResult, TxnResult, WatchBatch
 
 /** A Buffer over the same memory. */
 export function asBuffer(bytes: Uint8Array): Buffer {
+  if (Buffer.isBuffer(bytes)) return bytes;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 

@@ -21,7 +21,6 @@ import type {
   ListResult,
   MemberStatus,
   Operation,
-  OperationResult,
   OptimisticResult,
   ReadOptions,
   Revision,
@@ -125,12 +124,10 @@ export class StoreClient extends MemberCalls implements KvClient {
   async put(key: BytesInput, value: BytesInput, options: PutOptions = {}): Promise<PutResult> {
     // An array could be meant as JSON.
     checkArgument('put', 'value', value, STRICT_BYTES);
-    const { revision, result } = await this.#run(
-      toPut('put', { ...readExactFields('put', options, PUT_RULES), kind: 'put', key, value }),
-      options,
-    );
-    assert(result?.kind === 'put', 'a put has its result');
-    return { revision, previous: result.previous };
+    const put = toPut('put', key, value, readExactFields('put', options, PUT_RULES));
+    const { revision, results } = await this.#run(put, options);
+    assert(results[0]?.kind === 'put', 'a put has its result');
+    return { revision, previous: maybeKeyValueOf(results[0].previous) };
   }
 
   /** Deletes a key, or all keys of a range in one revision. */
@@ -138,9 +135,9 @@ export class StoreClient extends MemberCalls implements KvClient {
     const { withPrevious = false } = readExactFields('delete', options, DELETE_RULES);
     const range = toDeleteTarget('delete', target, isOptions(target) ? Object.keys(target) : []);
     const operation = { kind: 'deleteRange', range, withPrevious } as const;
-    const { revision, result } = await this.#run(operation, options);
-    assert(result?.kind === 'deleteRange', 'a delete has its result');
-    return { revision, deleted: result.deleted, previous: result.previous };
+    const { revision, results } = await this.#run(operation, options);
+    assert(results[0]?.kind === 'deleteRange', 'a delete has its result');
+    return { revision, deleted: results[0].deleted, previous: results[0].previous.map(keyValueOf) };
   }
 
   /** Writes if the key's `modRevision` is as expected. 0 or undefined expects no key. */
@@ -309,13 +306,8 @@ export class StoreClient extends MemberCalls implements KvClient {
     return this.#kv.withSignal(signalOf(options));
   }
 
-  async #run(
-    operation: Operation,
-    options: RequestOptions,
-  ): Promise<{ revision: Revision; result: OperationResult<Buffer> | undefined }> {
-    const txn = { compare: [], success: [operation], failure: [] };
-    const { revision, results } = txnResultOf(await this.#kvFor(options).txn(txn));
-    return { revision, result: results[0] };
+  #run(operation: Operation, options: RequestOptions): Promise<TxnResult> {
+    return this.#kvFor(options).txn({ compare: [], success: [operation], failure: [] });
   }
 }
 

@@ -194,7 +194,7 @@ function toOperation(path: string, given: OperationInput): Operation {
   const operation = readFields<object>(path, given, rules, conditionsOf(given)) as OperationInput;
   switch (operation.kind) {
     case 'put':
-      return toPut(path, operation);
+      return toPut(path, operation.key, operation.value, operation);
     case 'deleteRange': {
       const range = toDeleteTarget(path, targetOf(path, operation), SPARING);
       checkWithin(path, range, (operation as Fields)['prefix']);
@@ -208,8 +208,13 @@ function toOperation(path: string, given: OperationInput): Operation {
 }
 
 /** Converts a put whose options are checked. */
-export function toPut(path: string, put: PutInput): Operation {
-  const { key, value, leaseId = NO_ID, withPrevious = false, ignoreValue, ignoreLease } = put;
+export function toPut(
+  path: string,
+  key: unknown,
+  value: unknown,
+  options: Partial<PutInput>,
+): Operation {
+  const { leaseId = NO_ID, withPrevious = false, ignoreValue, ignoreLease } = options;
   return {
     kind: 'put',
     key: toBytes(path, 'key', key),

@@ -81,27 +81,19 @@ export class ClientRequests {
         return;
       }
       const { clock, timeoutMs, watches } = this.#host;
-      const onAbort = (): void => this.#abort(pending, signal?.reason);
-      const release = (): void => signal?.removeEventListener('abort', onAbort);
       const pending = new PendingRequest({
         body,
         kind,
         deadlineMs: clock.monotonicMs() + timeoutMs,
         watchesBefore: watches.opened,
-        resolve: (answer) => {
-          release();
-          resolve(answer);
-        },
-        reject: (error) => {
-          release();
-          reject(error);
-        },
+        resolve,
+        reject,
       });
-      signal?.addEventListener('abort', onAbort, { once: true });
       if (signal?.aborted === true) {
-        onAbort();
+        pending.abort(signal.reason);
         return;
       }
+      if (signal) pending.listenTo(signal, () => this.#abort(pending, signal.reason));
       this.#send(pending);
       this.sweepLater();
     });

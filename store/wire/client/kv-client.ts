@@ -139,12 +139,9 @@ class WireClient implements AbortableKvClient {
     expectedModRevision: Revision,
     { leaseId = NO_ID, quotaExemption }: OptimisticPutOptions = {},
   ): Promise<OptimisticResult> {
-    return optimisticResult(
-      await this.#write(
-        { kind: 'optimisticPut', key, value, expectedModRevision, leaseId, quotaExemption },
-        'optimistic',
-      ),
-    );
+    const kind = 'optimisticPut';
+    const body = { kind, key, value, expectedModRevision, leaseId, quotaExemption } as const;
+    return optimisticResult(await this.#write(body));
   }
 
   async optimisticDelete(
@@ -152,7 +149,7 @@ class WireClient implements AbortableKvClient {
     expectedModRevision: Revision,
   ): Promise<OptimisticResult> {
     const body = { kind: 'optimisticDelete', key, expectedModRevision } as const;
-    return optimisticResult(await this.#write(body, 'optimistic'));
+    return optimisticResult(await this.#write(body));
   }
 
   watch(range: KeyRange, options: WatchOptions = {}): KvWatch {
@@ -161,14 +158,16 @@ class WireClient implements AbortableKvClient {
 
   async txn(txn: Txn): Promise<TxnResult> {
     const body = { kind: 'txn', txn } as const;
-    return (await (isReadOnly(txn) ? this.#ask(body, 'txn') : this.#write(body, 'txn'))).result;
+    const answer = await (isReadOnly(txn) ? this.#ask(body, 'txn') : this.#write(body));
+    return expectAnswer(answer, 'txn').result;
   }
 
   async grantLease(
     ttlSeconds: number,
     { leaseId = NO_ID }: { readonly leaseId?: string } = {},
   ): Promise<LeaseGrant> {
-    const answer = await this.#write({ kind: 'grantLease', ttlSeconds, leaseId }, 'lease');
+    const response = await this.#write({ kind: 'grantLease', ttlSeconds, leaseId });
+    const answer = expectAnswer(response, 'lease');
     return {
       revision: answer.revision,
       leaseId: answer.leaseId,
@@ -177,7 +176,8 @@ class WireClient implements AbortableKvClient {
   }
 
   async revokeLease(leaseId: string): Promise<{ readonly revision: Revision }> {
-    const { revision } = await this.#write({ kind: 'revokeLease', leaseId }, 'revision');
+    const response = await this.#write({ kind: 'revokeLease', leaseId });
+    const { revision } = expectAnswer(response, 'revision');
     return { revision };
   }
 
@@ -194,7 +194,8 @@ class WireClient implements AbortableKvClient {
   }
 
   async compact(revision: Revision): Promise<{ readonly revision: Revision }> {
-    const answer = await this.#write({ kind: 'compact', revision }, 'revision');
+    const response = await this.#write({ kind: 'compact', revision });
+    const answer = expectAnswer(response, 'revision');
     return { revision: answer.revision };
   }
 
@@ -292,13 +293,10 @@ class WireClient implements AbortableKvClient {
     return expectAnswer(await this.#channel.requests.request(body, 'read', signal), kind);
   }
 
-  async #write<Kind extends ServerBody['kind']>(
-    body: ClientBody,
-    kind: Kind,
-  ): Promise<Answer<Kind>> {
-    const response = await this.#channel.requests.request(body, 'write', this.#signal);
+  #write(body: ClientBody): Promise<ServerBody> {
+    const response = this.#channel.requests.request(body, 'write', this.#signal);
     if (this.#options.prefersLeader === true) this.#affinity.noteWrite();
-    return expectAnswer(response, kind);
+    return response;
   }
 }
 
@@ -310,11 +308,8 @@ function expectAnswer<Kind extends ServerBody['kind']>(body: ServerBody, kind: K
   return body as Answer<Kind>;
 }
 
-function optimisticResult({
-  revision,
-  succeeded,
-  keyValue,
-}: Answer<'optimistic'>): OptimisticResult {
+function optimisticResult(answer: ServerBody): OptimisticResult {
+  const { revision, succeeded, keyValue } = expectAnswer(answer, 'optimistic');
   return succeeded
     ? { succeeded, revision, previous: keyValue }
     : { succeeded, revision, keyValue };

@@ -30,7 +30,7 @@ export class LeaderAffinity {
     this.#selector = selector;
   }
 
-  /** Called after each successful write. */
+  /** Called for each write. */
   noteWrite(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#windowEndMs) {

@@ -76,6 +76,7 @@ export class PendingRequest {
   #session: OpenSession | undefined;
   #sequence = 0;
   #sessions = 0;
+  #stopListening: (() => void) | undefined;
 
   constructor(start: RequestStart) {
     this.start = start;
@@ -99,6 +100,12 @@ export class PendingRequest {
   get needsSession(): boolean {
     const isUnidentified = this.start.kind === 'write' && this.#session === undefined;
     return isUnidentified && this.#sessions < SESSIONS_PER_WRITE_MAX;
+  }
+
+  /** Calls `onAbort` if `signal` aborts before the request ends. */
+  listenTo(signal: AbortSignal, onAbort: () => void): void {
+    signal.addEventListener('abort', onAbort, { once: true });
+    this.#stopListening = () => signal.removeEventListener('abort', onAbort);
   }
 
   /** Makes it the next write of `session`. */
@@ -151,6 +158,7 @@ export class PendingRequest {
 
   resolve(response: ServerBody): void {
     this.release();
+    this.#stopListening?.();
     this.start.resolve(response);
   }
 
@@ -184,6 +192,7 @@ export class PendingRequest {
 
   #end(error: Error): void {
     this.release();
+    this.#stopListening?.();
     this.start.reject(error);
   }
 }
