@@ -3,7 +3,7 @@
  * to plugins. Label values are positional, in the order of `labelNames`.
  */
 import * as prom from 'prom-client';
-import { readSeries, readText } from './sync-read';
+import { openSeries, readSeries, readText } from './sync-read';
 
 /** Options common to all metric types. */
 export interface MetricOptions {
@@ -44,12 +44,12 @@ export class Counter {
 
   /** Returns the series of these labels, which is exposed from now on. */
   series(labels: readonly string[] = []): CounterSeries {
-    const child = this.#metric.labels(...labels);
+    const values = [...labels];
     const read = (): number => this.value(labels);
-    child.inc(0);
+    openSeries(this.#metric, values);
     return {
       labels,
-      increment: (by) => child.inc(by),
+      increment: (by) => this.increment(values, by),
       get value() {
         return read();
       },
@@ -57,7 +57,9 @@ export class Counter {
   }
 
   increment(labels: readonly string[] = [], by = 1): void {
-    this.#metric.labels(...labels).inc(by);
+    // prom-client has the verdict on an unusual value, here and in a histogram.
+    if (Number.isFinite(by) && by >= 0) openSeries(this.#metric, labels).value += by;
+    else this.#metric.labels(...labels).inc(by);
   }
 
   /** Mirrors a total that is counted elsewhere. */
@@ -87,7 +89,9 @@ export class Gauge {
   }
 
   set(labels: readonly string[], value: number): void {
-    this.#metric.labels(...labels).set(value);
+    if (typeof value !== 'number')
+      throw new TypeError(`Value is not a valid number: ${String(value)}`);
+    openSeries(this.#metric, labels).value = value;
   }
 
   add(labels: readonly string[], by: number): void {
@@ -112,25 +116,23 @@ export class Gauge {
 /** A distribution of observed values. */
 export class Histogram {
   readonly #metric: prom.Histogram;
-  readonly #options: HistogramOptions;
+  readonly #buckets: readonly number[];
 
   constructor(options: HistogramOptions, registry: prom.Registry) {
     const buckets = [...options.buckets];
     this.#metric = new prom.Histogram({ ...configuration(options, registry), buckets });
-    this.#options = options;
+    this.#buckets = [...buckets];
   }
 
   /** Returns the series of these labels, which is exposed from now on. */
   series(labels: readonly string[] = []): HistogramSeries {
-    const { labelNames = [], buckets } = this.#options;
+    const buckets = this.#buckets;
     const metric = this.#metric;
-    const child = metric.labels(...labels);
-    if (readSeries(metric, labels) === undefined) {
-      metric.zero(Object.fromEntries(labelNames.map((name, at) => [name, labels[at]])));
-    }
+    const values = [...labels];
+    openSeries(metric, values);
     return {
       labels,
-      observe: (value) => child.observe(value),
+      observe: (value) => this.observe(values, value),
       get sum() {
         return readSeries(metric, labels)?.sum ?? 0;
       },
@@ -146,7 +148,15 @@ export class Histogram {
   }
 
   observe(labels: readonly string[], value: number): void {
-    this.#metric.labels(...labels).observe(value);
+    if (!Number.isFinite(value)) return this.#metric.labels(...labels).observe(value);
+    const series = openSeries(this.#metric, labels);
+    series.sum += value;
+    series.count += 1;
+    for (const bound of this.#buckets) {
+      if (value > bound) continue;
+      series.bucketValues[bound] = (series.bucketValues[bound] ?? 0) + 1;
+      return;
+    }
   }
 
   /** Returns the number of observations. */
