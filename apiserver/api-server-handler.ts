@@ -59,7 +59,7 @@ export interface Assembly {
 
 /** Builds the function that serves every API request. */
 export function assembleHandler(options: ApiServerOptions, assembly: Assembly): ApiHandler {
-  const { definitions, types, limits, parts, storages, shutdown, requestMetrics } = assembly;
+  const { definitions, types, limits, parts, storages, requestMetrics } = assembly;
   const { clock, random, logger, kv, serviceAccountTokens: tokens } = options;
   const authorizer = options.authorizer(parts);
   const { admission, enforcingConfigurations } = assembleAdmission(options, assembly, authorizer);
@@ -120,13 +120,12 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     ...endpoints,
   ]);
   const isKnown = router.isKnown.bind(router);
-  const run = pipeline(
+  return pipeline(
     pipelineParts(options, assembly, { authenticators, authorizer, isKnown }),
     aggregator(options, assembly, { discovery, openapi }).before(
       enforcingConfigurations(router.handle),
     ),
   );
-  return (request) => shutdown.during(() => run(request));
 }
 
 function podProxyOf(
@@ -159,6 +158,7 @@ function pipelineParts(
     isLenient: (request) => options.failAsKubernetes !== true && !assembly.loopback.isOwn(request),
     storeSilentMs: assembly.storeSilentMs,
     auditLog: options.auditLog,
+    shutdown,
     // The controllers' own requests still pass during shutdown, so that they can hand over.
     isShuttingDown: (request) => shutdown.hasBegun && !assembly.loopback.isOwn(request),
     isKnown,

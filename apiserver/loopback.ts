@@ -6,6 +6,7 @@
 import { childSignal } from '../base/async/child-signal';
 import {
   API_SERVER_USER,
+  NOT_MINE,
   type AuthenticationResult,
   type Authenticator,
   type UserInfo,
@@ -85,9 +86,9 @@ export class Loopback implements Authenticator {
   }
 
   authenticate(request: ApiRequest): Promise<AuthenticationResult> {
-    return Promise.resolve(
-      this.isOwn(request) ? { kind: 'user', user: API_SERVER_USER } : { kind: 'notMine' },
-    );
+    return this.isOwn(request)
+      ? Promise.resolve({ kind: 'user', user: API_SERVER_USER })
+      : NOT_MINE;
   }
 
   /** Returns the parsed response, or throws its failure as an `ApiError`. */

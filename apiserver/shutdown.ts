@@ -6,7 +6,6 @@
 import { delay, type Clock } from '../base/ports/clock';
 import type { OpenWatches } from './http';
 import type { ApiServerLimits } from './limits';
-import type { ApiResponse } from './machinery/api-handler';
 import type { WebhookClient } from './webhook';
 
 /** Counts the requests in flight, and drains them. */
@@ -26,15 +25,14 @@ export class Shutdown {
     return this.#hasBegun;
   }
 
-  /** Runs a request, which counts as in flight until it has a response. */
-  async during(run: () => Promise<ApiResponse>): Promise<ApiResponse> {
+  beginRequest(): void {
     this.#inFlight += 1;
-    try {
-      return await run();
-    } finally {
-      this.#inFlight -= 1;
-      if (this.#inFlight === 0) this.#idle?.();
-    }
+  }
+
+  /** Call it when the request has a response. */
+  endRequest(): void {
+    this.#inFlight -= 1;
+    if (this.#inFlight === 0) this.#idle?.();
   }
 
   /** Resolves when all watches have ended and no request is in flight, or the grace period ends. */

@@ -53,10 +53,11 @@ function known({ list, map, scalar }: MergeType, value: Json): Json {
   }
   if (map === undefined || !isJsonObject(value)) return value;
   let result = value;
-  for (const [name, field] of Object.entries(value)) {
+  for (const name in value) {
+    const field = value[name] ?? null;
     const type = typeOfField(map, name);
-    const shown = type && known(type, field ?? null);
-    if (shown !== (field ?? null)) result = { ...result, [name]: shown };
+    const shown = type && known(type, field);
+    if (shown !== field) result = { ...result, [name]: shown };
   }
   return result;
 }

@@ -5,6 +5,7 @@
  *
  * Objects are given in the hub version; each entry is compared in its own version.
  */
+import { andThen, type Eventual } from '../../base/async/eventual';
 import { sameJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { ApiError, isApiError } from '../machinery/status';
@@ -30,47 +31,55 @@ export interface OwnedWrite {
 type VersionedChanges = ReadonlyMap<string, Changes>;
 
 /** The new object of a write in one version. */
-type NewObjectIn = (form: VersionForm, apiVersion: string) => JsonObject | Promise<JsonObject>;
+type NewObjectIn = (form: VersionForm, apiVersion: string) => Eventual<JsonObject>;
 
 /** Compares once in each existing version that one of the owners uses. */
-async function changesFor(
+function changesFor(
   { kind, owner: writer }: OwnedWrite,
   owners: readonly Owner[],
   old: JsonObject,
   nowIn: NewObjectIn,
-): Promise<VersionedChanges> {
-  const compareIn = async (form: VersionForm, apiVersion: string): Promise<Changes> => {
-    const before = ownedPart(await servedAs(form, old), kind);
-    return compareObjects(form.type, before, ownedPart(await nowIn(form, apiVersion), kind));
-  };
+): Eventual<VersionedChanges> {
+  const compareIn = (form: VersionForm, apiVersion: string): Eventual<Changes> =>
+    andThen(servedAs(form, old), (before) =>
+      andThen(nowIn(form, apiVersion), (now) =>
+        compareObjects(form.type, ownedPart(before, kind), ownedPart(now, kind)),
+      ),
+    );
   const { visible } = kind;
   const writerForm = visible && kind.version(writer.apiVersion);
-  const written = writerForm && (await compareIn(writerForm, writer.apiVersion));
+  if (visible === undefined || writerForm === undefined) return byVersion(kind, owners, compareIn);
   // A Scale has one field. Each version says where that is, and no conversion is involved.
   const asVisible = (fields: FieldSet, apiVersion: string): FieldSet =>
-    visible === undefined || isNothing(intersection(fields, visible(writer.apiVersion)))
-      ? {}
-      : visible(apiVersion);
-  const changes = new Map<string, Changes>();
+    isNothing(intersection(fields, visible(writer.apiVersion))) ? {} : visible(apiVersion);
+  return andThen(compareIn(writerForm, writer.apiVersion), ({ set, removed }) =>
+    byVersion(kind, owners, (_, apiVersion) => ({
+      set: asVisible(set, apiVersion),
+      removed: asVisible(removed, apiVersion),
+    })),
+  );
+}
+
+/** One version after the other. Only one that a CRD has to convert to makes the write wait. */
+function byVersion(
+  kind: OwnedKind,
+  owners: readonly Owner[],
+  changesIn: (form: VersionForm, apiVersion: string) => Eventual<Changes>,
+): Eventual<VersionedChanges> {
+  let all: Eventual<Map<string, Changes>> = new Map<string, Changes>();
   for (const { apiVersion } of owners) {
-    const form = changes.has(apiVersion) ? undefined : kind.version(apiVersion);
-    if (form === undefined) continue;
-    changes.set(
-      apiVersion,
-      written === undefined
-        ? await compareIn(form, apiVersion)
-        : {
-            set: asVisible(written.set, apiVersion),
-            removed: asVisible(written.removed, apiVersion),
-          },
-    );
+    all = andThen(all, (known: Map<string, Changes>) => {
+      const form = known.has(apiVersion) ? undefined : kind.version(apiVersion);
+      if (form === undefined) return known;
+      return andThen(changesIn(form, apiVersion), (changes) => known.set(apiVersion, changes));
+    });
   }
-  return changes;
+  return all;
 }
 
 /** An object as clients see it. One that does not exist yet is its type's zero value. */
-async function servedAs(form: VersionForm, object: JsonObject): Promise<JsonObject> {
-  return form.marshal(await form.fromHub(object));
+function servedAs(form: VersionForm, object: JsonObject): Eventual<JsonObject> {
+  return andThen(form.fromHub(object), (converted) => form.marshal(converted));
 }
 
 /** Removes the fields that a write changed or deleted from the entries. */
@@ -87,15 +96,24 @@ function withoutChanges(
 }
 
 /** The entries after an update from `old` to `now`. */
-export async function trackUpdate(
+export function trackUpdate(
   write: OwnedWrite,
   { old, now }: { readonly old: JsonObject; readonly now: JsonObject },
-): Promise<readonly ManagedEntry[]> {
+): Eventual<readonly ManagedEntry[]> {
   const { kind, owner, entries } = write;
   // k8s reads the old object in the request's version, so what that version drops is no change.
   const version = kind.version(owner.apiVersion);
-  const seen = version === undefined ? old : await version.toHub(await version.fromHub(old));
-  const changes = await changesFor(write, [owner, ...entries], seen, (form) => servedAs(form, now));
+  const seen = version ? andThen(version.fromHub(old), (shown) => version.toHub(shown)) : old;
+  const changes = andThen(seen, (before) =>
+    changesFor(write, [owner, ...entries], before, (form) => servedAs(form, now)),
+  );
+  return andThen(changes, (found) => entriesAfter(write, found));
+}
+
+function entriesAfter(
+  { owner, entries, now }: OwnedWrite,
+  changes: VersionedChanges,
+): readonly ManagedEntry[] {
   const own = changes.get(owner.apiVersion);
   const others = withoutChanges(entries, changes);
   if (own === undefined || isNothing(own.set)) return others;
@@ -103,7 +121,7 @@ export async function trackUpdate(
   if (hasUnnamedItem(own.set)) return [];
   const previous = others.find((entry) => ownerId(entry) === ownerId(owner));
   const fields = previous === undefined ? own.set : union(previous.fields, own.set);
-  const entry = { time: write.now, fields, ...owner };
+  const entry = { time: now, fields, ...owner };
   return capUpdates([...others.filter((each) => each !== previous), entry]);
 }
 
@@ -154,7 +172,7 @@ export async function applyConfiguration(
   // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
   const result = sameJson(object, merged) ? unconverted : await form.fromHub(object);
   const changes = await changesFor(write, others, await form.toHub(served), (each, apiVersion) =>
-    apiVersion === owner.apiVersion ? result : servedAs(each, object).catch(asNewObjectError),
+    apiVersion === owner.apiVersion ? result : newObjectAs(each, object),
   );
   const conflicts = isForced ? [] : conflictsOf(others, changes);
   if (conflicts.length > 0) return { kind: 'conflict', conflicts };
@@ -163,10 +181,14 @@ export async function applyConfiguration(
   return { kind: 'applied', object, entries: owners };
 }
 
-function asNewObjectError(cause: unknown): never {
-  if (!isApiError(cause) || cause.code !== 500) throw cause;
-  const message = `failed to convert new object: ${cause.message}`;
-  throw new ApiError({ code: 500, reason: '', message, cause });
+async function newObjectAs(form: VersionForm, object: JsonObject): Promise<JsonObject> {
+  try {
+    return await servedAs(form, object);
+  } catch (cause) {
+    if (!isApiError(cause) || cause.code !== 500) throw cause;
+    const message = `failed to convert new object: ${cause.message}`;
+    throw new ApiError({ code: 500, reason: '', message, cause });
+  }
 }
 
 function conflictsOf(

@@ -1,4 +1,5 @@
 /** Ownership of plain writes: create, update, patch, status and scale (K54). */
+import { andThen, type Eventual } from '../../base/async/eventual';
 import { sameJson } from '../machinery/json';
 import type { Json, KubernetesObject } from '../machinery/object';
 import {
@@ -15,21 +16,18 @@ import { trackUpdate, type OwnedWrite } from './ownership';
 export type PlainWrite = Omit<OwnedWrite, 'entries'>;
 
 /** The new object with its owners; `old` is undefined if it is created. Both in hub form. */
-export async function withOwners(
+export function withOwners(
   write: PlainWrite,
   old: KubernetesObject | undefined,
   object: KubernetesObject,
-): Promise<KubernetesObject> {
+): Eventual<KubernetesObject> {
   const entries = ownersBefore(write, old, object);
   // k8s: an untracked object stays untracked until its first apply.
   if (old !== undefined && visibleEntries(write.kind, entries).length === 0) {
     return withManagedFields(object, writeManagedFields(entries));
   }
-  const owners = await trackUpdate(
-    { entries, ...write },
-    { old: old ?? { metadata: {} }, now: object },
-  );
-  return withManagedFields(object, writeManagedFields(owners));
+  const owners = trackUpdate({ entries, ...write }, { old: old ?? { metadata: {} }, now: object });
+  return andThen(owners, (after) => withManagedFields(object, writeManagedFields(after)));
 }
 
 /**

@@ -6,10 +6,10 @@ import type { ApiRequest, VerifiedCertificate } from '../machinery/api-handler';
 import type { KubernetesObject } from '../machinery/object';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import {
-  authenticate,
   BOOTSTRAP_CLUSTER_ROLE_BINDINGS,
   BOOTSTRAP_CLUSTER_ROLES,
   describeRules,
+  identify,
   mastersAuthorizer,
   missingRules,
   parseTokenFile,
@@ -20,6 +20,7 @@ import {
   ServiceAccountTokens,
   StaticTokenAuthenticator,
   unionAuthorizer,
+  userOf,
   X509Authenticator,
   type AuthorizationAttributes,
   type PolicyRule,
@@ -51,6 +52,13 @@ const options = {
   authenticators: [new X509Authenticator(), new StaticTokenAuthenticator(tokens)],
   allowAnonymous: true,
 };
+
+async function authenticate(
+  sent: ApiRequest,
+  server: typeof options,
+): Promise<UserInfo | undefined> {
+  return userOf(await identify(sent, server.authenticators), sent, server);
+}
 
 t.test('K67: the first method that recognises the credential decides', async (t) => {
   const byCertificate = await authenticate(

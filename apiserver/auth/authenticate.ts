@@ -6,13 +6,6 @@ import type { ApiRequest } from '../machinery/api-handler';
 import type { AuthenticationResult, Authenticator } from './authenticator';
 import { WELL_KNOWN, type UserInfo } from './user';
 
-/** The authenticators, and whether anonymous requests are allowed. */
-export interface AuthenticateOptions {
-  readonly authenticators: readonly Authenticator[];
-  /** Whether a request without a credential becomes `system:anonymous` instead of getting 401. */
-  readonly allowAnonymous: boolean;
-}
-
 /** The anonymous user (k8s: authentication, anonymous requests). */
 export const ANONYMOUS: UserInfo = {
   name: WELL_KNOWN.anonymousUser,
@@ -22,11 +15,11 @@ export const ANONYMOUS: UserInfo = {
 };
 
 /** The user of a request, or undefined if it must be rejected with 401. */
-export async function authenticate(
+export function userOf(
+  result: AuthenticationResult,
   request: ApiRequest,
-  { authenticators, allowAnonymous }: AuthenticateOptions,
-): Promise<UserInfo | undefined> {
-  const result = await identify(request, authenticators);
+  { allowAnonymous }: { readonly allowAnonymous: boolean },
+): UserInfo | undefined {
   switch (result.kind) {
     case 'user':
       return result.user;

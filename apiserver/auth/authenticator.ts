@@ -14,6 +14,9 @@ export type AuthenticationResult =
   | { readonly kind: 'rejected'; readonly reason?: string }
   | { readonly kind: 'notMine' };
 
+/** The answer of all but one authenticator to each request. */
+export const NOT_MINE: Promise<AuthenticationResult> = Promise.resolve({ kind: 'notMine' });
+
 /** One authentication method, such as client certificates or bearer tokens. */
 export interface Authenticator {
   /** The credential must be valid for one of `audiences`, which default to this API's. */

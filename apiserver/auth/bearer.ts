@@ -1,6 +1,6 @@
 /** Authentication by static bearer token (K67). */
 import type { ApiRequest } from '../machinery/api-handler';
-import type { AuthenticationResult, Authenticator } from './authenticator';
+import { NOT_MINE, type AuthenticationResult, type Authenticator } from './authenticator';
 import type { UserInfo } from './user';
 
 /** A token and the user that it authenticates. */
@@ -24,7 +24,7 @@ export class StaticTokenAuthenticator implements Authenticator {
 
   authenticate(request: ApiRequest): Promise<AuthenticationResult> {
     const user = this.#users.get(bearerToken(request) ?? '');
-    return Promise.resolve(user === undefined ? { kind: 'notMine' } : { kind: 'user', user });
+    return user === undefined ? NOT_MINE : Promise.resolve({ kind: 'user', user });
   }
 }
 

@@ -1,6 +1,6 @@
 /** Authentication and authorization (layer 6). */
-export { ANONYMOUS, authenticate } from './authenticate';
-export type { AuthenticationResult, Authenticator } from './authenticator';
+export { ANONYMOUS, identify, userOf } from './authenticate';
+export { NOT_MINE, type AuthenticationResult, type Authenticator } from './authenticator';
 export {
   allowAllAuthorizer,
   EVERYTHING,

@@ -15,7 +15,8 @@ import type { UserInfo } from './user';
 /** Evaluates Roles, ClusterRoles and their bindings. */
 export class RbacAuthorizer implements Authorizer {
   readonly #policy: RbacPolicy;
-  readonly #whenFilled: Promise<void>;
+  /** Undefined once the policy is loaded. */
+  #whenFilled: Promise<void> | undefined;
 
   /** Requests wait for `whenFilled`, so that none is denied before the policy is loaded. */
   constructor(policy: RbacPolicy, whenFilled: Promise<void> = Promise.resolve()) {
@@ -24,7 +25,8 @@ export class RbacAuthorizer implements Authorizer {
   }
 
   async authorize(attributes: AuthorizationAttributes): Promise<AuthorizationDecision> {
-    await this.#whenFilled;
+    if (this.#whenFilled !== undefined) await this.#whenFilled;
+    this.#whenFilled = undefined;
     const { user, target } = attributes;
     const namespace = target.kind === 'resource' ? target.namespace : '';
     const broken: string[] = [];

@@ -152,7 +152,10 @@ export class Cacher implements Storage {
     if (decision === 'cacheNotOlderThan' && freshness.kind === 'notOlderThan') {
       await this.#freshness.atLeast(freshness.resourceVersion, signal);
     }
-    const isFresh = decision !== 'cacheConsistent' || (await this.#isFresh(path));
+    // An undecodable value is read from the store, as its encryption key may be back (K81).
+    const isFresh =
+      decision !== 'cacheConsistent' ||
+      ((await this.#freshness.consistentSoon()) && this.#cache.isDecodable(path));
     if (decision === 'store' || !isFresh || !this.isReady()) {
       return this.#storage.get(path, freshness, signal, trace);
     }
@@ -227,12 +230,6 @@ export class Cacher implements Storage {
     if (request.trace !== undefined) request.trace.servedFrom = 'cache';
     if (!this.isReady()) return Promise.reject(notReady());
     return Promise.resolve(this.#streams.open(request));
-  }
-
-  /** Whether the cache has the current state of an object, or gets it within a short wait. */
-  async #isFresh(path: string): Promise<boolean> {
-    // An undecodable value is read from the store, as its encryption key may be back (K81).
-    return (await this.#freshness.consistentSoon()) && this.#cache.isDecodable(path);
   }
 
   #guess(path: string): ReturnType<WatchCache['guess']> {

@@ -165,7 +165,8 @@ export class Reflector {
     });
     try {
       for await (const batch of watch) {
-        await faultPoint('cacheBeforeApply');
+        const held = faultPoint('cacheBeforeApply');
+        if (held !== undefined) await held;
         if (isAborted(signal)) return;
         onProgress();
         // A progress notification with revision 0 carries no information (K7).

@@ -1,4 +1,5 @@
 /** Watches in a served version. Events and bookmarks keep their order. */
+import { andThen, type Eventual } from '../../base/async/eventual';
 import { assert } from '../../base/assert';
 import {
   changeKind,
@@ -12,9 +13,10 @@ import {
 } from '../storage';
 import { selectsAfterConversion } from './converted-list';
 import { ReadAhead } from './read-ahead';
-import { sourceOf, type Source, type VersionReader } from './version-reader';
+import { sourceOf, type SourceState, type VersionReader } from './version-reader';
 
 type Events = AsyncIterable<StorageWatchEvent>;
+type NextEvent = IteratorResult<StorageWatchEvent>;
 type ObjectEvent = Exclude<StorageWatchEvent, { kind: 'bookmark' }>;
 
 /** A watch whose reader is replaced when the schema changes. */
@@ -40,16 +42,18 @@ export async function convertedWatch(storage: Storage, watch: ConvertedWatch): P
 
 /** Not a generator, which would cost each event of each watcher several more turns. */
 function convertedLocally(events: Events, reader: () => VersionReader): Events {
+  const convert = (result: NextEvent): Eventual<NextEvent> => {
+    if (result.done === true || result.value.kind === 'bookmark') return result;
+    const event = result.value;
+    const read = reader().read(event.object, stateOf(event));
+    if (read === event.object) return result;
+    return andThen(read, (object) => ({ value: sharedEvent(event.kind, object) }));
+  };
   return {
     [Symbol.asyncIterator]: () => {
       const iterator = events[Symbol.asyncIterator]();
       return {
-        next: async () => {
-          const result = await iterator.next();
-          if (result.done === true || result.value.kind === 'bookmark') return result;
-          const object = reader().readLocally(eventSource(result.value));
-          return { value: withObject(result.value, object), done: false };
-        },
+        next: () => iterator.next().then(convert),
         return: async () => {
           await iterator.return?.();
           return { value: undefined, done: true };
@@ -87,8 +91,9 @@ async function convertBatch(
 ): Promise<readonly StorageWatchEvent[]> {
   const sources = events.flatMap((event) => {
     if (event.kind === 'bookmark') return [];
-    if (predicate.isEverything || event.previous === undefined) return [eventSource(event)];
-    return [eventSource(event), sourceOf(event.previous)];
+    const source = sourceOf(event.object, stateOf(event));
+    if (predicate.isEverything || event.previous === undefined) return [source];
+    return [source, sourceOf(event.previous)];
   });
   const objects = await reader.readShared(sources, signal);
   const converted = new Map(sources.map(({ stored }, index) => [stored, objects[index]]));
@@ -107,8 +112,8 @@ async function convertBatch(
   });
 }
 
-function eventSource({ kind, object }: ObjectEvent): Source {
-  return sourceOf(object, kind === 'deleted' ? 'deleted' : 'current');
+function stateOf({ kind }: ObjectEvent): SourceState {
+  return kind === 'deleted' ? 'deleted' : 'current';
 }
 
 function withObject(event: ObjectEvent, object: StoredObject): ObjectEvent {

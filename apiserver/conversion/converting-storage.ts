@@ -2,6 +2,7 @@
  * A resource's storage as one served version sees it (K78, K89). All versions share one watch
  * cache, which holds objects as they are stored, so filling it never depends on a webhook.
  */
+import { andThen, type Eventual } from '../../base/async/eventual';
 import { childSignal } from '../../base/async/child-signal';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import {
@@ -22,7 +23,7 @@ import type { StorageConversion } from './conversion';
 import type { ConversionCache } from './conversion-cache';
 import { convertedList } from './converted-list';
 import { convertedWatch } from './converted-watch';
-import { sourceOf, VersionReader } from './version-reader';
+import { VersionReader } from './version-reader';
 
 /** Takes and returns objects of one version. */
 export class ConvertingStorage implements Storage {
@@ -61,23 +62,26 @@ export class ConvertingStorage implements Storage {
     return this.#storage.problem();
   }
 
-  async create(
+  create(
     path: string,
     object: KubernetesObject,
     options: WriteOptions = {},
   ): Promise<StoredObject> {
-    const converted = await this.#toStorage(object, options);
-    return this.#written(await this.#storage.create(path, converted, options), options);
+    const created = andThen(this.#toStorage(object, options), (converted) =>
+      this.#storage.create(path, converted, options),
+    );
+    return Promise.resolve(created).then((stored) => this.#written(stored, options));
   }
 
-  async get(
+  get(
     path: string,
     freshness: Freshness,
     signal?: AbortSignal,
     trace?: ReadTrace,
   ): Promise<StoredObject | undefined> {
-    const stored = await this.#storage.get(path, freshness, signal, trace);
-    return stored && this.#reader.read(sourceOf(stored), signal);
+    return this.#storage
+      .get(path, freshness, signal, trace)
+      .then((stored) => stored && this.#reader.read(stored, 'current', signal));
   }
 
   list(request: ListRequest): Promise<StoredList> {
@@ -91,7 +95,7 @@ export class ConvertingStorage implements Storage {
     options: WriteOptions = {},
   ): Promise<StoredObject> {
     const updateStored: UpdateFunction = async (stored) => {
-      const current = stored && (await this.#reader.read(sourceOf(stored), options.signal));
+      const current = stored && (await this.#reader.read(stored, 'current', options.signal));
       const result = await update(current);
       const object = await this.#toStorage(result.object, options);
       const restored = stored && this.#reader.conversion.restore?.(object, stored.object);
@@ -109,7 +113,7 @@ export class ConvertingStorage implements Storage {
   ): Promise<StoredObject> {
     let converted: StoredObject | undefined;
     const validateStored = async (stored: StoredObject): Promise<void> => {
-      const current = await this.#reader.read(sourceOf(stored), options.signal);
+      const current = await this.#reader.read(stored, 'current', options.signal);
       converted = current === stored ? undefined : current;
       await validate(current);
     };
@@ -126,12 +130,11 @@ export class ConvertingStorage implements Storage {
     return convertedWatch(this.#storage, { request: { ...request, signal }, reader, end });
   }
 
-  #toStorage(object: KubernetesObject, { signal }: WriteOptions): Promise<KubernetesObject> {
-    return this.#reader.conversion.toStorage?.(object, signal) ?? Promise.resolve(object);
+  #toStorage(object: KubernetesObject, { signal }: WriteOptions): Eventual<KubernetesObject> {
+    return this.#reader.conversion.toStorage?.(object, signal) ?? object;
   }
 
-  #written(stored: StoredObject, { dryRun, signal }: WriteOptions): Promise<StoredObject> {
-    const source = dryRun === true ? { stored, key: undefined } : sourceOf(stored);
-    return this.#reader.read(source, signal);
+  #written(stored: StoredObject, { dryRun, signal }: WriteOptions): Eventual<StoredObject> {
+    return this.#reader.read(stored, dryRun === true ? 'dryRun' : 'current', signal);
   }
 }

@@ -39,8 +39,8 @@ t.test('a list that exceeds the cache is complete, and only what fits is kept', 
 
 t.test('a DELETED event does not share the cache entry of its revision', async (t) => {
   const reader = readerWith(1e6, () => undefined);
-  await reader.read(sourceOf(stored('a', 'before'), 'deleted'));
-  t.equal((await reader.read(sourceOf(stored('a', 'after')))).object['padding'], 'after');
+  await reader.read(stored('a', 'before'), 'deleted');
+  t.equal((await reader.read(stored('a', 'after'), 'current')).object['padding'], 'after');
 });
 
 t.test('watchers that share a call are cancelled independently', async (t) => {

@@ -3,6 +3,7 @@
  * long as the cache keeps it, watchers share a webhook call, and many objects go into one call.
  * An object that needs no change is returned itself and takes no space in the cache.
  */
+import { type Eventual } from '../../base/async/eventual';
 import { assert } from '../../base/assert';
 import { whenAborted } from '../../base/async/abortable';
 import { childSignal } from '../../base/async/child-signal';
@@ -30,11 +31,15 @@ export interface Source {
 }
 
 /**
- * An object as a source. A DELETED event carries the previous content under the new revision,
- * which is the revision of other content if the object only left a selection.
+ * A DELETED event carries the previous content under the new revision, which is the revision of
+ * other content if the object only left a selection.
  */
-export function sourceOf(stored: StoredObject, state: 'current' | 'deleted' = 'current'): Source {
-  return { stored, key: `${state}/${stored.resourceVersion}/${stored.path}` };
+export type SourceState = 'current' | 'deleted' | 'dryRun';
+
+/** An object as a source. */
+export function sourceOf(stored: StoredObject, state: SourceState = 'current'): Source {
+  const key = state === 'dryRun' ? undefined : `${state}/${stored.resourceVersion}/${stored.path}`;
+  return { stored, key };
 }
 
 /** The objects of one version, under one state of the resource's schema. */
@@ -52,11 +57,14 @@ export class VersionReader {
   }
 
   /** Converts one object. */
-  async read(source: Source, signal?: AbortSignal): Promise<StoredObject> {
-    if (this.conversion.webhook === undefined) return this.readLocally(source);
-    const [object] = await this.readAll([source], signal);
-    assert(object !== undefined, 'each source has a result', { key: source.key });
-    return object;
+  read(stored: StoredObject, state: SourceState, signal?: AbortSignal): Eventual<StoredObject> {
+    if (this.conversion.isIdle?.() === true) return stored;
+    const source = sourceOf(stored, state);
+    if (this.conversion.webhook === undefined) return this.#readLocally(source);
+    return this.readAll([source], signal).then(([object]) => {
+      assert(object !== undefined, 'each source has a result', { key: source.key });
+      return object;
+    });
   }
 
   /** Converts objects, in order. */
@@ -64,7 +72,8 @@ export class VersionReader {
     sources: readonly Source[],
     signal?: AbortSignal,
   ): Promise<readonly StoredObject[]> {
-    if (this.conversion.webhook === undefined) return sources.map((each) => this.readLocally(each));
+    if (this.conversion.webhook === undefined)
+      return sources.map((each) => this.#readLocally(each));
     const results: Results = new Map();
     const missing = this.#takeCached(sources, results);
     await inParallel(batchesOf(missing), CONCURRENT_BATCHES, (batch) =>
@@ -92,8 +101,7 @@ export class VersionReader {
   }
 
   /** Converts an object of a resource without a webhook. */
-  readLocally(source: Source): StoredObject {
-    if (this.conversion.isIdle?.() === true) return source.stored;
+  #readLocally(source: Source): StoredObject {
     return (
       this.#cached(source) ??
       this.#keepLocal(source, this.conversion.fromStorage(source.stored.object))

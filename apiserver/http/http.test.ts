@@ -3,14 +3,13 @@ import t from 'tap';
 import { MetricsRegistry } from '../../base/metrics';
 import { readApiFile } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
-import { ManualClock } from '../../base/test-support/manual-clock';
 import { loadBuiltinTypes } from '../schema';
 import { startTestApi } from '../test-support/test-api';
 import { readWrite } from './encoding/body';
 import { isPretty, negotiate, PLAIN } from './encoding/negotiate';
 import { Warnings } from './encoding/warnings';
 import { compressed } from './filters/compress';
-import { RequestMeter } from './filters/measure';
+import { measured } from './filters/measure';
 import { apiMetrics } from './filters/metrics';
 import type { RequestContext } from './request-context';
 import { isLongRunning, requestInfoOf } from './request-info';
@@ -121,24 +120,18 @@ t.test('warnings are escaped, not repeated, and bounded (K38)', (t) => {
   t.end();
 });
 
-t.test('unknown HTTP methods create no new metric series (K65)', async (t) => {
+t.test('unknown HTTP methods create no new metric series (K65)', (t) => {
   const metrics = apiMetrics(new MetricsRegistry());
-  const clock = new ManualClock();
-  const meter = new RequestMeter({ clock, logger: nullLogger, metrics, isKnown: () => false });
-  const series = metrics.durations.series.bind(metrics.durations);
-  let targets = 0;
-  metrics.durations.series = (labels) => {
-    targets += 1;
-    return series(labels);
-  };
+  const parts = { logger: nullLogger, metrics, isKnown: () => false };
   for (const method of ['BREW', 'STEEP', 'POUR']) {
     const request = { query: new URLSearchParams(), headers: {} };
     const record = { annotations: { 'authorization.k8s.io/decision': 'allow' } };
     const context = { request, info: infoOf(method, '/pot'), record };
     const answer = { status: 405, headers: {}, body: new Uint8Array() };
-    await meter.serve(context as unknown as RequestContext, () => Promise.resolve(answer));
+    measured(parts, context as unknown as RequestContext, answer, 1);
   }
-  t.equal(targets, 1, 'all are one target');
+  t.equal(metrics.durations.expose().match(/_count/g)?.length, 1, 'all are one target');
+  t.end();
 });
 
 t.test('custom resources have no protobuf (K31)', async (t) => {

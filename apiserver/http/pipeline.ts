@@ -12,7 +12,7 @@ import { CommonDeadline } from '../../base/async/common-deadline';
 import { sharedAbortController } from '../../base/async/shared-abort';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
-import { authenticate, impersonationOf, type Authenticator, type Authorizer } from '../auth';
+import { identify, impersonationOf, userOf, type Authenticator, type Authorizer } from '../auth';
 import type { ApiServerLimits } from '../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../machinery/api-handler';
 import {
@@ -32,7 +32,7 @@ import { authorizationAttributes, demand, refusal } from './filters/authorizatio
 import { acceptsGzip, compressed } from './filters/compress';
 import { isProbe } from './endpoints/health';
 import { InFlight, type InFlightParts } from './filters/in-flight';
-import { RequestMeter, targetLabels } from './filters/measure';
+import { measured, targetLabels } from './filters/measure';
 import { userLabel, type ApiMetrics } from './filters/metrics';
 import { repairRequest } from './lenient-request';
 import { isLongRunning, requestInfoOf } from './request-info';
@@ -55,6 +55,8 @@ export interface PipelineParts extends InFlightParts {
   readonly authorizer: Authorizer;
   readonly auditLog: AuditLog | undefined;
   readonly interceptor: Interceptor;
+  /** Waits for the requests that have begun and not ended. */
+  readonly shutdown: { beginRequest(): void; endRequest(): void };
   /** Whether to reject a request because the server is shutting down (K41). */
   readonly isShuttingDown: (request: ApiRequest) => boolean;
   /** Whether a resource and its subresource are served: other names become no metric labels. */
@@ -80,7 +82,6 @@ const NOT_AUTHORIZED: RequestContext['authorize'] = () =>
 
 /** Builds the request pipeline, with `router` as its last stage. */
 export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
-  const meter = new RequestMeter(parts);
   const inFlight = new InFlight(parts);
   const { clock, limits, storeSilentMs } = parts;
   const timed = {
@@ -89,13 +90,11 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
     storeSilence: new StoreSilence(clock, limits.storeSilenceMsMax, storeSilentMs),
   };
   const stages: readonly Stage[] = [
-    (_, context, next) => meter.serve(context, next),
-    guardPanics,
     shutdownGate,
     deadline,
     compression,
     authentication,
-    audited,
+    ...(parts.auditLog === undefined ? [] : [audited]),
     impersonation,
     ({ interceptor }, context, next) => interceptor.intercept(context, next),
     (_, context, next) => inFlight.serve(context, next),
@@ -108,17 +107,37 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   return async (request) => {
     const context = newContext(parts, request);
     if (parts.isLenient(request)) repairRequest(context, parts.isKnown);
-    const response = await run(context);
-    // The literal fields come first: on Node 20, adding fields after a leading spread is slow.
-    const headers = {
-      'audit-id': context.auditId,
-      'cache-control': 'no-cache, private',
-      ...response.headers,
-    };
-    const complete = { ...response, headers };
-    const warning = context.warnings.headers();
-    return warning.length === 0 ? complete : withHeaders(complete, { warning });
+    const startMs = clock.monotonicMs();
+    let response: ApiResponse;
+    parts.shutdown.beginRequest();
+    try {
+      response = await run(context);
+    } catch (error) {
+      context.record.error = failureOf(parts, context, error);
+      response = errorResponse(context, context.record.error);
+    } finally {
+      parts.shutdown.endRequest();
+    }
+    return withCommonHeaders(
+      context,
+      measured(parts, context, response, clock.monotonicMs() - startMs),
+    );
   };
+}
+
+function withCommonHeaders(
+  { auditId, warnings }: RequestContext,
+  response: ApiResponse,
+): ApiResponse {
+  // The literal fields come first: on Node 20, adding fields after a leading spread is slow.
+  const headers = {
+    'audit-id': auditId,
+    'cache-control': 'no-cache, private',
+    ...response.headers,
+  };
+  const complete = { ...response, headers };
+  const warning = warnings.headers();
+  return warning.length === 0 ? complete : withHeaders(complete, { warning });
 }
 
 /** Creates a request's context. A valid `Audit-Id` from the client is kept. */
@@ -143,37 +162,20 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
 }
 
 /**
- * Turns errors into responses. This is the only place that catches a failed assertion, because a
+ * What the client is told of an error. Only the pipeline catches a failed assertion, because a
  * bug in one request must not end all other clients' watches. The error is logged with its stack.
  * The store checks its own invariants in its own process.
  */
-async function guardPanics(
-  { logger }: PipelineParts,
-  context: RequestContext,
-  next: Handler,
-): Promise<ApiResponse> {
-  try {
-    return await next(context);
-  } catch (error) {
-    const { method, path } = context.request;
-    if (isApiError(error)) return failed(context, namingRequest(error, method, path));
-    // The client has disconnected, so the error is a cancellation and not a server fault.
-    if (context.request.signal.aborted) return failed(context, timeout());
-    const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    logger.error('a request failed unexpectedly', {
-      method,
-      path: context.info.path,
-      auditId: context.auditId,
-      cause,
-    });
-    const message = `the request failed unexpectedly, see the log of the API server for audit id ${context.auditId}`;
-    return failed(context, internalError(message, error));
-  }
-}
-
-function failed(context: RequestContext, error: ApiError): ApiResponse {
-  context.record.error = error;
-  return errorResponse(context, error);
+function failureOf({ logger }: PipelineParts, context: RequestContext, error: unknown): ApiError {
+  const { request, info, auditId } = context;
+  const { method, path } = request;
+  if (isApiError(error)) return namingRequest(error, method, path);
+  // The client has disconnected, so the error is a cancellation and not a server fault.
+  if (request.signal.aborted) return timeout();
+  const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  logger.error('a request failed unexpectedly', { method, path: info.path, auditId, cause });
+  const message = `the request failed unexpectedly, see the log of the API server for audit id ${auditId}`;
+  return internalError(message, error);
 }
 
 /** During shutdown, rejects new requests but still serves probes and metrics (K41). */
@@ -191,7 +193,7 @@ function shutdownGate(
 }
 
 /** Responds with 504 if the request exceeds its timeout, and stops waiting for its work (K41). */
-async function deadline(
+function deadline(
   { clock, limits, metrics, isKnown, common, storeSilence }: TimedParts,
   context: OpenContext,
   next: Handler,
@@ -202,25 +204,27 @@ async function deadline(
   // Deriving a signal costs a third of a GET on Node.js 20, and a GET has no write to cancel.
   const needsSignal = context.info.verb !== 'get' && context.request.abortsOnTimeout !== true;
   const { abort, release } = needsSignal ? cancellable(context) : NO_CANCELLATION;
-  let expire = abort;
-  const answer = new Promise<ApiResponse>((resolve, reject) => {
-    expire = () => {
+  const answer = next(context);
+  return new Promise((resolve, reject) => {
+    const end = <Outcome>(settle: (outcome: Outcome) => void, outcome: Outcome): void => {
+      own.end(due);
+      endSilenceCheck();
+      release();
+      settle(outcome);
+    };
+    const expire = (): void => {
       const target = targetLabels(context.info, isKnown(context.info)).slice(0, 4);
       metrics.terminations.increment([...target, 'apiserver', '504']);
-      reject(timeout());
+      end(reject, timeout());
       abort();
     };
-    next(context).then(resolve, reject);
+    const due = own.begin(expire);
+    const endSilenceCheck = storeSilence.begin(expire);
+    answer.then(
+      (response) => end(resolve, response),
+      (error: unknown) => end(reject, error),
+    );
   });
-  const due = own.begin(expire);
-  const endSilenceCheck = storeSilence.begin(expire);
-  try {
-    return await answer;
-  } finally {
-    own.end(due);
-    endSilenceCheck();
-    release();
-  }
 }
 
 interface Cancellation {
@@ -262,7 +266,11 @@ async function authentication(
   context: OpenContext,
   next: Handler,
 ): Promise<ApiResponse> {
-  const user = await authenticate(context.request, parts);
+  const user = userOf(
+    await identify(context.request, parts.authenticators),
+    context.request,
+    parts,
+  );
   parts.metrics.authentications.increment([user === undefined ? 'failure' : 'success']);
   // Failed authentications are audited too.
   if (user === undefined) return audited(parts, context, () => Promise.reject(unauthorized()));

@@ -56,5 +56,5 @@ export interface Interceptor {
   onResponse(context: RequestContext, status: number, latencyMs: number): void;
 }
 
-/** The remaining stages of the pipeline. */
+/** The remaining stages of the pipeline. They may throw as well as reject. */
 export type Handler = (context: RequestContext) => Promise<ApiResponse>;

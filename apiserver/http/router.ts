@@ -143,7 +143,7 @@ export class Router {
     return this.#answerStored(context, resource);
   }
 
-  async #answerResource(context: ResourceRequestContext): Promise<ApiResponse> {
+  #answerResource(context: ResourceRequestContext): Promise<ApiResponse> {
     const { info } = context;
     if (!this.#groupVersions.has(groupVersionOf(info))) return this.#answerCustom(context);
     const resource = this.#resources.get(keyOf(info));

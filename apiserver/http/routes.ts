@@ -52,8 +52,8 @@ function builtinVerbsAt(
 ): readonly string[] {
   const { isNamespaced, subresources, verbs } = definition;
   const { subresource, depth, isWatchPath, isBelowNamespace } = info;
-  const served = (...all: readonly string[]): readonly string[] =>
-    verbs.filter((verb) => all.includes(verb));
+  const served = (...all: ResourceDefinition['verbs']): readonly string[] =>
+    all.filter((verb) => verbs.includes(verb));
   // This includes Namespaces: otherwise permissions in one namespace would apply to any other.
   if (!isNamespaced && isBelowNamespace) return [];
   const isAcrossNamespaces = isNamespaced && !isBelowNamespace;

@@ -9,10 +9,9 @@ const BASE_LENGTH_MAX = 58;
 
 /** `base`, truncated to 58 characters, followed by five random ones. */
 export function generateName(base: string, random: Random): string {
-  const suffix = Array.from({ length: SUFFIX_LENGTH }, () => drawn(random));
-  return base.slice(0, BASE_LENGTH_MAX) + suffix.join('');
-}
-
-function drawn(random: Random): string {
-  return SUFFIX_ALPHABET.charAt(random.below(SUFFIX_ALPHABET.length));
+  let name = base.slice(0, BASE_LENGTH_MAX);
+  for (let i = 0; i < SUFFIX_LENGTH; i++) {
+    name += SUFFIX_ALPHABET.charAt(random.below(SUFFIX_ALPHABET.length));
+  }
+  return name;
 }

@@ -67,11 +67,12 @@ export async function admitMutatingScale(
   const { name, object, old } = write;
   const managedFields = scaleManagedFields(parts, context, write);
   const scale = withMetadata(sent, { managedFields: managedFields.object });
-  const mutated = await parts.admission.mutate({
-    ...attributesOf(parts, context, 'update', name),
-    object: scale,
-    oldObject: withMetadata(requestView(parts, context, old), { managedFields: managedFields.old }),
+  const oldScale = withMetadata(requestView(parts, context, old), {
+    managedFields: managedFields.old,
   });
+  const mutated = await parts.admission.mutate(
+    attributesOf(parts, context, 'update', { name, object: scale, oldObject: oldScale }),
+  );
   checkScale(parts.definition, name, mutated ?? scale);
   return applyScale(object, mutated ?? scale, parts.definition.custom?.scale);
 }
@@ -92,10 +93,8 @@ export async function admitDeletion(
   old: KubernetesObject,
 ): Promise<void> {
   const name = context.verb === 'deletecollection' ? '' : (old.metadata.name ?? '');
-  const attributes = {
-    ...attributesOf(parts, context, 'delete', name),
-    oldObject: requestView(parts, context, old),
-  };
+  const oldObject = requestView(parts, context, old);
+  const attributes = attributesOf(parts, context, 'delete', { name, object: undefined, oldObject });
   await parts.admission.mutate(attributes);
   await parts.admission.validate(attributes);
 }
@@ -105,25 +104,25 @@ function writeAttributes(
   context: WriteContext,
   { name, object, old }: AdmittedWrite,
 ): AdmissionAttributes {
-  return {
-    ...attributesOf(parts, context, old === undefined ? 'create' : 'update', name),
+  return attributesOf(parts, context, old === undefined ? 'create' : 'update', {
+    name,
     object: requestView(parts, context, object),
     oldObject: old && requestView(parts, context, old),
-  };
+  });
 }
 
 function attributesOf(
   parts: StoreParts,
   context: WriteContext,
   operation: Operation,
-  name: string,
+  { name, object, oldObject }: Pick<AdmissionAttributes, 'name' | 'object' | 'oldObject'>,
 ): AdmissionAttributes {
   const { group, version, resource, kind } = parts.definition;
   return {
     operation,
     name,
-    object: undefined,
-    oldObject: undefined,
+    object,
+    oldObject,
     resource: { group, version, resource },
     subresource: context.subresource,
     kind: context.subresource === 'scale' ? SCALE_KIND : { group, version, kind },

@@ -86,7 +86,7 @@ export interface ClaimingContext extends WriteContext {
 }
 
 /** The object after mutating admission. */
-export async function admitNew(
+export function admitNew(
   parts: StoreParts,
   object: KubernetesObject,
   context: WriteContext,

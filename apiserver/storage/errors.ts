@@ -72,10 +72,8 @@ export function toApiError(error: unknown): unknown {
 }
 
 /** Awaits a store call and converts its errors to API errors. */
-export async function translated<T>(call: Promise<T>): Promise<T> {
-  try {
-    return await call;
-  } catch (error) {
+export function translated<T>(call: Promise<T>): Promise<T> {
+  return call.catch((error: unknown) => {
     throw toApiError(error);
-  }
+  });
 }

@@ -85,7 +85,7 @@ async function afterFailure(
 }
 
 /** Writes a value; a lease that expired meanwhile is replaced once. */
-export async function putValue(
+export function putValue(
   resource: KvResource,
   write: {
     readonly path: string;
@@ -107,13 +107,12 @@ export async function putValue(
     const leaseId = await leases.leaseFor(ttlSeconds);
     return kv.optimisticPut(key, value, expected, { leaseId, quotaExemption });
   };
-  try {
-    return await put();
-  } catch (error) {
-    if (!hasCode(error, 'STORE_LEASE_NOT_FOUND')) return translated(Promise.reject(error as Error));
+  const putAgain = (error: unknown): Promise<OptimisticResult> => {
+    if (!hasCode(error, 'STORE_LEASE_NOT_FOUND')) throw error;
     leases.forget(ttlSeconds);
-    return translated(put());
-  }
+    return put();
+  };
+  return translated(put().catch(putAgain));
 }
 
 function exemptionOf(

@@ -20,6 +20,7 @@ import { parseObject, UndecodableValue, untypedFormat, type ValueFormat } from '
 const HEAD = /^\{"kind":"[^"\\]*","apiVersion":"[^"\\]*","metadata":\{/;
 /** Kind, apiVersion and punctuation of the longest group and kind names fit well into this. */
 const HEAD_BYTES_MAX = 512;
+const METADATA = '"metadata":{';
 const CLOSING_BRACE = 0x7d;
 
 /** How an object's bytes relate to the store. */
@@ -72,6 +73,14 @@ export class EncodedObject implements StoredObject {
   get jsonLength(): number {
     if (this.#bytes instanceof Uint8Array) return this.#bytes.length;
     return this.#bytes.own.length + this.#bytes.shared.length;
+  }
+
+  /** The JSON from its metadata on, in pieces, without joining a split object. */
+  fromMetadata(): readonly Uint8Array[] {
+    const start = this.#offset - METADATA.length;
+    if (this.#bytes instanceof Uint8Array) return [this.#bytes.subarray(start)];
+    const { own, at, shared } = this.#bytes;
+    return [own.subarray(start, at), shared, own.subarray(at)];
   }
 
   /** Searches the JSON without copying or parsing it. May miss what is inside `fieldsV1`. */
@@ -239,11 +248,12 @@ function withoutResourceVersion(metadata: JsonObject): JsonObject {
 }
 
 /**
- * The bytes of an object as an item of a list of a built-in type, which omits kind and apiVersion
- * (K9): what follows an opening brace that the caller writes. No copy.
+ * The JSON of an item of a list of a built-in type, which omits kind and apiVersion (K9): what
+ * follows an opening brace that the caller writes. No copy.
  */
-export function withoutKind(json: Uint8Array): Uint8Array {
-  const head = headLength(json);
+export function withoutKind(object: StoredObject): readonly Uint8Array[] {
+  if (object instanceof EncodedObject) return object.fromMetadata();
+  const head = headLength(object.json);
   assert(head > 0, 'served bytes begin with kind, apiVersion and metadata', { head });
-  return json.subarray(head - '"metadata":{'.length);
+  return [object.json.subarray(head - METADATA.length)];
 }

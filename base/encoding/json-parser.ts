@@ -14,6 +14,9 @@ const duplicatesMax = 100;
 /** Bounds the work on duplicates, because a text can repeat a field that has a very long path. */
 const duplicatePathsLengthMax = 1_000_000;
 
+/** Characters of a string that stand for themselves: no quote, backslash or control character. */
+const plainRun = /[ !#-[\]-\uffff]+/y;
+
 /** A syntax error. Internal: `parseJson` returns it as a value. */
 export class JsonSyntaxError extends Error {
   override readonly name = 'JsonSyntaxError';
@@ -139,6 +142,8 @@ export class JsonParser {
     const start = this.#at;
     let hasEscape = false;
     for (let at = start + 1; at < this.#text.length; at++) {
+      plainRun.lastIndex = at;
+      if (plainRun.test(this.#text)) at = plainRun.lastIndex;
       const code = this.#text.charCodeAt(at);
       if (code === 0x22) {
         this.#at = at + 1;

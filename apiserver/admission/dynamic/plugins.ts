@@ -57,19 +57,21 @@ export function dynamicPlugins(parts: AdmissionParts): Record<Name, AdmissionPlu
       (require('./dispatchers') as typeof import('./dispatchers')).createDispatchers(parts));
   const mutating = (name: Name & `Mutating${string}`): AdmissionPlugin => ({
     name,
-    async mutate(attributes, reinvocation = new Reinvocation()) {
-      const configurations = await configurationsFor(parts, name, attributes);
-      if (!configurations?.[PLUGINS[name].resource].length) return attributes.object;
-      return load()[name](attributes, configurations, reinvocation);
-    },
+    mutate: (attributes, reinvocation = new Reinvocation()) =>
+      configurationsFor(parts, name, attributes).then((configurations) =>
+        configurations?.[PLUGINS[name].resource].length
+          ? load()[name](attributes, configurations, reinvocation)
+          : attributes.object,
+      ),
   });
   const validating = (name: Name & `Validating${string}`): AdmissionPlugin => ({
     name,
-    async validate(attributes) {
-      const configurations = await configurationsFor(parts, name, attributes);
-      if (configurations?.[PLUGINS[name].resource].length)
-        await load()[name](attributes, configurations);
-    },
+    validate: (attributes) =>
+      configurationsFor(parts, name, attributes).then((configurations) =>
+        configurations?.[PLUGINS[name].resource].length
+          ? load()[name](attributes, configurations)
+          : undefined,
+      ),
   });
   return {
     MutatingAdmissionPolicy: mutating('MutatingAdmissionPolicy'),
@@ -89,9 +91,9 @@ function configurationsFor(
   parts: AdmissionParts,
   name: Name,
   attributes: AdmissionAttributes,
-): Promise<Configurations> | undefined {
+): Promise<Configurations | undefined> {
   if (PLUGINS[name].isExempt(attributes, parts.gates) || parts.isEssential?.(attributes) === true)
-    return undefined;
+    return Promise.resolve(undefined);
   const request = attributes.request ?? attributes;
   let current = byRequest.get(request);
   if (current === undefined) {

@@ -7,6 +7,7 @@
  *
  * For a client that accepts only protobuf, each line is transcoded.
  */
+import { type Eventual } from '../../../base/async/eventual';
 import { encodeJson, parseTrustedJson, stringifyJson } from '../../machinery/json';
 import { apiVersionOf, type JsonObject } from '../../machinery/object';
 import { internalError, isApiError } from '../../machinery/status';
@@ -93,9 +94,12 @@ export function watchFrames(
       };
       const onResult = (
         result: IteratorResult<StorageWatchEvent, unknown>,
-      ): IteratorResult<Uint8Array, undefined> => {
-        if (result.done === true) return end();
-        return { value: frameOfNext(result.value), done: false };
+      ): Eventual<IteratorResult<Uint8Array, undefined>> => {
+        try {
+          return result.done === true ? end() : { value: frameOfNext(result.value), done: false };
+        } catch (error) {
+          return onFailure(error);
+        }
       };
       const onFailure = async (error: unknown): Promise<IteratorResult<Uint8Array, undefined>> => {
         isOver = true;
@@ -105,7 +109,7 @@ export function watchFrames(
       return {
         next: () => {
           if (isOver) return Promise.resolve(end());
-          return source.next().then(onResult).catch(onFailure);
+          return source.next().then(onResult, onFailure);
         },
         return: async () => {
           // Abort the signal first: `return` blocks while a generator is waiting for an event.

@@ -10,6 +10,7 @@
  *
  * Invariant: while any request is waiting, every seat is taken.
  */
+import { type Eventual } from '../../../base/async/eventual';
 import { assert } from '../../../base/assert';
 import type { Clock } from '../../../base/ports/clock';
 
@@ -63,12 +64,12 @@ export class FairSeats {
   }
 
   /** Takes a seat for a flow, queueing if none is free. Aborting the signal cancels the wait. */
-  take(name: string, signal: AbortSignal): Promise<Seating> {
+  take(name: string, signal: AbortSignal): Eventual<Seating> {
     const { seatsMax, waitingPerFlowMax, waitingMax } = this.#options;
     const flow = this.#flows.get(name) ?? { name, seats: 0, waiting: new Set() };
-    if (this.#taken < seatsMax) return Promise.resolve(this.#seat(flow));
+    if (this.#taken < seatsMax) return this.#seat(flow);
     if (flow.waiting.size >= waitingPerFlowMax || this.#waiting >= waitingMax) {
-      return Promise.resolve({ kind: 'refused', reason: 'queue-full' });
+      return { kind: 'refused', reason: 'queue-full' };
     }
     this.#flows.set(name, flow);
     return this.#wait(flow, signal);

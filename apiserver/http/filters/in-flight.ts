@@ -75,7 +75,8 @@ export class InFlight {
     const { info, user, signal } = context;
     const kind = READS.has(info.verb) ? 'readOnly' : 'mutating';
     const startMs = this.#clock.monotonicMs();
-    const seating = await this.#seats[kind].take(user.name, signal);
+    const taken = this.#seats[kind].take(user.name, signal);
+    const seating = taken instanceof Promise ? await taken : taken;
     const seatedMs = this.#clock.monotonicMs();
     const labels = flowLabels(kind);
     const isSeated = seating.kind === 'seated';

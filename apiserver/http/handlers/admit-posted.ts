@@ -1,4 +1,5 @@
 /** Admission for objects that are posted but never stored: evictions, bindings and reviews. */
+import { type Eventual } from '../../../base/async/eventual';
 import type { AdmissionAttributes } from '../../admission';
 import { MergeTypes, withOwners, type Owner, type VersionForm } from '../../apply';
 import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
@@ -57,7 +58,7 @@ function withManager(
   { kind, object }: Posted,
   { fieldManager: manager, subresource }: WriteContext,
   { types, clock }: HandlerParts,
-): Promise<KubernetesObject> {
+): Eventual<KubernetesObject> {
   const codec = new KindCodec(types, kind);
   const mergeTypes = new MergeTypes((name) => types.definition(name));
   const form: VersionForm = {

@@ -100,7 +100,7 @@ function objectList(list: StoredList, { definition }: ServedResource): ListDocum
     },
     itemsField: 'items',
     items: list.items,
-    itemJson: ({ json }) => (isCustom ? [json] : [OPEN, withoutKind(json)]),
+    itemJson: (item) => (isCustom ? [item.json] : [OPEN, ...withoutKind(item)]),
   };
 }
 

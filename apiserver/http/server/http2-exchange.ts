@@ -84,7 +84,12 @@ export class Http2Exchange implements StreamReader {
     }
     budget.addHeld(heldBytes);
     try {
-      await this.#answer(answer, isHead);
+      const { body } = answer;
+      this.#writeHead(answer);
+      if (!(body instanceof Uint8Array)) await this.#writeStream(body, isHead);
+      else if (!isHead) this.#stream.write(body);
+      this.#stream.end();
+      await this.#allTaken();
     } finally {
       budget.addHeld(-heldBytes);
     }
@@ -158,35 +163,33 @@ export class Http2Exchange implements StreamReader {
     else resolve(this.#body.subarray(0, this.#bytes));
   }
 
-  async #answer({ status, headers, body }: ApiResponse, isHead: boolean): Promise<void> {
+  #writeHead({ status, headers, body }: ApiResponse): void {
     this.#isAnswered = true;
     this.#isHandlerDone = body instanceof Uint8Array;
     // After a timeout, the handler may still be waiting.
     if (this.#isHandlerDone && status === 504) this.#controller.abort(ABORTED);
     this.#body = NO_BYTES;
     this.#reader = undefined;
-    const stream = this.#stream;
     const all: Record<string, string | string[]> = { ':status': String(status) };
     for (const name in headers) {
       if (!CONNECTION_HEADERS.has(name)) all[name] = utf8HeaderValue(headers[name] ?? '');
     }
     if (body instanceof Uint8Array) all['content-length'] = String(body.length);
-    stream.respond(all);
-    if (body instanceof Uint8Array) {
-      if (!isHead) stream.write(body);
-    } else if (isHead || this.#isOver()) {
+    this.#stream.respond(all);
+  }
+
+  async #writeStream(body: AsyncIterable<Uint8Array>, isHead: boolean): Promise<void> {
+    if (isHead || this.#isOver()) {
       // Closes the body stream without reading it.
       await body[Symbol.asyncIterator]().return?.();
-    } else {
-      for await (const piece of body) {
-        stream.write(piece);
-        if (stream.queuedBytes > QUEUED_BYTES_MAX) await this.#allTaken();
-        // The client has disconnected. Leaving the loop closes the body stream.
-        if (this.#isOver()) return;
-      }
+      return;
     }
-    stream.end();
-    await this.#allTaken();
+    for await (const piece of body) {
+      this.#stream.write(piece);
+      if (this.#stream.queuedBytes > QUEUED_BYTES_MAX) await this.#allTaken();
+      // The client has disconnected. Leaving the loop closes the body stream.
+      if (this.#isOver()) return;
+    }
   }
 
   /** A method, so that TypeScript does not narrow a value that changes across awaits. */
@@ -199,13 +202,15 @@ export class Http2Exchange implements StreamReader {
    * if that takes longer than the request timeout, so that unread data does not stay in memory
    * (K20).
    */
-  async #allTaken(): Promise<void> {
-    if (this.#isOver()) return;
+  #allTaken(): Promise<void> {
+    if (this.#isOver()) return Promise.resolve();
     const { unread } = this.#options;
-    const expire = (): void => this.#stream.reset('cancel');
-    const due = unread.begin(expire);
-    await new Promise<void>((resolve) => (this.#taken = resolve));
-    this.#taken = undefined;
-    unread.end(due);
+    const due = unread.begin(() => this.#stream.reset('cancel'));
+    return new Promise((resolve) => {
+      this.#taken = () => {
+        unread.end(due);
+        resolve();
+      };
+    });
   }
 }
