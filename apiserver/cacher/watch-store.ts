@@ -168,7 +168,8 @@ export class WatchStore {
   ): Found {
     const entries: CacheEntry[] = [];
     let fetched = 0;
-    for (const entry of this.entries(scope, startPath)) {
+    const { from, to } = rangeOf(scope);
+    for (const [, { entry }] of this.#slots.entries({ from: startPath ?? from, to })) {
       fetched += 1;
       if (!predicate.isEverything && !predicate.matchesAttributes(entry)) continue;
       if (entries.push(entry) === limit) break;

@@ -41,6 +41,8 @@ interface Splice {
 export class EncodedObject implements StoredObject {
   readonly path: string;
   readonly revision: Revision;
+  /** The length of `json`, without joining a split object. */
+  readonly jsonLength: number;
   #bytes: Uint8Array | SplitBytes;
   /** The joined bytes of a split object, held weakly. */
   #joined: WeakRef<Uint8Array> | undefined;
@@ -53,6 +55,7 @@ export class EncodedObject implements StoredObject {
   constructor(path: string, revision: Revision, splice: Splice, origin: Origin) {
     this.path = path;
     this.revision = revision;
+    this.jsonLength = splice.json.length;
     this.#bytes = splice.json;
     this.#offset = splice.offset;
     this.#length = splice.length;
@@ -67,12 +70,6 @@ export class EncodedObject implements StoredObject {
     const joined = joinBytes(this.#bytes);
     this.#joined = new WeakRef(joined);
     return joined;
-  }
-
-  /** The length of `json`, without joining a split object. */
-  get jsonLength(): number {
-    if (this.#bytes instanceof Uint8Array) return this.#bytes.length;
-    return this.#bytes.own.length + this.#bytes.shared.length;
   }
 
   /** The JSON from its metadata on, in pieces, without joining a split object. */

@@ -2,7 +2,7 @@
  * Encodes a list one item at a time, in each media type. The bytes are those of encoding the whole
  * document, but a client that does not read costs a few items and not the whole response (K20).
  */
-import { utf8 } from '../../../base/encoding/bytes';
+import { EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
 import { parseTrustedJson, stringifyJson } from '../../machinery/json';
 import type { Json, JsonObject } from '../../machinery/object';
 import { stringifyYaml } from '../../machinery/yaml';
@@ -15,59 +15,61 @@ export interface ListDocument {
   readonly head: JsonObject;
   readonly itemsField: 'items' | 'rows';
   readonly items: readonly StoredObject[];
+  /** What the JSON of every item begins with, and `itemJson` leaves out. */
+  readonly itemPrefix?: string;
   /** The compact JSON of one item, in pieces so that stored bytes are not copied. */
   readonly itemJson: (item: StoredObject) => readonly Uint8Array[];
 }
 
-/** A list whose pieces are encoded as they are pulled. */
+/** A list whose items are encoded on demand. */
 export interface EncodedList {
-  readonly pieces: Iterable<Uint8Array>;
+  readonly start: Uint8Array;
+  readonly separator?: Uint8Array;
+  readonly item: (item: StoredObject, index: number) => readonly Uint8Array[];
+  readonly end: Uint8Array;
   /** Bytes that were encoded in advance. */
-  readonly bufferedBytes: number;
+  readonly bufferedBytes?: number;
 }
 
 /** A protobuf list up to this size is encoded once; the items beyond it twice. */
 const PROTOBUF_BUFFER_BYTES = 2 * 1024 * 1024;
-const COMMA = utf8(',');
 
 /** Compact JSON. */
-export function jsonList({ head, itemsField, items, itemJson }: ListDocument): EncodedList {
-  function* pieces(): Generator<Uint8Array> {
-    yield utf8(stringifyJson({ ...head, [itemsField]: [] }).slice(0, -']}'.length));
-    for (const [i, item] of items.entries()) {
-      if (i > 0) yield COMMA;
-      yield* itemJson(item);
-    }
-    yield utf8(']}');
-  }
-  return { pieces: pieces(), bufferedBytes: 0 };
+export function jsonList(list: ListDocument): EncodedList {
+  const { head, itemsField, items, itemPrefix = '' } = list;
+  const start = stringifyJson({ ...head, [itemsField]: [] }).slice(0, -']}'.length);
+  return {
+    start: utf8(items.length === 0 ? start : start + itemPrefix),
+    separator: utf8(`,${itemPrefix}`),
+    item: list.itemJson,
+    end: utf8(']}'),
+  };
 }
 
 /** JSON indented by two spaces. */
 export function prettyJsonList(list: ListDocument): EncodedList {
   const { head, itemsField, items } = list;
-  function* pieces(): Generator<Uint8Array> {
-    yield utf8(stringifyJson({ ...head, [itemsField]: [] }, 2).slice(0, -']\n}'.length));
-    for (const [i, item] of items.entries()) {
-      if (i > 0) yield COMMA;
-      yield utf8(`\n${stringifyJson(itemValue(list, item), 2)}`.replaceAll('\n', '\n    '));
-    }
-    yield utf8(items.length === 0 ? ']\n}\n' : '\n  ]\n}\n');
-  }
-  return { pieces: pieces(), bufferedBytes: 0 };
+  return {
+    start: utf8(stringifyJson({ ...head, [itemsField]: [] }, 2).slice(0, -']\n}'.length)),
+    separator: utf8(','),
+    item: (item) => [
+      utf8(`\n${stringifyJson(itemValue(list, item), 2)}`.replaceAll('\n', '\n    ')),
+    ],
+    end: utf8(items.length === 0 ? ']\n}\n' : '\n  ]\n}\n'),
+  };
 }
 
 /** YAML. Each item is written as a list of one, which gives it the right indentation. */
 export function yamlList(list: ListDocument): EncodedList {
   const { head, itemsField, items } = list;
   const label = `${itemsField}:\n`;
-  function* pieces(): Generator<Uint8Array> {
-    yield utf8(stringifyYaml(head) + (items.length === 0 ? `${itemsField}: []\n` : label));
-    for (const item of items) {
-      yield utf8(stringifyYaml({ [itemsField]: [itemValue(list, item)] }).slice(label.length));
-    }
-  }
-  return { pieces: pieces(), bufferedBytes: 0 };
+  return {
+    start: utf8(stringifyYaml(head) + (items.length === 0 ? `${itemsField}: []\n` : label)),
+    item: (item) => [
+      utf8(stringifyYaml({ [itemsField]: [itemValue(list, item)] }).slice(label.length)),
+    ],
+    end: EMPTY_BYTES,
+  };
 }
 
 /** Protobuf. Its envelope states the length first, so a first pass measures all items. */
@@ -84,15 +86,14 @@ export function protobufList(list: ListDocument, types: BuiltinTypes): EncodedLi
     buffered.push(bytes);
     bufferedBytes = itemsBytes;
   }
-  function* pieces(): Generator<Uint8Array> {
-    yield writer.start(itemsBytes);
-    yield* buffered;
-    for (const item of list.items.slice(buffered.length)) yield encode(item);
-    yield writer.end();
-  }
-  return { pieces: pieces(), bufferedBytes };
+  return {
+    start: writer.start(itemsBytes),
+    item: (item, index) => [buffered[index] ?? encode(item)],
+    end: writer.end(),
+    bufferedBytes,
+  };
 }
 
-function itemValue({ itemJson }: ListDocument, item: StoredObject): Json {
-  return parseTrustedJson(Buffer.concat(itemJson(item)));
+function itemValue({ itemPrefix = '', itemJson }: ListDocument, item: StoredObject): Json {
+  return parseTrustedJson(Buffer.concat([Buffer.from(itemPrefix), ...itemJson(item)]));
 }

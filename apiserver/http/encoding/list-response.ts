@@ -24,14 +24,14 @@ export function listResponse(
   representation: Representation,
   list: ListDocument,
 ): ApiResponse {
-  const { pieces, bufferedBytes } = encode(context, representation, list);
-  const body = wholeOrStream(inChunks(pieces));
+  const encoded = encode(context, representation, list);
+  const body = wholeOrStream(inChunks(encoded, list.items));
   const response = { status: 200, headers: { 'content-type': representation.mediaType }, body };
   if (body instanceof Uint8Array) return response;
   const { total, largest } = sizesOf(list.items);
   // Objects of the watch cache are in memory anyway.
   const ownBytes = context.record.servedFrom === 'cache' ? 0 : total;
-  const heldBytes = ownBytes + bufferedBytes + CHUNKS_HELD * (CHUNK_BYTES + largest);
+  const heldBytes = ownBytes + (encoded.bufferedBytes ?? 0) + CHUNKS_HELD * (CHUNK_BYTES + largest);
   return { ...response, heldBytes };
 }
 
@@ -56,18 +56,27 @@ function sizesOf(items: readonly StoredObject[]): { total: number; largest: numb
   return { total, largest };
 }
 
-function* inChunks(pieces: Iterable<Uint8Array>): Generator<Uint8Array, undefined> {
-  let pending: Uint8Array[] = [];
-  let pendingBytes = 0;
-  for (const piece of pieces) {
-    pending.push(piece);
-    pendingBytes += piece.length;
+function* inChunks(
+  { start, separator, item, end }: EncodedList,
+  items: readonly StoredObject[],
+): Generator<Uint8Array, undefined> {
+  let pending = [start];
+  let pendingBytes = start.length;
+  for (let index = 0; index < items.length; index++) {
+    if (index > 0 && separator !== undefined) {
+      pending.push(separator);
+      pendingBytes += separator.length;
+    }
+    for (const piece of item(items[index] as StoredObject, index)) {
+      pending.push(piece);
+      pendingBytes += piece.length;
+    }
     if (pendingBytes < CHUNK_BYTES) continue;
-    yield Buffer.concat(pending);
+    yield Buffer.concat(pending, pendingBytes);
     pending = [];
     pendingBytes = 0;
   }
-  if (pendingBytes > 0) yield Buffer.concat(pending);
+  if (pendingBytes + end.length > 0) yield Buffer.concat([...pending, end]);
   return undefined;
 }
 

@@ -1,7 +1,6 @@
 /**
  * LIST (K5, K9, K11): from stored bytes, item by item. Plain JSON needs no parsing of the objects.
  */
-import { utf8 } from '../../../base/encoding/bytes';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { selectList, type ListOptions } from '../../machinery/list-options';
@@ -87,8 +86,6 @@ export function showList(
   }
 }
 
-const OPEN = utf8('{');
-
 /** Items leave out kind and apiVersion unless they are custom (K9). */
 function objectList(list: StoredList, { definition }: ServedResource): ListDocument {
   const isCustom = definition.custom !== undefined;
@@ -100,7 +97,8 @@ function objectList(list: StoredList, { definition }: ServedResource): ListDocum
     },
     itemsField: 'items',
     items: list.items,
-    itemJson: (item) => (isCustom ? [item.json] : [OPEN, ...withoutKind(item)]),
+    itemPrefix: isCustom ? '' : '{',
+    itemJson: isCustom ? ({ json }) => [json] : withoutKind,
   };
 }
 
