@@ -9,7 +9,9 @@
 /* eslint-disable no-restricted-globals -- counts turns of the event loop, as Node's writes do */
 import { Duplex } from 'node:stream';
 
-/** Smaller writes are copied into one chunk, and may be held. */
+/** Chunks that are smaller on average are cheaper to copy into one than to write one by one. */
+const SMALL_CHUNK_BYTES = 2 * 1024;
+/** Only smaller writes are held. */
 const SMALL_WRITE_BYTES = 64 * 1024;
 /** Node needs three. Flow control or a reset can keep the trailers from coming at all. */
 const HOLD_TURNS_MAX = 5;
@@ -129,7 +131,7 @@ export class SocketRelay extends Duplex {
     const bytes = this.#bytes;
     const chunks = this.#take();
     if (bytes === 0 || !socket.writable) return;
-    if (bytes < SMALL_WRITE_BYTES) socket.write(Buffer.concat(chunks));
+    if (bytes < chunks.length * SMALL_CHUNK_BYTES) socket.write(Buffer.concat(chunks));
     else {
       socket.cork();
       for (const chunk of chunks) socket.write(chunk);

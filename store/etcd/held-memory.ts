@@ -8,7 +8,7 @@ import { refusal } from './refusals';
 
 /** Twice the largest response. */
 const BYTES_MAX = 512 * 1024 * 1024;
-/** Concurrent list reads, each of up to `listBytesMax`. Further ones are queued. */
+/** Concurrent list reads, each with up to `listBytesMax` uncounted. Further ones are queued. */
 const READS_MAX = 32;
 
 /** The memory budget and read queue of one member. */
@@ -42,10 +42,12 @@ export class HeldMemory implements HeldBytes {
 
   /** Runs `read` once a read slot is free, unless the call was aborted meanwhile. */
   async inTurn<T>(call: Pick<Call<never>, 'signal'>, read: () => Promise<T>): Promise<T> {
-    if (this.#reads < READS_MAX) this.#reads += 1;
+    const isFree = this.#reads < READS_MAX;
+    if (isFree) this.#reads += 1;
     else await new Promise<void>((resolve) => this.#line.push(resolve));
     try {
-      call.signal.throwIfAborted();
+      // A signal is created on first use, and most calls never need one.
+      if (!isFree) call.signal.throwIfAborted();
       return await read();
     } finally {
       // Pass the slot directly to the next waiter.

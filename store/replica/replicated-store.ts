@@ -30,7 +30,6 @@ import type {
   LeaseList,
   LeaseRenewal,
   LeaseTimeToLive,
-  ListOptions,
   ListResult,
   MemberStatus,
   OptimisticPutOptions,
@@ -134,9 +133,9 @@ export class ReplicatedStore implements ServedStore {
     return this.#read(options, ({ ranges }) => ranges.get(key, options.revision));
   }
 
-  list(range: KeyRange, options: ListOptions = {}): Promise<ListResult> {
-    const read = { ...options, bytesMax: STORE_LIMITS.listBytesMax };
-    return this.#read(options, ({ ranges }) => ranges.list(range, read));
+  list(range: KeyRange, options: Parameters<ServedStore['list']>[1] = {}): Promise<ListResult> {
+    const bytesMax = (options.onPart && options.bytesMax) ?? STORE_LIMITS.listBytesMax;
+    return this.#read(options, ({ ranges }) => ranges.list(range, { ...options, bytesMax }));
   }
 
   count(range: KeyRange, options: ReadOptions = {}): Promise<CountResult> {

@@ -23,13 +23,6 @@ export class EncodedPairs {
     scratch.drain((bytes) => this.#append(bytes));
   }
 
-  /** Appends the pairs of `other`, which must not be used afterwards. */
-  addAll(other: EncodedPairs): void {
-    this.#pieces = [...this.pieces(), ...other.#pieces];
-    this.#chunk = other.#chunk;
-    this.#used = other.#used;
-  }
-
   /** They are pooled: once they are sent, this object must not be used. */
   pieces(): readonly Uint8Array[] {
     return [...this.#pieces, this.#chunk.subarray(0, this.#used)];

@@ -118,10 +118,10 @@ async function* streamRange(
   }
   let first: { readonly revision: Revision; readonly count: number } | undefined;
   let more = false;
-  for await (const page of readPages(source, operation, { serializable: request.serializable })) {
+  for await (const page of readPages(source, operation, request.serializable)) {
     first ??= { revision: page.revision, count: page.count ?? 0 };
     more = page.more;
-    for (const kvs of inParts(page.pairs.keyValues, pairBytes, PART_BYTES)) {
+    for (const kvs of inParts(page.keyValues, pairBytes, PART_BYTES)) {
       yield { rangeResponse: { kvs } };
     }
   }

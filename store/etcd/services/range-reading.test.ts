@@ -1,4 +1,4 @@
-/** Ranges that span several store pages, under concurrent writes, compactions and reads. */
+/** Ranges that exceed one store page, under concurrent writes, compactions and reads. */
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { FREE_CHUNKS_MAX, takeChunk } from '../../../base/encoding/chunk-pool';
@@ -10,8 +10,11 @@ import { MemoryEngine } from '../../engine';
 import type { KeyValue } from '../../kv';
 import { openLocalStore } from '../../replica';
 import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
+import { UserStore } from '../../wire';
 import { HeldMemory } from '../held-memory';
 import { KV } from '../proto';
+import { toRangeOperation } from './kv-requests';
+import { readRange } from './range-reading';
 
 function summaryOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): string {
   return `${fromUtf8(key)} ${value.length} ${crc32(value)}`;
@@ -40,7 +43,7 @@ async function withPairs(t: Test, sizes: readonly number[]) {
 }
 
 t.test('long ranges arrive intact while their memory is reused', async (t) => {
-  // The first page ends with a part, and the last has pairs after its parts.
+  // The first 21 pairs end with a part, and the whole range has pairs after its parts.
   const sizes = [...Array<number>(21).fill(200_000), 0, 70_000, 65_536, 90_000, 1, 30_000];
   const { read, all } = await withPairs(t, sizes);
   const count = all.length;
@@ -100,6 +103,21 @@ t.test('the parts of a list that the store starts again are dropped', async (t) 
   }
 });
 
+t.test('a long read stops at the memory limit or when its caller leaves', async (t) => {
+  const { store } = await withPairs(t, Array<number>(30).fill(200_000));
+  const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
+  const all = toRangeOperation(KV.range.request.decode(KV.range.request.encode(ALL_KEYS)));
+  for (const selection of [{}, { order: 'descending' }] as const) {
+    const memory = new HeldMemory(1_000_000);
+    const call = new AbortController();
+    const source = { store: user, catchUp: () => Promise.resolve(), memory, call };
+    await t.rejects(readRange(source, { ...all, selection }, true), /too many requests/);
+    call.abort(new Error('gone'));
+    await t.rejects(readRange(source, { ...all, selection }, true), /gone/);
+    t.equal(memory.bytesLeft, 1_000_000);
+  }
+});
+
 t.test('a read at the latest revision completes despite concurrent compactions', async (t) => {
   const [clock, random] = [new RealClock(), new SeededRandom('compacted')];
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
@@ -113,19 +131,17 @@ t.test('a read at the latest revision completes despite concurrent compactions',
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) await put(key);
   store.list = async (...asked) => {
     const page = await list(...asked);
-    if (page.more && compactions < 2) {
-      compactions += 1;
-      await put('a');
-      await store.compact(await store.currentRevision());
-    }
+    compactions += 1;
+    await put('a');
+    await store.compact(await store.currentRevision());
     return page;
   };
-  for (const sort_order of ['ASCEND', 'DESCEND']) {
+  for (const [sort_order, lists] of Object.entries({ ASCEND: 1, DESCEND: 2 })) {
     compactions = 0;
     const body = JSON.stringify({ key: 'AA==', range_end: 'AA==', sort_order });
     const answer = await fetch(`http://${address}/v3/kv/range`, { method: 'POST', body });
     const { kvs } = (await answer.json()) as { readonly kvs?: readonly unknown[] };
-    t.match([answer.status, compactions, kvs?.length], [200, 2, 6], sort_order);
+    t.match([answer.status, compactions, kvs?.length], [200, lists, 6], sort_order);
   }
 });
 

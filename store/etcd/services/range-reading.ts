@@ -1,26 +1,22 @@
 /**
- * Reads a whole range, as etcd does. The store truncates a list at a few megabytes, so further
- * pages are read at the same revision. A sorted result that spans pages is sorted here. A long
- * one in key order is encoded while it is read.
+ * Reads a whole range, as etcd does, in one walk over one view of the store. A long result arrives
+ * in parts, which count against the member's memory and are encoded at once, or else sorted here.
  */
 import { keyAfter } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
-import { txnAnswerBytes } from '../../answer-size';
-import type { KeyRange, KeyValue, ListOptions, ListResult, Revision, TxnResult } from '../../kv';
+import { pairBytes, txnAnswerBytes } from '../../answer-size';
+import type { KeyRange, KeyValue, ListResult, Revision, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
-import { pairPicker, type OnPart } from '../../mvcc';
+import { pairPicker, type OnPart, type PickedPairs } from '../../mvcc';
 import { GrpcError, type Call } from '../grpc';
 import type { HeldMemory } from '../held-memory';
-import { FoundPairs } from './found-pairs';
 import type { RangeOperation } from './kv-requests';
-import type { EncodedPairs } from '../proto';
+import { EncodedPairs } from '../proto';
 import { refusal } from '../refusals';
 import type { UserStore } from '../../wire';
 
 /** Clients set no limit, but a replica must bound the memory of one response. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
-/** Attempts at a read that compactions keep overtaking. */
-const ATTEMPTS_MAX = 5;
 
 /** A range as it was at one revision. */
 export interface RangeAnswer {
@@ -35,20 +31,12 @@ export interface RangeAnswer {
 }
 
 /** The pairs of a long result. */
-export interface EncodedRange extends Pick<FoundPairs, 'bytes' | 'newestRevision'> {
+export interface EncodedRange {
   readonly pairs: EncodedPairs;
-}
-
-/** What one list of the store returned. */
-export interface Page extends Pick<ListResult, 'revision' | 'more' | 'count'> {
-  readonly pairs: FoundPairs;
-}
-
-/** How the pages of a range are read. */
-export interface PageOptions {
-  readonly serializable: boolean;
-  /** Encodes the parts of a long page as they arrive. */
-  readonly encodes?: boolean;
+  /** As {@link pairBytes} counts them. */
+  readonly bytes: number;
+  /** The highest `modRevision`. */
+  readonly newestRevision: number;
 }
 
 /** The store to read from, and the memory budget to charge. */
@@ -57,11 +45,11 @@ export interface RangeSource {
   /** Resolves when this member has applied all writes that completed before the call. */
   readonly catchUp: () => Promise<unknown>;
   readonly memory: HeldMemory;
-  /** Its signal cancels queued reads. */
+  /** Its signal cancels queued and long reads. */
   readonly call: Pick<Call<never>, 'signal'>;
 }
 
-/** Reads the whole result of a range operation, across as many pages as it takes. */
+/** Reads the whole result of a range operation. */
 export function readRange(
   source: RangeSource,
   operation: RangeOperation,
@@ -82,45 +70,41 @@ async function readList(
   operation: RangeOperation,
   serializable: boolean,
 ): Promise<RangeAnswer> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await readOnce(source, operation, serializable);
-    } catch (error) {
-      // The first page's revision is not pinned, so it may be compacted mid-read. A read of the
-      // latest revision can start over.
-      const mayRepeat = operation.revision === 0 && attempt < ATTEMPTS_MAX;
-      if (!mayRepeat || !hasCode(error, 'STORE_COMPACTED')) throw error;
-    }
-  }
-}
-
-async function readOnce(
-  source: RangeSource,
-  operation: RangeOperation,
-  serializable: boolean,
-): Promise<RangeAnswer> {
-  const { range, revision, countOnly, selection } = operation;
+  const { range, revision, countOnly, selection: { sortBy = 'key', order } = {} } = operation;
   if (countOnly) {
     const counted = await source.store.count(asRange(range), { revision, serializable });
     return { ...counted, keyValues: [], more: false };
   }
-  const { sortBy = 'key', order } = selection ?? {};
-  if (sortBy === 'key' && order !== 'descending') {
-    const { pairs, ...found } = await collect(source, operation, { serializable, encodes: true });
-    if (pairs.encoded === undefined) return { ...found, keyValues: pairs.keyValues };
-    const { bytes, newestRevision } = pairs;
-    return { ...found, keyValues: [], encoded: { pairs: pairs.encode(), bytes, newestRevision } };
-  }
-  const sorted = await readPage(source, operation, { revision, serializable, withCount: true });
-  const { count = 0, more } = sorted;
-  if (!isCut(sorted, operation.limit)) {
-    return { revision: sorted.revision, keyValues: sorted.pairs.keyValues, more, count };
-  }
-  const whole = { ...inKeyOrder(operation), revision: revision || sorted.revision };
-  const { keyValues } = (await collect(source, whole, { serializable: true })).pairs;
+  await prepare(source, operation, serializable);
+  const isInKeyOrder = sortBy === 'key' && order !== 'descending';
+  return isInKeyOrder ? readEncoded(source, operation) : readSorted(source, operation);
+}
+
+async function readEncoded(source: RangeSource, operation: RangeOperation): Promise<RangeAnswer> {
+  let pairs: EncodedPairs | undefined;
+  let newestRevision = 0;
+  const { bytes, ...found } = await listInParts(source, operation, ({ offset, keyValues }) => {
+    if (offset === 0) pairs = new EncodedPairs();
+    pairs?.add(keyValues);
+    for (const { modRevision } of keyValues) newestRevision = Math.max(newestRevision, modRevision);
+  });
+  if (found.offset === undefined || pairs === undefined) return found;
+  return { ...found, encoded: { pairs, bytes, newestRevision } };
+}
+
+/** The store sorts only a few megabytes. A longer result is read again, and sorted here. */
+async function readSorted(source: RangeSource, operation: RangeOperation): Promise<RangeAnswer> {
+  const sorted = await list(source, operation);
+  if (!isCut(sorted, operation.limit)) return { ...sorted, count: sorted.count ?? 0 };
+  let parts: (readonly KeyValue[])[] = [];
+  const whole = await listInParts(source, inKeyOrder(operation), ({ offset, keyValues }) => {
+    if (offset === 0) parts = [];
+    parts.push(keyValues);
+  });
   const picker = pairPicker(operation);
-  for (const keyValue of keyValues) if (!picker.take(keyValue)) break;
-  return { revision: sorted.revision, ...picker.finish(), count };
+  const all = whole.offset === undefined ? whole.keyValues : parts.flat();
+  for (const keyValue of all) if (!picker.take(keyValue)) break;
+  return { revision: whole.revision, ...picker.finish(), count: whole.count };
 }
 
 /**
@@ -145,77 +129,87 @@ export function rejectLargeAnswer(error: unknown): never {
 export async function* readPages(
   source: RangeSource,
   operation: RangeOperation,
-  options: PageOptions,
-): AsyncGenerator<Page> {
+  serializable: boolean,
+): AsyncGenerator<ListResult> {
   let range = asRange(operation.range);
-  let left = operation.limit;
-  let read = { ...options, revision: operation.revision, withCount: true };
-  for (;;) {
-    const page = await readPage(source, { ...operation, range, limit: left }, read);
-    yield page;
-    const { lastKey, length } = page.pairs;
-    if (lastKey === undefined || !isCut(page, left)) return;
-    if (left > 0) left -= length;
-    range = { ...range, start: keyAfter(lastKey) };
+  let { limit, revision } = operation;
+  for (let isFirst = true; ; isFirst = false) {
     // This member has reached the revision, so later pages need not contact the leader.
-    const revision = read.revision || page.revision;
-    read = { ...options, revision, serializable: true, withCount: false };
+    await prepare(source, operation, serializable || !isFirst);
+    const page = await list(
+      source,
+      { ...operation, range, limit, revision },
+      { withCount: isFirst },
+    );
+    yield page;
+    const last = page.keyValues.at(-1);
+    if (last === undefined || !isCut(page, limit)) return;
+    if (limit > 0) limit -= page.keyValues.length;
+    range = { ...range, start: keyAfter(last.key) };
+    revision ||= page.revision;
   }
 }
 
-/** All pages as one. */
-async function collect(
+/**
+ * Lists in key order. If the result has an `offset`, all its pairs went to `take`. A read that is
+ * retried starts again at offset 0, or has no parts.
+ */
+async function listInParts(
   source: RangeSource,
   operation: RangeOperation,
-  options: PageOptions,
-): Promise<Page & { readonly count: number }> {
-  const { memory } = source;
-  const pairs = new FoundPairs();
-  let first: Page | undefined;
-  let more = false;
+  take: OnPart,
+): Promise<RangeAnswer & PickedPairs & { readonly bytes: number }> {
+  const { memory, call } = source;
+  let bytes = 0;
+  const charge = ({ offset = 0, keyValues }: Omit<PickedPairs, 'more'>): void => {
+    const total = keyValues.reduce((sum, pair) => sum + pairBytes(pair), offset === 0 ? 0 : bytes);
+    if (total > ANSWER_BYTES_MAX) throw tooLarge(total);
+    memory.take(total - bytes);
+    bytes = total;
+  };
+  const onPart: OnPart = (part) => {
+    call.signal.throwIfAborted();
+    charge(part);
+    take(part);
+  };
   try {
-    for await (const page of readPages(source, operation, options)) {
-      const bytes = pairs.bytes + page.pairs.bytes;
-      if (bytes > ANSWER_BYTES_MAX) throw tooLarge(bytes);
-      memory.take(page.pairs.bytes);
-      pairs.addAll(page.pairs);
-      first ??= page;
-      more = page.more;
-    }
+    const found = await list(source, operation, { onPart, bytesMax: ANSWER_BYTES_MAX + 1 });
+    const { offset, keyValues, count = 0 } = found;
+    charge(found);
+    if (offset === undefined) return { ...found, count, bytes };
+    take({ offset, keyValues });
+    return { ...found, keyValues: [], count, bytes };
   } finally {
     // From here on, the bytes count as part of the response being sent.
-    memory.hold(-pairs.bytes);
+    memory.hold(-bytes);
   }
-  const { revision, count = 0 } = first as Page;
-  return { revision, pairs, more, count };
 }
 
-async function readPage(
-  { store, catchUp, memory, call }: RangeSource,
-  { range, limit, keysOnly, selection }: RangeOperation,
-  { serializable, encodes, ...read }: PageOptions & Pick<ListOptions, 'revision' | 'withCount'>,
-): Promise<Page> {
-  let parts = new FoundPairs();
-  const onPart: OnPart = ({ offset, keyValues }) => {
-    // A read that is retried starts again.
-    if (offset === 0) parts = new FoundPairs();
-    parts.add(keyValues).encode();
-  };
-  const wanted = { limit, keysOnly, ...(selection && { selection }), ...(encodes && { onPart }) };
-  // Both can take long without a leader, so they run before a read slot is taken.
+/** Both steps can take long without a leader, so they run before a read slot is taken. */
+async function prepare(
+  { store, catchUp }: RangeSource,
+  { range }: RangeOperation,
+  serializable: boolean,
+): Promise<void> {
   await store.requireReading(asRange(range));
   if (!serializable) await catchUp();
-  const { revision, more, count, keyValues, offset } = await memory.inTurn(call, () =>
-    store.list(asRange(range), { ...read, ...wanted, serializable: true }),
+}
+
+/** One list of this member's state, by default with its count. */
+function list(
+  { store, memory, call }: RangeSource,
+  { range, revision, limit, keysOnly, selection }: RangeOperation,
+  options?: Parameters<UserStore['list']>[1],
+): Promise<ListResult & PickedPairs> {
+  const read = { revision, limit, keysOnly, serializable: true, withCount: true, ...options };
+  return memory.inTurn(call, () =>
+    store.list(asRange(range), selection ? { ...read, selection } : read),
   );
-  // Without an offset, the result is whole, and any parts are those of a failed attempt.
-  const pairs = offset === undefined ? new FoundPairs() : parts;
-  return { revision, more, count, pairs: pairs.add(keyValues) };
 }
 
 /** Whether the store truncated a page before the requested limit. */
-function isCut({ more, pairs }: Page, limit: number): boolean {
-  return more && (limit === 0 || pairs.length < limit);
+function isCut({ more, keyValues }: ListResult, limit: number): boolean {
+  return more && (limit === 0 || keyValues.length < limit);
 }
 
 /** All pairs that the selection admits, to be sorted later. */

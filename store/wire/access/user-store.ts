@@ -103,7 +103,7 @@ export class UserStore {
     const all = await this.#read(need, () =>
       this.#store.list(range, { ...whole, onPart: guarded }),
     );
-    return parts.isWithheld ? this.list(range, whole) : all;
+    return parts.isWithheld ? this.list(range, options) : all;
   }
 
   count(range: KeyRange, options?: ReadOptions): Promise<CountResult> {

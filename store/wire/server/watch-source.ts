@@ -121,10 +121,13 @@ export interface ServedStore
   compact(revision: Revision, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }>;
   grantLease(ttlSeconds: number, options?: LeasedAttempt): Promise<LeaseGrant>;
   revokeLease(leaseId: string, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }>;
-  /** With `onPart`, a read that is retried starts its parts again at offset 0. */
+  /**
+   * With `onPart`, a read that is retried starts its parts again at offset 0, and `bytesMax` may
+   * replace the store's limit.
+   */
   list(
     range: KeyRange,
-    options?: ListOptions & Pick<WantedPairs, 'onPart'>,
+    options?: ListOptions & Pick<WantedPairs, 'onPart' | 'bytesMax'>,
   ): Promise<ListResult & PickedPairs>;
   /** This member's own lease calls. They fail with `RAFT_NOT_LEADER` unless it leads. */
   readonly atLeader: ServedLeases;
