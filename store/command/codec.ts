@@ -11,6 +11,10 @@ import * as proto from './generated/store';
 import { rangeFromProto, txnFromProto } from './txn-codec';
 
 type ProtoBody = proto.Command['body'];
+/** What a decoded command has only if its bytes do. */
+type Additions = { -readonly [Name in keyof CommandOrigin]: CommandOrigin[Name] } & {
+  isQuotaExempt?: true;
+};
 
 const entryPool = bytePool();
 const rejectsUnknownFields = (): boolean => true;
@@ -34,13 +38,11 @@ export function encodeCommandPooled(
 export function decodeCommand(bytes: Uint8Array, start = 0): Command {
   const options = { start, rejectsUnknownFields };
   const { requestId, body, caller, writeId, isQuotaExempt } = proto.Command.decode(bytes, options);
-  return {
-    requestId,
-    ...bodyFromProto(body),
-    ...(caller && { caller }),
-    ...(writeId && { writeId }),
-    ...(isQuotaExempt === true && { isQuotaExempt }),
-  };
+  const command: Command & Additions = commandOf(requestId, body);
+  if (caller) command.caller = caller;
+  if (writeId) command.writeId = writeId;
+  if (isQuotaExempt === true) command.isQuotaExempt = true;
+  return command;
 }
 
 function commandToProto(
@@ -68,25 +70,25 @@ function bodyToProto(body: CommandBody): Given<ProtoBody> {
   }
 }
 
-function bodyFromProto(body: ProtoBody): CommandBody {
+function commandOf(requestId: RequestId, body: ProtoBody): Command {
   const { kind } = body;
   switch (kind) {
     case 'deleteRange': {
       const range = rangeFromProto(body.range);
       if ('key' in range) throw new RangeError('Invalid DeleteRange: expected a range, got a key');
-      return { ...body, range };
+      return { requestId, ...body, range };
     }
     case 'txn':
-      return { kind, txn: txnFromProto(body.txn) };
+      return { requestId, kind, txn: txnFromProto(body.txn) };
     case 'leaseExpire':
-      return { ...body, leaseIds: body.leaseIds.map((bytes) => hexIdFromBytes(bytes)) };
+      return { requestId, ...body, leaseIds: body.leaseIds.map((bytes) => hexIdFromBytes(bytes)) };
     case 'alarm': {
       const { alarmKind, memberId, isRaised } = body;
-      return { kind, isRaised, alarm: { kind: alarmKind, memberId } };
+      return { requestId, kind, isRaised, alarm: { kind: alarmKind, memberId } };
     }
     case 'auth':
-      return { kind, change: authChangeFromProto(body) };
+      return { requestId, kind, change: authChangeFromProto(body) };
     default:
-      return body;
+      return { requestId, ...body };
   }
 }
