@@ -23,7 +23,7 @@ function describe(values: Readonly<Record<string, unknown>>): string {
 export function assert(
   condition: boolean,
   mustHold: string,
-  values: Readonly<Record<string, unknown>> = {},
+  values?: Readonly<Record<string, unknown>>,
 ): asserts condition {
   if (!condition) throw new InvariantError(mustHold, values);
 }

@@ -242,7 +242,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'raft/core/tracker.ts',
-        old: `return this.#voters.incoming.includes(id) || this.#voters.outgoing.includes(id);`,
+        old: `return this.voters.incoming.includes(id) || this.voters.outgoing.includes(id);`,
         new: `return this.#progress.has(id);`,
       },
     ],
@@ -280,8 +280,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'raft/core/raft-log.ts',
-        old: `return Math.min(this.#commitIndex, this.stableIndex) as Index;`,
-        new: `return this.#commitIndex;`,
+        old: `return Math.min(this.commitIndex, this.stableIndex) as Index;`,
+        new: `return this.commitIndex;`,
       },
     ],
     killers: [REPLICATION, LOG, SCHEDULES, sim()],

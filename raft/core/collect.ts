@@ -14,6 +14,7 @@ import type { HardState, SoftState } from './types';
 /** Whether {@link collect} would find anything. */
 export function hasWork(state: RaftState): boolean {
   return (
+    (state.role === 'leader' && (state.isAppendDue || isRoundDue(state))) ||
     state.messages.length > 0 ||
     state.messagesAfterAppend.length > 0 ||
     state.readStates.length > 0 ||
@@ -21,7 +22,6 @@ export function hasWork(state: RaftState): boolean {
     state.log.hasSnapshotToInstall ||
     state.log.hasEntriesToWrite ||
     state.log.hasAppliable(state.config.maxCommittedBytesPerReady) ||
-    (state.role === 'leader' && (state.isAppendDue || isRoundDue(state))) ||
     isHardStateChanged(state) ||
     isSoftStateChanged(state)
   );

@@ -53,14 +53,12 @@ export class Inflights {
 
   /** Frees the items that end at or below `index`. */
   freeTo(index: Index): void {
-    while (this.count > 0 && (this.#indexes[this.#head] as Index) <= index) {
+    while ((this.#indexes[this.#head] ?? Infinity) <= index) {
       this.#bytes -= this.#sizes[this.#head] as number;
       this.#head += 1;
     }
-    assert(this.#bytes >= 0 && (this.count > 0 || this.#bytes === 0), 'freed as much as added', {
-      bytes: this.#bytes,
-      count: this.count,
-    });
+    const { bytes, count } = this;
+    assert(bytes >= 0 && (count > 0 || bytes === 0), 'freed as much as added', { bytes, count });
     if (this.#head > 64 && this.#head * 2 > this.#indexes.length) {
       this.#indexes = this.#indexes.slice(this.#head);
       this.#sizes = this.#sizes.slice(this.#head);

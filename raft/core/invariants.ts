@@ -1,6 +1,7 @@
 /**
- * All invariants of the core's states and transitions. The cheap checks run after every call in
- * `raw-node.ts`; `verifyState` reads the whole log and is for tests and the simulator.
+ * All invariants of the core's states and transitions. The cheap checks run before each Ready is
+ * handed out, and in tests and the simulator after every call. `verifyState` reads the whole log
+ * and is for those alone.
  */
 import { assert, InvariantError } from '../../base/assert';
 import type { RaftState } from './state';
@@ -26,76 +27,71 @@ export function remember(state: RaftState): StateMemory {
 
 /** Checks one state, in constant time plus a leader's members. Builds details only on failure. */
 export function checkState(state: RaftState): void {
-  const { log, role, term, leaderId } = state;
-  const { id } = state.config;
-  holds(
-    log.appliedIndex <= log.applyingIndex &&
-      log.applyingIndex <= log.commitIndex &&
-      log.applyingIndex <= log.stableIndex,
-    'apply has only what is committed and durable (R28)',
-    state,
-  );
-  holds(log.commitIndex <= log.lastIndex, 'what is committed is in the log', state);
-  holds(log.stableIndex <= log.lastIndex, 'what is durable is in the log', state);
-  holds(log.lastPosition.term <= term, 'no entry is of a later term than its member', state);
-  switch (role) {
-    case 'leader':
-      holds(leaderId === id && state.vote === id, 'a leader knows that it leads', state);
-      checkLeader(state);
-      break;
-    case 'candidate':
-      holds(leaderId === undefined && state.vote === id, 'a candidate votes for itself', state);
-      break;
-    case 'preCandidate':
-      holds(leaderId === undefined, 'a pre-candidate has no leader (R5)', state);
-      break;
-    case 'follower':
-      holds(leaderId !== id, 'a follower does not lead', state);
-      break;
+  const broken = brokenInLog(state) ?? brokenInRole(state);
+  if (broken !== undefined) {
+    const { stableIndex, applyingIndex } = state.log;
+    const { id } = state.config;
+    throw new InvariantError(broken, { id, ...remember(state), stableIndex, applyingIndex });
   }
-  const { waiting, rounds } = state.leaderReads;
-  holds(
-    role === 'leader' || (waiting.length === 0 && rounds.length === 0),
-    'only a leader holds reads',
-    state,
-  );
-  holds(
-    state.transfer === undefined || (role === 'leader' && state.transfer.targetId !== id),
-    'only a leader hands over, to another member (R12)',
-    state,
-  );
-  holds(
-    leaderId !== undefined || state.askedReads.open.length === 0,
-    'no read waits without a leader (R83)',
-    state,
-  );
+  if (state.role === 'leader') checkLeader(state);
 }
 
-/** Checks the transition between two consecutive states of a running member. */
+/** Checks the transition between two states of a running member, any number of calls apart. */
 export function checkDelta(before: StateMemory, after: StateMemory): void {
-  const follows = (isTrue: boolean, what: string): void => {
-    if (!isTrue) throw new InvariantError(what, { ...after, before: JSON.stringify(before) });
-  };
-  follows(after.term >= before.term, 'the term never falls');
-  follows(after.commitIndex >= before.commitIndex, 'commitIndex never falls');
-  follows(after.appliedIndex >= before.appliedIndex, 'appliedIndex never falls');
-  if (after.term > before.term) return;
-  follows(
-    before.vote === undefined || after.vote === before.vote,
-    'a vote is given once a term (R1)',
-  );
-  follows(
-    before.leaderId === undefined ||
-      after.leaderId === undefined ||
-      after.leaderId === before.leaderId,
-    'a term has one leader (R13)',
-  );
-  if (before.role !== 'leader') return;
-  follows(after.role === 'leader' || after.role === 'follower', 'a leader stays or steps down');
-  follows(
-    after.role !== 'leader' || after.lastIndex >= before.lastIndex,
-    'a leader never truncates its log (Raft §3.5)',
-  );
+  const broken = brokenBetween(before, after);
+  if (broken === undefined) return;
+  throw new InvariantError(broken, { ...after, before: JSON.stringify(before) });
+}
+
+function brokenInLog({ log, term }: RaftState): string | undefined {
+  const { appliedIndex, applyingIndex, commitIndex, stableIndex, lastIndex } = log;
+  if (!(appliedIndex <= applyingIndex && applyingIndex <= Math.min(commitIndex, stableIndex))) {
+    return 'apply has only what is committed and durable (R28)';
+  }
+  if (commitIndex > lastIndex) return 'what is committed is in the log';
+  if (stableIndex > lastIndex) return 'what is durable is in the log';
+  return log.lastPosition.term <= term ? undefined : 'no entry is of a later term than its member';
+}
+
+function brokenInRole(state: RaftState): string | undefined {
+  const { role, leaderId, vote, transfer, leaderReads } = state;
+  const { id } = state.config;
+  if (role !== 'leader' && leaderReads.waiting.length + leaderReads.rounds.length > 0) {
+    return 'only a leader holds reads';
+  }
+  if (transfer !== undefined && (role !== 'leader' || transfer.targetId === id)) {
+    return 'only a leader hands over, to another member (R12)';
+  }
+  if (leaderId === undefined && state.askedReads.open.length > 0) {
+    return 'no read waits without a leader (R83)';
+  }
+  switch (role) {
+    case 'leader':
+      return leaderId === id && vote === id ? undefined : 'a leader knows that it leads';
+    case 'candidate':
+      return leaderId === undefined && vote === id ? undefined : 'a candidate votes for itself';
+    case 'preCandidate':
+      return leaderId === undefined ? undefined : 'a pre-candidate has no leader (R5)';
+    case 'follower':
+      return leaderId !== id ? undefined : 'a follower does not lead';
+  }
+}
+
+function brokenBetween(before: StateMemory, after: StateMemory): string | undefined {
+  if (after.term < before.term) return 'the term never falls';
+  if (after.commitIndex < before.commitIndex) return 'commitIndex never falls';
+  if (after.appliedIndex < before.appliedIndex) return 'appliedIndex never falls';
+  if (after.term > before.term) return undefined;
+  const { vote, leaderId } = before;
+  if (vote !== undefined && after.vote !== vote) return 'a vote is given once a term (R1)';
+  if (leaderId !== undefined && after.leaderId !== undefined && after.leaderId !== leaderId) {
+    return 'a term has one leader (R13)';
+  }
+  if (before.role !== 'leader') return undefined;
+  // It may be a pre-candidate by now: `becomePreCandidate` asserts that it stepped down first.
+  if (after.role === 'candidate') return 'a leader stays or steps down';
+  const isTruncated = after.role === 'leader' && after.lastIndex < before.lastIndex;
+  return isTruncated ? 'a leader never truncates its log (Raft §3.5)' : undefined;
 }
 
 /**
@@ -113,29 +109,19 @@ export function verifyState(state: RaftState): void {
 }
 
 function checkLeader(state: RaftState): void {
+  const { lastIndex } = state.log;
   for (const id of state.tracker.memberIds) {
     const progress = state.tracker.progressOf(id);
     if (progress === undefined) throw new InvariantError('every member has a progress', { id });
     const { match, next, sentIndex } = progress;
-    if (match < 0 || match >= next || match > sentIndex || next > state.log.lastIndex + 1) {
+    if (match < 0 || match >= next || match > sentIndex || next > lastIndex + 1) {
       throw new InvariantError('0 <= match < next (R25), match <= sentIndex, next in reach', {
         id,
         match,
         next,
         sentIndex,
-        lastIndex: state.log.lastIndex,
+        lastIndex,
       });
     }
   }
-}
-
-function holds(isTrue: boolean, what: string, state: RaftState): void {
-  if (isTrue) return;
-  const { stableIndex, applyingIndex } = state.log;
-  throw new InvariantError(what, {
-    id: state.config.id,
-    ...remember(state),
-    stableIndex,
-    applyingIndex,
-  });
 }

@@ -52,9 +52,16 @@ function majorityReached(
   voters: readonly MemberId[],
   reached: (id: MemberId) => number | undefined,
 ): number {
-  const values = voters.map((id) => reached(id) ?? 0).sort((a, b) => b - a);
-  // In descending order, a majority has reached at least the value at this position.
-  return values[majorityOf(voters.length) - 1] as number;
+  const needed = majorityOf(voters.length);
+  const values = voters.map((id) => reached(id) ?? 0);
+  // For a handful of voters, counting is cheaper than sorting.
+  let best = 0;
+  for (const value of values) {
+    let count = 0;
+    for (const other of values) if (other >= value) count += 1;
+    if (count >= needed && value > best) best = value;
+  }
+  return best;
 }
 
 function majorityVote(

@@ -35,14 +35,14 @@ export interface RaftLogOptions {
   readonly appliedIndex: Index;
 }
 
-/** Stable and unstable entries as one log. */
+/** Stable and unstable entries as one log. Hold it as `Readonly`: only its methods move indexes. */
 export class RaftLog {
   readonly #reader: LogReader;
-  readonly #unstable: UnstableLog;
-  #commitIndex: Index;
-  #appliedIndex: Index;
+  readonly #unstable: Readonly<UnstableLog>;
+  commitIndex: Index;
+  appliedIndex: Index;
   /** The last index handed to the apply pipeline. */
-  #applyingIndex: Index;
+  applyingIndex: Index;
   /** Batches handed out but not applied yet, by last index and size. */
   #applying: { readonly index: Index; readonly bytes: number }[] = [];
   #applyingBytes = 0;
@@ -56,11 +56,11 @@ export class RaftLog {
     const lastIndex = reader.lastIndex();
     this.#unstable = new UnstableLog((lastIndex + 1) as Index);
     // Only applied entries are ever released.
-    this.#appliedIndex = Math.max(appliedIndex, reader.firstIndex() - 1) as Index;
-    this.#applyingIndex = this.#appliedIndex;
+    this.appliedIndex = Math.max(appliedIndex, reader.firstIndex() - 1) as Index;
+    this.applyingIndex = this.appliedIndex;
     // The store syncs on its own, so it may have applied more than the last stored commitIndex.
-    this.#commitIndex = Math.max(options.commitIndex, this.#appliedIndex) as Index;
-    assert(this.#commitIndex <= lastIndex, 'the log holds all that is committed or applied', {
+    this.commitIndex = Math.max(options.commitIndex, this.appliedIndex) as Index;
+    assert(this.commitIndex <= lastIndex, 'the log holds all that is committed or applied', {
       commitIndex: options.commitIndex,
       appliedIndex,
       lastIndex,
@@ -86,18 +86,6 @@ export class RaftLog {
     return (this.#unstable.offset - 1) as Index;
   }
 
-  get commitIndex(): Index {
-    return this.#commitIndex;
-  }
-
-  get appliedIndex(): Index {
-    return this.#appliedIndex;
-  }
-
-  get applyingIndex(): Index {
-    return this.#applyingIndex;
-  }
-
   get lastPosition(): Position {
     const index = this.lastIndex;
     const term = this.termAt(index);
@@ -107,10 +95,9 @@ export class RaftLog {
 
   /** The term of an entry, also of firstIndex - 1; undefined outside of what is held. */
   termAt(index: Index): Term | undefined {
-    if (index < this.firstIndex - 1 || index > this.lastIndex) return undefined;
     if (index >= this.#unstable.offset) return this.#unstable.termAt(index);
-    if (this.#snapshot !== undefined) return this.#snapshot.term;
-    return this.#reader.termAt(index);
+    if (index < this.firstIndex - 1) return undefined;
+    return this.#snapshot?.term ?? this.#reader.termAt(index);
   }
 
   /** Whether the log has an entry with this index and term. */
@@ -126,11 +113,9 @@ export class RaftLog {
 
   /** Entries in [from, to), limited to `bytesMax` but at least one. */
   entries(from: Index, to: Index, bytesMax: number): readonly Entry[] {
-    assert(
-      from >= this.firstIndex && from <= to && to <= this.lastIndex + 1,
-      'the range is in the log',
-      { from, to, firstIndex: this.firstIndex, lastIndex: this.lastIndex },
-    );
+    const { firstIndex, lastIndex } = this;
+    const isHeld = from >= firstIndex && from <= to && to <= lastIndex + 1;
+    assert(isHeld, 'the range is in the log', { from, to, firstIndex, lastIndex });
     if (from === to) return [];
     const offset = this.#unstable.offset;
     if (from >= offset) return cutToBytes(this.#unstable.slice(from, to), bytesMax);
@@ -179,37 +164,37 @@ export class RaftLog {
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
-    assert(first.index > this.#commitIndex, 'no committed entry is overwritten (R24)', {
+    assert(first.index > this.commitIndex, 'no committed entry is overwritten (R24)', {
       index: first.index,
       term: first.term,
-      commitIndex: this.#commitIndex,
+      commitIndex: this.commitIndex,
     });
     this.#unstable.append(entries);
   }
 
   /** Moves commitIndex forward; never back. */
   commitTo(index: Index): boolean {
-    if (index <= this.#commitIndex) return false;
+    if (index <= this.commitIndex) return false;
     assert(index <= this.lastIndex, 'only what is in the log is committed', {
       index,
       lastIndex: this.lastIndex,
     });
-    this.#commitIndex = index;
+    this.commitIndex = index;
     return true;
   }
 
   /** Replaces the log with a pending snapshot that is ahead of commitIndex (R41). */
   restore(meta: SnapshotMeta): void {
-    assert(meta.index > this.#commitIndex, 'a snapshot takes nothing back', {
+    assert(meta.index > this.commitIndex, 'a snapshot takes nothing back', {
       index: meta.index,
-      commitIndex: this.#commitIndex,
+      commitIndex: this.commitIndex,
     });
     this.#unstable.restore(meta.index);
     this.#snapshot = meta;
     this.#isSnapshotHanded = false;
-    this.#commitIndex = meta.index;
+    this.commitIndex = meta.index;
     // The apply pipeline may finish or drop old entries that it has, but gets no more of them.
-    this.#applyingIndex = meta.index;
+    this.applyingIndex = meta.index;
   }
 
   /** Whether the pending snapshot has yet to be handed to the driver. */
@@ -266,26 +251,22 @@ export class RaftLog {
    * was replaced since must not make the new entries count as durable.
    */
   acknowledgeWrite(ack: StorageAppendAck): boolean {
-    const isMoved = this.#unstable.acknowledge(ack);
-    if (isMoved) {
-      assert(
-        this.#snapshot === undefined,
-        'a snapshot is installed before what follows is stored',
-        {
-          index: this.#snapshot?.index,
-        },
-      );
-      assert(this.#reader.lastIndex() >= this.stableIndex, 'the stable log shows what is durable', {
-        stableIndex: this.stableIndex,
-        readerLastIndex: this.#reader.lastIndex(),
-      });
-    }
-    return isMoved;
+    if (!this.#unstable.acknowledge(ack)) return false;
+    assert(this.#snapshot === undefined, 'a snapshot is installed before what follows is stored', {
+      index: this.#snapshot?.index,
+    });
+    const { stableIndex } = this;
+    const readerLastIndex = this.#reader.lastIndex();
+    assert(readerLastIndex >= stableIndex, 'the stable log shows what is durable', {
+      stableIndex,
+      readerLastIndex,
+    });
+    return true;
   }
 
   /** Whether there are entries to apply and the apply backlog is below `bytesMax`. */
   hasAppliable(bytesMax: number): boolean {
-    return this.#applyingIndex < this.#appliableIndex && !this.isApplyBacklogFull(bytesMax);
+    return this.applyingIndex < this.#appliableIndex && !this.isApplyBacklogFull(bytesMax);
   }
 
   /** Whether the entries that are handed out but not applied have reached `bytesMax`. */
@@ -299,13 +280,13 @@ export class RaftLog {
    */
   handToApply(bytesMax: number): readonly Entry[] {
     if (!this.hasAppliable(bytesMax)) return [];
-    const from = (this.#applyingIndex + 1) as Index;
+    const from = (this.applyingIndex + 1) as Index;
     const entries = this.entries(from, (this.#appliableIndex + 1) as Index, bytesMax);
     const last = entries.at(-1);
     assert(last !== undefined && entries[0]?.index === from, 'apply gets the next entries', {
       from,
     });
-    this.#applyingIndex = last.index;
+    this.applyingIndex = last.index;
     const bytes = bytesOf(entries);
     this.#applying.push({ index: last.index, bytes });
     this.#applyingBytes += bytes;
@@ -314,19 +295,19 @@ export class RaftLog {
 
   /** Records that entries up to `index` are applied. */
   appliedTo(index: Index): void {
-    assert(index <= this.#applyingIndex, 'only what was handed out is applied', {
+    assert(index <= this.applyingIndex, 'only what was handed out is applied', {
       index,
-      applyingIndex: this.#applyingIndex,
+      applyingIndex: this.applyingIndex,
     });
-    if (index <= this.#appliedIndex) return;
-    this.#appliedIndex = index;
+    if (index <= this.appliedIndex) return;
+    this.appliedIndex = index;
     while ((this.#applying[0]?.index ?? Infinity) <= index) {
       this.#applyingBytes -= this.#applying.shift()?.bytes ?? 0;
     }
   }
 
   get #appliableIndex(): Index {
-    return Math.min(this.#commitIndex, this.stableIndex) as Index;
+    return Math.min(this.commitIndex, this.stableIndex) as Index;
   }
 }
 
@@ -335,11 +316,10 @@ export class RaftLog {
  * store entries under the wrong indexes.
  */
 export function assertContiguous(prevIndex: Index, entries: readonly Entry[]): void {
-  for (let i = 0; i < entries.length; i++) {
-    assert(entries[i]?.index === prevIndex + 1 + i, 'entries of an append are contiguous (R31)', {
-      prevIndex,
-      place: i,
-      index: entries[i]?.index,
-    });
-  }
+  let place = 0;
+  while (place < entries.length && entries[place]?.index === prevIndex + 1 + place) place += 1;
+  assert(place === entries.length, 'entries of an append are contiguous (R31)', {
+    prevIndex,
+    place,
+  });
 }

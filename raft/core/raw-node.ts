@@ -19,7 +19,7 @@ import { confChangeRefusal, type ConfChangeRefusal } from './membership';
 import { bytesOf } from './memory-log';
 import type { Message, Proposal } from './message';
 import { tickStrideOf, ticksUntilDue } from './pacing';
-import { ask, type ReadIndexResult } from './read-index';
+import { ask, soleReadIndexOf, type ReadIndexResult } from './read-index';
 import type { Ready, StorageAppendAck } from './ready';
 import { appendProposals, handleUnreachable, hasRoomFor, maybeCommit } from './replication';
 import { noteOwnMatch } from './roles';
@@ -83,7 +83,6 @@ export class RawNode {
   /** Advances the logical clock by one tick (`RaftTiming.tickMs`). */
   tick(): void {
     tick(this.#state);
-    this.#check();
   }
 
   /**
@@ -92,7 +91,6 @@ export class RawNode {
    */
   ticksMissed(ticks: number): void {
     missTicks(this.#state, ticks);
-    this.#check();
   }
 
   /**
@@ -103,14 +101,11 @@ export class RawNode {
    */
   step(message: Message): void {
     step(this.#state, message);
-    this.#check();
   }
 
   /** Proposes entries. Either all are appended, contiguously and in order, or none. */
   propose(proposals: readonly Proposal[]): ProposeResult {
-    const result = propose(this.#state, proposals);
-    this.#check();
-    return result;
+    return propose(this.#state, proposals);
   }
 
   /**
@@ -118,9 +113,7 @@ export class RawNode {
    * rejects it, it becomes an empty entry (see `membership.ts`).
    */
   proposeConfChange(change: ConfChange): ProposeConfChangeResult {
-    const result = proposeConfChange(this.#state, change);
-    this.#check();
-    return result;
+    return proposeConfChange(this.#state, change);
   }
 
   /**
@@ -131,14 +124,16 @@ export class RawNode {
    */
   applyConfChange(confState: ConfState, index: Index): void {
     applyConfChange(this.#state, confState, index);
-    this.#check();
   }
 
   /** Asks for an index that makes a read linearizable (Raft §6.4). Each call has its own key. */
   readIndex(): ReadIndexResult {
-    const result = ask(this.#state);
-    this.#check();
-    return result;
+    return ask(this.#state);
+  }
+
+  /** What `readIndex` would confirm, if this member leads as the only voter (R86). */
+  get soleReadIndex(): Index | undefined {
+    return soleReadIndexOf(this.#state);
   }
 
   /**
@@ -146,9 +141,7 @@ export class RawNode {
    * Proposals are dropped until another member leads or an election timeout has passed (R12).
    */
   transferLeadership(targetId?: MemberId): TransferStart {
-    const result = beginTransfer(this.#state, targetId);
-    this.#check();
-    return result;
+    return beginTransfer(this.#state, targetId);
   }
 
   /** The target of the leadership transfer in progress, if any. */
@@ -159,13 +152,11 @@ export class RawNode {
   /** The transport failed to deliver to a member, or dropped messages queued for it (R34). */
   reportUnreachable(id: MemberId): void {
     handleUnreachable(this.#state, id);
-    this.#check();
   }
 
   /** The connection on which a member's messages arrive is lost, and redialling failed (R14). */
   reportDisconnected(id: MemberId): void {
     handleDisconnect(this.#state, id);
-    this.#check();
   }
 
   /**
@@ -174,7 +165,6 @@ export class RawNode {
    */
   reportSnapshot(id: MemberId, outcome: SnapshotOutcome): void {
     handleSnapshotReport(this.#state, id, outcome);
-    this.#check();
   }
 
   /** The snapshot that is to be installed, handed out or not; undefined without one. */
@@ -188,7 +178,6 @@ export class RawNode {
    */
   storageInstalled(meta: SnapshotMeta): void {
     this.#state.log.installed(meta);
-    this.#check();
   }
 
   /**
@@ -217,8 +206,8 @@ export class RawNode {
    */
   get isPassive(): boolean {
     const { role, leaderId, isPassive, log, config } = this.#state;
-    if (log.isApplyBacklogFull(config.maxCommittedBytesPerReady)) return false;
-    return role === 'follower' && leaderId !== undefined && isPassive();
+    if (role !== 'follower' || leaderId === undefined) return false;
+    return isPassive() && !log.isApplyBacklogFull(config.maxCommittedBytesPerReady);
   }
 
   /** Calls of `tick` so far. */
@@ -229,7 +218,6 @@ export class RawNode {
   /** Campaigns now, if this member may (R10): for tests, and for a start without waiting. */
   campaign(): void {
     campaign(this.#state);
-    this.#check();
   }
 
   /** Whether `ready` would give any work. */
@@ -240,7 +228,7 @@ export class RawNode {
   /** Takes the work; what it hands out is not handed out again. */
   ready(): Ready {
     const ready = collect(this.#state);
-    this.#check();
+    this.check();
     return ready;
   }
 
@@ -251,13 +239,11 @@ export class RawNode {
       noteOwnMatch(this.#state);
       maybeCommit(this.#state);
     }
-    this.#check();
   }
 
   /** Everything up to `index` is applied. */
   storageApplied(index: Index): void {
     this.#state.log.appliedTo(index);
-    this.#check();
   }
 
   /**
@@ -289,7 +275,8 @@ export class RawNode {
     verifyState(this.#state);
   }
 
-  #check(): void {
+  /** Throws if an invariant is broken. `ready` calls it, so no effect of such a state gets out. */
+  check(): void {
     checkState(this.#state);
     const next = remember(this.#state);
     checkDelta(this.#memory, next);

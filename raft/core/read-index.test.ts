@@ -289,3 +289,20 @@ t.test('R87 R53 in a joint configuration the two must be a quorum of both halves
   t.match(network.reads.get(THREE), [{ kind: 'confirmed', index: 1 }]);
   t.end();
 });
+
+t.test('only a sole voter that has committed in its term reads without a round (R80, R86)', (t) => {
+  t.equal(elected(2).member(ONE).node.soleReadIndex, undefined);
+  const network = elected(1);
+  const member = network.member(ONE);
+  t.equal(member.node.soleReadIndex, 2);
+  member.crash();
+  member.start();
+  t.equal(member.node.soleReadIndex, undefined, 'not leading');
+  member.node.campaign();
+  member.take();
+  member.storeOne();
+  t.strictSame([network.status(ONE).role, member.node.soleReadIndex], ['leader', undefined]);
+  network.run();
+  t.equal(member.node.soleReadIndex, 3);
+  t.end();
+});

@@ -39,6 +39,12 @@ export function ask(state: RaftState): ReadIndexResult {
   return { kind: 'asked', key };
 }
 
+/** The read index of a leader that is the only voter, and so has nobody to ask (R86). */
+export function soleReadIndexOf(state: RaftState): Index | undefined {
+  const isAlone = state.role === 'leader' && state.tracker.isSoleVoter(state.config.id);
+  return isAlone && hasCommittedInTerm(state) ? state.log.commitIndex : undefined;
+}
+
 /** Confirms or queues another member's read. A non-leader drops it, and the sender retries. */
 export function handleReadIndex(state: RaftState, message: ReadIndex): void {
   if (state.role !== 'leader') {
@@ -142,6 +148,7 @@ function take(state: RaftState, key: ReadKey): void {
 /** Completes the rounds that a quorum has confirmed, of both halves while joint (R53). */
 export function confirmRounds(state: RaftState): void {
   const { rounds, acknowledged } = state.leaderReads;
+  if (rounds.length === 0) return;
   const confirmed = quorumReached(state.tracker.voters, (id) => acknowledged.get(id));
   for (let batch = rounds[0]; batch !== undefined; batch = rounds[0]) {
     if (batch.number > confirmed) return;

@@ -167,8 +167,9 @@ export function handleAppendEntriesResponse(
           lastIndex: state.log.lastIndex,
         },
       );
-      maybeCommit(state);
-      state.isAppendDue = true;
+      // A response that follows the quorum's usually leaves nothing to do.
+      if (progress.match > state.log.commitIndex) maybeCommit(state);
+      state.isAppendDue ||= progress.next <= state.log.lastIndex || isCommitDue(state, progress);
       return;
     case 'rejected': {
       if (progress.flow.kind === 'snapshotting') noteStillBehind(state, message.from, progress);
@@ -211,15 +212,14 @@ export function respondStale(state: RaftState, to: MemberId): void {
 
 /** Sends one append if the member needs one; returns whether more may follow. */
 function sendAppend(state: RaftState, id: MemberId, progress: Progress): boolean {
-  if (progress.flow.kind === 'snapshotting') return false;
-  const { log } = state;
-  const mayTake = mayTakeEntries(progress);
-  if (progress.flow.kind === 'probe' && !mayTake) return false;
-  const hasEntries = mayTake && progress.next <= log.lastIndex;
+  const { flow } = progress;
+  if (flow.kind === 'snapshotting' || (flow.kind === 'probe' && flow.isPaused)) return false;
+  const { lastIndex } = state.log;
+  const hasEntries = progress.next <= lastIndex && mayTakeEntries(progress);
   if (!hasEntries && !isCommitDue(state, progress)) return false;
   if (!isReachable(state, id, progress)) return false;
   emitAppend(state, id, progress, hasEntries ? takeEntries(state, progress) : []);
-  return hasEntries && progress.next <= log.lastIndex;
+  return hasEntries && progress.next <= lastIndex;
 }
 
 /**

@@ -106,6 +106,7 @@ export function noteStillBehind(state: RaftState, id: MemberId, progress: Progre
 
 /** Takes the members for `Ready.snapshotsDue`, except those that have caught up since. */
 export function takeSnapshotsDue(state: RaftState): readonly MemberId[] {
+  if (state.snapshotsDue.length === 0) return [];
   const due = state.snapshotsDue.filter(
     (id) => state.tracker.progressOf(id)?.flow.kind === 'snapshotting',
   );

@@ -84,8 +84,8 @@ export interface Transfer {
 export interface RaftState extends ElectionBackoff {
   readonly config: RaftConfig;
   readonly random: Random;
-  readonly log: RaftLog;
-  readonly tracker: Tracker;
+  readonly log: Readonly<RaftLog>;
+  readonly tracker: Readonly<Tracker>;
   /** Whether this id belongs to a removed member, and so cannot be reused (R56). */
   readonly isRemovedMember: (id: MemberId) => boolean;
   /** Whether this member has no clients (R16). */

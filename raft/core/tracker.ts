@@ -11,24 +11,22 @@ import { newProgress, type Progress } from './progress';
 import { isQuorum, quorumReached, voteResult, type VoteResult, type VoterSets } from './quorum';
 import type { ConfState, Index, MemberId } from './types';
 
-/** Progress and votes of all members. */
+/** Progress and votes of all members. Hold it as `Readonly`: only `restore` changes the members. */
 export class Tracker {
-  readonly #limits: InflightLimits;
-  #confState: ConfState;
-  #voters: VoterSets;
-  #memberIds: readonly MemberId[] = [];
+  /** The window of each follower. */
+  readonly inflightLimits: InflightLimits;
+  confState: ConfState;
+  voters: VoterSets;
+  /** Voters of both halves, then learners, each once. */
+  memberIds: readonly MemberId[] = [];
   readonly #progress = new Map<MemberId, Progress>();
   readonly #votes = new Map<MemberId, boolean>();
 
   constructor(confState: ConfState, limits: InflightLimits) {
-    this.#limits = limits;
-    this.#confState = confState;
-    this.#voters = { incoming: confState.voters, outgoing: confState.votersOutgoing };
+    this.inflightLimits = limits;
+    this.confState = confState;
+    this.voters = { incoming: confState.voters, outgoing: confState.votersOutgoing };
     this.restore(confState, 1 as Index);
-  }
-
-  get confState(): ConfState {
-    return this.#confState;
   }
 
   /**
@@ -36,21 +34,7 @@ export class Tracker {
    * tell what a quorum is.
    */
   get hasConfiguration(): boolean {
-    return this.#voters.incoming.length > 0;
-  }
-
-  get voters(): VoterSets {
-    return this.#voters;
-  }
-
-  /** The window of each follower. */
-  get inflightLimits(): InflightLimits {
-    return this.#limits;
-  }
-
-  /** Voters of both halves, then learners, each once. */
-  get memberIds(): readonly MemberId[] {
-    return this.#memberIds;
+    return this.voters.incoming.length > 0;
   }
 
   /** Sets the configuration. New members are probed from `next`. */
@@ -58,10 +42,10 @@ export class Tracker {
     assert(confState.voters.length <= RAFT_LIMITS.votersMax, 'a configuration is within limits', {
       voters: confState.voters.length,
     });
-    this.#confState = confState;
-    this.#voters = { incoming: confState.voters, outgoing: confState.votersOutgoing };
-    this.#memberIds = membersOf(confState);
-    const members = new Set(this.#memberIds);
+    this.confState = confState;
+    this.voters = { incoming: confState.voters, outgoing: confState.votersOutgoing };
+    this.memberIds = membersOf(confState);
+    const members = new Set(this.memberIds);
     for (const id of [...this.#progress.keys()]) if (!members.has(id)) this.#progress.delete(id);
     for (const id of members) {
       if (this.#progress.has(id)) continue;
@@ -71,7 +55,7 @@ export class Tracker {
   }
 
   isVoter(id: MemberId): boolean {
-    return this.#voters.incoming.includes(id) || this.#voters.outgoing.includes(id);
+    return this.voters.incoming.includes(id) || this.voters.outgoing.includes(id);
   }
 
   isLearner(id: MemberId): boolean {
@@ -80,7 +64,7 @@ export class Tracker {
 
   /** Whether `id` is the only voter. */
   isSoleVoter(id: MemberId): boolean {
-    const { incoming, outgoing } = this.#voters;
+    const { incoming, outgoing } = this.voters;
     return incoming.length === 1 && incoming[0] === id && outgoing.every((other) => other === id);
   }
 
@@ -91,18 +75,18 @@ export class Tracker {
 
   /** Resets every member's progress at the start of a term. */
   resetProgress(next: Index): void {
-    for (const id of this.#memberIds) this.#progress.set(id, newProgress(next));
+    for (const id of this.memberIds) this.#progress.set(id, newProgress(next));
   }
 
   /** The largest index that a quorum has durably (Raft §3.5); the caller checks its term (R20). */
   quorumMatch(): Index {
-    return quorumReached(this.#voters, (id) => this.#progress.get(id)?.match) as Index;
+    return quorumReached(this.voters, (id) => this.#progress.get(id)?.match) as Index;
   }
 
   /** Whether a quorum, counting `selfId`, has responded since the last call. */
   takeQuorumActive(selfId: MemberId): boolean {
     const isActive = isQuorum(
-      this.#voters,
+      this.voters,
       (id) => id === selfId || this.#progress.get(id)?.isRecentlyActive === true,
     );
     for (const progress of this.#progress.values()) {
@@ -128,6 +112,6 @@ export class Tracker {
   /** Counts a vote; the first one of a member stays. */
   recordVote(id: MemberId, isGranted: boolean): VoteResult {
     if (!this.#votes.has(id)) this.#votes.set(id, isGranted);
-    return voteResult(this.#voters, this.#votes);
+    return voteResult(this.voters, this.#votes);
   }
 }

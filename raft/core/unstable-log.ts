@@ -20,11 +20,14 @@ interface Write {
   validTo: Index;
 }
 
-/** Entries above the stable log. */
+/** Entries above the stable log. Hold it as `Readonly`: only its methods move the indexes. */
 export class UnstableLog {
-  /** Invariant: #entries[i].index === #offset + i. */
+  /** Invariant: #entries[i].index === offset + i. */
   #entries: Entry[] = [];
-  #offset: Index;
+  /** The index of the first entry that is not known to be durable. */
+  offset: Index;
+  /** The last index, offset - 1 without entries. */
+  lastIndex: Index;
   /** Invariant: 0 <= #handed <= #entries.length. */
   #handed = 0;
   /** In the order of their numbers. */
@@ -33,17 +36,8 @@ export class UnstableLog {
 
   /** `offset` is the index after the last stable entry. */
   constructor(offset: Index) {
-    this.#offset = offset;
-  }
-
-  /** The index of the first entry that is not known to be durable. */
-  get offset(): Index {
-    return this.#offset;
-  }
-
-  /** The last index, offset - 1 without entries. */
-  get lastIndex(): Index {
-    return (this.#offset + this.#entries.length - 1) as Index;
+    this.offset = offset;
+    this.lastIndex = (offset - 1) as Index;
   }
 
   /** Whether there is something for the writer. */
@@ -53,17 +47,17 @@ export class UnstableLog {
 
   /** The term of an entry held here. */
   termAt(index: Index): Term | undefined {
-    return this.#entries[index - this.#offset]?.term;
+    return this.#entries[index - this.offset]?.term;
   }
 
   /** Entries of [from, to), all held here. */
   slice(from: Index, to: Index): readonly Entry[] {
-    assert(from >= this.#offset && to <= this.lastIndex + 1 && from <= to, 'the range is held', {
+    assert(from >= this.offset && to <= this.lastIndex + 1 && from <= to, 'the range is held', {
       from,
       to,
-      offset: this.#offset,
+      offset: this.offset,
     });
-    return this.#entries.slice(from - this.#offset, to - this.#offset);
+    return this.#entries.slice(from - this.offset, to - this.offset);
   }
 
   /** Appends contiguous entries; what is at and above the first one's index is replaced. */
@@ -74,13 +68,14 @@ export class UnstableLog {
       first: first.index,
       lastIndex: this.lastIndex,
     });
-    if (first.index <= this.lastIndex || first.index < this.#offset) this.#truncate(first.index);
+    if (first.index <= this.lastIndex || first.index < this.offset) this.#truncate(first.index);
     for (const entry of entries) {
       assert(entry.index === this.lastIndex + 1, 'entries are contiguous (R31)', {
         index: entry.index,
         lastIndex: this.lastIndex,
       });
       this.#entries.push(entry);
+      this.lastIndex = entry.index;
     }
   }
 
@@ -116,12 +111,12 @@ export class UnstableLog {
       { index: ack.index, term: ack.term },
     );
     if (write.validTo < write.ack.index) mark('acknowledged write was overwritten');
-    if (write.validTo < this.#offset) return false;
-    const count = write.validTo + 1 - this.#offset;
+    if (write.validTo < this.offset) return false;
+    const count = write.validTo + 1 - this.offset;
     assert(count <= this.#handed, 'only what the writer had becomes durable', { count });
     this.#entries = this.#entries.slice(count);
     this.#handed -= count;
-    this.#offset = (write.validTo + 1) as Index;
+    this.offset = (write.validTo + 1) as Index;
     return true;
   }
 
@@ -130,17 +125,19 @@ export class UnstableLog {
     assert(index > 0, 'a snapshot stands for something', { index });
     this.#entries = [];
     this.#handed = 0;
-    this.#offset = (index + 1) as Index;
+    this.offset = (index + 1) as Index;
+    this.lastIndex = index;
     // In-flight writes belong to the discarded log (R27).
     for (const write of this.#writes) write.validTo = Math.min(write.validTo, index) as Index;
   }
 
   #truncate(from: Index): void {
-    const keep = Math.max(0, from - this.#offset);
+    const keep = Math.max(0, from - this.offset);
     this.#entries.length = keep;
+    this.lastIndex = (from - 1) as Index;
     this.#handed = Math.min(this.#handed, keep);
     // Below the offset: durable entries are about to be replaced, so they count no longer.
-    if (from < this.#offset) this.#offset = from;
+    if (from < this.offset) this.offset = from;
     for (const write of this.#writes) {
       if (write.validTo >= from) write.validTo = (from - 1) as Index;
     }

@@ -220,7 +220,8 @@ function proposerOf(node: RaftNode, explain: (message: string) => string): Propo
   };
   return {
     propose: (data) => node.propose(data).catch(rethrow),
-    readIndex: (signal) => node.readIndex(signal).catch(rethrow),
+    readIndex: () => node.readIndex().catch(rethrow),
+    soleReadIndex: () => node.soleReadIndex(),
     leadership: () => node.leadership(),
     onLeadershipChange: (listener) => node.onLeadershipChange(listener),
   };

@@ -30,11 +30,12 @@ export class AppendPipeline {
     const { wal } = this.#options;
     const { hardState, entries, mustSync, messagesAfterAppend } = ready;
     this.#hardState = hardState ?? this.#hardState;
-    if (hardState === undefined && entries.length === 0 && messagesAfterAppend.length === 0) return;
+    // A new commitIndex alone is stored with the next write.
+    if (!mustSync && messagesAfterAppend.length === 0) return;
     const isSplit = wal.reserve === 'noSpace' && messagesAfterAppend.some(isVote);
     if (isSplit) this.#saveVotes(messagesAfterAppend.filter(isVote));
     wal.save({
-      hardState,
+      hardState: this.#hardState,
       entries,
       mustSync,
       onDurable: () => {

@@ -23,7 +23,7 @@ import type { StateMachine } from './state-machine';
 /**
  * Limits of one apply call; a larger entry goes alone. A call blocks the event loop and delays
  * heartbeats (R92), so this is about 5 ms of small puts. Thousands of entries may have queued up
- * while the state machine made room for them.
+ * while the state machine made room for them, so the event loop gets a turn after this much.
  */
 const CALL_LIMITS = { entries: 256, bytes: 128 * 1024 } as const;
 
@@ -33,6 +33,8 @@ export interface ApplyPipelineOptions {
   readonly confState: ConfState;
   /** Whether entries may wait for `flush`, to share one call (R16). */
   readonly mayDefer: () => boolean;
+  /** Calls `resume` once timers and pending input have had a turn (R92). */
+  readonly pause: (resume: () => void) => void;
   /** Makes this member's commitIndex durable. */
   readonly syncCommit: () => Promise<void>;
   /** Everything up to this index is applied. */
@@ -52,12 +54,15 @@ export class ApplyPipeline {
   #confState: ConfState;
   #waiting: Entry[] = [];
   #lastIndex: number;
-  #isRunning = false;
+  /** What was applied since the last pause. */
+  #slice = { entries: 0, bytes: 0 };
+  #isPaused = false;
   #isHeld = false;
   #isStopped = false;
   #onStopped: () => void = () => undefined;
   readonly #stopped = new Promise<void>((resolve) => (this.#onStopped = resolve));
-  #run: Promise<void> = Promise.resolve();
+  /** The call in progress, if it had to wait. */
+  #run: Promise<void> | undefined;
 
   constructor(options: ApplyPipelineOptions) {
     this.#options = options;
@@ -83,15 +88,31 @@ export class ApplyPipeline {
       this.#lastIndex = entry.index;
       this.#waiting.push(entry);
     }
+  }
+
+  /** Applies the queued entries, unless they may wait to share a call with later ones. */
+  flushIfDue(): void {
+    if (this.#waiting.length === 0) return;
     if (!this.#options.mayDefer() || isUrgent(this.#waiting)) this.flush();
     else mark('passive follower defers apply');
   }
 
-  /** Starts to apply deferred entries. */
+  /** Applies the queued entries: within this call, until something has to wait. */
   flush(): void {
-    if (this.#isRunning || this.#waiting.length === 0) return;
-    this.#isRunning = true;
-    this.#run = this.#applyAll();
+    try {
+      while (this.#waiting.length > 0 && this.#run === undefined) {
+        if (this.#isPaused || this.#isHeld || this.#isStopped) return;
+        this.#run = this.#apply(this.#takeBatch())?.then(
+          () => {
+            this.#run = undefined;
+            this.flush();
+          },
+          (error: unknown) => this.#fail(error),
+        );
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   /** Waits for the running call and drops queued entries, which the snapshot covers (R43). */
@@ -119,33 +140,29 @@ export class ApplyPipeline {
     await this.#run;
   }
 
-  async #applyAll(): Promise<void> {
-    const { stateMachine, onApplied, onConfChange, onFailure } = this.#options;
-    try {
-      while (this.#waiting.length > 0 && !this.#isStopped && !this.#isHeld) {
-        const entries = this.#takeBatch();
-        const last = entries.at(-1);
-        if (last === undefined) break;
-        const isChange = last.kind === 'confChange';
-        const confState = isChange ? confStateAfter(this.#confState, last) : this.#confState;
-        if (isChange && !(await this.#isCommitSynced())) return;
-        await stateMachine.apply(entries, confState);
-        this.#confState = confState;
-        if (isChange) onConfChange(confState, last);
-        else onApplied(last.index);
-      }
-    } catch (error) {
-      this.#isStopped = true;
-      onFailure(error);
-    } finally {
-      this.#isRunning = false;
-    }
+  #apply(entries: readonly Entry[]): Promise<void> | undefined {
+    const { stateMachine, onApplied } = this.#options;
+    const last = entries.at(-1) as Entry;
+    if (last.kind === 'confChange') return this.#applyChange(entries, last);
+    const applying = stateMachine.apply(entries, this.#confState);
+    if (applying !== undefined) return Promise.resolve(applying).then(() => onApplied(last.index));
+    onApplied(last.index);
+    return undefined;
   }
 
-  /** False if stopped. A full disk may block the sync, but must not block shutdown. */
-  async #isCommitSynced(): Promise<boolean> {
+  async #applyChange(entries: readonly Entry[], change: Entry): Promise<void> {
+    const confState = confStateAfter(this.#confState, change);
+    // A full disk may block the sync, but must not block shutdown.
     await Promise.race([this.#options.syncCommit(), this.#stopped]);
-    return !this.#isStopped;
+    if (this.#isStopped) return;
+    await this.#options.stateMachine.apply(entries, confState);
+    this.#confState = confState;
+    this.#options.onConfChange(confState, change);
+  }
+
+  #fail(error: unknown): void {
+    this.#isStopped = true;
+    this.#options.onFailure(error);
   }
 
   /** The queued entries that fit one call, up to and including the first membership change. */
@@ -153,22 +170,39 @@ export class ApplyPipeline {
     let bytes = 0;
     let count = 0;
     for (const { kind, data } of this.#waiting) {
+      const isFull = count >= CALL_LIMITS.entries || bytes + data.length > CALL_LIMITS.bytes;
+      if (isFull && count > 0) break;
       bytes += data.length;
-      if (count > 0 && (count >= CALL_LIMITS.entries || bytes > CALL_LIMITS.bytes)) break;
       count += 1;
       if (kind === 'confChange') break;
     }
+    this.#pauseIfDue(count, bytes);
     return this.#waiting.splice(0, count);
+  }
+
+  /** Counts across calls, because the core may hand out a backlog in small Readys. */
+  #pauseIfDue(entries: number, bytes: number): void {
+    this.#slice.entries += entries;
+    this.#slice.bytes += bytes;
+    if (this.#slice.entries < CALL_LIMITS.entries && this.#slice.bytes < CALL_LIMITS.bytes) return;
+    this.#slice = { entries: 0, bytes: 0 };
+    this.#isPaused = true;
+    this.#options.pause(() => {
+      this.#isPaused = false;
+      this.flush();
+    });
   }
 }
 
 /** Whether the entries fill a call or change the membership. */
 function isUrgent(entries: readonly Entry[]): boolean {
-  return (
-    entries.length >= CALL_LIMITS.entries ||
-    entries.some(({ kind }) => kind === 'confChange') ||
-    entries.reduce((bytes, { data }) => bytes + data.length, 0) >= CALL_LIMITS.bytes
-  );
+  if (entries.length >= CALL_LIMITS.entries) return true;
+  let bytes = 0;
+  for (const { kind, data } of entries) {
+    if (kind === 'confChange') return true;
+    bytes += data.length;
+  }
+  return bytes >= CALL_LIMITS.bytes;
 }
 
 /** An invalid or malformed change is a no-op, however it got into the log. */

@@ -20,11 +20,13 @@ export async function applyWholeLog(member: Parameters<typeof checkStart>[0]): P
       stateMachine,
       confState,
       mayDefer: () => false,
+      pause: (resume) => void Promise.resolve().then(resume),
       syncCommit: () => Promise.resolve(),
       onApplied,
       onConfChange: onApplied,
       onFailure: reject,
     });
     pipeline.push(wal.log.entries((appliedIndex + 1) as Index, (lastIndex + 1) as Index, Infinity));
+    pipeline.flush();
   });
 }

@@ -11,14 +11,10 @@ export interface Leadership {
 /** Keeps the last known leadership. */
 export class LeadershipWatch {
   readonly #listeners = new Set<(leadership: Leadership) => void>();
-  #current: Leadership;
+  current: Leadership;
 
   constructor(term: number) {
-    this.#current = { term, isLeader: false, leaderId: undefined };
-  }
-
-  get current(): Leadership {
-    return this.#current;
+    this.current = { term, isLeader: false, leaderId: undefined };
   }
 
   watch(tell: (leadership: Leadership) => void): () => void {
@@ -28,7 +24,7 @@ export class LeadershipWatch {
 
   /** Updates from a Ready, and notifies listeners if anything changed. */
   update(term: Term | undefined, soft: SoftState | undefined): void {
-    const before = this.#current;
+    const before = this.current;
     const leaderId = soft === undefined ? before.leaderId : soft.leaderId;
     const isLeader = soft === undefined ? before.isLeader : soft.role === 'leader';
     const next: Leadership = { term: term ?? before.term, isLeader, leaderId };
@@ -37,7 +33,7 @@ export class LeadershipWatch {
       next.leaderId === before.leaderId &&
       next.isLeader === before.isLeader;
     if (isSame) return;
-    this.#current = next;
+    this.current = next;
     for (const tell of [...this.#listeners]) tell(next);
   }
 }

@@ -316,3 +316,38 @@ t.test('the same seed gives the same run', async (t) => {
   };
   t.equal(await run(), await run());
 });
+
+t.test('a backlog of synchronous applies lets timers run, however it is cut (R92)', async (t) => {
+  for (const [count, bytes, maxCommittedBytesPerReady, expected] of [
+    [1_000, 1, 1 << 22, 256],
+    [1_000, 1, 1, 256],
+    [40, 16 * 1024, 1 << 22, 8],
+  ] as const) {
+    const cluster = new Cluster('backlog', 1);
+    cluster.settings = { maxCommittedBytesPerReady };
+    cluster.segmentBytes = 1 << 20;
+    await cluster.startAll();
+    const { node, machine } = await cluster.untilLeader();
+    await cluster.simulator.runFor(100);
+    machine.isSynchronous = true;
+    for (let i = 0; i < count; i++) void node.propose(utf8('x'.repeat(bytes)));
+    const { items } = cluster.list(node.status().id);
+    let [seen, mostAtOnce] = [0, 0];
+    await cluster.simulator.runUntil('all is applied', () => {
+      [seen, mostAtOnce] = [items.length, Math.max(mostAtOnce, items.length - seen)];
+      return seen === count;
+    });
+    t.equal(mostAtOnce, expected);
+  }
+});
+
+t.test('a synchronous apply that throws ends the node (R95)', async (t) => {
+  const cluster = new Cluster('throws', 1);
+  await cluster.startAll();
+  const { node, machine, ended } = await cluster.untilLeader();
+  await cluster.simulator.runFor(100);
+  machine.isSynchronous = true;
+  machine.failure = new Error('broken');
+  void node.propose(utf8('x'));
+  t.equal(await cluster.simulator.runUntilSettled(ended), machine.failure);
+});

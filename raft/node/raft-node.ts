@@ -14,7 +14,6 @@
  * R95): silent continuation is divergence.
  */
 import { whenAborted } from '../../base/async/abortable';
-import { noFaults } from '../../base/ports/fault-point';
 import { toError } from '../../base/thrown';
 import type {
   ConfChange,
@@ -57,12 +56,11 @@ export class RaftNode {
   readonly #confChanges = new PendingConfChanges();
   readonly #members = new MemberFilter();
   readonly #snapshots: SnapshotTransfer;
-  readonly #leadership: LeadershipWatch;
+  readonly #leadership: Readonly<LeadershipWatch>;
   readonly #disk: DiskHealth;
-  readonly #runTurn: () => void;
   readonly #failed: Promise<never>;
   #fail: (error: unknown) => void = () => undefined;
-  #outbox: Message[] = [];
+  readonly #outbox: Message[] = [];
   #isTurnDue = false;
   #state: 'created' | 'running' | 'closed' = 'created';
   #ticker: Ticker | undefined;
@@ -80,13 +78,14 @@ export class RaftNode {
       wal,
       release: (messages) => {
         this.#queue(messages);
-        this.#scheduleTurn();
+        this.#scheduleTurnIfNeeded();
       },
     });
     this.#apply = new ApplyPipeline({
       stateMachine,
       confState,
       mayDefer: () => this.#core.isPassive,
+      pause: (resume) => void options.clock.after(0, resume),
       syncCommit: () => this.#append.syncCommit(),
       onApplied: (index) => this.#onApplied(index),
       onConfChange: (next, entry) => this.#onConfChange(next, entry),
@@ -106,7 +105,6 @@ export class RaftNode {
     this.#transfers = new PendingTransfers(memberId, 3 * settings.electionTimeoutTicks);
     this.#leadership = new LeadershipWatch(wal.log.initialState().hardState?.term ?? 0);
     this.#disk = new DiskHealth({ wal, ...settings, logger, core: this.#core });
-    this.#runTurn = () => this.#turn();
     this.#failed = new Promise((_resolve, reject) => {
       this.#fail = (error) => {
         this.#state = 'closed';
@@ -178,6 +176,11 @@ export class RaftNode {
     const index = this.#reads.add(signal);
     this.#scheduleTurn();
     return index;
+  }
+
+  /** The same index at once, if this member leads as the only voter (R86). */
+  soleReadIndex(): Index | undefined {
+    return this.#state === 'running' ? this.#core.soleReadIndex : undefined;
   }
 
   /**
@@ -276,22 +279,29 @@ export class RaftNode {
   #scheduleTurn(): void {
     if (this.#isTurnDue) return;
     this.#isTurnDue = true;
-    void SETTLED.then(this.#runTurn);
+    void SETTLED.then(() => this.#turn());
+  }
+
+  /** Most ticks, syncs and applies leave nothing to do. */
+  #scheduleTurnIfNeeded(): void {
+    const isIdle = this.#outbox.length === 0 && this.#proposals.isEmpty && this.#transfers.isEmpty;
+    if (!isIdle || this.#core.hasReady) this.#scheduleTurn();
   }
 
   #turn(): void {
     this.#isTurnDue = false;
     if (this.#state !== 'running') return;
     try {
-      void (this.#options.faultPoint ?? noFaults)('raftBeforeTurn');
+      void this.#options.faultPoint?.('raftBeforeTurn');
       if (!this.#proposals.isEmpty && !this.#options.wal.isSyncing) this.#flushProposals();
-      this.#reads.ask(() => this.#core.readIndex());
+      this.#reads.ask();
       while (this.#core.hasReady) this.#carryOut(this.#core.ready());
       this.#snapshots.endTurn();
-      this.#flushOutbox();
-      if (!this.#core.isPassive) this.#apply.flush();
+      if (this.#outbox.length > 0) this.#options.transport.send(this.#outbox.splice(0));
       this.#transfers.check(this.#leadership.current, this.#core.transferTargetId);
       this.#ticker?.adjust();
+      // Last, so that no message waits for it.
+      this.#apply.flushIfDue();
     } catch (error) {
       this.#fail(error);
     }
@@ -323,13 +333,6 @@ export class RaftNode {
     for (const message of messages) this.#outbox.push(message);
   }
 
-  #flushOutbox(): void {
-    if (this.#outbox.length === 0) return;
-    const messages = this.#outbox;
-    this.#outbox = [];
-    this.#options.transport.send(messages);
-  }
-
   #flushProposals(): void {
     const error = forwardingError(this.#leadership.current, this.#options.transport);
     if (error !== undefined) this.#proposals.rejectAll(error);
@@ -348,11 +351,10 @@ export class RaftNode {
   }
 
   #receive(messages: readonly Message[]): void {
-    for (const message of messages) if (this.#admits(message)) this.#core.step(message);
-  }
-
-  #admits(message: Message): boolean {
-    return this.#disk.admits(message) && this.#members.admits(message, this.#apply.confState);
+    for (const message of messages) {
+      if (!this.#disk.admits(message)) continue;
+      if (this.#members.admits(message, this.#apply.confState)) this.#core.step(message);
+    }
   }
 
   #tick(): void {
@@ -360,11 +362,11 @@ export class RaftNode {
       this.#core.tick();
       // A stuck disk must not keep proposals from the other members (R28).
       if (!this.#proposals.isEmpty) this.#flushProposals();
-      this.#reads.tick(() => this.#core.readIndex());
+      this.#reads.tick();
       this.#transfers.tick();
       this.#apply.flush();
       if (this.#disk.tick(this.#leadership.current.isLeader)) void this.transferLeadership();
-      if (this.#core.hasReady || !this.#transfers.isEmpty) this.#scheduleTurn();
+      this.#scheduleTurnIfNeeded();
     } catch (error) {
       this.#fail(error);
     }
@@ -386,9 +388,10 @@ export class RaftNode {
 
   #afterApply(): void {
     const { stateMachine, wal, retention = DEFAULT_LOG_RETENTION } = this.#options;
-    this.#scheduleTurn();
-    const released = releaseLog(wal, stateMachine, retention, this.#snapshots.neededIndex());
-    released.catch((error: unknown) => this.#fail(error));
+    this.#scheduleTurnIfNeeded();
+    releaseLog(wal, stateMachine, retention, () => this.#snapshots.neededIndex())?.catch(
+      this.#fail,
+    );
   }
 }
 

@@ -5,7 +5,7 @@
  */
 import { abortable } from '../../base/async/abortable';
 import { mark } from '../../base/mark';
-import type { Index, ReadIndexResult, ReadState } from '../core';
+import type { Index, RawNode, ReadState } from '../core';
 import { raftError, type RaftError } from '../errors';
 import { LeaseReads, type LeaseReadsOptions } from './lease-reads';
 
@@ -36,6 +36,7 @@ const RETRY_GROWTH_MAX = 8;
 
 /** Batches reads into ReadIndex rounds, and retries rounds that time out. */
 export class PendingReads {
+  readonly #core: RawNode;
   readonly #retryTicks: number;
   #waiting: Reader[] = [];
   readonly #rounds = new Map<number, Round>();
@@ -43,9 +44,10 @@ export class PendingReads {
   #leaseAnswers = 0;
 
   /** `retryTicks` is the initial timeout of a round. */
-  constructor(retryTicks: number, lease: LeaseReadsOptions) {
+  constructor(retryTicks: number, options: LeaseReadsOptions & { readonly core: RawNode }) {
+    this.#core = options.core;
     this.#retryTicks = retryTicks;
-    this.#leaseReads = new LeaseReads(lease);
+    this.#leaseReads = new LeaseReads(options);
   }
 
   /** Joins the next round. An abort ends the wait with the signal's reason. */
@@ -56,7 +58,7 @@ export class PendingReads {
   }
 
   /** Starts a round for the waiting reads if the limit allows, or serves them from the lease. */
-  ask(readIndex: () => ReadIndexResult): void {
+  ask(): void {
     if (this.#waiting.length === 0) return;
     const leaseIndex = this.#leaseReads.readIndex();
     if (leaseIndex !== undefined) {
@@ -67,14 +69,14 @@ export class PendingReads {
     if (this.#rounds.size >= ROUNDS_MAX) return;
     const readers = this.#waiting;
     this.#waiting = [];
-    this.#begin(readers, readIndex(), this.#retryTicks);
+    this.#begin(readers, this.#retryTicks);
   }
 
   get leaseUse(): LeaseUse {
     return { answers: this.#leaseAnswers, holds: this.#leaseReads.holds };
   }
 
-  /** Settles the round that the core has completed. */
+  /** Settles the round that the core has completed, which makes room for the next. */
   settle(state: ReadState): void {
     const { counter } = state.key;
     const round = this.#rounds.get(counter);
@@ -84,18 +86,20 @@ export class PendingReads {
       if (state.kind === 'confirmed') reader.resolve(state.index);
       else reader.reject(leaderChanged());
     }
+    this.ask();
   }
 
   /** Called after each tick of the core; retries rounds that have timed out. */
-  tick(readIndex: () => ReadIndexResult): void {
+  tick(): void {
     this.#leaseReads.noteTicks();
+    if (this.#rounds.size === 0) return;
     for (const [counter, round] of [...this.#rounds]) {
       round.ticks += 1;
       if (round.ticks < round.retryTicks) continue;
       this.#rounds.delete(counter);
       mark('forwarded read retried');
       const retryTicks = Math.min(2 * round.retryTicks, RETRY_GROWTH_MAX * this.#retryTicks);
-      this.#begin(round.readers, readIndex(), retryTicks);
+      this.#begin(round.readers, retryTicks);
     }
   }
 
@@ -108,7 +112,8 @@ export class PendingReads {
     for (const reader of readers) reader.reject(error);
   }
 
-  #begin(readers: readonly Reader[], result: ReadIndexResult, retryTicks: number): void {
+  #begin(readers: readonly Reader[], retryTicks: number): void {
+    const result = this.#core.readIndex();
     if (result.kind === 'asked') {
       this.#rounds.set(result.key.counter, { readers, retryTicks, ticks: 0 });
       return;

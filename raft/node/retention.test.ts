@@ -17,7 +17,12 @@ t.test('the log is released by count and by bytes, never beyond what is durable 
     dataBytes: number,
     { first = 1, neededIndex = Infinity } = {},
   ): unknown => {
-    const log = { firstIndex: first as Index, lastIndex: last as Index, dataBytes, neededIndex };
+    const log = {
+      firstIndex: first as Index,
+      lastIndex: last as Index,
+      dataBytes,
+      neededIndex: () => neededIndex,
+    };
     return releasableIndex({ ...log, durableAppliedIndex: durable as Index }, retention);
   };
   t.equal(released(149, 149, 0), undefined, 'not for a few');

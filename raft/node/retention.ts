@@ -49,12 +49,12 @@ export interface HeldLog {
    */
   readonly durableAppliedIndex: Index;
   /** An active member still needs the entries after this; Infinity if none is behind. */
-  readonly neededIndex: number;
+  readonly neededIndex: () => number;
 }
 
 /** The index up to which the log is to be released now; undefined for not yet. */
 export function releasableIndex(log: HeldLog, retention: LogRetention): Index | undefined {
-  const { firstIndex, lastIndex, dataBytes, durableAppliedIndex, neededIndex } = log;
+  const { firstIndex, lastIndex, dataBytes, durableAppliedIndex } = log;
   const { catchUpEntries, releaseEveryEntries, releaseEveryBytes } = retention;
   const count = lastIndex - firstIndex + 1;
   if (count === 0) return undefined;
@@ -70,6 +70,7 @@ export function releasableIndex(log: HeldLog, retention: LogRetention): Index | 
   const tail = Math.min(catchUpEntries, ENTRIES_MIN);
   const allowed = Math.min(wanted, durableAppliedIndex - tail) as Index;
   if (allowed < firstIndex) return undefined;
+  const neededIndex = log.neededIndex();
   // A snapshot's receiver needs the entries after it, or it would need snapshots forever.
   const isAwaited = weight <= releaseEveryBytes * LAGGING_FACTOR && neededIndex < allowed;
   if (!isAwaited) return allowed;
@@ -77,13 +78,13 @@ export function releasableIndex(log: HeldLog, retention: LogRetention): Index | 
   return neededIndex - held >= count / 8 ? (neededIndex as Index) : undefined;
 }
 
-/** Releases what {@link releasableIndex} allows; rejects if the WAL fails. */
-export async function releaseLog(
+/** Releases what {@link releasableIndex} allows, if anything; rejects if the WAL fails. */
+export function releaseLog(
   wal: Wal,
   stateMachine: StateMachine,
   retention: LogRetention,
-  neededIndex: number,
-): Promise<void> {
+  neededIndex: () => number,
+): Promise<void> | undefined {
   const { log } = wal;
   const held: HeldLog = {
     firstIndex: log.firstIndex(),
@@ -93,5 +94,5 @@ export async function releaseLog(
     neededIndex,
   };
   const index = releasableIndex(held, retention);
-  if (index !== undefined) await wal.releaseUpTo(index);
+  return index === undefined ? undefined : wal.releaseUpTo(index);
 }

@@ -189,18 +189,17 @@ t.test('waiting reads use the lease, or else start a round (R84)', async (t) => 
   const pending = new PendingReads(100, { core, clock, settings: SETTINGS });
   for (let tick = 0; tick < 2 * SETTINGS.heartbeatTicks; tick++) {
     pass(1);
-    pending.tick(() => core.readIndex());
+    pending.tick();
   }
   const first = pending.add(undefined);
-  pending.ask(() => {
-    throw new Error('Cannot be asked as there is a lease: received a question');
-  });
+  pending.ask();
+  t.notOk(core.hasReady, 'no round begins');
   t.equal(await first, 1);
   t.same(pending.leaseUse, { answers: 1, holds: true }, 'a read with a result checks again');
   clock.stall(ELECTION_MS);
   t.same(pending.leaseUse, { answers: 1, holds: false });
   const second = pending.add(undefined);
-  pending.ask(() => core.readIndex());
+  pending.ask();
   network.checker.onAsked(network.member(ONE), { incarnation: 1, counter: 1 });
   network.run();
   for (const state of network.reads.get(ONE) ?? []) pending.settle(state);

@@ -35,11 +35,20 @@ export interface ReadConfirmation {
 
 /** A quorum's confirmation never expires: the index was current at that time. */
 const BY_QUORUM: ReadConfirmation = { stands: () => true };
+const CONFIRMED = Promise.resolve(BY_QUORUM);
 
 interface Reader {
   readonly deadlineMs: number;
   readonly resolve: (confirmation: ReadConfirmation) => void;
   readonly reject: (error: KeelsonError) => void;
+}
+
+/** One ReadIndex request. */
+interface Round {
+  readonly readers: readonly Reader[];
+  readonly lostAtMs: number;
+  /** `LeaseUse.answers` when it began. */
+  readonly answersBefore: number | undefined;
 }
 
 interface Confirmed {
@@ -57,13 +66,13 @@ export class LinearizableRead {
   #readers: Reader[] = [];
   /** Confirmed, and waiting for their index to be applied; in the order of the indices. */
   #confirmed: Confirmed[] = [];
-  #isRoundRunning = false;
+  #isRoundDue = false;
+  #round: Round | undefined;
+  #cancelLossCheck: Cancel | undefined;
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;
   #lastFailure: { readonly error: KeelsonError; readonly atMs: number } | undefined;
   #isStopped = false;
-  /** Serves round after round until one is aborted: a new one for each is costly. */
-  #abort = new AbortController();
   readonly #stopListening: () => void;
 
   constructor(options: LinearizableReadOptions) {
@@ -73,12 +82,12 @@ export class LinearizableRead {
 
   /** Resolves when a read that begins then is linearizable. */
   confirm(): Promise<ReadConfirmation> {
+    if (this.#isStopped) return Promise.reject(this.#stoppedError());
+    const { proposer, appliedIndex, clock } = this.#options;
+    const index = proposer.soleReadIndex?.();
+    if (index !== undefined && index <= appliedIndex()) return CONFIRMED;
     return new Promise((resolve, reject) => {
-      if (this.#isStopped) {
-        reject(this.#stoppedError());
-        return;
-      }
-      const deadlineMs = this.#options.clock.monotonicMs() + this.#options.deadlineMs;
+      const deadlineMs = clock.monotonicMs() + this.#options.deadlineMs;
       this.#readers.push({ deadlineMs, resolve, reject });
       this.#startLater();
     });
@@ -100,8 +109,10 @@ export class LinearizableRead {
     this.#stopListening();
     this.#cancelRetry?.();
     this.#cancelExpiry?.();
-    this.#abort.abort();
-    const readers = [this.#readers, ...this.#confirmed.map((each) => each.readers)].flat();
+    this.#cancelLossCheck?.();
+    const asked = [this.#round, ...this.#confirmed].flatMap((each) => each?.readers ?? []);
+    const readers = this.#readers.concat(asked);
+    this.#round = undefined;
     this.#readers = [];
     this.#confirmed = [];
     const error = this.#stoppedError();
@@ -114,51 +125,62 @@ export class LinearizableRead {
 
   /** A microtask later, so that all requests of a frame share the round. */
   #startLater(): void {
-    if (this.#isRoundRunning || this.#cancelRetry !== undefined) return;
-    this.#isRoundRunning = true;
-    // run() settles its readers itself and rejects for bugs alone, which must end the process.
-    void Promise.resolve().then(() => this.#run());
+    if (this.#isRoundDue || this.#round !== undefined || this.#cancelRetry !== undefined) return;
+    this.#isRoundDue = true;
+    void CONFIRMED.then(() => this.#begin());
   }
 
-  async #run(): Promise<void> {
-    const readers = this.#readers;
+  #begin(): void {
+    this.#isRoundDue = false;
+    if (this.#isStopped) return;
+    const { proposer, clock, roundTimeoutMs } = this.#options;
+    const round: Round = {
+      readers: this.#readers,
+      lostAtMs: clock.monotonicMs() + roundTimeoutMs,
+      answersBefore: proposer.leaseUse?.().answers,
+    };
     this.#readers = [];
-    const answersBefore = this.#options.proposer.leaseUse?.().answers;
-    const index = await this.#askIndex();
-    this.#isRoundRunning = false;
-    if (this.#isStopped) {
-      const error = this.#stoppedError();
-      for (const reader of readers) reader.reject(error);
-      return;
-    }
-    if (index === undefined) {
-      this.#readers = readers.concat(this.#readers);
-      this.#expire();
-      if (this.#readers.length > 0) this.#retryLater();
-      return;
-    }
+    this.#round = round;
+    this.#checkLossAfter(roundTimeoutMs);
+    void proposer.readIndex().then(
+      (index) => this.#answered(round, index),
+      (error: unknown) => {
+        // Anything else is a bug, and must end the process.
+        if (!(error instanceof KeelsonError)) throw error;
+        if (this.#round !== round) return;
+        this.#lastFailure = { error: error as KeelsonError, atMs: clock.monotonicMs() };
+        this.#failed(round);
+      },
+    );
+  }
+
+  #answered(round: Round, index: number): void {
+    if (this.#round !== round) return;
+    this.#round = undefined;
+    const { readers, answersBefore } = round;
     const confirmation = this.#confirmation(answersBefore);
     if (index > this.#options.appliedIndex()) this.#waitApplied(index, readers, confirmation);
     else for (const reader of readers) reader.resolve(confirmation);
     if (this.#readers.length > 0) this.#startLater();
   }
 
-  /** One ReadIndex request; undefined if it must be retried. */
-  async #askIndex(): Promise<number | undefined> {
-    const { proposer, clock, roundTimeoutMs } = this.#options;
-    if (this.#abort.signal.aborted && !this.#isStopped) this.#abort = new AbortController();
-    const round = this.#abort;
-    const cancel = clock.after(roundTimeoutMs, () => round.abort());
-    try {
-      return await proposer.readIndex(round.signal);
-    } catch (error) {
-      if (error instanceof KeelsonError) {
-        this.#lastFailure = { error: error as KeelsonError, atMs: clock.monotonicMs() };
-      } else if (!round.signal.aborted) throw error;
-      return undefined;
-    } finally {
-      cancel();
-    }
+  #failed({ readers }: Round): void {
+    this.#round = undefined;
+    this.#readers = readers.concat(this.#readers);
+    this.#expire();
+    if (this.#readers.length > 0) this.#retryLater();
+  }
+
+  /** One timer serves round after round. */
+  #checkLossAfter(ms: number): void {
+    const { clock } = this.#options;
+    this.#cancelLossCheck ??= clock.after(ms, () => {
+      this.#cancelLossCheck = undefined;
+      if (this.#round === undefined) return;
+      const leftMs = this.#round.lostAtMs - clock.monotonicMs();
+      if (leftMs >= 1) this.#checkLossAfter(leftMs);
+      else this.#failed(this.#round);
+    });
   }
 
   /** If the lease confirmed any read meanwhile, assume that this round relied on it too. */

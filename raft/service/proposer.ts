@@ -26,7 +26,9 @@ export interface Proposer {
    * An index that covers every write acknowledged before the call (ReadIndex, §6.4). Rejects with
    * `RAFT_LEADER_CHANGED` or `RAFT_NO_LEADER`, which can be retried.
    */
-  readIndex(signal?: AbortSignal): Promise<number>;
+  readIndex(): Promise<number>;
+  /** The same at once, if this member leads as the only voter (R86). */
+  soleReadIndex?(): number | undefined;
   /** Absent if lease reads are not supported. */
   leaseUse?(): LeaseUse;
   leadership(): Leadership;

@@ -24,6 +24,7 @@ import {
   type SnapshotMeta,
   type StorageAppendAck,
 } from '../core';
+import { checkEveryStep } from './check-every-step';
 
 /** The settings and initial durable state of a {@link CoreMember}. */
 export interface CoreMemberOptions {
@@ -92,6 +93,7 @@ export class CoreMember {
   #acks: StorageAppendAck[] = [];
 
   constructor(options: CoreMemberOptions, observer: CoreObserver, outbox: Message[]) {
+    checkEveryStep();
     this.id = options.id;
     this.#options = options;
     this.#observer = observer;

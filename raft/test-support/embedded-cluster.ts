@@ -8,6 +8,7 @@ import { EmbeddedMember, type EmbeddedOptions, type RaftStateMachine } from '../
 import { SimDisk } from '../../base/test-support/simulator/sim-disk';
 import { SimNetwork } from '../../base/test-support/simulator/sim-network';
 import { Simulator, type SimProcess } from '../../base/test-support/simulator/simulator';
+import { checkEveryStep } from './check-every-step';
 
 /** One start of a member. */
 export interface EmbeddedLife {
@@ -34,6 +35,7 @@ export class EmbeddedCluster {
   readonly lives = new Map<string, EmbeddedLife>();
 
   constructor(seed: string, founders: readonly string[] = ['a', 'b', 'c']) {
+    checkEveryStep();
     this.simulator = new Simulator(seed);
     this.network = new SimNetwork(this.simulator);
     this.founders = founders;

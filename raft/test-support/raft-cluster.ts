@@ -30,6 +30,7 @@ import { FaultyProcess } from '../../base/test-support/simulator/faulty-process'
 import { SimDisk } from '../../base/test-support/simulator/sim-disk';
 import { SimNetwork } from '../../base/test-support/simulator/sim-network';
 import { Simulator, type SimProcess } from '../../base/test-support/simulator/simulator';
+import { checkEveryStep } from './check-every-step';
 
 const CLUSTER = '00000000000000c1';
 const SETTINGS: RaftSettings = { ...RAFT_DEFAULTS, heartbeatTicks: 3, electionTimeoutTicks: 20 };
@@ -63,6 +64,8 @@ export class ListMachine implements StateMachine {
   onConfState: (confState: ConfState) => void = () => undefined;
   /** How long each call takes. */
   workMs = 0.1;
+  /** Applies within the call instead. */
+  isSynchronous = false;
   /** Maximum size of a snapshot piece. The caller's limit also applies. */
   pieceBytesMax = 64;
 
@@ -77,8 +80,13 @@ export class ListMachine implements StateMachine {
     return { index, term, confState };
   }
 
-  async apply(entries: readonly Entry[], confState: ConfState): Promise<void> {
-    await this.#work();
+  apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined {
+    if (!this.isSynchronous) return this.#work().then(() => this.#apply(entries, confState));
+    this.#apply(entries, confState);
+    return undefined;
+  }
+
+  #apply(entries: readonly Entry[], confState: ConfState): void {
     if (this.failure !== undefined) throw this.failure;
     const changeAt = entries.findIndex(({ kind }) => kind === 'confChange');
     if (changeAt >= 0 && changeAt !== entries.length - 1) throw new Error('applied after a change');
@@ -200,6 +208,7 @@ export class RaftCluster {
   snapshotStream: Partial<SnapshotStreamSettings> = { stallMs: 500, resumeMs: 3_000 };
 
   constructor(seed: string, size: number) {
+    checkEveryStep();
     this.simulator = new Simulator(seed);
     this.network = new SimNetwork(this.simulator);
     this.ids = [];

@@ -21,11 +21,8 @@ export class ScriptedProposer implements Proposer {
     return Promise.resolve();
   }
 
-  readIndex(signal?: AbortSignal): Promise<number> {
-    return new Promise((resolve, reject) => {
-      signal?.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
-      this.asked.push({ resolve, reject });
-    });
+  readIndex(): Promise<number> {
+    return new Promise((resolve, reject) => this.asked.push({ resolve, reject }));
   }
 
   leadership(): Leadership {

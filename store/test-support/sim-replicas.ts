@@ -17,6 +17,7 @@ import { MemoryHome } from '../engine';
 import type { MemberStatus } from '../kv';
 import { Replica, type ReplicaConfig } from '../replica';
 import { createKvClient, type AbortableKvClient } from '../wire';
+import { checkEveryStep } from '../../raft/test-support/check-every-step';
 
 /** One member: its disk and engines outlive its process. */
 export interface SimMember {
@@ -56,6 +57,7 @@ export class SimReplicas {
     config: Partial<ReplicaConfig> = {},
     { initial = count }: { readonly initial?: number } = {},
   ) {
+    checkEveryStep();
     this.simulator = new Simulator(seed);
     this.network = new SimNetwork(this.simulator);
     this.#config = config;

@@ -6,6 +6,7 @@ import { PeerTransport, RaftNode, type Message } from '../../../raft';
 import { OverlayEngine, type KvEngine } from '../../../store/engine';
 import { StateStore, type BatchResult, type StateEntry } from '../../../store/state';
 import type { SeenConfiguration } from '../../fault-injection/check/configuration-observer';
+import { checkEveryStep } from '../../../raft/test-support/check-every-step';
 
 /** Receives each event synchronously. Must not throw. */
 export interface TapSink {
@@ -27,6 +28,7 @@ export interface AppliedBatch {
 
 /** Installs the hooks, and returns a function that removes them. */
 export function installTaps(sink: TapSink): () => void {
+  checkEveryStep();
   const undo = [tapStates(sink), tapTransport(sink), tapNodes(sink)];
   return () => {
     for (const each of undo) each();

@@ -194,6 +194,9 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
   t.equal(proposer.asked.length, 3, 'asked again under the new leader (R83)');
   await simulator.runFor(600);
   t.equal(proposer.asked.length, 4, 'asked again when the answer is lost');
+  proposer.asked[2]?.resolve(12);
+  await simulator.runFor(1);
+  t.same(done, ['a', 'b'], 'a late answer does not end the next round');
   proposer.asked[3]?.resolve(12);
   await simulator.runFor(1);
   t.same(done, ['a', 'b', 'c']);

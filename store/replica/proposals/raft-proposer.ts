@@ -20,8 +20,12 @@ export class RaftProposer implements Proposer {
     return this.#last.handedOver;
   }
 
-  readIndex(signal?: AbortSignal): Promise<number> {
-    return this.#node.readIndex(signal).catch(rethrow);
+  readIndex(): Promise<number> {
+    return this.#node.readIndex().catch(rethrow);
+  }
+
+  soleReadIndex(): number | undefined {
+    return this.#node.soleReadIndex();
   }
 
   leaseUse(): LeaseUse {
