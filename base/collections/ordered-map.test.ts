@@ -78,6 +78,11 @@ t.test('hash128 is MurmurHash3 x86_128, and sums of it commute', (t) => {
   const lanes = emptyHash128();
   hash128(Buffer.from("I will not buy this tobacconist's, it is scratched."), lanes);
   t.equal(hash128ToHex(lanes), '9b5b7ba2ef3f7866889adeaf00f3f98e');
+  const chain = emptyHash128();
+  for (const length of [0, 15, 16, 8191, 8192, 8193, 16_384, 20_001, 3]) {
+    hash128(Buffer.alloc(length, 'keelson'), chain);
+  }
+  t.equal(hash128ToHex(chain), '1a6b93b1f64529aef3c3c86764203fb6', 'as stored states have it');
   const sum = emptyHash128();
   addHash128(sum, lanes);
   const other = emptyHash128();

@@ -12,6 +12,14 @@ const C2 = 0xab0e_9789 | 0;
 const C3 = 0x38b3_4ae5;
 const C4 = 0xa1e3_8b93 | 0;
 
+const BLOCK_BYTES = 16;
+const PIECE_BYTES = 8192;
+/** Input is copied here to be read in words, which costs less than a view on each input. */
+const piece = new Uint8Array(PIECE_BYTES + BLOCK_BYTES);
+const words = new DataView(piece.buffer);
+const PADDING = new Uint8Array(BLOCK_BYTES);
+const { imul } = Math;
+
 /** The hash sum of an empty set: all lanes zero. */
 export function emptyHash128(): Hash128 {
   return new Int32Array(4);
@@ -19,26 +27,12 @@ export function emptyHash128(): Hash128 {
 
 /** Hashes `bytes` into `lanes`, which holds zeros at first, or the hash to continue. */
 export function hash128(bytes: Uint8Array, lanes: Hash128): void {
-  const blocks = bytes.length & ~15;
-  let [h1, h2, h3, h4] = lanes as unknown as [number, number, number, number];
-  for (let at = 0; at < blocks; at += 16) {
-    h1 = mix1(h1, wordAt(bytes, at));
-    h1 = (Math.imul(((h1 << 19) | (h1 >>> 13)) + h2, 5) + 0x561c_cd1b) | 0;
-    h2 = mix2(h2, wordAt(bytes, at + 4));
-    h2 = (Math.imul(((h2 << 17) | (h2 >>> 15)) + h3, 5) + 0x0bca_a747) | 0;
-    h3 = mix3(h3, wordAt(bytes, at + 8));
-    h3 = (Math.imul(((h3 << 15) | (h3 >>> 17)) + h4, 5) + 0x96cd_1c35) | 0;
-    h4 = mix4(h4, wordAt(bytes, at + 12));
-    h4 = (Math.imul(((h4 << 13) | (h4 >>> 19)) + h1, 5) + 0x32ac_3b17) | 0;
+  let rest = bytes;
+  for (; rest.length > PIECE_BYTES; rest = rest.subarray(PIECE_BYTES)) {
+    absorb(rest.subarray(0, PIECE_BYTES), lanes);
   }
-  // The rest, padded with zeros: a lane that is all padding mixes to itself.
-  if (blocks < bytes.length) {
-    h1 = mix1(h1, tailAt(bytes, blocks));
-    h2 = mix2(h2, tailAt(bytes, blocks + 4));
-    h3 = mix3(h3, tailAt(bytes, blocks + 8));
-    h4 = mix4(h4, tailAt(bytes, blocks + 12));
-  }
-  finish(lanes, h1, h2, h3, h4, bytes.length);
+  absorb(rest, lanes);
+  finish(lanes, bytes.length);
 }
 
 /** `sum += hash`. */
@@ -56,38 +50,41 @@ export function hash128ToHex(hash: Hash128): string {
   return Array.from(hash, (lane) => (lane >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
-function mix1(lane: number, word: number): number {
-  const k = Math.imul(word, C1);
-  return lane ^ Math.imul((k << 15) | (k >>> 17), C2);
+function absorb(bytes: Uint8Array, lanes: Hash128): void {
+  const { length } = bytes;
+  piece.set(bytes);
+  piece.set(PADDING, length);
+  let h1 = lanes[0] as number;
+  let h2 = lanes[1] as number;
+  let h3 = lanes[2] as number;
+  let h4 = lanes[3] as number;
+  for (let at = 0; at < length; at += BLOCK_BYTES) {
+    // A padded block enters the lanes, but does not stir them.
+    const isWhole = at + BLOCK_BYTES <= length;
+    let k = imul(words.getInt32(at, true), C1);
+    h1 ^= imul((k << 15) | (k >>> 17), C2);
+    if (isWhole) h1 = (imul(((h1 << 19) | (h1 >>> 13)) + h2, 5) + 0x561c_cd1b) | 0;
+    k = imul(words.getInt32(at + 4, true), C2);
+    h2 ^= imul((k << 16) | (k >>> 16), C3);
+    if (isWhole) h2 = (imul(((h2 << 17) | (h2 >>> 15)) + h3, 5) + 0x0bca_a747) | 0;
+    k = imul(words.getInt32(at + 8, true), C3);
+    h3 ^= imul((k << 17) | (k >>> 15), C4);
+    if (isWhole) h3 = (imul(((h3 << 15) | (h3 >>> 17)) + h4, 5) + 0x96cd_1c35) | 0;
+    k = imul(words.getInt32(at + 12, true), C4);
+    h4 ^= imul((k << 18) | (k >>> 14), C1);
+    if (isWhole) h4 = (imul(((h4 << 13) | (h4 >>> 19)) + h1, 5) + 0x32ac_3b17) | 0;
+  }
+  lanes[0] = h1;
+  lanes[1] = h2;
+  lanes[2] = h3;
+  lanes[3] = h4;
 }
 
-function mix2(lane: number, word: number): number {
-  const k = Math.imul(word, C2);
-  return lane ^ Math.imul((k << 16) | (k >>> 16), C3);
-}
-
-function mix3(lane: number, word: number): number {
-  const k = Math.imul(word, C3);
-  return lane ^ Math.imul((k << 17) | (k >>> 15), C4);
-}
-
-function mix4(lane: number, word: number): number {
-  const k = Math.imul(word, C4);
-  return lane ^ Math.imul((k << 18) | (k >>> 14), C1);
-}
-
-function finish(
-  lanes: Hash128,
-  h1: number,
-  h2: number,
-  h3: number,
-  h4: number,
-  length: number,
-): void {
-  let a = h1 ^ length;
-  let b = h2 ^ length;
-  let c = h3 ^ length;
-  let d = h4 ^ length;
+function finish(lanes: Hash128, length: number): void {
+  let a = (lanes[0] as number) ^ length;
+  let b = (lanes[1] as number) ^ length;
+  let c = (lanes[2] as number) ^ length;
+  let d = (lanes[3] as number) ^ length;
   a = (a + b + c + d) | 0;
   b = avalanche((b + a) | 0);
   c = avalanche((c + a) | 0);
@@ -102,23 +99,8 @@ function finish(
 
 function avalanche(word: number): number {
   let h = word ^ (word >>> 16);
-  h = Math.imul(h, 0x85eb_ca6b);
+  h = imul(h, 0x85eb_ca6b);
   h ^= h >>> 13;
-  h = Math.imul(h, 0xc2b2_ae35);
+  h = imul(h, 0xc2b2_ae35);
   return h ^ (h >>> 16);
-}
-
-function wordAt(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at] as number) |
-    ((bytes[at + 1] as number) << 8) |
-    ((bytes[at + 2] as number) << 16) |
-    ((bytes[at + 3] as number) << 24)
-  );
-}
-
-function tailAt(bytes: Uint8Array, at: number): number {
-  let word = 0;
-  for (let i = 0; i < 4 && at + i < bytes.length; i++) word |= (bytes[at + i] as number) << (8 * i);
-  return word;
 }
