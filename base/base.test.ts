@@ -144,6 +144,24 @@ t.test('serial jobs run one at a time and stop at the first failure', async (t) 
   t.equal(order.length, 4);
 });
 
+t.test('a job that begins at once still excludes those that it queues', async (t) => {
+  const serial = new Serial();
+  t.equal(
+    serial.runAtOnce(() => 1),
+    1,
+  );
+  const order: string[] = [];
+  serial.runAtOnce(async () => {
+    serial.runAtOnce(() => order.push('inner'));
+    await new Promise((resolve) => setImmediate(resolve));
+    order.push('outer');
+  });
+  await serial.idle();
+  t.same(order, ['outer', 'inner']);
+  await t.rejects(serial.runAtOnce(() => assert(false, 'broken')) as Promise<void>, /broken/);
+  await t.rejects(serial.runAtOnce(() => 1) as Promise<number>, /broken/);
+});
+
 t.test('a failed assertion names its values', (t) => {
   t.throws(() => assert(false, 'match < next', { match: 3, next: 3 }), {
     message: 'match < next: match=3 next=3',

@@ -3,7 +3,7 @@
  * These generators suspend only to request I/O from their driver.
  */
 
-/** Yields a function that starts some I/O, and is resumed with its result. */
+/** Yields a function that starts some I/O, and is resumed with its result or its failure. */
 export type Steps<T> = Generator<() => Promise<unknown>, T, unknown>;
 
 /** The counterpart of `await`: `yield* waitFor(() => read())`. */
@@ -11,9 +11,23 @@ export function* waitFor<T>(start: () => Promise<T>): Steps<T> {
   return (yield start) as T;
 }
 
-/** Runs `steps` to their end. Pass `first` if they have begun. A failed I/O abandons them. */
-export async function runSteps<T>(steps: Steps<T>, first = steps.next()): Promise<T> {
-  let step = first;
-  while (step.done !== true) step = steps.next(await step.value());
-  return step.value;
+/** Runs `steps` to their end, with a promise only if they wait. */
+export function runSteps<T>(steps: Steps<T>): T | Promise<T> {
+  const first = steps.next();
+  return first.done === true ? first.value : resume(steps, first.value);
+}
+
+async function resume<T>(steps: Steps<T>, first: () => Promise<unknown>): Promise<T> {
+  for (let start = first; ;) {
+    let proceed: () => ReturnType<Steps<T>['next']>;
+    try {
+      const result = await start();
+      proceed = () => steps.next(result);
+    } catch (error) {
+      proceed = () => steps.throw(error);
+    }
+    const step = proceed();
+    if (step.done === true) return step.value;
+    start = step.value;
+  }
 }

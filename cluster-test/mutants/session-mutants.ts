@@ -31,7 +31,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     patches: patch(
       'store/state/apply/stage-batch.ts',
       `    mark('write of an expired session rejected');`,
-      `    if (revision > 0) return yield* evaluateCommand(staged, command, entry, base);`,
+      `    if (revision > 0) return undefined;`,
     ),
     killers: [SESSIONS, sim()],
   },
@@ -66,7 +66,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
   {
     name: 'session: the table is not in the state hash',
     rule: 'S55',
-    patches: patch(TABLE, `    addToStateHash(this.hash, record);`, ``),
+    patches: patch(TABLE, `    addHash128(this.hash, hash);`, ``),
     killers: [SESSIONS],
   },
   {

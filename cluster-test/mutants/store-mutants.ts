@@ -25,12 +25,12 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/state-store.ts',
-        old: `    await faults('applyBeforeBatch');`,
+        old: `    const stall = faults('applyBeforeBatch');`,
         new:
           `    const ahead = this.#engine.batch();\n` +
           `    putApplied(new RecordWriter(), ahead, batch.position.applied);\n` +
-          `    await ahead.write({ sync: false });\n` +
-          `    await faults('applyBeforeBatch');`,
+          `    yield () => ahead.write({ sync: false });\n` +
+          `    const stall = faults('applyBeforeBatch');`,
       },
       {
         file: 'store/state/state-store.ts',
@@ -232,11 +232,11 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/state-store.ts',
-        old: `    await faults('applyBeforeBatch');`,
+        old: `    const stall = faults('applyBeforeBatch');`,
         new:
           `    const { index } = batch.position.applied;\n` +
           `    if (index > 20) batch.records.delete(journalKey(index - 20));\n` +
-          `    await faults('applyBeforeBatch');`,
+          `    const stall = faults('applyBeforeBatch');`,
       },
       {
         file: 'store/state/state-store.ts',

@@ -65,17 +65,6 @@ export async function engineConformance<Engine extends KvEngine>(
     snapshot.close();
   });
 
-  await withEngine('a batch copies what it is given', async (t, engine) => {
-    const key = utf8('key');
-    const value = utf8('value');
-    const batch = engine.batch();
-    batch.put(key, value);
-    key.fill(0);
-    value.fill(0);
-    await batch.write();
-    t.same(await dump(engine), { key: 'value' });
-  });
-
   await withEngine('ranges: bounds, order, reverse, keys only, chunks', async (t, engine) => {
     await put(engine, { a: '1', b: '2', c: '3', d: '4' });
     t.same(Object.keys(await dump(engine, { start: utf8('b'), end: utf8('d') })), ['b', 'c']);

@@ -55,11 +55,13 @@ export interface EngineIterator {
 export interface EngineBatch {
   /** Number of changes collected. */
   readonly length: number;
-  /** Both byte strings are copied: the caller may use the buffers again at once. */
+  /** The engine may keep the bytes of a change for a while, so they must never be modified. */
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
   /** `sync`: resolve only when this and everything before it survives a power cut. */
   write(options?: { readonly sync?: boolean }): Promise<void>;
+  /** An unsynced write that ends within this call. False if it takes {@link write} instead. */
+  tryWrite?(): boolean;
 }
 
 /** An ordered map of byte strings. It has a single writer, and reads may run concurrently. */

@@ -20,7 +20,8 @@ export class ReadKeys {
   /** Records a read of the keys from `first` to `last`. */
   add(first: Uint8Array, last: Uint8Array | undefined): void {
     if (this.#spans.length < SPANS_MAX) {
-      this.#spans.push({ first: bytesId(first), last: last && bytesId(last) });
+      const id = bytesId(first);
+      this.#spans.push({ first: id, last: last === first ? id : last && bytesId(last) });
       return;
     }
     const lastByte = last === undefined ? BYTE_MAX : (last[0] ?? 0);

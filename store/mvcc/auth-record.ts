@@ -14,7 +14,7 @@ import { EMPTY_AUTH_TABLE, type AuthTable, type Permission, type Role, type User
 import { corrupt, decodeBody, type BodyReader, type RecordWriter } from './checked-record';
 import { nameOfAuthKey, NAMESPACE } from './keyspace';
 
-/** An encoded record that owns its bytes. */
+/** An encoded record. */
 export interface AuthRecord {
   readonly engineKey: Uint8Array;
   readonly engineValue: Uint8Array;
@@ -90,7 +90,7 @@ function roleRecord(writer: RecordWriter, role: Role | undefined): AuthRecord | 
 
 function finished(writer: RecordWriter): AuthRecord {
   const { key, value } = writer.finish();
-  return { engineKey: copyBytes(key), engineValue: copyBytes(value) };
+  return { engineKey: key, engineValue: value };
 }
 
 function readMeta(body: BodyReader): Pick<AuthTable, 'isEnabled' | 'revision' | 'tokenSecret'> {

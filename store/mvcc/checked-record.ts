@@ -12,67 +12,69 @@ import { VarintReader, writeVarint } from '../../base/encoding/varint';
 import { DAMAGED_STATE_REMEDY, storeError, type StoreError } from '../errors';
 
 const CRC_BYTES = 4;
+const SLAB_BYTES = 32 * 1024;
+/** Room for 16 numbers of any type. */
+const NUMBERS_BYTES = 16 * 8;
 
-/** Where encoded records go. Both byte strings are copied at once. */
+/** Where encoded records go. It may keep the bytes, so they are never modified. */
 export interface RecordSink {
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
 }
 
 /**
- * Builds a record's key and value in one reused buffer: call `key`, write its fields, call `body`,
- * write its fields, then call `putInto`. One checksum pass covers both, and nothing is allocated.
+ * Builds records one after the other in shared slabs: call `key`, write its fields, call `body`,
+ * write its fields, then call `putInto`. One checksum pass covers both, and no sink has to copy.
+ * Bytes and ids make their own room. A list of numbers alone must call {@link reserve}.
  */
 export class RecordWriter {
-  #bytes = new Uint8Array(4096);
+  #bytes = new Uint8Array(0);
   #view = new DataView(this.#bytes.buffer);
-  #length = 0;
-  #bodyStart = 0;
+  /** Where the record begins and ends in the slab. */
+  #start = 0;
+  #end = 0;
+  #keyBytes = 0;
 
   /** Starts a record; what follows belongs to its key. */
   key(namespace: number): this {
-    this.#length = 0;
-    this.#bodyStart = 0;
-    return this.u8(namespace);
+    this.#start = this.#end;
+    this.#keyBytes = 0;
+    return this.reserve(1).u8(namespace);
   }
 
   /** Ends the key; what follows belongs to the body. */
   body(): this {
-    this.#bodyStart = this.#length;
+    this.#keyBytes = this.#end - this.#start;
     return this;
   }
 
   u8(value: number): this {
-    this.#reserve(1);
-    this.#bytes[this.#length++] = value;
+    this.#bytes[this.#end++] = value;
     return this;
   }
 
   u32(value: number): this {
-    this.#reserve(4);
-    this.#view.setUint32(this.#length, value);
-    this.#length += 4;
+    this.#view.setUint32(this.#end, value);
+    this.#end += 4;
     return this;
   }
 
   u64(value: number): this {
-    this.#reserve(8);
-    writeU64(this.#view, this.#length, value);
-    this.#length += 8;
+    writeU64(this.#view, this.#end, value);
+    this.#end += 8;
     return this;
   }
 
   varint(value: number): this {
-    this.#reserve(8);
-    if (value < 0x80 && value >= 0) this.#bytes[this.#length++] = value;
-    else this.#length = writeVarint(this.#bytes, this.#length, value);
+    if (value < 0x80 && value >= 0) this.#bytes[this.#end++] = value;
+    else this.#end = writeVarint(this.#bytes, this.#end, value);
     return this;
   }
 
   raw(bytes: Uint8Array): this {
-    this.#reserve(bytes.length);
-    this.#bytes.set(bytes, this.#length);
-    this.#length += bytes.length;
+    this.reserve(bytes.length);
+    this.#bytes.set(bytes, this.#end);
+    this.#end += bytes.length;
     return this;
   }
 
@@ -89,22 +91,22 @@ export class RecordWriter {
 
   /** Eight bytes. */
   id(id: string): this {
-    this.#reserve(8);
-    writeHexId(this.#bytes, this.#length, id);
-    this.#length += 8;
+    this.reserve(8);
+    writeHexId(this.#bytes, this.#end, id);
+    this.#end += 8;
     return this;
   }
 
   /** Lets `write` write at most `bytes` bytes itself; it returns the offset after them. */
   write(bytes: number, write: (target: Uint8Array, offset: number) => number): this {
-    this.#reserve(bytes);
-    this.#length = write(this.#bytes, this.#length);
+    this.reserve(bytes);
+    this.#end = write(this.#bytes, this.#end);
     return this;
   }
 
-  /** A view on the body so far, valid until the next call. */
+  /** A view on the body so far. */
   bodySoFar(): Uint8Array {
-    return this.#bytes.subarray(this.#bodyStart, this.#length);
+    return this.#bytes.subarray(this.#start + this.#keyBytes, this.#end);
   }
 
   /** Appends the checksum and writes the record to `sink`. */
@@ -113,23 +115,25 @@ export class RecordWriter {
     sink.put(key, value);
   }
 
-  /** The record as views on the buffer, valid until the next call. */
+  /** The record as views on its slab. Whoever keeps them for long makes a copy (R94). */
   finish(): { readonly key: Uint8Array; readonly value: Uint8Array } {
-    assert(this.#bodyStart > 0, 'a record has a key before its body');
-    this.u32(crc32(this.#bytes.subarray(0, this.#length)));
-    return {
-      key: this.#bytes.subarray(0, this.#bodyStart),
-      value: this.#bytes.subarray(this.#bodyStart, this.#length),
-    };
+    assert(this.#keyBytes > 0, 'a record has a key before its body');
+    const start = this.#start;
+    this.u32(crc32(this.#bytes.subarray(start, this.#end)));
+    return { key: this.#bytes.subarray(start, start + this.#keyBytes), value: this.bodySoFar() };
   }
 
-  #reserve(bytes: number): void {
-    const needed = this.#length + bytes;
-    if (needed <= this.#bytes.length) return;
-    const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
-    larger.set(this.#bytes);
-    this.#bytes = larger;
-    this.#view = new DataView(larger.buffer);
+  /** Makes room for `bytes` and 16 numbers, if necessary by moving the record to a new slab. */
+  reserve(bytes = 0): this {
+    if (this.#end + bytes + NUMBERS_BYTES <= this.#bytes.length) return this;
+    assert(this.#end <= this.#bytes.length, 'a record stays within what was reserved');
+    const begun = this.#bytes.subarray(this.#start, this.#end);
+    this.#bytes = new Uint8Array(2 * begun.length + bytes + SLAB_BYTES);
+    this.#bytes.set(begun);
+    this.#view = new DataView(this.#bytes.buffer);
+    this.#start = 0;
+    this.#end = begun.length;
+    return this;
   }
 }
 

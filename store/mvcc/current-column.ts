@@ -109,26 +109,26 @@ export function decodeCurrent(
   });
 }
 
-const lanes: Hash128 = new Int32Array(4);
+const scratch: Hash128 = new Int32Array(4);
 
 /** A record that the state hash covers: a live key, a user, a role or a session. */
 export type HashedRecord = Pick<CurrentRecord, 'engineKey' | 'engineValue'>;
 
 /** Adds a record to a state hash. */
 export function addToStateHash(sum: Hash128, record: HashedRecord): void {
-  hashRecord(record);
-  addHash128(sum, lanes);
+  hashRecord(record, scratch);
+  addHash128(sum, scratch);
 }
 
 /** Takes a record out of a state hash. */
 export function removeFromStateHash(sum: Hash128, record: HashedRecord): void {
-  hashRecord(record);
-  subtractHash128(sum, lanes);
+  hashRecord(record, scratch);
+  subtractHash128(sum, scratch);
 }
 
 /** Key, then body: the encoding is canonical, so equal states have equal bytes. */
-function hashRecord(record: HashedRecord): void {
-  lanes.fill(0);
+export function hashRecord(record: HashedRecord, lanes: Hash128): void {
+  lanes[0] = lanes[1] = lanes[2] = lanes[3] = 0;
   hash128(record.engineKey, lanes);
   hash128(record.engineValue, lanes);
 }

@@ -238,6 +238,11 @@ export function alarmOfKey(engineKey: Uint8Array): { number: number; memberId: s
   return { number: engineKey[1] ?? 0, memberId: hexIdFromBytes(engineKey, 2) };
 }
 
+/** `80 u64(sessionId)`. */
+export function sessionKey(sessionId: number): Uint8Array {
+  return counterKey(NAMESPACE.session, sessionId);
+}
+
 /** A whole namespace. */
 export function namespaceBounds(namespace: number): Bounds {
   return { start: Uint8Array.of(namespace), end: after(namespace) };

@@ -18,7 +18,7 @@
  *   configuration  four lists of ids (varint count, 8 bytes each): voters, votersOutgoing,
  *                  learners, learnersNext; then u8 autoLeave
  */
-import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { copyBytes, fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { emptyHash128, type Hash128 } from '../../base/encoding/hash128';
 import type { Revision } from '../kv';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
@@ -215,13 +215,23 @@ function startMeta(writer: RecordWriter, key: Uint8Array): void {
   writer.key(NAMESPACE.meta).raw(key.subarray(1)).body();
 }
 
+/** Every batch stores the configuration, which seldom changes. */
+const encodedConfigurations = new WeakMap<Configuration, Uint8Array>();
+
 function writeConfiguration(writer: RecordWriter, configuration: Configuration): void {
+  const encoded = encodedConfigurations.get(configuration);
+  if (encoded !== undefined) {
+    writer.raw(encoded);
+    return;
+  }
+  const start = writer.bodySoFar().length;
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = configuration;
   for (const ids of [voters, votersOutgoing, learners, learnersNext]) {
     writer.varint(ids.length);
     for (const id of ids) writer.id(id);
   }
   writer.u8(autoLeave ? 1 : 0);
+  encodedConfigurations.set(configuration, copyBytes(writer.bodySoFar().subarray(start)));
 }
 
 function readConfiguration(body: BodyReader): Configuration {

@@ -53,7 +53,7 @@ const KINDS: readonly WriteOutcome['kind'][] = [
   'failed',
 ];
 
-/** Encodes a session. The views are valid until the writer's next use. */
+/** Encodes a session. */
 export function encodeSession(
   writer: RecordWriter,
   session: SessionRecord,
@@ -62,8 +62,8 @@ export function encodeSession(
   writer.key(NAMESPACE.session).u64(sessionId).body();
   writer.u32(token).varint(lastIndex).varint(writes).varint(floor);
   outcomes.forEach((outcome, sequence) => {
-    writer.varint(sequence - floor).u8(KINDS.indexOf(outcome.kind));
-    writer.varint(outcome.revision);
+    writer.reserve().varint(sequence - floor);
+    writer.u8(KINDS.indexOf(outcome.kind)).varint(outcome.revision);
     if (outcome.kind === 'leaseGrant') writer.id(outcome.leaseId).varint(outcome.ttlSeconds);
     else if (outcome.kind === 'failed') writer.lengthAndRaw(utf8(outcome.code));
   });

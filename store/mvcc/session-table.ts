@@ -10,12 +10,17 @@
  * apply reads it, and a batch that fails to be written ends the process.
  */
 import { assert } from '../../base/assert';
-import { copyBytes } from '../../base/encoding/bytes';
-import { emptyHash128, type Hash128 } from '../../base/encoding/hash128';
+import {
+  addHash128,
+  emptyHash128,
+  subtractHash128,
+  type Hash128,
+} from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
 import type { Session, WriteId } from '../write-id';
 import type { RecordSink, RecordWriter } from './checked-record';
-import { addToStateHash, removeFromStateHash, type HashedRecord } from './current-column';
+import { hashRecord } from './current-column';
+import { sessionKey } from './keyspace';
 import {
   decodeSession,
   encodeSession,
@@ -38,15 +43,13 @@ export const SESSION_LIMITS = {
 
 /** The sessions of all clients. */
 export class SessionTable {
-  /** The table's share of the state hash, as of the last {@link SessionTable.encodeChanges}. */
+  /** The table's share of the state hash, as of the last {@link SessionTable.writeChanges}. */
   readonly hash: Hash128 = emptyHash128();
   readonly #sessions = new Map<number, SessionRecord>();
-  /** The bytes that `hash` covers. */
-  readonly #encoded = new Map<number, HashedRecord>();
-  /** Sessions that differ from their bytes. */
+  /** The hash of each session's stored record. */
+  readonly #hashes = new Map<number, Hash128>();
+  /** Sessions that differ from their records. */
   readonly #changed = new Set<number>();
-  /** The engine keys of sessions whose bytes differ from the engine's. */
-  readonly #unwritten = new Map<number, Uint8Array>();
   #outcomes = 0;
 
   /** Checks and reads the records of the engine at `location`. */
@@ -59,7 +62,7 @@ export class SessionTable {
       const session = decodeSession(location, key, value);
       table.#sessions.set(session.sessionId, session);
       table.#outcomes += session.outcomes.size;
-      table.#keepBytes(session.sessionId, key, value);
+      table.#addHash(session.sessionId, key, value);
     }
     return table;
   }
@@ -101,38 +104,29 @@ export class SessionTable {
     if (this.#outcomes > SESSION_LIMITS.outcomesMax) this.#boundOutcomes();
   }
 
-  /** Brings {@link SessionTable.hash} up to date. */
-  encodeChanges(writer: RecordWriter): void {
+  /** Writes each changed session once, however many writes it had, and updates `stateHash`. */
+  writeChanges(writer: RecordWriter, sink: RecordSink, stateHash: Hash128): void {
+    if (this.#changed.size === 0) return;
+    subtractHash128(stateHash, this.hash);
     for (const sessionId of this.#changed) {
-      const old = this.#encoded.get(sessionId);
-      if (old !== undefined) removeFromStateHash(this.hash, old);
-      this.#encoded.delete(sessionId);
+      const old = this.#hashes.get(sessionId);
+      if (old !== undefined) subtractHash128(this.hash, old);
       const session = this.#sessions.get(sessionId);
       if (session !== undefined) {
         const { key, value } = encodeSession(writer, session);
-        this.#keepBytes(sessionId, key, value);
-      }
-      const key = (this.#encoded.get(sessionId) ?? old)?.engineKey;
-      if (key !== undefined) this.#unwritten.set(sessionId, key);
+        this.#addHash(sessionId, key, value);
+        sink.put(key, value);
+      } else if (this.#hashes.delete(sessionId)) sink.delete(sessionKey(sessionId));
     }
     this.#changed.clear();
+    addHash128(stateHash, this.hash);
   }
 
-  /** Writes each changed session once, however many of its writes the batch has. */
-  writeChanges(sink: RecordSink): void {
-    assert(this.#changed.size === 0, 'sessions are hashed before they are written');
-    for (const [sessionId, key] of this.#unwritten) {
-      const record = this.#encoded.get(sessionId);
-      if (record === undefined) sink.delete(key);
-      else sink.put(key, record.engineValue);
-    }
-    this.#unwritten.clear();
-  }
-
-  #keepBytes(sessionId: number, key: Uint8Array, value: Uint8Array): void {
-    const record = { engineKey: copyBytes(key), engineValue: copyBytes(value) };
-    addToStateHash(this.hash, record);
-    this.#encoded.set(sessionId, record);
+  #addHash(sessionId: number, engineKey: Uint8Array, engineValue: Uint8Array): void {
+    const hash = this.#hashes.get(sessionId) ?? emptyHash128();
+    hashRecord({ engineKey, engineValue }, hash);
+    addHash128(this.hash, hash);
+    this.#hashes.set(sessionId, hash);
   }
 
   #raiseFloor(session: SessionRecord, floor: number): void {

@@ -5,7 +5,8 @@
  * Pure and synchronous: the engine comes in as a look-up, changes go out through a sink.
  */
 import { assert } from '../../base/assert';
-import { addHash128, subtractHash128, type Hash128 } from '../../base/encoding/hash128';
+import { bytesId } from '../../base/encoding/bytes';
+import type { Hash128 } from '../../base/encoding/hash128';
 import type { MemberTable } from '../../raft/service/member-table';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
@@ -31,11 +32,11 @@ import type { SweepQueue } from './sweep-queue';
 export interface StateSource {
   /** Looks up a live key synchronously; `id` is its `bytesId`. */
   current(key: Uint8Array, id: string): CurrentRecord | undefined;
-  lease(leaseId: string): LeaseRecord | undefined;
-  members(): MemberTable;
-  alarms(): Alarms;
-  auth(): AuthTable;
-  sessions(): SessionTable;
+  readonly leases: ReadonlyMap<string, LeaseRecord>;
+  readonly members: MemberTable;
+  readonly alarms: Alarms;
+  readonly auth: AuthTable;
+  readonly sessions: SessionTable;
 }
 
 /** The most that a lease's record takes. */
@@ -43,6 +44,9 @@ const LEASE_BYTES = 64;
 
 /** One key that the batch changed. */
 interface StagedKey {
+  /** The key's `bytesId`. */
+  readonly id: string;
+  /** The key before the batch. */
   readonly base: CurrentRecord | undefined;
   /** The version that the state hash currently covers. */
   hashed: CurrentRecord | undefined;
@@ -66,22 +70,23 @@ interface StateBefore {
   readonly applied: AppliedRecord;
   readonly schema: number;
   readonly sweeps: SweepQueue;
-  readonly source: StateSource;
-  readonly encoders: Encoders;
 }
+
+type CountingSink = RecordSink & { readonly length: number };
 
 /** The engine's state and the batch's changes to it. */
 export class StagedState {
   readonly encoders: Encoders;
-  readonly sink: RecordSink;
+  readonly sink: CountingSink;
   readonly sessions: SessionTable;
   /** The events of the batch's revisions, except those that a sweep has yet to write. */
   readonly changes: { readonly revision: Revision; readonly events: readonly WatchEvent[] }[] = [];
   readonly #source: StateSource;
   readonly #base: AppliedRecord;
   readonly #keys = new Map<string, StagedKey>();
-  readonly #leases = new Map<string, LeaseRecord | undefined>();
   readonly #stateHash: Hash128;
+  /** The leases that the batch changed, if any, as they are now. */
+  changedLeases: Map<string, LeaseRecord | undefined> | undefined;
   revision: Revision;
   compactRevision: Revision;
   fold: number;
@@ -95,23 +100,25 @@ export class StagedState {
   members: MemberTable;
   alarms: Alarms;
   auth: AuthTable;
-  /** The auth table that the state hash currently covers. */
-  #hashedAuth: AuthTable;
+  /** The auth table that the sink and the state hash have. */
+  #writtenAuth: AuthTable;
+  /** From the source. Most transactions compare a key, and then change it. */
+  #lastRead: { key: Uint8Array; id: string; record: CurrentRecord | undefined } | undefined;
 
-  constructor(before: StateBefore, sink: RecordSink) {
+  constructor(before: StateBefore, source: StateSource, encoders: Encoders, sink: CountingSink) {
     this.#base = before.applied;
-    this.#source = before.source;
+    this.#source = source;
     this.sink = sink;
-    this.encoders = before.encoders;
+    this.encoders = encoders;
     this.#stateHash = before.applied.stateHash.slice();
     this.revision = before.applied.revision;
     this.compactRevision = before.applied.compactRevision;
     this.fold = before.applied.fold;
-    this.members = before.source.members();
-    this.alarms = before.source.alarms();
-    this.auth = before.source.auth();
-    this.#hashedAuth = this.auth;
-    this.sessions = before.source.sessions();
+    this.members = source.members;
+    this.alarms = source.alarms;
+    this.auth = source.auth;
+    this.#writtenAuth = this.auth;
+    this.sessions = source.sessions;
     this.schema = before.schema;
     this.sweeps = before.sweeps;
   }
@@ -121,78 +128,68 @@ export class StagedState {
     return this.#base.revision;
   }
 
-  get changedKeyCount(): number {
-    return this.#keys.size;
+  get changedKeys(): ReadonlyMap<string, Readonly<StagedKey>> {
+    return this.#keys;
   }
 
-  /** The key as it is now; `id` is its `bytesId`. */
-  current(key: Uint8Array, id: string): CurrentRecord | undefined {
+  /** The key as it is now. */
+  current(key: Uint8Array): CurrentRecord | undefined {
+    const last = this.#lastRead;
+    const id = this.#idOf(key);
     const staged = this.#keys.get(id);
     if (staged !== undefined) return staged.record;
-    const record = this.#source.current(key, id);
-    this.readBytes += record?.engineValue.length ?? 0;
+    const record = last?.id === id ? last.record : this.#source.current(key, id);
+    if (last?.id !== id) this.readBytes += record?.engineValue.length ?? 0;
+    this.#lastRead = { key, id, record };
     return record;
   }
 
   lease(leaseId: string): LeaseRecord | undefined {
-    return this.#leases.has(leaseId) ? this.#leases.get(leaseId) : this.#source.lease(leaseId);
+    const changed = this.changedLeases;
+    return (changed?.has(leaseId) === true ? changed : this.#source.leases).get(leaseId);
   }
 
   setLease(leaseId: string, lease: LeaseRecord | undefined): void {
-    this.#leases.set(leaseId, lease);
+    (this.changedLeases ??= new Map()).set(leaseId, lease);
     if (lease !== undefined) this.grownBytes += LEASE_BYTES;
   }
 
-  /** Called by a write transaction: the key with this `bytesId` is now `record`. */
-  stage(id: string, previous: CurrentRecord | undefined, record: CurrentRecord | undefined): void {
+  /** Called by a write transaction: the key is now `record`. */
+  stage(key: Uint8Array, previous?: CurrentRecord, record?: CurrentRecord): void {
+    const id = this.#idOf(key);
     const staged = this.#keys.get(id);
-    if (staged === undefined) this.#keys.set(id, { base: previous, hashed: previous, record });
+    if (staged === undefined) this.#keys.set(id, { id, base: previous, hashed: previous, record });
     else staged.record = record;
   }
 
-  /** The current state hash, valid in the middle of a batch too. */
+  /** The state hash, also in the middle of a batch. Writes the users and sessions that it covers. */
   stateHash(): Hash128 {
-    this.#keys.forEach((staged) => this.#hash(staged));
-    this.#hashAuth();
-    this.#hashSessions();
+    for (const staged of this.#keys.values()) this.#hash(staged);
+    if (this.auth !== this.#writtenAuth) this.#writeAuth();
+    this.sessions.writeChanges(this.encoders.writer, this.sink, this.#stateHash);
     return this.#stateHash;
   }
 
-  /**
-   * Writes the once-per-batch records, and returns the new `applied` record. Caches learn of the
-   * changes from `forEachChangedKey` and `changedLeases`.
-   */
-  finish(options: {
-    readonly firstIndex: number;
-    readonly index: number;
-    readonly term: number;
-    readonly configuration: Configuration;
-    readonly changeCount: () => number;
-  }): AppliedRecord {
-    const { index, term, configuration } = options;
-    assert(options.firstIndex === this.#base.index + 1, 'entries are applied in order (R32)', {
-      firstIndex: options.firstIndex,
-      applied: this.#base.index,
-    });
+  /** Writes the once-per-batch records, and returns the `applied` record of the last entry. */
+  finish(index: number, term: number, configuration: Configuration): AppliedRecord {
     assert(term >= this.#base.term, 'the term of applied entries never falls', { term });
-    this.#keys.forEach((staged) => this.#finishKey(staged));
-    this.#finishAuth();
-    this.#finishSessions();
-    const stateHash = this.#stateHash;
+    const stateHash = this.stateHash();
+    for (const staged of this.#keys.values()) this.#writeKey(staged);
     const { writer } = this.encoders;
-    for (const [leaseId, lease] of this.#leases) {
+    this.changedLeases?.forEach((lease, leaseId) => {
       if (lease === undefined) this.sink.delete(leaseKey(leaseId));
       else putLease(writer, this.sink, lease);
-    }
-    this.#finishMembers();
-    putAlarms(writer, this.sink, this.#source.alarms(), this.alarms);
+    });
+    if (this.members !== this.#source.members) this.#writeMembers();
+    putAlarms(writer, this.sink, this.#source.alarms, this.alarms);
+    if (this.sessions.size > 0) this.schema = Math.max(this.schema, SESSION_SCHEMA_VERSION);
     const { revision, compactRevision, fold } = this;
     const link = putJournal(writer, this.sink, {
-      firstIndex: options.firstIndex,
+      firstIndex: this.#base.index + 1,
       lastIndex: index,
       lastTerm: term,
       revisionAfter: revision,
-      changeCount: options.changeCount(),
+      changeCount: this.sink.length,
       previousLink: this.#base.link,
     });
     const applied = {
@@ -209,25 +206,11 @@ export class StagedState {
     return applied;
   }
 
-  /** Every key the batch changed, as it is now and as it was before. */
-  forEachChangedKey(
-    tell: (
-      id: string,
-      record: CurrentRecord | undefined,
-      previous: CurrentRecord | undefined,
-    ) => void,
-  ): void {
-    this.#keys.forEach(({ base, record }, id) => tell(id, record, base));
+  #idOf(key: Uint8Array): string {
+    return this.#lastRead?.key === key ? this.#lastRead.id : bytesId(key);
   }
 
-  /** Every lease the batch changed, as it is now. */
-  changedLeases(): ReadonlyMap<string, LeaseRecord | undefined> {
-    return this.#leases;
-  }
-
-  #finishKey(staged: StagedKey): void {
-    this.#hash(staged);
-    const { base, record } = staged;
+  #writeKey({ base, record }: StagedKey): void {
     const any = record ?? base;
     if (any === undefined) return;
     const engineKey = this.sweeps.shadowKeyOf(any.keyValue.key) ?? any.engineKey;
@@ -244,37 +227,19 @@ export class StagedState {
     staged.hashed = record;
   }
 
-  #hashAuth(): void {
-    const { writer } = this.encoders;
-    for (const each of authDifferences(writer, this.#hashedAuth, this.auth)) {
+  #writeAuth(): void {
+    for (const each of authDifferences(this.encoders.writer, this.#writtenAuth, this.auth)) {
       if (each.old !== undefined) removeFromStateHash(this.#stateHash, each.old);
-      if (each.new !== undefined) addToStateHash(this.#stateHash, each.new);
+      if (each.new !== undefined) {
+        addToStateHash(this.#stateHash, each.new);
+        this.sink.put(each.new.engineKey, each.new.engineValue);
+      } else if (each.old !== undefined) this.sink.delete(each.old.engineKey);
     }
-    this.#hashedAuth = this.auth;
+    this.#writtenAuth = this.auth;
   }
 
-  #finishAuth(): void {
-    this.#hashAuth();
-    for (const each of authDifferences(this.encoders.writer, this.#source.auth(), this.auth)) {
-      if (each.new !== undefined) this.sink.put(each.new.engineKey, each.new.engineValue);
-      else if (each.old !== undefined) this.sink.delete(each.old.engineKey);
-    }
-  }
-
-  #hashSessions(): void {
-    subtractHash128(this.#stateHash, this.sessions.hash);
-    this.sessions.encodeChanges(this.encoders.writer);
-    addHash128(this.#stateHash, this.sessions.hash);
-  }
-
-  #finishSessions(): void {
-    this.#hashSessions();
-    this.sessions.writeChanges(this.sink);
-    if (this.sessions.size > 0) this.schema = Math.max(this.schema, SESSION_SCHEMA_VERSION);
-  }
-
-  #finishMembers(): void {
-    const before = this.#source.members();
+  #writeMembers(): void {
+    const before = this.#source.members;
     const { members, removed } = this.members;
     const { writer } = this.encoders;
     for (const [memberId, member] of members) {

@@ -70,7 +70,13 @@ class Evaluation {
 
   *#txn(txn: Txn): Steps<Extract<OperationResult, { kind: 'txn' }> | StoreError> {
     let succeeded = true;
-    for (const compare of txn.compare) succeeded &&= yield* this.#holds(compare);
+    for (const compare of txn.compare) {
+      const { range } = compare;
+      succeeded &&=
+        'key' in range
+          ? holdsFor(compare, yield* this.#source.get(range.key, this.#source.revision))
+          : yield* this.#holdsForAll(compare, range);
+    }
     const results: OperationResult[] = [];
     for (const operation of succeeded ? txn.success : txn.failure) {
       const outcome = yield* this.#operation(operation);
@@ -96,13 +102,11 @@ class Evaluation {
   }
 
   /** Every key of the range must satisfy the compare. An empty range is one missing key (S24). */
-  *#holds(compare: Compare): Steps<boolean> {
-    let count = 0;
-    const holds = yield* this.#walk(compare.range, this.#source.revision, (keyValue) => {
-      count += 1;
-      return holdsFor(compare, keyValue);
-    });
-    return count === 0 ? holdsFor(compare, undefined) : holds;
+  *#holdsForAll(compare: Compare, range: KeyRange): Steps<boolean> {
+    const { count, isWhole } = yield* this.#walk(range, this.#source.revision, (keyValue) =>
+      holdsFor(compare, keyValue),
+    );
+    return count === 0 ? holdsFor(compare, undefined) : isWhole;
   }
 
   /** No other operation of the transaction changes the key (S21), so the prior state decides. */
@@ -170,21 +174,25 @@ class Evaluation {
 
   /** Counts the keys of a range, and passes their pairs to `take` until it returns false. */
   *#count(range: RangeOrKey, revision: Revision, take: Take | undefined): Steps<number> {
-    if (take !== undefined || 'key' in range) {
-      let count = 0;
-      const isWhole = yield* this.#walk(range, revision, (keyValue) => {
-        count += 1;
-        return take?.(keyValue) ?? true;
-      });
-      if (isWhole || 'key' in range) return count;
+    if ('key' in range) {
+      const keyValue = yield* this.#source.get(range.key, revision);
+      if (keyValue === undefined) return 0;
+      take?.(keyValue);
+      return 1;
     }
+    const walked = take && (yield* this.#walk(range, revision, take));
+    if (walked?.isWhole === true) return walked.count;
     return (yield* waitFor(() => this.#source.ranges.count(range, revision))).count;
   }
 
-  *#walk(range: RangeOrKey, revision: Revision, take: Take): Steps<boolean> {
-    const source = this.#source;
-    if (!('key' in range)) return yield* waitFor(() => source.ranges.walk(range, revision, take));
-    const keyValue = yield* source.get(range.key, revision);
-    return keyValue === undefined || take(keyValue);
+  *#walk(range: KeyRange, at: Revision, take: Take): Steps<{ count: number; isWhole: boolean }> {
+    let count = 0;
+    const isWhole = yield* waitFor(() =>
+      this.#source.ranges.walk(range, at, (keyValue) => {
+        count += 1;
+        return take(keyValue);
+      }),
+    );
+    return { count, isWhole };
   }
 }

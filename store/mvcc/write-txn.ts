@@ -6,7 +6,7 @@
  * Deletes that are too many to stage only reserve their numbers, and `commit` queues a sweep (S9).
  */
 import { assert } from '../../base/assert';
-import { bytesId, EMPTY_BYTES } from '../../base/encoding/bytes';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, Revision, WatchEvent } from '../kv';
 import type { CurrentRecord } from './current-column';
@@ -111,7 +111,7 @@ export class WriteTxn {
       keyValue: record?.keyValue ?? tombstone(previous?.keyValue.key ?? key, main),
       previous: previous?.keyValue,
     });
-    state.stage(bytesId(key), previous, record);
+    state.stage(key, previous, record);
   }
 
   /** A put without a lease detaches the key, and a put with another lease moves it (S45). */

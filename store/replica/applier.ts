@@ -48,21 +48,12 @@ export interface ApplyListener {
  */
 const COMPACT_SLICE = { changesMin: 100, changesMax: 500, perChangeApplied: 2 } as const;
 
-interface Decoded {
-  readonly command: Command;
-  /** The term in which it was proposed. */
-  readonly term: number;
-  readonly isFencedOut: boolean;
-}
-
 /** Applies what Raft commits. */
 export class Applier implements StateMachine {
   readonly #state: ServedState;
   readonly #snapshots: StateSnapshots | undefined;
   #listener: ApplyListener | undefined;
   readonly #fail: (error: unknown) => void;
-  /** The entries that `state.apply` has yet to make visible. */
-  #decoded: (Decoded | undefined)[] = [];
   #compacted: Revision;
   /** Earlier compactions may have left records to remove. */
   #isCompactionDue = false;
@@ -95,42 +86,30 @@ export class Applier implements StateMachine {
     return this.#state.durableAppliedIndex() as Index;
   }
 
-  async apply(entries: readonly Entry[], confState: ConfState): Promise<void> {
-    const decoded: (Decoded | undefined)[] = [];
-    const stateEntries: StateEntry[] = [];
-    for (const entry of entries) {
-      const each = decode(entry);
-      decoded.push(each);
-      const command = each === undefined || each.isFencedOut ? undefined : each.command;
-      const isConfChange = entry.kind === 'confChange';
-      const isQuotaExempt = each?.command.kind === 'txn' && each.command.isQuotaExempt === true;
-      const { index, term } = entry;
-      stateEntries.push({ index, term, command, isConfChange, isQuotaExempt });
-    }
-    this.#decoded = decoded;
-    await this.#state.apply(stateEntries, confState);
-    this.#compactLater();
+  apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined {
+    const outcome = this.#state.apply(entries.map(decode), confState);
+    return outcome instanceof Promise ? outcome.then(() => undefined) : undefined;
   }
 
   /** The state's `onApplied`: the batch is visible from now on. */
   visible(outcome: BatchResult): void {
-    const decoded = this.#decoded.splice(0, outcome.results.length);
+    const { entries, results } = outcome;
     const listener = this.#listener;
     assert(listener !== undefined, 'a member that applies has a listener');
     listener.onOutcome(outcome);
     for (const { events } of outcome.changes) this.#changesSinceSlice += events.length;
-    for (let i = 0; i < decoded.length; i++) {
-      const each = decoded[i];
-      if (each === undefined) continue;
-      const result = outcome.results[i];
-      if (each.isFencedOut) {
-        if (each.command.kind === 'leaseExpire') mark('old leader revoke ignored');
-        listener.onFencedOut(each.command, each.term);
-      } else if (result !== undefined) listener.onCommand(each.command, result);
+    for (let i = 0; i < entries.length; i++) {
+      const { command, fencedOut } = entries[i] as StateEntry;
+      const result = results[i];
+      if (fencedOut !== undefined) {
+        if (fencedOut.command.kind === 'leaseExpire') mark('old leader revoke ignored');
+        listener.onFencedOut(fencedOut.command, fencedOut.term);
+      } else if (command !== undefined && result !== undefined) listener.onCommand(command, result);
     }
     // After the results, so that an earlier term's command in this batch is not taken as lost.
-    listener.onTerm(this.#state.applied().term);
+    listener.onTerm((entries.at(-1) as StateEntry).term);
     listener.onApplied(outcome.appliedIndex);
+    this.#compactLater();
   }
 
   /** Fails after a stop, so that reading a large delete does not delay the shutdown. */
@@ -204,27 +183,30 @@ export class Applier implements StateMachine {
   }
 }
 
-/** An entry's command; undefined for a new leader's first entry. */
-function decode(entry: Entry): Decoded | undefined {
-  if (entry.data.length === 0) return undefined;
+/** A new leader's first entry has no command. */
+function decode({ index, term, kind, data }: Entry): StateEntry {
   try {
-    if (entry.kind === 'confChange') return decodeMembers(entry);
-    const { term, start } = decodeFencedProposal(entry.data);
-    return { command: decodeCommand(entry.data, start), term, isFencedOut: term !== entry.term };
+    if (kind === 'confChange')
+      return { index, term, command: decodeMembers(data), isConfChange: true };
+    if (data.length === 0) return { index, term, command: undefined };
+    const fence = decodeFencedProposal(data);
+    const command = decodeCommand(data, fence.start);
+    if (fence.term === term) return { index, term, command };
+    return { index, term, command: undefined, fencedOut: { command, term: fence.term } };
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     // Skipping a command that other members may understand would diverge, so this is fatal.
     throw storeError(
       'STORE_CORRUPT',
-      `Entry ${entry.index} of term ${entry.term} contains no known command: ` + error.message,
+      `Entry ${index} of term ${term} contains no known command: ` + error.message,
       { cause: error },
     );
   }
 }
 
 /** The `memberChange` command in a configuration change's context; undefined without one. */
-function decodeMembers({ data, term }: Entry): Decoded | undefined {
+function decodeMembers(data: Uint8Array): Command | undefined {
+  if (data.length === 0) return undefined;
   const { context } = decodeConfChange(data);
-  if (context.length === 0) return undefined;
-  return { command: decodeCommand(context), term, isFencedOut: false };
+  return context.length === 0 ? undefined : decodeCommand(context);
 }

@@ -102,6 +102,7 @@ t.test('a transaction on many large keys lets the event loop take turns (S9)', a
   let [bytes, bytesMax] = [0, 0];
   engine.getSync = (...read) => {
     const found = getSync(...read);
+    if (bytes === 0) first.process!.clock.after(0, () => (bytes = 0));
     bytes += found?.length ?? 0;
     bytesMax = Math.max(bytesMax, bytes);
     return found;

@@ -181,15 +181,18 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return this.#current.sizeBytes();
   }
 
-  async apply(entries: readonly StateEntry[], confState: Configuration): Promise<BatchResult> {
+  apply(
+    entries: readonly StateEntry[],
+    confState: Configuration,
+  ): BatchResult | Promise<BatchResult> {
     // Only a synced state reveals that a sole voter's last WAL batch is damaged, not torn (S6).
     this.#current.setSyncEveryBatch(isAlone(confState));
-    try {
-      return await this.#current.apply(entries, confState);
-    } catch (error) {
+    const outcome = this.#current.apply(entries, confState);
+    if (!(outcome instanceof Promise)) return outcome;
+    return outcome.catch(async (error: unknown) => {
       await this.condemn(error);
       throw error;
-    }
+    });
   }
 
   /**

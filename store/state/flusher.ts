@@ -54,11 +54,11 @@ export class Flusher {
   }
 
   /** Like {@link begin}, if enough was written since the latest flush began. */
-  async beginIfDue(applied: AppliedRecord): Promise<void> {
+  beginIfDue(applied: AppliedRecord): Promise<void> | undefined {
     const { flushBytes, flushEntries } = this.#due;
     const entries = applied.index - this.#begun.index;
     const isDue = this.#engine.unflushedBytes >= flushBytes || entries >= flushEntries;
-    if (isDue) await this.begin(applied);
+    return isDue ? this.begin(applied) : undefined;
   }
 
   /** Resolves when background work may write without making {@link begin} wait for long. */

@@ -134,7 +134,7 @@ t.test('applied position, configuration and durable index survive', async (t) =>
   const outcome = await again.store.apply(empty, { ...CONF, voters: ['0000000000000009'] });
   t.same(outcome.results, [undefined]);
   t.same(again.store.applied().confState.voters, ['0000000000000009']);
-  await t.rejects(again.store.apply(empty, CONF), /entries are applied in order/);
+  await t.rejects(async () => again.store.apply(empty, CONF), /entries are applied in order/);
 });
 
 t.test('S6 with syncEveryBatch nothing that was applied can be lost', async (t) => {

@@ -7,6 +7,8 @@ import { assert } from '../../base/assert';
 import { emptyHash128, hash128ToHex } from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
 import { Serial } from '../../base/async/serial';
+import { runSteps, waitFor, type Steps } from '../../base/async/steps';
+import { delay } from '../../base/ports/clock';
 import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
@@ -17,9 +19,7 @@ import {
   META_KEYS,
   type AppliedRecord,
   type Configuration,
-  type LeaseRecord,
   type MemberTable,
-  type StagedState,
   type SweepQueue,
 } from '../mvcc';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
@@ -27,11 +27,12 @@ import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
 import { Compactor } from './compactor';
 import { CurrentSource } from './apply/current-source';
 import { KeyLookups } from './apply/key-lookups';
-import { stageBatch } from './apply/stage-batch';
+import { stageBatch, type BatchBase, type StagedBatch } from './apply/stage-batch';
 import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
 import { openState, type OpenedState } from './open';
+import { Pacer } from './read/pacer';
 import { RangeReader } from './read/range-reader';
 import { Reclaimer } from './reclaimer';
 import { StateExport, type ExportContent } from './snapshot/state-export';
@@ -49,10 +50,7 @@ export class StateStore {
   readonly #views: ReadViews;
   readonly #lookups: KeyLookups;
   readonly #source: CurrentSource;
-  readonly #leases: Map<string, LeaseRecord>;
-  #members: MemberTable;
-  #alarms: Alarms;
-  #auth: AuthTable;
+  readonly #pacer: Pacer;
   /** The session table's share of the visible state hash. The table itself can be a batch ahead. */
   readonly #sessionsHash = emptyHash128();
   readonly #compactor: Compactor;
@@ -93,19 +91,11 @@ export class StateStore {
     this.#engine = engine;
     this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
     this.#syncEveryBatch = this.#options.syncEveryBatch;
-    this.#leases = opened.leases;
-    this.#members = opened.members;
-    this.#alarms = opened.alarms;
-    this.#auth = opened.auth;
     this.#installed = opened.installed;
-    const members = (): MemberTable => this.#members;
-    const alarms = (): Alarms => this.#alarms;
-    const auth = (): AuthTable => this.#auth;
     const sweeps = (): SweepQueue => this.#position.sweeps;
-    const memory = { leases: this.#leases, members, alarms, auth, sessions: opened.sessions };
     this.#sessionsHash.set(opened.sessions.hash);
     this.#lookups = new KeyLookups(engine, sweeps, clock);
-    this.#source = new CurrentSource({ lookups: this.#lookups, ...memory, cacheBytes });
+    this.#source = new CurrentSource(opened, this.#lookups, cacheBytes);
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
     this.#compactor = new Compactor({ engine, compactDone, faults });
@@ -131,6 +121,7 @@ export class StateStore {
     });
     this.counter = new KeyCounter(engine, this.#serial, sweeps);
     this.ranges = new RangeReader(engine, this.#views, this.counter);
+    this.#pacer = new Pacer(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);
     this.upkeep = new StateUpkeep({
       ...common,
@@ -168,12 +159,12 @@ export class StateStore {
 
   /** All leases, for a new leader's lessor. */
   leases(): Iterable<Lease> {
-    return this.#leases.values();
+    return this.#source.leases.values();
   }
 
   /** One lease; undefined if there is none. */
   lease(leaseId: string): Lease | undefined {
-    return this.#leases.get(leaseId);
+    return this.#source.leases.get(leaseId);
   }
 
   /** Keys attached to a lease, in their order. */
@@ -188,22 +179,22 @@ export class StateStore {
 
   /** The current and removed members (R59). */
   members(): MemberTable {
-    return this.#members;
+    return this.#source.members;
   }
 
   /** The active alarms (S27, S52). */
   alarms(): Alarms {
-    return this.#alarms;
+    return this.#source.alarms;
   }
 
   /** The users and roles. */
   auth(): AuthTable {
-    return this.#auth;
+    return this.#source.auth;
   }
 
   /** The number of client sessions. Above 0, every member has agreed to layout 2 (S57). */
   sessionCount(): number {
-    return this.#source.sessions().size;
+    return this.#source.sessions.size;
   }
 
   /** The layout that the log has moved this state to: the same on all members. */
@@ -223,18 +214,14 @@ export class StateStore {
 
   /**
    * Applies whole entries; `confState` is the membership after the last of them. They share one
-   * engine batch as far as possible. Resolves with the outcome of the last batch. Concurrent
-   * calls run in order. A rejection is fatal (R95).
+   * engine batch as far as possible. Gives the outcome of the last batch, as a promise only if it
+   * had to wait or has failed. Concurrent calls run in order. A rejection is fatal (R95).
    */
-  apply(entries: readonly StateEntry[], confState: Configuration): Promise<BatchResult> {
-    return this.#serial.run(async () => {
-      assert(entries.length > 0, 'a batch has an entry');
-      for (let rest = entries; ;) {
-        const outcome = await this.#applyBatch(rest, confState);
-        rest = rest.slice(outcome.results.length);
-        if (rest.length === 0) return outcome;
-      }
-    });
+  apply(
+    entries: readonly StateEntry[],
+    confState: Configuration,
+  ): BatchResult | Promise<BatchResult> {
+    return this.#serial.runAtOnce(() => runSteps(this.#apply(entries, confState)));
   }
 
   /** Evaluates a read-only transaction on the current state, with the same errors as apply. */
@@ -319,53 +306,72 @@ export class StateStore {
     this.#views.close();
   }
 
-  /** Applies leading entries in one batch. */
-  async #applyBatch(entries: readonly StateEntry[], conf: Configuration): Promise<BatchResult> {
-    const { faults, batchLimits: limits } = this.#options;
-    const batch = await stageBatch(entries, conf, {
+  *#apply(entries: readonly StateEntry[], confState: Configuration): Steps<BatchResult> {
+    assert(entries.length > 0, 'a batch has an entry');
+    const { faults } = this.#options;
+    for (let rest = entries; ;) {
+      const batch = yield* stageBatch(rest, confState, this.#batchBase());
+      const { records, outcome } = batch;
+      const stall = faults('applyBeforeBatch');
+      if (stall) yield () => stall;
+      const mustWait = this.#syncEveryBatch || outcome.sweeps.length > 0;
+      if (mustWait || records.tryWrite?.() !== true) {
+        this.#position = yield* waitFor(() => this.#writeBehindView(batch));
+      } else {
+        // Nothing hides the batch from reads, so a test may crash here, but not stall.
+        void faults('applyAfterBatch');
+        this.#position = batch.position;
+      }
+      this.#publish(batch);
+      const flushBegun = this.#flusher.beginIfDue(this.#applied);
+      if (flushBegun) yield () => flushBegun;
+      if (outcome.entries.length === rest.length) return outcome;
+      rest = rest.slice(outcome.entries.length);
+    }
+  }
+
+  #batchBase(): BatchBase {
+    const { applied, schema, sweeps } = this.#position;
+    return {
+      applied,
+      schema,
+      sweeps,
       engine: this.#engine,
       ranges: this.ranges,
-      limits,
+      limits: this.#options.batchLimits,
+      pacer: this.#pacer,
       source: this.#source,
       lookups: this.#lookups,
       encoders: this.#encoders,
       hashes: this.hashes,
-      ...this.#position,
-    });
-    await faults('applyBeforeBatch');
+    };
+  }
+
+  /** Waits for the engine, while reads see the earlier state. Gives the position to publish. */
+  async #writeBehindView({ records, position }: StagedBatch): Promise<StoredPosition> {
     this.#views.beginWrite();
-    await batch.records.write({ sync: this.#syncEveryBatch });
-    await faults('applyAfterBatch');
-    const { position, outcome } = batch;
-    this.#position =
-      outcome.sweeps.length === 0 ? position : await this.sweeper.makeReadable(position);
-    this.#publish(batch.staged, outcome);
-    await this.#flusher.beginIfDue(this.#applied);
-    return outcome;
+    await records.write({ sync: this.#syncEveryBatch });
+    await this.#options.faults('applyAfterBatch');
+    return position.sweeps === this.#position.sweeps
+      ? position
+      : this.sweeper.makeReadable(position);
   }
 
   /** From here on reads see the batch; its events are queued in the same turn. */
-  #publish(staged: StagedState, outcome: BatchResult): void {
-    staged.forEachChangedKey((id, record, previous) => {
-      this.#source.set(id, record);
-      if (previous === undefined && record !== undefined) this.counter.change(id, 1);
-      else if (previous !== undefined && record === undefined) this.counter.change(id, -1);
-    });
+  #publish({ staged, outcome }: StagedBatch): void {
+    this.#source.advance(staged);
+    for (const { id, base, record } of staged.changedKeys.values()) {
+      if (base === undefined && record !== undefined) this.counter.change(id, 1);
+      else if (base !== undefined && record === undefined) this.counter.change(id, -1);
+    }
     for (const sweep of outcome.sweeps) {
       mark('sweep queued');
       this.#source.forget();
       this.counter.forget(sweep);
     }
-    for (const [leaseId, lease] of staged.changedLeases()) {
-      if (lease === undefined) this.#leases.delete(leaseId);
-      else this.#leases.set(leaseId, lease);
-    }
-    this.#members = staged.members;
-    this.#alarms = staged.alarms;
-    this.#auth = staged.auth;
     this.#sessionsHash.set(staged.sessions.hash);
     this.upkeep.grownBytes += staged.grownBytes;
-    for (const { events } of outcome.changes) this.sweeper.applied(events.length);
+    this.sweeper.applied(outcome);
     this.#views.endWrite();
     this.#options.onApplied(outcome);
   }

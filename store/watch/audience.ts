@@ -16,6 +16,7 @@ interface Form {
 /** A batch is cut between revisions once it has this many bytes. */
 const BATCH_BYTES = 1024 * 1024;
 const EVENT_OVERHEAD_BYTES = 100;
+const NO_BATCHES = new Map<never, never>();
 
 /** A set of watchers, indexed by filter and key. */
 export class Audience {
@@ -54,7 +55,8 @@ export class Audience {
   /** The batches that these changes produce for each group: whole revisions, in order. */
   batches(
     changes: readonly RevisionEvents[],
-  ): Map<ReadonlySet<WatcherState>, readonly EventsBatch[]> {
+  ): ReadonlyMap<ReadonlySet<WatcherState>, readonly EventsBatch[]> {
+    if (this.#forms.size === 0) return NO_BATCHES;
     const parts = new Map<ReadonlySet<WatcherState>, RevisionEvents[]>();
     for (const form of this.#forms.values()) collect(changes, form, parts);
     const batches = new Map<ReadonlySet<WatcherState>, readonly EventsBatch[]>();

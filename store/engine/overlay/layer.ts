@@ -2,17 +2,17 @@
 import { bytesId } from '../../../base/encoding/bytes';
 import type { EngineBatch, EngineRange } from '../engine';
 
-/** A put or a deletion, with its own copy of the bytes. */
+/** A put or a deletion. Readers get copies, so none retains the writer's buffers (R94). */
 export interface Change {
-  /** The key's `bytesId`. Ids sort as their keys do. */
-  readonly id: string;
   readonly key: Uint8Array;
   /** Undefined deletes. */
   readonly value: Uint8Array | undefined;
 }
 
-interface Version {
-  readonly change: Change;
+/** A change in a layer. */
+export interface Version extends Change {
+  /** The key's `bytesId`. Ids sort as their keys do. */
+  readonly id: string;
   /** The number of the write that made it. */
   readonly sequence: number;
   readonly older: Version | undefined;
@@ -33,8 +33,9 @@ export class Layer {
 
   /** Adds the changes of one write. `sequence` rises from call to call. */
   add(changes: readonly Change[], sequence: number, bytes: number): void {
-    for (const change of changes) {
-      this.#versions.set(change.id, { change, sequence, older: this.#versions.get(change.id) });
+    for (const { key, value } of changes) {
+      const id = bytesId(key);
+      this.#versions.set(id, { id, key, value, sequence, older: this.#versions.get(id) });
     }
     this.#bytes += bytes;
   }
@@ -45,10 +46,10 @@ export class Layer {
   }
 
   /** The same for every key of a range, in no order. */
-  findAll(range: EngineRange, sequence: number): Change[] {
+  findAll(range: EngineRange, sequence: number): Version[] {
     const start = bytesId(range.start);
     const end = range.end && bytesId(range.end);
-    const found: Change[] = [];
+    const found: Version[] = [];
     this.#versions.forEach((version, id) => {
       if (id < start || (end !== undefined && id >= end)) return;
       const change = changeAt(version, sequence);
@@ -59,7 +60,7 @@ export class Layer {
 
   /** Adds the last change of each key to a batch. */
   copyTo(batch: EngineBatch): void {
-    this.#versions.forEach(({ change }) => addChange(batch, change));
+    for (const change of this.#versions.values()) addChange(batch, change);
   }
 }
 
@@ -69,8 +70,8 @@ export function addChange(batch: EngineBatch, { key, value }: Change): void {
   else batch.put(key, value);
 }
 
-function changeAt(newest: Version | undefined, sequence: number): Change | undefined {
+function changeAt(newest: Version | undefined, sequence: number): Version | undefined {
   let version = newest;
   while (version !== undefined && version.sequence > sequence) version = version.older;
-  return version?.change;
+  return version;
 }

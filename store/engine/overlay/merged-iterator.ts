@@ -1,13 +1,13 @@
 /** An iterator of the base engine, with the overlay's changes merged in. */
 import { compareBytes, copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { EngineEntry, EngineIterateOptions, EngineIterator } from '../engine';
-import type { Change } from './layer';
+import type { Version } from './layer';
 
 /** Merges two sorted sequences. For a key in both, the change wins. */
 export class MergedIterator implements EngineIterator {
   readonly #base: EngineIterator;
   /** Sorted against the direction of the walk: the next one is the last. */
-  readonly #changes: Change[];
+  readonly #changes: Version[];
   readonly #direction: 1 | -1;
   readonly #keysOnly: boolean;
   #chunk: readonly EngineEntry[] = [];
@@ -15,7 +15,7 @@ export class MergedIterator implements EngineIterator {
   #isBaseAtEnd = false;
 
   /** `changes` has at most one change per key, all within the range of `base`. */
-  constructor(base: EngineIterator, changes: readonly Change[], options: EngineIterateOptions) {
+  constructor(base: EngineIterator, changes: readonly Version[], options: EngineIterateOptions) {
     const direction = options.reverse === true ? -1 : 1;
     this.#base = base;
     this.#changes = changes.toSorted((a, b) => (a.id < b.id ? direction : -direction));
@@ -61,7 +61,7 @@ export class MergedIterator implements EngineIterator {
     return entries;
   }
 
-  #precedes(entry: EngineEntry, change: Change): boolean {
+  #precedes(entry: EngineEntry, change: Version): boolean {
     return this.#direction * compareBytes(entry.key, change.key) < 0;
   }
 }

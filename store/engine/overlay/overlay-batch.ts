@@ -1,6 +1,5 @@
 /** A batch of the overlay: collected in memory while it is small, in a base batch after that. */
 import { assert } from '../../../base/assert';
-import { bytesId } from '../../../base/encoding/bytes';
 import type { EngineBatch } from '../engine';
 import { addChange, type Change } from './layer';
 
@@ -9,6 +8,8 @@ export interface BatchTarget {
   /** Larger batches are written through. */
   readonly deferredBytesMax: number;
   baseBatch(): EngineBatch;
+  /** Defers them, unless the writer would have to wait. */
+  tryDefer(changes: readonly Change[], bytes: number): boolean;
   defer(changes: readonly Change[], bytes: number): Promise<void>;
   writeThrough(batch: EngineBatch, sync: boolean): Promise<void>;
 }
@@ -33,12 +34,12 @@ export class OverlayBatch implements EngineBatch {
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    if (this.#fits(key.length + value.length)) this.#collect(key, pooledCopy(value));
+    if (this.#fits(key.length + value.length)) this.#changes.push({ key, value });
     else this.#baseBatch().put(key, value);
   }
 
   delete(key: Uint8Array): void {
-    if (this.#fits(key.length)) this.#collect(key, undefined);
+    if (this.#fits(key.length)) this.#changes.push({ key, value: undefined });
     else this.#baseBatch().delete(key);
   }
 
@@ -49,13 +50,15 @@ export class OverlayBatch implements EngineBatch {
     return this.#target.defer(this.#changes, this.#bytes);
   }
 
+  tryWrite(): boolean {
+    assert(!this.#isWritten, 'a batch is written once');
+    this.#isWritten = this.#base === undefined && this.#target.tryDefer(this.#changes, this.#bytes);
+    return this.#isWritten;
+  }
+
   #fits(bytes: number): boolean {
     this.#bytes += bytes + CHANGE_OVERHEAD_BYTES;
     return this.#bytes <= this.#target.deferredBytesMax;
-  }
-
-  #collect(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.#changes.push({ id: bytesId(key), key: pooledCopy(key), value });
   }
 
   #baseBatch(): EngineBatch {
@@ -65,11 +68,4 @@ export class OverlayBatch implements EngineBatch {
     }
     return this.#base;
   }
-}
-
-/** Saves an allocation. Readers get copies of their own, so none retains the pool (R94). */
-function pooledCopy(bytes: Uint8Array): Uint8Array {
-  const copy = Buffer.allocUnsafe(bytes.length);
-  copy.set(bytes);
-  return copy;
 }

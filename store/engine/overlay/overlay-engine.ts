@@ -43,7 +43,7 @@ export const OVERLAY_LIMITS = {
   /** Each iterator scans the layers' keys, so they stay small. */
   layerBytes: 128 * 1024,
   delayMs: 100,
-  /** Deferred writes do no I/O, so a backlog of them would keep heartbeats waiting (R92). */
+  /** Deferred writes do no I/O, so a loop that awaits them would keep heartbeats waiting (R92). */
   writesPerYield: 4,
 } as const;
 
@@ -72,6 +72,7 @@ export class OverlayEngine implements KvEngine {
     this.#target = {
       deferredBytesMax: OVERLAY_LIMITS.batchBytes,
       baseBatch: () => base.batch(),
+      tryDefer: (changes, bytes) => this.#tryDefer(changes, bytes),
       defer: (changes, bytes) => this.#defer(changes, bytes),
       writeThrough: (batch, sync) => this.#writeThrough(batch, sync),
     };
@@ -162,19 +163,24 @@ export class OverlayEngine implements KvEngine {
     await this.base.close();
   }
 
+  #tryDefer(changes: readonly Change[], bytes: number): boolean {
+    if (this.#hasFailed || this.#open.bytes + bytes >= OVERLAY_LIMITS.layerBytes) return false;
+    this.#open.add(changes, ++this.#sequence, bytes);
+    this.#cancelTimer ??= this.#clock.after(OVERLAY_LIMITS.delayMs, () => void this.#drain());
+    return true;
+  }
+
   async #defer(changes: readonly Change[], bytes: number): Promise<void> {
     if (this.#hasFailed) return this.#drained;
-    this.#sequence += 1;
-    this.#open.add(changes, this.#sequence, bytes);
-    if (this.#open.bytes >= OVERLAY_LIMITS.layerBytes) {
-      // Waiting for the previous drain bounds the memory.
-      const previous = this.#drained;
-      void this.#drain();
-      await previous;
+    if (this.#tryDefer(changes, bytes)) {
+      if (this.#sequence % OVERLAY_LIMITS.writesPerYield === 0) await delay(this.#clock, 0);
       return;
     }
-    this.#cancelTimer ??= this.#clock.after(OVERLAY_LIMITS.delayMs, () => void this.#drain());
-    if (this.#sequence % OVERLAY_LIMITS.writesPerYield === 0) await delay(this.#clock, 0);
+    this.#open.add(changes, ++this.#sequence, bytes);
+    // Waiting for the previous drain bounds the memory.
+    const previous = this.#drained;
+    void this.#drain();
+    await previous;
   }
 
   async #writeThrough(batch: EngineBatch, sync: boolean): Promise<void> {
@@ -230,9 +236,9 @@ export class OverlayEngine implements KvEngine {
 }
 
 function findChange({ layers, sequence }: Moment, key: Uint8Array): Change | undefined {
-  const id = bytesId(key);
+  let id: string | undefined;
   for (const layer of layers) {
-    const change = layer.find(id, sequence);
+    const change = layer.isEmpty ? undefined : layer.find((id ??= bytesId(key)), sequence);
     if (change !== undefined) return change;
   }
   return undefined;

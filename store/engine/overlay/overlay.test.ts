@@ -32,7 +32,7 @@ function manualClock() {
 async function put(engine: KvEngine, key: string, value: string, sync = false) {
   const batch = engine.batch();
   batch.put(utf8(key), utf8(value));
-  await batch.write({ sync });
+  if (sync || batch.tryWrite?.() !== true) await batch.write({ sync });
 }
 
 async function pairs(engine: KvEngine, options: EngineIterateOptions = {}) {
@@ -100,7 +100,7 @@ t.test('R92 a series of deferred writes lets the event loop turn', async (t) => 
   const engine = new OverlayEngine(new MemoryEngine(), manualClock());
   let hasTurned = false;
   setImmediate(() => (hasTurned = true));
-  for (let i = 0; i < OVERLAY_LIMITS.writesPerYield; i++) await put(engine, 'a', '1');
+  for (let i = 0; i < OVERLAY_LIMITS.writesPerYield; i++) await engine.batch().write();
   t.ok(hasTurned);
 });
 

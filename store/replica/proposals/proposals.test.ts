@@ -106,7 +106,7 @@ t.test('a command of another term than its entry has no effect, on any member (S
   await applier.apply([entry(3, 4, data(4)), entry(4, 5, data(4))], confState);
   t.same(heard.splice(0), ['outcome 2', 'command put', 'out 7 of 4', 'term 5', 'applied 4']);
   const unknown = entry(5, 5, encodeFencedProposal(5, Uint8Array.of(0xff)));
-  t.equal(await codeOf(applier.apply([unknown], confState)), 'STORE_CORRUPT none');
+  t.throws(() => applier.apply([unknown], confState), { code: 'STORE_CORRUPT' });
   t.equal(applier.applied().index, 4, 'what is not understood is not passed over');
 });
 

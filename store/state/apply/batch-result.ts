@@ -11,8 +11,8 @@ export interface StateEntry {
   readonly command: Command | undefined;
   /** A membership change. The configuration passed to `apply` is its result. */
   readonly isConfChange?: boolean;
-  /** Older releases cannot decode it, so it moves the format even if it is fenced out (S59). */
-  readonly isQuotaExempt?: boolean;
+  /** In place of `command`: one that was proposed in another term, and so has no effect. */
+  readonly fencedOut?: { readonly command: Command; readonly term: number } | undefined;
 }
 
 /**
@@ -33,6 +33,7 @@ export interface BatchLimits {
 
 /** What one batch of entries did. */
 export interface BatchResult {
+  readonly entries: readonly StateEntry[];
   /** One for each entry, in order; undefined for entries without a command. */
   readonly results: readonly (CommandResult | undefined)[];
   readonly changes: readonly RevisionEvents[];

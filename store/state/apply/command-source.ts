@@ -3,12 +3,11 @@
  * waits for the engine.
  */
 import { waitFor, type Steps } from '../../../base/async/steps';
-import { bytesId } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
-import type { CurrentRecord, StagedState, SweepQueue, TxnSource } from '../../mvcc';
-import { Pacer } from '../read/pacer';
+import type { StagedState, SweepQueue, TxnSource } from '../../mvcc';
+import type { Pacer } from '../read/pacer';
 import type { RangeReader } from '../read/range-reader';
 import type { BatchLimits } from './batch-result';
 import { requireInEngine } from './engine-lag';
@@ -19,6 +18,7 @@ export interface StoredState {
   readonly ranges: RangeReader;
   readonly sweeps: SweepQueue;
   readonly limits: BatchLimits;
+  readonly pacer: Pacer;
 }
 
 /** The state before one command. Valid until that command stages a change. */
@@ -28,15 +28,13 @@ export class CommandSource implements TxnSource {
   readonly #ranges: RangeReader;
   readonly #state: StagedState;
   readonly #pacer: Pacer;
-  /** Most transactions compare a key, and then change it. */
-  #last: { readonly id: string; readonly record: CurrentRecord | undefined } | undefined;
 
-  constructor(state: StagedState, ranges: RangeReader) {
+  constructor(state: StagedState, { ranges, pacer }: StoredState) {
     this.revision = state.revision;
     this.compactRevision = state.compactRevision;
     this.#ranges = ranges;
     this.#state = state;
-    this.#pacer = new Pacer(ranges);
+    this.#pacer = pacer;
   }
 
   get ranges(): TxnSource['ranges'] {
@@ -51,17 +49,14 @@ export class CommandSource implements TxnSource {
   }
 
   *get(key: Uint8Array, revision: Revision): Steps<KeyValue | undefined> {
-    if (revision === this.revision) return (yield* this.record(key))?.keyValue;
-    return yield* waitFor(() => this.#pacer.get(key, this.#inEngine(revision)));
-  }
-
-  *record(key: Uint8Array): Steps<CurrentRecord | undefined> {
-    const id = bytesId(key);
-    if (this.#last?.id === id) return this.#last.record;
-    const record = this.#state.current(key, id);
-    this.#last = { id, record };
-    if (this.#pacer.isDueAfter(record?.keyValue)) yield () => this.#ranges.pause();
-    return record;
+    const pacer = this.#pacer;
+    if (revision !== this.revision) {
+      const stored = this.#inEngine(revision);
+      return yield* waitFor(() => pacer.get(key, stored));
+    }
+    const keyValue = this.#state.current(key)?.keyValue;
+    if (pacer.isDueAfter(keyValue)) yield pacer.pause;
+    return keyValue;
   }
 
   /** The revision at which the engine has the same pairs. */

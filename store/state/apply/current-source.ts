@@ -6,37 +6,31 @@ import type {
   LeaseRecord,
   MemberTable,
   SessionTable,
+  StagedState,
   StateSource,
 } from '../../mvcc';
+import type { OpenedState } from '../open';
 import type { KeyLookups } from './key-lookups';
 import { RecordCache } from './record-cache';
 
 /** Looks up the state before a batch. */
 export class CurrentSource implements StateSource {
+  readonly leases: Map<string, LeaseRecord>;
+  members: MemberTable;
+  alarms: Alarms;
+  auth: AuthTable;
+  readonly sessions: SessionTable;
   readonly #lookups: KeyLookups;
-  readonly #leases: ReadonlyMap<string, LeaseRecord>;
-  readonly #members: () => MemberTable;
-  readonly #alarms: () => Alarms;
-  readonly #auth: () => AuthTable;
-  readonly #sessions: SessionTable;
   readonly #cache: RecordCache;
 
-  constructor(options: {
-    readonly lookups: KeyLookups;
-    readonly leases: ReadonlyMap<string, LeaseRecord>;
-    readonly members: () => MemberTable;
-    readonly alarms: () => Alarms;
-    readonly auth: () => AuthTable;
-    readonly sessions: SessionTable;
-    readonly cacheBytes: number;
-  }) {
-    this.#lookups = options.lookups;
-    this.#leases = options.leases;
-    this.#members = options.members;
-    this.#alarms = options.alarms;
-    this.#auth = options.auth;
-    this.#sessions = options.sessions;
-    this.#cache = new RecordCache(options.cacheBytes);
+  constructor(opened: OpenedState, lookups: KeyLookups, cacheBytes: number) {
+    this.leases = opened.leases;
+    this.members = opened.members;
+    this.alarms = opened.alarms;
+    this.auth = opened.auth;
+    this.sessions = opened.sessions;
+    this.#lookups = lookups;
+    this.#cache = new RecordCache(cacheBytes);
   }
 
   current(key: Uint8Array, id: string): CurrentRecord | undefined {
@@ -46,31 +40,20 @@ export class CurrentSource implements StateSource {
     return cached;
   }
 
-  lease(leaseId: string): LeaseRecord | undefined {
-    return this.#leases.get(leaseId);
-  }
-
-  members(): MemberTable {
-    return this.#members();
-  }
-
-  alarms(): Alarms {
-    return this.#alarms();
-  }
-
-  auth(): AuthTable {
-    return this.#auth();
-  }
-
-  sessions(): SessionTable {
-    return this.#sessions;
-  }
-
-  /** Updates the cache after a batch wrote the key; undefined means deleted. */
-  set(id: string, record: CurrentRecord | undefined): void {
-    // A new key is cached only from its first overwrite. Most are never overwritten (events), and
-    // would evict useful records. An older entry must still go, if the same batch deleted the key.
-    this.#cache.set(id, record?.keyValue.version === 1 ? undefined : record);
+  /** Moves on to the state after a batch that was written. */
+  advance(staged: StagedState): void {
+    for (const { id, record } of staged.changedKeys.values()) {
+      // A new key is cached only from its first overwrite. Most are never overwritten (events), and
+      // would evict useful records. An older entry must still go, if the batch deleted the key.
+      this.#cache.set(id, record?.keyValue.version === 1 ? undefined : record);
+    }
+    staged.changedLeases?.forEach((lease, leaseId) => {
+      if (lease === undefined) this.leases.delete(leaseId);
+      else this.leases.set(leaseId, lease);
+    });
+    this.members = staged.members;
+    this.alarms = staged.alarms;
+    this.auth = staged.auth;
   }
 
   /** Empties the cache, after a sweep has deleted keys that it may hold. */

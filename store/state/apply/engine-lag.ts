@@ -13,10 +13,11 @@ const SEARCHED_KEYS_MAX = 500;
 
 /** Call it before reading from the engine the pairs that `isRead` selects, or any by default. */
 export function requireInEngine(state: StagedState, isRead?: (pair: KeyValue) => boolean): void {
-  if (state.changedKeyCount === 0) return;
-  if (isRead === undefined || state.changedKeyCount > SEARCHED_KEYS_MAX) throw NEEDS_NEXT_BATCH;
-  state.forEachChangedKey((_, record, previous) => {
+  const { changedKeys } = state;
+  if (changedKeys.size === 0) return;
+  if (isRead === undefined || changedKeys.size > SEARCHED_KEYS_MAX) throw NEEDS_NEXT_BATCH;
+  for (const { record, base: previous } of changedKeys.values()) {
     if (record !== undefined && isRead(record.keyValue)) throw NEEDS_NEXT_BATCH;
     if (previous !== undefined && isRead(previous.keyValue)) throw NEEDS_NEXT_BATCH;
-  });
+  }
 }

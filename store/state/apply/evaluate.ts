@@ -116,11 +116,11 @@ function* applyTxn(
 ): Steps<CommandResult> {
   const isTxn = command.kind === 'txn';
   const txn = isTxn ? command.txn : { compare: [], success: [command], failure: [] };
-  const source = new CommandSource(state, stored.ranges);
+  const source = new CommandSource(state, stored);
   const verdict = yield* evaluateTxn(txn, source, STORE_LIMITS.heldBytesPerTxnMax);
   if ('failure' in verdict) return failed(state, verdict.failure);
   const { changes, result } = verdict;
-  yield* stageChanges(changes, source, state, stored);
+  yield* stageChanges(changes, state, stored);
   const { revision } = state;
   if (result === undefined) {
     // The proposer alone then builds the result, from history.

@@ -3,12 +3,13 @@
  * single keys are evaluated synchronously.
  */
 import { assert } from '../../../base/assert';
-import { runSteps, type Steps } from '../../../base/async/steps';
+import type { Steps } from '../../../base/async/steps';
 import { mark } from '../../../base/mark';
 import { outcomeOf, sessionExpired, type CommandResult } from '../../command';
 import type { EngineBatch } from '../../engine';
 import { LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
 import type { Configuration, Encoders, StateSource } from '../../mvcc';
+import type { WriteId } from '../../write-id';
 import { isHashKept, type StateHashes } from '../integrity/state-hashes';
 import { putPosition, type StoredPosition } from '../sweep/sweeper';
 import type { BatchResult, StateEntry } from './batch-result';
@@ -30,40 +31,43 @@ export interface StagedBatch {
   readonly records: EngineBatch;
   readonly staged: StagedState;
   readonly position: StoredPosition;
-  /** Its results tell how many entries the batch has. */
   readonly outcome: BatchResult;
 }
 
 /** Stages at least one entry. `configuration` is the membership after the last of `entries`. */
-export async function stageBatch(
+export function* stageBatch(
   entries: readonly StateEntry[],
   configuration: Configuration,
   base: BatchBase,
-): Promise<StagedBatch> {
+): Steps<StagedBatch> {
   const { encoders, hashes, limits, lookups } = base;
   const records = base.engine.batch();
-  const staged = new StagedState(base, records);
+  const staged = new StagedState(base, base.source, encoders, records);
   const results: (CommandResult | undefined)[] = [];
-  const firstIndex = (entries[0] as StateEntry).index;
   for (const entry of entries) {
-    const { index } = entry;
-    assert(index === firstIndex + results.length, 'entries of a batch are contiguous (R32)');
-    if (lookups.needsPrefetch(entry)) await lookups.prefetch(entries.slice(results.length));
+    const { index, command } = entry;
+    const applied = base.applied.index + results.length;
+    assert(index === applied + 1, 'entries are applied in order (R32)', { index, applied });
+    if (lookups.needsPrefetch(entry)) yield () => lookups.prefetch(entries.slice(results.length));
     if (entry.isConfChange === true) {
       assert(entry === entries.at(-1), 'a change of the membership ends its batch (R52)');
-      evaluateConfChange(staged, entry.command, configuration);
+      evaluateConfChange(staged, command, configuration);
     }
-    const { length } = records;
-    try {
-      const steps = evaluateOnce(staged, entry, base);
-      const first = steps.next();
-      results.push(first.done === true ? first.value : await runSteps(steps, first));
-    } catch (error) {
-      if (error !== NEEDS_NEXT_BATCH) throw error;
-      assert(records.length === length, 'an abandoned command has staged nothing');
-      break;
+    let result = command?.writeId && earlierResult(staged, command.writeId);
+    if (command !== undefined && result === undefined) {
+      const { length } = records;
+      const { revision, sessions } = staged;
+      try {
+        result = yield* evaluateCommand(staged, command, entry, base);
+      } catch (error) {
+        if (error !== NEEDS_NEXT_BATCH) throw error;
+        assert(records.length === length, 'an abandoned command has staged nothing');
+        break;
+      }
+      if (command.writeId) sessions.record(command.writeId, outcomeOf(result, revision), index);
     }
-    if (entry.isQuotaExempt === true) staged.schema = LATEST_SCHEMA_VERSION;
+    results.push(result);
+    if (isQuotaExempt(entry)) staged.schema = LATEST_SCHEMA_VERSION;
     const hasSweep = staged.sweeps !== base.sweeps;
     if (hasSweep || isHashKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
     // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
@@ -71,43 +75,42 @@ export async function stageBatch(
     if (hasSweep || staged.readBytes > limits.bytesMax / 4) break;
   }
   const last = entries[results.length - 1] as StateEntry;
-  const applied = staged.finish({
-    firstIndex,
-    index: last.index,
-    term: last.term,
-    configuration: last === entries.at(-1) ? configuration : base.applied.configuration,
-    changeCount: () => records.length,
-  });
+  const isAll = results.length === entries.length;
+  const applied = staged.finish(
+    last.index,
+    last.term,
+    isAll ? configuration : base.applied.configuration,
+  );
   const position = { applied, schema: staged.schema, sweeps: staged.sweeps };
   putPosition(encoders.writer, records, base, position);
-  const sweeps = staged.sweeps.sweeps.slice(base.sweeps.sweeps.length);
-  const { revision, compactRevision, index: appliedIndex } = applied;
-  const { changes } = staged;
-  const outcome = { results, changes, sweeps, revision, compactRevision, appliedIndex };
+  const outcome = {
+    entries: isAll ? entries : entries.slice(0, results.length),
+    results,
+    changes: staged.changes,
+    sweeps: staged.sweeps.sweeps.slice(base.sweeps.sweeps.length),
+    revision: applied.revision,
+    compactRevision: applied.compactRevision,
+    appliedIndex: applied.index,
+  };
   return { records, staged, position, outcome };
 }
 
-/** Evaluates an identified write at most once (S54). */
-function* evaluateOnce(
-  staged: StagedState,
-  entry: StateEntry,
-  base: StoredState,
-): Steps<CommandResult | undefined> {
-  const { command } = entry;
-  if (command === undefined) return undefined;
-  const { writeId } = command;
-  if (writeId === undefined) return yield* evaluateCommand(staged, command, entry, base);
-  const { sessions, revision } = staged;
+/** An identified write is evaluated at most once (S54). Undefined if it is new. */
+function earlierResult(
+  { sessions, revision }: StagedState,
+  writeId: WriteId,
+): CommandResult | undefined {
   const known = sessions.lookUp(writeId);
+  if (known === 'new') return undefined;
   if (known === 'expired') {
     mark('write of an expired session rejected');
     return { kind: 'failed', revision, error: sessionExpired('its session has expired') };
   }
-  if (known !== 'new') {
-    mark('repeated write not applied again');
-    return { kind: 'repeat', outcome: known };
-  }
-  const result = yield* evaluateCommand(staged, command, entry, base);
-  sessions.record(writeId, outcomeOf(result, revision), entry.index);
-  return result;
+  mark('repeated write not applied again');
+  return { kind: 'repeat', outcome: known };
+}
+
+/** Older releases cannot decode it, so it moves the format even if it is fenced out (S59). */
+function isQuotaExempt({ fencedOut, command = fencedOut?.command }: StateEntry): boolean {
+  return command?.kind === 'txn' && command.isQuotaExempt === true;
 }

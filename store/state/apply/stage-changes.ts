@@ -2,7 +2,7 @@
  * Stages the changes of a verdict. Deleted records are loaded as long as they fit the batch, and
  * otherwise left to a sweep (S9). Both end in the same state, so each member may choose.
  */
-import { waitFor, type Steps } from '../../../base/async/steps';
+import type { Steps } from '../../../base/async/steps';
 import { keyAfter } from '../../../base/encoding/bytes';
 import { chunksOf } from '../../engine';
 import { asRange } from '../../key-range';
@@ -10,39 +10,36 @@ import type { KeyRange } from '../../kv';
 import { corrupt, decodeCurrent, WriteTxn } from '../../mvcc';
 import type { CurrentRecord, StagedState, TxnChange } from '../../mvcc';
 import { iterateCurrent, readCurrent } from '../read/current-column';
-import { Pacer } from '../read/pacer';
 import { attachedKeyChunks } from './attached-keys';
-import type { CommandSource, StoredState } from './command-source';
+import type { StoredState } from './command-source';
 import { requireInEngine } from './engine-lag';
 import { leasedKeys } from './leased-keys';
 
 /** Stages a transaction's changes as one revision. */
 export function* stageChanges(
   changes: readonly TxnChange[],
-  source: CommandSource,
   state: StagedState,
   stored: StoredState,
 ): Steps<void> {
-  const overwritten: (CurrentRecord | undefined)[] = [];
-  const deleted = new DeletedRecords(stored);
+  const { pacer } = stored;
+  let deleted: DeletedRecords | undefined;
   for (const change of changes) {
-    overwritten.push(change.kind === 'put' ? yield* source.record(change.key) : undefined);
-    if (change.kind === 'put' || !deleted.reserve(change.count)) continue;
-    const { range, count } = change;
-    if ('key' in range) deleted.add(yield* source.record(range.key));
-    else yield* waitFor(() => deleted.addRange(range, count));
+    if (change.kind === 'delete')
+      yield* (deleted ??= new DeletedRecords(stored)).load(change, state);
   }
-  deleted.finish(state);
+  deleted?.finish(state);
   const write = new WriteTxn(state);
-  const pacer = new Pacer(stored.ranges);
-  for (const [at, change] of changes.entries()) {
-    if (change.kind === 'put') write.put(change, overwritten[at]);
-    else if (deleted.fits) for (const record of deleted.take(change.count)) write.delete(record);
-    else write.sweepRange(asRange(change.range), change.count);
-    if (!pacer.isDueAfter(overwritten[at]?.keyValue)) continue;
-    // Hashes what is staged so far, instead of everything in the batch's last turn.
-    state.stateHash();
-    yield () => stored.ranges.pause();
+  for (const change of changes) {
+    if (change.kind === 'put') {
+      const previous = state.current(change.key);
+      write.put(change, previous);
+      if (!pacer.isDueAfter(previous?.keyValue)) continue;
+      // Hashes what is staged so far, instead of everything in the batch's last turn.
+      state.stateHash();
+      yield pacer.pause;
+    } else if (deleted?.fits === true) {
+      for (const record of deleted.take(change.count)) write.delete(record);
+    } else write.sweepRange(asRange(change.range), change.count);
   }
   write.commit();
 }
@@ -107,6 +104,17 @@ class DeletedRecords {
     this.#records.push(record);
     this.#bytes += record.keyValue.key.length + record.keyValue.value.length;
     return this.fits;
+  }
+
+  /** Loads the records of one delete, if they fit. */
+  *load({ range, count }: Extract<TxnChange, { kind: 'delete' }>, state: StagedState): Steps<void> {
+    if (!this.reserve(count)) return;
+    if ('key' in range) {
+      const { pacer } = this.#stored;
+      const record = state.current(range.key);
+      this.add(record);
+      if (pacer.isDueAfter(record?.keyValue)) yield pacer.pause;
+    } else yield () => this.addRange(range, count);
   }
 
   async addRange(range: KeyRange, count: number): Promise<void> {

@@ -43,7 +43,8 @@ t.test('a state that was found corrupt is rejected at every later start (S7)', a
   for (const hasFailed of [false, true]) {
     const bench = await Bench.open();
     await bench.apply(put('a', '1'));
-    if (hasFailed) await t.rejects(bench.store.apply([], bench.store.applied().confState));
+    if (hasFailed)
+      await t.rejects(async () => bench.store.apply([], bench.store.applied().confState));
     await bench.store.upkeep.condemn(corrupt('memory', 'its hash is not that of a majority'));
     const engine = bench.engine.crash(0);
     for (let start = 0; start < 2; start++) {

@@ -1,17 +1,20 @@
-/** Keeps a transaction on many large values from blocking the event loop, and heartbeats (S9). */
+/** Keeps commands on many large values from blocking the event loop, and heartbeats (R92, S9). */
 import type { KeyValue, Revision } from '../../kv';
 import type { RangeReader } from './range-reader';
 
 /** A few milliseconds of reading and checking. */
 const BYTES_PER_TURN = 1024 * 1024;
 
-/** Counts the values that were handled since the event loop last had a turn. */
+/** Counts the values that were handled since the last pause. */
 export class Pacer {
-  readonly #ranges: Pick<RangeReader, 'get' | 'pause'>;
+  /** Gives the event loop a turn. */
+  readonly pause: () => Promise<void>;
+  readonly #ranges: Pick<RangeReader, 'get'>;
   #bytes = 0;
 
-  constructor(ranges: Pick<RangeReader, 'get' | 'pause'>) {
+  constructor(ranges: Pick<RangeReader, 'get' | 'pause'>, pause = () => ranges.pause()) {
     this.#ranges = ranges;
+    this.pause = pause;
   }
 
   /** Counts a value. True if the caller must now pause. */
@@ -25,7 +28,7 @@ export class Pacer {
   /** Looks up a key, at the latest revision by default, and pauses if that is due. */
   async get(key: Uint8Array, revision?: Revision): Promise<KeyValue | undefined> {
     const { keyValue } = await this.#ranges.get(key, revision);
-    if (this.isDueAfter(keyValue)) await this.#ranges.pause();
+    if (this.isDueAfter(keyValue)) await this.pause();
     return keyValue;
   }
 }

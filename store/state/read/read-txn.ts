@@ -56,7 +56,7 @@ export async function evaluateTxnAt(
 }
 
 /** The verdict on the state at `revision`. Leases have no history, so all of them count as live. */
-export function verdictAt(
+export async function verdictAt(
   txn: Txn,
   revision: Revision,
   state: HistoricalState,

@@ -1,8 +1,8 @@
 /**
- * Isolates reads from writes in flight. A batch is written in another thread, so the engine may
- * already show it while the replica still reports the previous revision. Reads therefore use a
- * view: an engine snapshot with its revisions. One is created before each write, or on demand
- * between writes, and readers share it.
+ * Isolates reads from writes. A large batch is written in another thread, so the engine may already
+ * show it while the replica still reports the previous revision. Reads therefore use a view: an
+ * engine snapshot with its revisions. One is created before such a write, and otherwise on demand.
+ * Readers share it.
  */
 import { assert } from '../../../base/assert';
 import type { EngineSnapshot, KvEngine } from '../../engine';
@@ -79,11 +79,6 @@ export class ReadViews {
     this.#visible = visible;
   }
 
-  /** Whether the engine shows exactly the visible state, so that a read needs no snapshot. */
-  get isSettled(): boolean {
-    return !this.#isWriting;
-  }
-
   acquire(): ReadView {
     const view = this.#shared().acquire();
     if (this.#onDrained !== undefined) this.close();
@@ -100,19 +95,17 @@ export class ReadViews {
     }
   }
 
-  /** Called before a write. Until `endWrite`, reads see the state as it is now. */
+  /** Called before a write that waits. Until `endWrite`, reads see the state as it is now. */
   beginWrite(): void {
     assert(!this.#isWriting, 'one write at a time');
     this.#shared();
     this.#isWriting = true;
   }
 
-  /** Called once the write is done and the visible state has advanced. */
+  /** Called after every write, once the visible state has advanced. */
   endWrite(): void {
-    assert(this.#isWriting, 'a write ends once');
     this.#isWriting = false;
-    this.#current?.held.release();
-    this.#current = undefined;
+    this.close();
   }
 
   /** Releases the cached view. */

@@ -115,9 +115,9 @@ export class SnapshotStreamParser {
     return this.#isAtEnd && this.#rest.length === 0;
   }
 
-  /** Yields the items that this piece completes, as views. */
+  /** Yields the items that this piece completes, as views on a copy, which an engine may keep. */
   *take(piece: Uint8Array): Generator<StreamItem> {
-    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+    const bytes = Buffer.concat([this.#rest, piece]);
     const reader = new VarintReader(bytes);
     let start = 0;
     for (;;) {

@@ -29,7 +29,7 @@ import {
   type RecordSink,
   type Sweep,
 } from '../../mvcc';
-import type { BatchLimits } from '../apply/batch-result';
+import type { BatchLimits, BatchResult } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
@@ -114,8 +114,8 @@ export class Sweeper {
   }
 
   /** Counts applied changes. The next slice grows with them, to catch up with any load. */
-  applied(changes: number): void {
-    if (this.isDue) this.#changesSinceSlice += changes;
+  applied({ changes }: BatchResult): void {
+    if (this.isDue) for (const { events } of changes) this.#changesSinceSlice += events.length;
   }
 
   /** Does the next slice of work. */

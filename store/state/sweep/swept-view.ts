@@ -159,7 +159,7 @@ function rewritten(
 ): EngineEntry[] {
   const records: EngineEntry[] = [];
   const sink: RecordSink = {
-    put: (key, value) => void records.push({ key: Buffer.from(key), value: Buffer.from(value) }),
+    put: (key, value) => void records.push({ key, value }),
     delete: () => undefined,
   };
   for (const entry of chunk) write(sink, entry);
