@@ -61,6 +61,24 @@ const OF_BATCHES: readonly Row[] = [
     `if (!this.fits) requireInEngine(state);`,
     ``,
   ],
+  [
+    'the range cache keeps swept keys',
+    'store/state/apply/current-source.ts',
+    `this.rangeCache.clear();`,
+    ``,
+  ],
+  [
+    'the range cache is loaded behind its batch',
+    'store/state/apply/command-source.ts',
+    `requireInEngine(this.#state, ({ key }) => isInRange(key, range));`,
+    ``,
+  ],
+  [
+    'a range cache miss ignores the batch',
+    'store/state/apply/stage-changes.ts',
+    `isInRange(key, bounds)`,
+    `false`,
+  ],
   ['a new pair of the batch is missed', LAG, `isRead(record.keyValue)`, `false`],
   ['a replaced pair of the batch is read', LAG, `isRead(previous.keyValue)`, `false`],
   [

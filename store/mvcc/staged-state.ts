@@ -37,6 +37,10 @@ export interface StateSource {
   readonly alarms: Alarms;
   readonly auth: AuthTable;
   readonly sessions: SessionTable;
+  /** Learns of each change as it is staged. */
+  readonly rangeCache: {
+    change(id: string, previous?: CurrentRecord, record?: CurrentRecord): void;
+  };
 }
 
 /** The most that a lease's record takes. */
@@ -160,6 +164,7 @@ export class StagedState {
     const staged = this.#keys.get(id);
     if (staged === undefined) this.#keys.set(id, { id, base: previous, hashed: previous, record });
     else staged.record = record;
+    this.#source.rangeCache.change(id, previous, record);
   }
 
   /** The state hash, also in the middle of a batch. Writes the users and sessions that it covers. */

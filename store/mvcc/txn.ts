@@ -28,6 +28,8 @@ export interface TxnSource extends KnownRevisions {
   };
   get(key: Uint8Array, revision: Revision): Steps<KeyValue | undefined>;
   hasLease(leaseId: string): boolean;
+  /** Announces that all current pairs of a range are needed, perhaps in several reads. */
+  prefetch?(range: KeyRange): Steps<void>;
 }
 
 /** What a transaction does, in order. `result` is undefined if it is too large. */
@@ -134,6 +136,7 @@ class Evaluation {
       return this.#fits(keyValue);
     };
     let deleted = 0;
+    yield* this.#prefetch(step.range);
     for (const range of this.#changes.unchanged(step.range)) {
       const isTaking = step.withPrevious && this.#bytesLeft >= 0;
       const count = yield* this.#count(range, this.#source.revision, isTaking ? take : undefined);
@@ -152,6 +155,8 @@ class Evaluation {
     const picker = pairPicker({ ...step, bytesMax: this.#bytesLeft + 1 });
     let isPicking = !step.countOnly && this.#bytesLeft >= 0;
     const pick = (keyValue: KeyValue): boolean => (isPicking = picker.take(keyValue));
+    const needsAll = step.limit === 0 || step.selection !== undefined;
+    if (isLatest && isPicking && needsAll) yield* this.#prefetch(step.range);
     let count = 0;
     for (const part of isLatest ? this.#changes.withPuts(step.range) : [step.range]) {
       if ('kind' in part) {
@@ -164,6 +169,10 @@ class Evaluation {
     if (picked.more && picked.keyValues.length !== step.limit) this.#bytesLeft = -1;
     for (const keyValue of picked.keyValues) this.#fits(keyValue);
     return { kind: 'range', ...picked, count };
+  }
+
+  *#prefetch(range: RangeOrKey): Steps<void> {
+    if (!('key' in range) && this.#source.prefetch) yield* this.#source.prefetch(range);
   }
 
   /** Adds a pair to the result's size. */

@@ -95,7 +95,7 @@ export class StateStore {
     const sweeps = (): SweepQueue => this.#position.sweeps;
     this.#sessionsHash.set(opened.sessions.hash);
     this.#lookups = new KeyLookups(engine, sweeps, clock);
-    this.#source = new CurrentSource(opened, this.#lookups, cacheBytes);
+    this.#source = new CurrentSource(opened, this.#lookups, cacheBytes, batchLimits);
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
     this.#compactor = new Compactor({ engine, compactDone, faults });

@@ -1,15 +1,16 @@
 /**
  * What one command reads. Single keys come from the staged state, synchronously. Everything else
- * waits for the engine.
+ * waits for the engine, unless the range cache has it.
  */
 import { waitFor, type Steps } from '../../../base/async/steps';
 import type { KvEngine } from '../../engine';
-import { isInRange } from '../../key-range';
+import { isEmptyRange, isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
-import type { StagedState, SweepQueue, TxnSource } from '../../mvcc';
+import type { CurrentRecord, StagedState, SweepQueue, TxnSource } from '../../mvcc';
 import type { Pacer } from '../read/pacer';
 import type { RangeReader } from '../read/range-reader';
 import type { BatchLimits } from './batch-result';
+import type { CurrentSource } from './current-source';
 import { requireInEngine } from './engine-lag';
 
 /** The state before a batch. It does not change while the batch is staged. */
@@ -19,29 +20,48 @@ export interface StoredState {
   readonly sweeps: SweepQueue;
   readonly limits: BatchLimits;
   readonly pacer: Pacer;
+  readonly source: CurrentSource;
 }
 
 /** The state before one command. Valid until that command stages a change. */
 export class CommandSource implements TxnSource {
   readonly revision: Revision;
   readonly compactRevision: Revision;
-  readonly #ranges: RangeReader;
   readonly #state: StagedState;
-  readonly #pacer: Pacer;
+  readonly #stored: StoredState;
 
-  constructor(state: StagedState, { ranges, pacer }: StoredState) {
+  constructor(state: StagedState, stored: StoredState) {
     this.revision = state.revision;
     this.compactRevision = state.compactRevision;
-    this.#ranges = ranges;
     this.#state = state;
-    this.#pacer = pacer;
+    this.#stored = stored;
   }
 
   get ranges(): TxnSource['ranges'] {
+    const { ranges, pacer } = this.#stored;
     return {
-      count: (range, revision) => this.#ranges.count(range, this.#inEngine(revision, range)),
-      walk: (range, at, take) => this.#ranges.walk(range, this.#inEngine(at, range), take),
+      count: async (range, revision) => {
+        const count = this.#cached(range, revision)?.length;
+        if (count !== undefined) return { revision, count };
+        return ranges.count(range, this.#inEngine(revision, range));
+      },
+      walk: async (range, revision, take) => {
+        const cached = this.#cached(range, revision);
+        if (cached === undefined) return ranges.walk(range, this.#inEngine(revision, range), take);
+        for (const { keyValue } of cached) {
+          if (pacer.isDueAfter(keyValue)) await pacer.pause();
+          if (!take(keyValue)) return false;
+        }
+        return true;
+      },
     };
+  }
+
+  *prefetch(range: KeyRange): Steps<void> {
+    if (isEmptyRange(range) || this.#cached(range, this.revision) !== undefined) return;
+    const { engine, sweeps, source } = this.#stored;
+    requireInEngine(this.#state, ({ key }) => isInRange(key, range));
+    yield () => source.rangeCache.load(engine, sweeps, range);
   }
 
   hasLease(leaseId: string): boolean {
@@ -49,7 +69,7 @@ export class CommandSource implements TxnSource {
   }
 
   *get(key: Uint8Array, revision: Revision): Steps<KeyValue | undefined> {
-    const pacer = this.#pacer;
+    const { pacer } = this.#stored;
     if (revision !== this.revision) {
       const stored = this.#inEngine(revision);
       return yield* waitFor(() => pacer.get(key, stored));
@@ -57,6 +77,10 @@ export class CommandSource implements TxnSource {
     const keyValue = this.#state.current(key)?.keyValue;
     if (pacer.isDueAfter(keyValue)) yield pacer.pause;
     return keyValue;
+  }
+
+  #cached(range: KeyRange, revision: Revision): readonly CurrentRecord[] | undefined {
+    return revision === this.revision ? this.#stored.source.rangeCache.get(range) : undefined;
   }
 
   /** The revision at which the engine has the same pairs. */

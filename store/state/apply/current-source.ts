@@ -10,7 +10,9 @@ import type {
   StateSource,
 } from '../../mvcc';
 import type { OpenedState } from '../open';
+import type { BatchLimits } from './batch-result';
 import type { KeyLookups } from './key-lookups';
+import { RangeCache } from './range-cache';
 import { RecordCache } from './record-cache';
 
 /** Looks up the state before a batch. */
@@ -20,15 +22,17 @@ export class CurrentSource implements StateSource {
   alarms: Alarms;
   auth: AuthTable;
   readonly sessions: SessionTable;
+  readonly rangeCache: RangeCache;
   readonly #lookups: KeyLookups;
   readonly #cache: RecordCache;
 
-  constructor(opened: OpenedState, lookups: KeyLookups, cacheBytes: number) {
+  constructor(opened: OpenedState, lookups: KeyLookups, cacheBytes: number, limits: BatchLimits) {
     this.leases = opened.leases;
     this.members = opened.members;
     this.alarms = opened.alarms;
     this.auth = opened.auth;
     this.sessions = opened.sessions;
+    this.rangeCache = new RangeCache(limits);
     this.#lookups = lookups;
     this.#cache = new RecordCache(cacheBytes);
   }
@@ -56,8 +60,9 @@ export class CurrentSource implements StateSource {
     this.auth = staged.auth;
   }
 
-  /** Empties the cache, after a sweep has deleted keys that it may hold. */
+  /** Empties the caches, after a sweep has deleted keys that they may hold. */
   forget(): void {
     this.#cache.clear();
+    this.rangeCache.clear();
   }
 }

@@ -16,7 +16,9 @@ async function runSeed(seed: number): Promise<void> {
   // With some seeds every lookup is slow, so keys are prefetched.
   let nowMs = 0;
   const clock = Object.assign(new ManualClock(), { monotonicMs: () => (nowMs += seed % 3) });
-  const [together, alone] = [await Bench.open(undefined, { clock }), await Bench.open()];
+  const together = await Bench.open(undefined, { clock });
+  // Its range cache has no room for a record.
+  const alone = await Bench.open(undefined, { batchLimits: { keysMax: 2_000, bytesMax: 256 } });
   for (const bench of [together, alone]) await bench.apply(...commands.setUp());
   for (let step = 0; step < 25; step++) {
     const [bodies, results] = [[] as CommandBody[], [] as unknown[]];
@@ -24,6 +26,7 @@ async function runSeed(seed: number): Promise<void> {
       const body = seed % 2 === 0 ? commands.body() : commands.next(alone.store.auth().revision);
       bodies.push(body);
       results.push(await alone.one(body));
+      await alone.store.sweeper.finish();
       commands.revision = alone.store.revision();
     }
     expectSame('results', (await together.apply(...bodies)).results, results);
@@ -47,6 +50,23 @@ t.test('ranges and leases that the batch has not changed do not end it', async (
   const revoke = { kind: 'leaseRevoke', leaseId: LEASE } as const;
   t.equal(await sizeOfLastBatch(bench, put('c', ''), remove('a', 'b'), revoke), 3);
   t.equal(await bench.keys(), 'c=');
+});
+
+t.test('a cached range follows the batch, until another displaces it', async (t) => {
+  const bench = await Bench.open();
+  await bench.apply(put('a1', ''), put('c1', ''));
+  const clear = remove('a', 'b');
+  t.equal(await sizeOfLastBatch(bench, clear, put('a2', ''), put('b', ''), clear), 4);
+  t.equal(await bench.keys(), 'b= c1=');
+  const success = [clear, remove('c', 'd')];
+  await bench.apply(put('a3', ''), { kind: 'txn', txn: { compare: [], success, failure: [] } });
+  t.equal(await bench.keys(), 'b=');
+});
+
+t.test('a sweep empties the cached range', async (t) => {
+  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 1, bytesMax: 1e6 } });
+  await bench.apply(remove('a', 'b'), put('a1', ''), put('b1', ''), remove('a', 'c'));
+  t.match(await bench.one(remove('a', 'b')), { deleted: 0 });
 });
 
 t.test('a past revision has a key that the batch has created and deleted', async (t) => {

@@ -8,7 +8,7 @@ import { mark } from '../../../base/mark';
 import { outcomeOf, sessionExpired, type CommandResult } from '../../command';
 import type { EngineBatch } from '../../engine';
 import { LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
-import type { Configuration, Encoders, StateSource } from '../../mvcc';
+import type { Configuration, Encoders } from '../../mvcc';
 import type { WriteId } from '../../write-id';
 import { isHashKept, type StateHashes } from '../integrity/state-hashes';
 import { putPosition, type StoredPosition } from '../sweep/sweeper';
@@ -20,7 +20,6 @@ import type { KeyLookups } from './key-lookups';
 
 /** The state before a batch, and the tools to evaluate it. */
 export interface BatchBase extends StoredState, StoredPosition {
-  readonly source: StateSource;
   readonly lookups: KeyLookups;
   readonly encoders: Encoders;
   readonly hashes: StateHashes;

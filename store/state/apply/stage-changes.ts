@@ -5,7 +5,7 @@
 import type { Steps } from '../../../base/async/steps';
 import { keyAfter } from '../../../base/encoding/bytes';
 import { chunksOf } from '../../engine';
-import { asRange } from '../../key-range';
+import { asRange, isInRange } from '../../key-range';
 import type { KeyRange } from '../../kv';
 import { corrupt, decodeCurrent, WriteTxn } from '../../mvcc';
 import type { CurrentRecord, StagedState, TxnChange } from '../../mvcc';
@@ -109,12 +109,17 @@ class DeletedRecords {
   /** Loads the records of one delete, if they fit. */
   *load({ range, count }: Extract<TxnChange, { kind: 'delete' }>, state: StagedState): Steps<void> {
     if (!this.reserve(count)) return;
-    if ('key' in range) {
-      const { pacer } = this.#stored;
-      const record = state.current(range.key);
+    const { pacer, source } = this.#stored;
+    const atHand = 'key' in range ? [state.current(range.key)] : source.rangeCache.get(range);
+    for (const record of atHand ?? []) {
       this.add(record);
       if (pacer.isDueAfter(record?.keyValue)) yield pacer.pause;
-    } else yield () => this.addRange(range, count);
+    }
+    if (atHand !== undefined) return;
+    const bounds = asRange(range);
+    // It may have been counted in the cache, before a later operation displaced it.
+    requireInEngine(state, ({ key }) => isInRange(key, bounds));
+    yield () => this.addRange(bounds, count);
   }
 
   async addRange(range: KeyRange, count: number): Promise<void> {

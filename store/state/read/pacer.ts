@@ -1,4 +1,5 @@
 /** Keeps commands on many large values from blocking the event loop, and heartbeats (R92, S9). */
+import { pairBytes } from '../../answer-size';
 import type { KeyValue, Revision } from '../../kv';
 import type { RangeReader } from './range-reader';
 
@@ -17,9 +18,9 @@ export class Pacer {
     this.pause = pause;
   }
 
-  /** Counts a value. True if the caller must now pause. */
+  /** Counts a pair. True if the caller must now pause. */
   isDueAfter(keyValue: KeyValue | undefined): boolean {
-    this.#bytes += keyValue?.value.length ?? 0;
+    this.#bytes += pairBytes(keyValue);
     if (this.#bytes < BYTES_PER_TURN) return false;
     this.#bytes = 0;
     return true;
