@@ -2,6 +2,7 @@
  * Counts and times store calls under the metric name that dashboards use (K65). This shows a
  * request's real cost: a list by label that the watch cache serves adds no `list`.
  */
+import { bytesId } from '../base/encoding/bytes';
 import type { Clock } from '../base/ports/clock';
 import type { Histogram, MetricsRegistry } from '../base/metrics';
 import type { Kv, KvWatch } from '../store/index';
@@ -12,7 +13,7 @@ const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5
 export class MeteredKv implements Kv {
   readonly #kv: Kv;
   readonly #clock: Clock;
-  readonly #keyPrefix: string;
+  readonly #prefixBytes: number;
   readonly #durations: Histogram;
   #waiting = 0;
   #answeredMs = 0;
@@ -27,7 +28,7 @@ export class MeteredKv implements Kv {
   ) {
     this.#kv = kv;
     this.#clock = parts.clock;
-    this.#keyPrefix = parts.keyPrefix;
+    this.#prefixBytes = Buffer.byteLength(`${parts.keyPrefix}/`);
     this.#answeredMs = parts.clock.monotonicMs();
     this.#durations = parts.metrics.histogram({
       name: 'etcd_request_duration_seconds',
@@ -107,8 +108,7 @@ export class MeteredKv implements Kv {
   /** The resource's key segment: what follows the prefix. */
   #typeOf(key: Uint8Array | undefined): string {
     if (key === undefined) return '';
-    const text = Buffer.from(key.buffer, key.byteOffset, key.length).toString('utf8');
-    const [segment = '', next = ''] = text.slice(this.#keyPrefix.length + 1).split('/');
+    const [segment = '', next = ''] = bytesId(key).slice(this.#prefixBytes).split('/', 2);
     // The two kinds of objects below `services/` (K77).
     return segment === 'services' ? `${segment}/${next}` : segment;
   }

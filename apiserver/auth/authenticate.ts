@@ -3,7 +3,7 @@
  * credential decides. A request with a wrong credential is never treated as anonymous.
  */
 import type { ApiRequest } from '../machinery/api-handler';
-import type { AuthenticationResult, Authenticator } from './authenticator';
+import { NOT_MINE, type AuthenticationResult, type Authenticator } from './authenticator';
 import { WELL_KNOWN, type UserInfo } from './user';
 
 /** The anonymous user (k8s: authentication, anonymous requests). */
@@ -40,7 +40,9 @@ export async function identify(
   audiences?: readonly string[],
 ): Promise<AuthenticationResult> {
   for (const authenticator of authenticators) {
-    const result = await authenticator.authenticate(request, audiences);
+    const answer = authenticator.authenticate(request, audiences);
+    if (answer === NOT_MINE) continue;
+    const result = await answer;
     if (result.kind === 'user') return { ...result, user: withAuthenticatedGroup(result.user) };
     if (result.kind === 'rejected') return result;
   }

@@ -7,6 +7,7 @@
  * one list and one watch on a shared connection, and the server is ready only when all caches are
  * (K64). Lazy filling would save little, and would delay or reject the first `kubectl get` (K21).
  */
+import { andThen, type Eventual } from '../../base/async/eventual';
 import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { nullLogger, type Logger } from '../../base/ports/logger';
@@ -167,10 +168,11 @@ export class Cacher implements Storage {
     const { continueToken } = request;
     const position = continueToken === undefined ? undefined : decodeContinueToken(continueToken);
     if (position === undefined || position.revision < 0) {
-      const first = await this.#list(request, position);
-      if (first.continueToken !== undefined)
-        this.#tokenAges.start(revisionOf(first.resourceVersion));
-      return first;
+      return andThen(this.#list(request, position), (first) => {
+        if (first.continueToken !== undefined)
+          this.#tokenAges.start(revisionOf(first.resourceVersion));
+        return first;
+      });
     }
     const ageMs = this.#tokenAges.ageMs(position.revision);
     if (ageMs >= this.#limits.continueExpiresMs) {
@@ -181,9 +183,13 @@ export class Cacher implements Storage {
     return isCached ? this.#list(request, position) : this.#storage.list(request);
   }
 
-  async #list(request: ListRequest, position: ContinuePosition | undefined): Promise<StoredList> {
+  #list(request: ListRequest, position: ContinuePosition | undefined): Eventual<StoredList> {
     const known = { continueRevision: position?.revision, isReady: this.isReady() };
     const decision = decideList(listFacts(request, known));
+    const present = (): Eventual<StoredList> =>
+      this.isReady()
+        ? this.#listPresent(request, position, request.limit)
+        : this.#storage.list(request);
     switch (decision.kind) {
       case 'refuse':
         throw notReady();
@@ -191,19 +197,17 @@ export class Cacher implements Storage {
         return this.#storage.list(request);
       case 'cacheAny':
         return this.#listPresent(request, undefined, 0);
-      case 'cacheConsistent': {
-        const isFresh = await this.#freshness.consistent(request.signal);
-        this.#countConsistent(isFresh);
-        if (!isFresh || !this.isReady()) return this.#storage.list(request);
-        return this.#listPresent(request, position, request.limit);
-      }
+      case 'cacheConsistent':
+        return this.#freshness.consistent(request.signal).then((isFresh) => {
+          this.#countConsistent(isFresh);
+          return isFresh ? present() : this.#storage.list(request);
+        });
       case 'cacheNotOlderThan':
-        await this.#freshness.atLeast(decision.resourceVersion, request.signal);
-        if (!this.isReady()) return this.#storage.list(request);
-        return this.#listPresent(request, position, request.limit);
+        return this.#freshness.atLeast(decision.resourceVersion, request.signal).then(present);
       case 'cacheExact':
-        await this.#freshness.atLeast(decision.resourceVersion, request.signal);
-        return this.#listPast(request, position, revisionOf(decision.resourceVersion));
+        return this.#freshness
+          .atLeast(decision.resourceVersion, request.signal)
+          .then(() => this.#listPast(request, position, revisionOf(decision.resourceVersion)));
     }
   }
 

@@ -1,4 +1,5 @@
 /** Create (K42): admission, server-owned fields, validation, then a put if the key is absent. */
+import { andThen, type Eventual } from '../../base/async/eventual';
 import { generateName } from '../machinery/generate-name';
 import {
   ApiError,
@@ -22,7 +23,7 @@ import {
   type StoreParts,
   type WriteContext,
 } from './store-parts';
-import { createErrors, rejectInvalid } from './validate-object';
+import { createErrors, invalidObject, rejectInvalid } from './validate-object';
 
 /** Creates an object. If a generated name is taken, it retries a few times with another. */
 export function createObject(
@@ -46,15 +47,16 @@ async function createNamed(
 ): Promise<StoredObject> {
   const { definition, storage } = parts;
   const sent = withoutSystemFields(withUniqueOwners(object, context.warn, 'request'));
-  const owned = await trackOwners(parts, context, { object: sent });
-  const admitted = await admitNew(parts, owned, context);
+  const owned = trackOwners(parts, context, { object: sent });
+  const admitted = await andThen(owned, (each) => admitNew(parts, each, context));
   const base = admitted.metadata.generateName ?? '';
   const isGenerated = (admitted.metadata.name ?? '') === '' && base !== '';
   let name = admitted.metadata.name ?? '';
   if (name === '' && definition.strategy.defaultsName) name = newUid(parts.random);
   for (let attempt = 1; attempt <= parts.limits.generateNameAttemptsMax; attempt++) {
     if (isGenerated) name = generateName(base, parts.random);
-    const prepared = await prepareNew(parts, { object: admitted, name }, context);
+    let prepared = prepareNew(parts, { object: admitted, name }, context);
+    if (prepared instanceof Promise) prepared = await prepared;
     // The request keeps the name that it was sent with, even if admission renamed the object.
     await admitValidating(parts, context, { name: sent.metadata.name ?? name, object: prepared });
     // In Kubernetes the check is in the storage layer, which a dry run does not reach.
@@ -102,11 +104,11 @@ export function admitNew(
 }
 
 /** Returns the object to store, or throws if it is invalid. */
-export async function prepareNew(
+export function prepareNew(
   parts: StoreParts,
   { object, name }: { readonly object: KubernetesObject; readonly name: string },
   context: ClaimingContext,
-): Promise<KubernetesObject> {
+): Eventual<KubernetesObject> {
   const { definition } = parts;
   const valid = beforeCreate(definition, withUniqueOwners(object, context.warn, 'admission'), {
     namespace: context.namespace,
@@ -122,9 +124,10 @@ export async function prepareNew(
   if (errors.length > 0) {
     // k8s allocates before it validates, which decides the causes. A dry run finds the same ones.
     const trial = parts.beginClaims?.({ isDryRun: true, signal: context.signal });
-    const allocated = await trial?.complete(valid, undefined);
-    if (allocated) rejectInvalid(definition, name, createErrors(definition, allocated));
-    rejectInvalid(definition, name, errors);
+    return andThen(trial?.complete(valid, undefined), (allocated) => {
+      if (allocated) rejectInvalid(definition, name, createErrors(definition, allocated));
+      throw invalidObject(definition, name, errors);
+    });
   }
   definition.strategy.warnings(valid).forEach(context.warn);
   return context.claims?.complete(valid, undefined) ?? valid;

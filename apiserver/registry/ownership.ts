@@ -1,4 +1,5 @@
 /** Field ownership (K54): connects `apply/` to a resource's versions, schemas and strategy. */
+import { andThen, type Eventual } from '../../base/async/eventual';
 import {
   readManagedFields,
   visibleEntries,
@@ -108,22 +109,28 @@ interface Change {
  * Updates managedFields for a write other than an apply. As in Kubernetes, they are dropped if they
  * need a conversion that fails, so the storage version stays writable without its webhook.
  */
-export async function trackOwners(
+export function trackOwners(
   parts: StoreParts,
   context: WriteContext,
   { old, object }: Change,
-): Promise<KubernetesObject> {
+): Eventual<KubernetesObject> {
   const kind = ownedKind(parts, context);
   const write = { kind, owner: ownerOf(parts, context, 'Update'), now: entryTime(parts, context) };
   const paths = parts.definition.custom?.scale;
   const tracked = (each: KubernetesObject): KubernetesObject =>
     context.subresource === 'scale' ? withoutZeroReplicas(each, paths) : each;
-  try {
-    const { metadata } = await withOwners(write, old && tracked(old), tracked(object));
-    return { ...object, metadata };
-  } catch (error) {
+  const untracked = (error: unknown): KubernetesObject => {
     if (!(error instanceof ConversionError) || context.signal.aborted) throw error;
     return withMetadata(object, { managedFields: undefined });
+  };
+  try {
+    const owned = andThen(
+      withOwners(write, old && tracked(old), tracked(object)),
+      ({ metadata }) => ({ ...object, metadata }),
+    );
+    return owned instanceof Promise ? owned.catch(untracked) : owned;
+  } catch (error) {
+    return untracked(error);
   }
 }
 

@@ -60,9 +60,10 @@ export class RegistryStore {
     return this.#parts.reader.watch(request);
   }
 
-  async create(object: KubernetesObject, context: WriteContext): Promise<StoredObject> {
+  create(object: KubernetesObject, context: WriteContext): Promise<StoredObject> {
     const hub = toDefaultedHub(this.definition, object);
-    return this.#served(await this.#inOwnGroup(createObject(this.#parts, hub, context)));
+    const created = this.#inOwnGroup(createObject(this.#parts, hub, context));
+    return this.definition.conversion ? created.then((stored) => this.#served(stored)) : created;
   }
 
   async update(name: string, change: ObjectChange, context: WriteContext): Promise<UpdateResult> {

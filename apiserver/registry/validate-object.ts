@@ -61,10 +61,18 @@ export function rejectInvalid(
   name: string,
   errors: FieldErrors,
 ): void {
-  if (errors.length === 0) return;
+  if (errors.length > 0) throw invalidObject(definition, name, errors);
+}
+
+/** The 422 for these errors. */
+export function invalidObject(
+  definition: ResourceDefinition,
+  name: string,
+  errors: FieldErrors,
+): Error {
   const { group, storageGroup = group, kind } = definition;
   const causes = errors.map((error) => ({ ...error }));
-  throw invalid({ group: storageGroup, kind }, name, causes);
+  return invalid({ group: storageGroup, kind }, name, causes);
 }
 
 /** The message holds the value. A finalizer's index shifts when an earlier one is removed. */

@@ -71,8 +71,12 @@ function inForm(type: GoType, value: Json, form: ObjectForm): Json {
 }
 
 function listInForm(type: GoType, list: readonly Json[], form: ObjectForm): Json {
-  const items = list.map((item) => itemInForm(type, item, form));
-  return items.every((item, index) => item === list[index]) ? list : items;
+  let draft: Json[] | undefined;
+  for (let index = 0; index < list.length; index++) {
+    const formed = itemInForm(type, list[index] as Json, form);
+    if (formed !== list[index]) (draft ??= [...list])[index] = formed;
+  }
+  return draft ?? list;
 }
 
 function mapInForm(type: GoType, map: JsonObject, form: ObjectForm): Json {

@@ -8,7 +8,7 @@
  *   served   {"kind":"Pod","apiVersion":"v1","metadata":{"resourceVersion":"7","name":"a"},…
  */
 import { assert } from '../../base/assert';
-import { bytesId, equalBytes, utf8 } from '../../base/encoding/bytes';
+import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import type { Revision } from '../../store/index';
 import { canonicalJson } from '../machinery/json';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
@@ -233,7 +233,8 @@ export function encodeForStore(given: KubernetesObject, format: ValueFormat): Ui
   }
   parts.push('}');
   const json = parts.join('');
-  return utf8(format.escape?.(json) ?? json);
+  // Pooled memory saves an allocation. Whoever keeps the value copies it (R94).
+  return Buffer.from(format.escape?.(json) ?? json);
 }
 
 const HEAD_NAMES = new Set(['kind', 'apiVersion', 'metadata']);

@@ -25,7 +25,7 @@ export class ObjectKeys {
 
   /** The key of an object. */
   keyOf(path: string): Uint8Array {
-    return utf8(this.prefix + path);
+    return Buffer.from(this.prefix + path);
   }
 
   /** The key as a string, for messages. */

@@ -36,6 +36,8 @@ type Settle = (seating: Seating) => void;
 interface Flow {
   readonly name: string;
   seats: number;
+  /** When it was last seated, or else when it arrived. */
+  turn: number;
   /** In arrival order. */
   readonly waiting: Set<Settle>;
 }
@@ -43,8 +45,9 @@ interface Flow {
 /** A concurrency limit with one queue per flow. */
 export class FairSeats {
   readonly #options: FairSeatsOptions;
-  /** Flows that hold a seat or wait for one, the most recently seated last. */
+  /** Flows that hold a seat or wait for one. */
   readonly #flows = new Map<string, Flow>();
+  #turn = 0;
   #taken = 0;
   #waiting = 0;
 
@@ -66,7 +69,12 @@ export class FairSeats {
   /** Takes a seat for a flow, queueing if none is free. Aborting the signal cancels the wait. */
   take(name: string, signal: AbortSignal): Eventual<Seating> {
     const { seatsMax, waitingPerFlowMax, waitingMax } = this.#options;
-    const flow = this.#flows.get(name) ?? { name, seats: 0, waiting: new Set() };
+    const flow = this.#flows.get(name) ?? {
+      name,
+      seats: 0,
+      turn: ++this.#turn,
+      waiting: new Set(),
+    };
     if (this.#taken < seatsMax) return this.#seat(flow);
     if (flow.waiting.size >= waitingPerFlowMax || this.#waiting >= waitingMax) {
       return { kind: 'refused', reason: 'queue-full' };
@@ -100,7 +108,7 @@ export class FairSeats {
   #seat(flow: Flow): Seating {
     flow.seats += 1;
     this.#taken += 1;
-    this.#flows.delete(flow.name);
+    flow.turn = ++this.#turn;
     this.#flows.set(flow.name, flow);
     let isHeld = true;
     const release = (): void => {
@@ -118,7 +126,7 @@ export class FairSeats {
     if (this.#waiting === 0) return;
     let next: Flow | undefined;
     for (const flow of this.#flows.values()) {
-      const isPoorer = next === undefined || flow.seats < next.seats;
+      const isPoorer = next === undefined || (flow.seats - next.seats || flow.turn - next.turn) < 0;
       if (flow.waiting.size > 0 && isPoorer) next = flow;
     }
     const [settle] = next?.waiting ?? [];

@@ -87,8 +87,7 @@ export class Http2Exchange implements StreamReader {
       const { body } = answer;
       this.#writeHead(answer);
       if (!(body instanceof Uint8Array)) await this.#writeStream(body, isHead);
-      else if (!isHead) this.#stream.write(body);
-      this.#stream.end();
+      this.#stream.end(body instanceof Uint8Array && !isHead ? [body] : []);
       await this.#allTaken();
     } finally {
       budget.addHeld(-heldBytes);
@@ -99,7 +98,7 @@ export class Http2Exchange implements StreamReader {
     if (this.#isAnswered) return;
     const bytes = this.#bytes + piece.length;
     if (bytes > this.#body.length) {
-      const larger = Buffer.allocUnsafeSlow(Math.max(bytes, 2 * this.#body.length));
+      const larger = Buffer.allocUnsafe(Math.max(bytes, 2 * this.#body.length));
       larger.set(this.#body.subarray(0, this.#bytes));
       this.#body = larger;
     }
