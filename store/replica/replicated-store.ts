@@ -127,15 +127,16 @@ export class ReplicatedStore implements ServedStore {
     });
   }
 
-  get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
-    const refusal = checkKey(key);
-    if (refusal !== undefined) return Promise.reject(refusal);
+  async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
+    refuse(checkKey(key));
     return this.#read(options, ({ ranges }) => ranges.get(key, options.revision));
   }
 
   list(range: KeyRange, options: Parameters<ServedStore['list']>[1] = {}): Promise<ListResult> {
-    const bytesMax = (options.onPart && options.bytesMax) ?? STORE_LIMITS.listBytesMax;
-    return this.#read(options, ({ ranges }) => ranges.list(range, { ...options, bytesMax }));
+    return this.#read(options, ({ ranges }) => {
+      const bytesMax = (options.onPart && options.bytesMax) ?? STORE_LIMITS.listBytesMax;
+      return ranges.list(range, { ...options, bytesMax });
+    });
   }
 
   count(range: KeyRange, options: ReadOptions = {}): Promise<CountResult> {
