@@ -279,8 +279,9 @@ function readWholeBody(native: ServerHttp2Stream): Buffer | null {
  * error with a stack trace, for nobody.
  */
 function destroyAfterWrite(this: ServerHttp2Stream, error?: Error): ServerHttp2Stream {
-  this.destroy = (Duplex.prototype as ServerHttp2Stream).destroy;
-  if (!this.closed || this.session?.destroyed !== false || error) return this.destroy(error);
+  this.destroy = (Duplex.prototype as ServerHttp2Stream).destroy.bind(this);
+  const hasEnded = this.closed && this.rstCode === constants.NGHTTP2_NO_ERROR;
+  if (!hasEnded || this.session?.destroyed !== false || error) return this.destroy(error);
   process.nextTick(destroyLater, this);
   return this;
 }
