@@ -16,6 +16,8 @@ import { KV } from '../proto';
 import { toRangeOperation } from './kv-requests';
 import { readRange } from './range-reading';
 
+const READ_ALL = toRangeOperation(KV.range.request.decode(KV.range.request.encode(ALL_KEYS)));
+
 function summaryOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): string {
   return `${fromUtf8(key)} ${value.length} ${crc32(value)}`;
 }
@@ -106,16 +108,31 @@ t.test('the parts of a list that the store starts again are dropped', async (t) 
 t.test('a long read stops at the memory limit or when its caller leaves', async (t) => {
   const { store } = await withPairs(t, Array<number>(30).fill(200_000));
   const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
-  const all = toRangeOperation(KV.range.request.decode(KV.range.request.encode(ALL_KEYS)));
   for (const selection of [{}, { order: 'descending' }] as const) {
     const memory = new HeldMemory(1_000_000);
     const call = new AbortController();
     const source = { store: user, catchUp: () => Promise.resolve(), memory, call };
-    await t.rejects(readRange(source, { ...all, selection }, true), /too many requests/);
+    await t.rejects(readRange(source, { ...READ_ALL, selection }, true), /too many requests/);
     call.abort(new Error('gone'));
-    await t.rejects(readRange(source, { ...all, selection }, true), /gone/);
+    await t.rejects(readRange(source, { ...READ_ALL, selection }, true), /gone/);
     t.equal(memory.bytesLeft, 1_000_000);
   }
+});
+
+t.test('a long read is whole although its caller lost access for a moment', async (t) => {
+  const { store, all } = await withPairs(t, Array<number>(30).fill(200_000));
+  const auth = { ...store.auth(), isEnabled: true };
+  store.auth = () => auth;
+  let checks = 0;
+  const identify = () => (++checks === 5 ? 'invalidAuthToken' : 'trusted');
+  const source = {
+    store: new UserStore(store, { unnamed: store, identify }),
+    catchUp: () => Promise.resolve(),
+    memory: new HeldMemory(),
+    call: new AbortController(),
+  };
+  const { encoded } = await readRange(source, READ_ALL, true);
+  t.same(encoded?.pairs.decode().map(summaryOf), all);
 });
 
 t.test('a read at the latest revision completes despite concurrent compactions', async (t) => {
