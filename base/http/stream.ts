@@ -157,7 +157,7 @@ export class Http2Stream {
     this.release();
   }
 
-  /** Drops what is queued, and tells the reader. The connection calls it when the stream is gone. */
+  /** Drops what is queued, and tells the reader. The connection calls it on close. */
   release(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -276,7 +276,7 @@ function readWholeBody(native: ServerHttp2Stream): Buffer | null {
 
 /**
  * Node destroys a stream as it sends the last frame. When that write then completes, it builds an
- * error with a stack trace, for nobody.
+ * unused error with a stack trace.
  */
 function destroyAfterWrite(this: ServerHttp2Stream, error?: Error): ServerHttp2Stream {
   this.destroy = (Duplex.prototype as ServerHttp2Stream).destroy.bind(this);
