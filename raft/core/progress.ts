@@ -28,6 +28,8 @@ export interface Probe {
 export interface Replicate {
   readonly kind: 'replicate';
   readonly inflights: Inflights;
+  /** The leader's tick count when it last checked for lost appends. */
+  probedTick: number;
 }
 
 /** The entries that the member needs are released, so it needs a snapshot (Raft §5). */
@@ -86,7 +88,7 @@ export function becomeProbe(progress: Progress): void {
 export function becomeReplicate(progress: Progress, limits: InflightLimits): void {
   assert(progress.flow.kind !== 'replicate', 'the window is made once');
   progress.next = (progress.match + 1) as Index;
-  progress.flow = { kind: 'replicate', inflights: new Inflights(limits) };
+  progress.flow = { kind: 'replicate', inflights: new Inflights(limits), probedTick: -1 };
 }
 
 /** Waits for a snapshot. Called again if the log is released beyond `pendingIndex`. */

@@ -306,3 +306,16 @@ t.test('only a sole voter that has committed in its term reads without a round (
   t.equal(member.node.soleReadIndex, 3);
   t.end();
 });
+
+t.test('read rounds probe for an unacknowledged append once in a tick (R29)', (t) => {
+  const network = elected(3);
+  const appends = network.hold(({ kind, to }) => kind === 'appendEntries' && to === TWO);
+  network.propose(ONE, 'b');
+  for (let tick = 0; tick < 2; tick++) {
+    appends.length = 0;
+    for (let i = 0; i < 5; i++) network.read(ONE);
+    t.equal(appends.length, 1);
+    network.tick(ONE, 1);
+  }
+  t.end();
+});

@@ -51,16 +51,16 @@ export function handleReadIndex(state: RaftState, message: ReadIndex): void {
     mark('read asked of a member that does not lead');
     return;
   }
+  // The member needs the commit index now (R16).
+  const progress = state.tracker.progressOf(message.from);
+  if (progress !== undefined) progress.isPassive = false;
+  state.isAppendDue = true;
   if (!confirmsItself(state, message)) {
     take(state, message.key);
     return;
   }
   mark('read confirmed by its own request');
   answer(state, message.key, state.log.commitIndex);
-  // No round will carry the commit index, which the member needs now (R16).
-  const progress = state.tracker.progressOf(message.from);
-  if (progress !== undefined) progress.isPassive = false;
-  state.isAppendDue = true;
 }
 
 /** Releases up to 0.3.0 send term 0, and so get a round. */

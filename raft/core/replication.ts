@@ -84,6 +84,11 @@ export function sendAppends(state: RaftState): void {
 export function sendProbe(state: RaftState, id: MemberId): void {
   const progress = state.tracker.progressOf(id);
   if (progress === undefined) return;
+  if (progress.flow.kind === 'replicate') {
+    // Each read round asks for a probe, and under load some append is always in flight.
+    if (progress.flow.probedTick === state.tickCount) return;
+    progress.flow.probedTick = state.tickCount;
+  }
   if (progress.flow.kind === 'snapshotting') {
     // Probe at the snapshot's end, or at the log's start if that is later by now.
     const { pendingIndex, sinceTick } = progress.flow;
