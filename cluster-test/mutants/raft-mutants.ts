@@ -348,5 +348,11 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     ],
     killers: [NODE_SNAPSHOT],
   },
+  {
+    name: 'a backlog is applied without a pause',
+    rule: 'R92',
+    patches: [{ file: 'raft/node/apply-pipeline.ts', old: `this.#isPaused = true;`, new: `` }],
+    killers: [NODE],
+  },
   ...EMBEDDED_MUTANTS,
 ];

@@ -45,6 +45,18 @@ export const READ_MUTANTS: readonly Mutant[] = [
     killers: [READS],
   })),
   {
+    name: 'a sole voter reads before a commit in the term',
+    rule: 'R80',
+    patches: [
+      {
+        file: 'raft/core/read-index.ts',
+        old: `isAlone && hasCommittedInTerm(state)`,
+        new: `isAlone`,
+      },
+    ],
+    killers: [READS],
+  },
+  {
     name: '10 any acknowledgement confirms the newest reads',
     rule: 'R81',
     patches: [
