@@ -115,7 +115,7 @@ export class RecordWriter {
     sink.put(key, value);
   }
 
-  /** The record as views on its slab. Whoever keeps them for long makes a copy (R94). */
+  /** The record as views on its slab. A cache must copy them (R94). */
   finish(): { readonly key: Uint8Array; readonly value: Uint8Array } {
     assert(this.#keyBytes > 0, 'a record has a key before its body');
     const start = this.#start;

@@ -167,7 +167,7 @@ export class StagedState {
     this.#source.rangeCache.change(id, previous, record);
   }
 
-  /** The state hash, also in the middle of a batch. Writes the users and sessions that it covers. */
+  /** The state hash, also in the middle of a batch. Writes changed users and sessions. */
   stateHash(): Hash128 {
     for (const staged of this.#keys.values()) this.#hash(staged);
     if (this.auth !== this.#writtenAuth) this.#writeAuth();
