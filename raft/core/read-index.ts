@@ -39,7 +39,7 @@ export function ask(state: RaftState): ReadIndexResult {
   return { kind: 'asked', key };
 }
 
-/** The read index of a leader that is the only voter, and so has nobody to ask (R86). */
+/** The read index of a leader that is the only voter, and so needs no round (R86). */
 export function soleReadIndexOf(state: RaftState): Index | undefined {
   const isAlone = state.role === 'leader' && state.tracker.isSoleVoter(state.config.id);
   return isAlone && hasCommittedInTerm(state) ? state.log.commitIndex : undefined;
