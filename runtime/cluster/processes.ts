@@ -85,6 +85,24 @@ function withName(file: string, name: string): string {
   return `${file.slice(0, file.length - extension.length)}-${name}${extension}`;
 }
 
+/**
+ * Each request frees many small blocks, which glibc would merge before every large allocation. Of
+ * two settings the later one counts, so the user's own come last.
+ */
+const GLIBC_TUNABLES = ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256']
+  .concat(process.env['GLIBC_TUNABLES'] ?? [])
+  .join(':');
+
+/**
+ * Under load, V8 takes some objects of a request for long-lived and allocates them in the old
+ * generation, from where they keep the rest alive. Node.js does not start with a flag that V8 has
+ * dropped, so only versions known to have this one get it.
+ */
+const API_SERVER_FLAGS =
+  Number.parseInt(process.versions.node) <= 24 && !('Bun' in globalThis || 'Deno' in globalThis)
+    ? ['--no-allocation-site-pretenuring']
+    : [];
+
 /** Added to a replica's inherited environment; undefined removes a variable. */
 const REPLICA_ENV: ChildSpec['env'] = {
   // LevelDB's reads share libuv's pool with everything else that is asynchronous (R91).
@@ -97,11 +115,7 @@ const REPLICA_ENV: ChildSpec['env'] = {
   MALLOC_ARENA_MAX: process.env['MALLOC_ARENA_MAX'] ?? '2',
   MALLOC_MMAP_THRESHOLD_: process.env['MALLOC_MMAP_THRESHOLD_'] ?? '32768',
   MALLOC_TRIM_THRESHOLD_: process.env['MALLOC_TRIM_THRESHOLD_'] ?? '131072',
-  // Each request frees many small blocks, which glibc would merge before every large allocation.
-  // Of two settings the later one counts, so the user's own come last.
-  GLIBC_TUNABLES: ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256']
-    .concat(process.env['GLIBC_TUNABLES'] ?? [])
-    .join(':'),
+  GLIBC_TUNABLES,
 };
 
 /** A process of either role; `args` are added to the common ones. */
@@ -111,12 +125,13 @@ function processSpec(
   role: ChildSpec['role'],
   args: () => readonly string[],
 ): ChildSpec {
+  const flags = role === 'apiserver' ? API_SERVER_FLAGS : [];
   const log = argumentsOf(LOG_SETTINGS, options);
   return {
     name,
     role,
-    args: () => [...nodeArgs, role, '--data-dir', paths.root, ...log, ...args()],
-    env: role === 'replica' ? REPLICA_ENV : {},
+    args: () => [...flags, ...nodeArgs, role, '--data-dir', paths.root, ...log, ...args()],
+    env: role === 'replica' ? REPLICA_ENV : { GLIBC_TUNABLES },
     logFile: join(paths.logs, `${name}.log`),
   };
 }
