@@ -72,7 +72,7 @@ interface TimedParts extends PipelineParts {
   readonly storeSilence: StoreSilence;
 }
 
-/** A stage either responds or awaits `next`. It may fill in fields of the context. */
+/** A stage either responds, throws or calls `next`. It may fill in fields of the context. */
 type Stage = (parts: TimedParts, context: OpenContext, next: Handler) => Promise<ApiResponse>;
 
 const UNAUTHENTICATED: RequestContext['user'] = { name: '', uid: '', groups: [], extra: {} };

@@ -233,7 +233,7 @@ export function encodeForStore(given: KubernetesObject, format: ValueFormat): Ui
   }
   parts.push('}');
   const json = parts.join('');
-  // Pooled memory saves an allocation. Whoever keeps the value copies it (R94).
+  // Pooled memory saves an allocation. A store copies what it keeps (R94).
   return Buffer.from(format.escape?.(json) ?? json);
 }
 

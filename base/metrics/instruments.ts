@@ -148,7 +148,10 @@ export class Histogram {
   }
 
   observe(labels: readonly string[], value: number): void {
-    if (!Number.isFinite(value)) return this.#metric.labels(...labels).observe(value);
+    if (!Number.isFinite(value)) {
+      this.#metric.labels(...labels).observe(value);
+      return;
+    }
     const series = openSeries(this.#metric, labels);
     series.sum += value;
     series.count += 1;
