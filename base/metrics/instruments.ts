@@ -3,7 +3,7 @@
  * to plugins. Label values are positional, in the order of `labelNames`.
  */
 import * as prom from 'prom-client';
-import { openSeries, readSeries, readText } from './sync-read';
+import { readSeries, readText } from './sync-read';
 
 /** Options common to all metric types. */
 export interface MetricOptions {
@@ -44,12 +44,12 @@ export class Counter {
 
   /** Returns the series of these labels, which is exposed from now on. */
   series(labels: readonly string[] = []): CounterSeries {
-    const values = [...labels];
+    const child = this.#metric.labels(...labels);
     const read = (): number => this.value(labels);
-    openSeries(this.#metric, values);
+    child.inc(0);
     return {
       labels,
-      increment: (by) => this.increment(values, by),
+      increment: (by) => child.inc(by),
       get value() {
         return read();
       },
@@ -57,9 +57,7 @@ export class Counter {
   }
 
   increment(labels: readonly string[] = [], by = 1): void {
-    // prom-client has the verdict on an unusual value, here and in a histogram.
-    if (Number.isFinite(by) && by >= 0) openSeries(this.#metric, labels).value += by;
-    else this.#metric.labels(...labels).inc(by);
+    this.#metric.labels(...labels).inc(by);
   }
 
   /** Mirrors a total that is counted elsewhere. */
@@ -89,9 +87,7 @@ export class Gauge {
   }
 
   set(labels: readonly string[], value: number): void {
-    if (typeof value !== 'number')
-      throw new TypeError(`Value is not a valid number: ${String(value)}`);
-    openSeries(this.#metric, labels).value = value;
+    this.#metric.labels(...labels).set(value);
   }
 
   add(labels: readonly string[], by: number): void {
@@ -116,23 +112,25 @@ export class Gauge {
 /** A distribution of observed values. */
 export class Histogram {
   readonly #metric: prom.Histogram;
-  readonly #buckets: readonly number[];
+  readonly #options: HistogramOptions;
 
   constructor(options: HistogramOptions, registry: prom.Registry) {
     const buckets = [...options.buckets];
     this.#metric = new prom.Histogram({ ...configuration(options, registry), buckets });
-    this.#buckets = [...buckets];
+    this.#options = options;
   }
 
   /** Returns the series of these labels, which is exposed from now on. */
   series(labels: readonly string[] = []): HistogramSeries {
-    const buckets = this.#buckets;
+    const { labelNames = [], buckets } = this.#options;
     const metric = this.#metric;
-    const values = [...labels];
-    openSeries(metric, values);
+    const child = metric.labels(...labels);
+    if (readSeries(metric, labels) === undefined) {
+      metric.zero(Object.fromEntries(labelNames.map((name, at) => [name, labels[at]])));
+    }
     return {
       labels,
-      observe: (value) => this.observe(values, value),
+      observe: (value) => child.observe(value),
       get sum() {
         return readSeries(metric, labels)?.sum ?? 0;
       },
@@ -148,18 +146,7 @@ export class Histogram {
   }
 
   observe(labels: readonly string[], value: number): void {
-    if (!Number.isFinite(value)) {
-      this.#metric.labels(...labels).observe(value);
-      return;
-    }
-    const series = openSeries(this.#metric, labels);
-    series.sum += value;
-    series.count += 1;
-    for (const bound of this.#buckets) {
-      if (value > bound) continue;
-      series.bucketValues[bound] = (series.bucketValues[bound] ?? 0) + 1;
-      return;
-    }
+    this.#metric.labels(...labels).observe(value);
   }
 
   /** Returns the number of observations. */

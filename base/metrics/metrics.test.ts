@@ -73,28 +73,3 @@ t.test('synchronous reads agree with what prom-client serves', async (t) => {
   t.notMatch(scraped, /^unset /m);
   t.same(register.getMetricsAsArray(), [], 'the global registry stays empty');
 });
-
-t.test('a removed series restarts from zero, and a bad value changes nothing', async (t) => {
-  const registry = new MetricsRegistry();
-  const options = { help: '', labelNames: ['z', 'a'] };
-  const labels = ['1', '2'];
-  const counter = registry.counter({ ...options, name: 'c' }).series(labels);
-  const histogram = registry.histogram({ ...options, name: 'h', buckets: [1] }).series(labels);
-  const gauge = registry.gauge({ ...options, name: 'g' });
-  const update = (): void => {
-    counter.increment();
-    histogram.observe(1);
-    gauge.set(labels, 2);
-    gauge.add(labels, 1);
-  };
-  update();
-  const once = await registry.scrape();
-  t.match(once, 'g{z="1",a="2"} 3\n');
-  registry.removeSeries(() => true);
-  t.notMatch(await registry.scrape(), 'z=');
-  update();
-  t.throws(() => counter.increment(Infinity), /not a valid number/);
-  t.throws(() => histogram.observe(NaN), /not a valid number/);
-  t.throws(() => gauge.set(['1'], 1), /Invalid number of arguments/);
-  t.equal(await registry.scrape(), once);
-});

@@ -7,7 +7,7 @@ import {
   type HistogramOptions,
   type MetricOptions,
 } from './instruments';
-import { removeSeries, type StoredSeries } from './sync-read';
+import { readAllSeries, type StoredSeries } from './sync-read';
 
 /** The metrics of one server. Declaring a name twice throws. */
 export class MetricsRegistry {
@@ -40,7 +40,9 @@ export class MetricsRegistry {
   removeSeries(matches: (name: string, series: StoredSeries) => boolean): void {
     for (const { name } of this.#registry.getMetricsAsArray()) {
       const metric = this.#registry.getSingleMetric(name) as Metric;
-      removeSeries(metric, (series) => matches(name, series));
+      for (const series of readAllSeries(metric)) {
+        if (matches(name, series)) metric.remove(series.labels);
+      }
     }
   }
 

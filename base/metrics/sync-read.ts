@@ -1,18 +1,17 @@
 /**
- * Direct access to the series of prom-client's metrics. Its own reads all return promises, and its
- * updates validate and serialize the labels each time. Only this file relies on its internals; a
- * test compares the two.
+ * Synchronous reads of prom-client metrics. `ApiServer.metrics` offers them, but prom-client's own
+ * reads all return promises. Only this file relies on its internals; a test compares the two.
  */
 import type { Metric } from 'prom-client';
 
 /** One series as prom-client stores it: a value, or the three fields of a histogram. */
 export interface StoredSeries {
   readonly labels: Readonly<Record<string, string>>;
-  value: number;
-  sum: number;
-  count: number;
+  readonly value?: number;
+  readonly sum?: number;
+  readonly count?: number;
   /** By upper bound; not cumulative. */
-  readonly bucketValues: Record<number, number>;
+  readonly bucketValues?: Readonly<Record<number, number>>;
 }
 
 interface Internals {
@@ -22,64 +21,19 @@ interface Internals {
   readonly labelNames: readonly string[];
   readonly sortedLabelNames: readonly string[];
   readonly upperBounds?: readonly number[];
-  /** A histogram's empty buckets. */
-  readonly bucketValues?: StoredSeries['bucketValues'];
-  readonly hashMap: Record<string, StoredSeries>;
-}
-
-/** A trie of label values. */
-interface Index {
-  series: StoredSeries | undefined;
-  next: Map<string, Index> | undefined;
-}
-
-const indexes = new WeakMap<Metric, Index>();
-
-/** Returns the series with these label values, which exists from now on, to update it in place. */
-export function openSeries(metric: Metric, values: readonly string[]): StoredSeries {
-  let index = indexes.get(metric);
-  for (let at = 0; at < values.length; at++) index = index?.next?.get(values[at] as string);
-  return index?.series ?? indexSeries(metric, values);
-}
-
-function indexSeries(metric: Metric, values: readonly string[]): StoredSeries {
-  // Throws if their number is wrong.
-  metric.labels(...values);
-  let index = indexes.get(metric) ?? { series: undefined, next: undefined };
-  indexes.set(metric, index);
-  for (const value of values) {
-    const next = (index.next ??= new Map<string, Index>());
-    index = next.get(value) ?? { series: undefined, next: undefined };
-    next.set(value, index);
-  }
-  const { hashMap, labelNames, bucketValues } = metric as unknown as Internals;
-  const texts = values.map(String);
-  const labels = Object.fromEntries(labelNames.map((name, at) => [name, texts[at] ?? '']));
-  const empty = { labels, value: 0, sum: 0, count: 0, bucketValues: { ...bucketValues } };
-  index.series = hashMap[keyOf(metric, texts)] ??= empty;
-  return index.series;
+  readonly hashMap: Readonly<Record<string, StoredSeries>>;
 }
 
 /** Returns the series with these label values, if it exists. */
 export function readSeries(metric: Metric, values: readonly string[]): StoredSeries | undefined {
-  return (metric as unknown as Internals).hashMap[keyOf(metric, values)];
+  const { hashMap, labelNames, sortedLabelNames } = metric as unknown as Internals;
+  const key = sortedLabelNames.map((name) => `${name}:${values[labelNames.indexOf(name)] ?? ''},`);
+  return hashMap[key.join('')];
 }
 
-function keyOf(metric: Metric, values: readonly string[]): string {
-  const { labelNames, sortedLabelNames } = metric as unknown as Internals;
-  return sortedLabelNames
-    .map((name) => `${name}:${values[labelNames.indexOf(name)] ?? ''},`)
-    .join('');
-}
-
-/** Removes the series of a metric that match. */
-export function removeSeries(metric: Metric, matches: (series: StoredSeries) => boolean): void {
-  for (const { labels } of Object.values((metric as unknown as Internals).hashMap).filter(
-    matches,
-  )) {
-    metric.remove(labels);
-    indexes.delete(metric);
-  }
+/** Returns every series of a metric. */
+export function readAllSeries(metric: Metric): readonly StoredSeries[] {
+  return Object.values((metric as unknown as Internals).hashMap);
 }
 
 /** Returns a metric in the Prometheus text format. */
@@ -89,7 +43,7 @@ export function readText(metric: Metric): string {
     if (upperBounds === undefined) return [sample(name, labels, value)];
     let cumulative = 0;
     const buckets = upperBounds.map((bound) => {
-      cumulative += bucketValues[bound] ?? 0;
+      cumulative += bucketValues?.[bound] ?? 0;
       return sample(`${name}_bucket`, { ...labels, le: String(bound) }, cumulative);
     });
     return [
@@ -102,7 +56,7 @@ export function readText(metric: Metric): string {
   return `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n${samples.join('')}`;
 }
 
-function sample(name: string, labels: StoredSeries['labels'], value: number): string {
+function sample(name: string, labels: StoredSeries['labels'], value = 0): string {
   const pairs = Object.entries(labels).map(
     ([label, text]) => `${label}="${escapeText(text).replaceAll('"', '\\"')}"`,
   );
