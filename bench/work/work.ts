@@ -1,4 +1,4 @@
-/** `npm run bench -- work`: what a request costs each process, in counts, which time hardly moves. */
+/** `npm run bench -- work`: what a request costs each process, in counts instead of time. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';

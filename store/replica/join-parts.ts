@@ -15,6 +15,7 @@ import { MemberPeers, peersOf } from '../../raft/service';
 import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type Elections, type MemberKeys } from '../wire';
 import { Applier } from './applier';
+import { ApplyBacklog } from './apply-backlog';
 import {
   assembleStore,
   requestDeadlineMs,
@@ -32,7 +33,7 @@ import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
-import { gapReader, memberStatus, transferLeadership } from './replica-status';
+import { memberStatus, transferLeadership } from './replica-status';
 import { forgetStarts } from './recovery/unproven-starts';
 import { Upkeep } from './maintenance/upkeep';
 
@@ -106,6 +107,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   });
   const proposer = new RaftProposer(node);
   const link = makeLeaderLink({ options, opened, proposer, electionTimeoutMs }, () => assembled);
+  const deadlineMs = requestDeadlineMs(electionTimeoutMs);
   const assembled = assembleStore({
     state,
     applier,
@@ -119,7 +121,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     ...storeSettingsOf(config),
     formatGate: formatGate({ config, state, transport }),
     logEnd: logEndOf(wal),
-    commitApplyGap: gapReader(node, clock),
+    backlog: new ApplyBacklog({ status: () => node.status(), clock, deadlineMs }),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
     transfer: (targetId) => transferLeadership(node, targetId),

@@ -10,6 +10,7 @@ import { storeError } from '../errors';
 import { STORE_LIMITS } from '../limits';
 import { checkTxn } from '../mvcc';
 import type { WatchSink, WatchSource } from '../wire';
+import { ApplyBacklog } from './apply-backlog';
 import { openLocalStore } from './local/local-store';
 import { ReplicatedStore, type ReplicatedStoreOptions } from './replicated-store';
 import { requestLimitsOf } from './proposals/request-limits';
@@ -231,7 +232,6 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
   };
   const pairs = Array.from({ length: bytes === 0 ? 0 : count }, (_, i) => pair(i));
   const options = {
-    commitApplyGap: () => 0,
     formatGate: () => obstacle,
     limits: requestLimitsOf(),
     state: {
@@ -253,7 +253,11 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
 /** An empty store with `gap` entries committed but not applied. */
 function busyStore(gap: number): ReplicatedStore {
   const options: Partial<ReplicatedStoreOptions> = {
-    commitApplyGap: () => gap,
+    backlog: new ApplyBacklog({
+      status: () => ({ commitIndex: gap, appliedIndex: 0 }),
+      clock: new Simulator('busy').process('store').clock,
+      deadlineMs: 1_000,
+    }),
     restart: { pending: undefined } as unknown as ReplicatedStoreOptions['restart'],
     state: {
       ranges: { get: () => Promise.resolve({ revision: NONE, keyValue: undefined }) },

@@ -1,30 +1,11 @@
 /** A replica's status, combined from Raft and its state. */
-import type { Clock } from '../../base/ports/clock';
 import type { MemberId, RaftNode } from '../../raft';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';
 
-/** The minimum interval between samples of the gap, because each copies Raft's status. */
-const GAP_INTERVAL_MS = 20;
-
 /** The release that introduced each storage format. */
 const OLDEST_RELEASES: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.3.0', 3: '0.4.0' };
-
-/** Returns a rate-limited reader of the number of committed but unapplied entries (S53). */
-export function gapReader(node: RaftNode, clock: Clock): () => number {
-  let atMs = Number.NEGATIVE_INFINITY;
-  let gap = 0;
-  return () => {
-    const nowMs = clock.monotonicMs();
-    if (nowMs - atMs >= GAP_INTERVAL_MS) {
-      atMs = nowMs;
-      const { commitIndex, appliedIndex } = node.status();
-      gap = commitIndex - appliedIndex;
-    }
-    return gap;
-  };
-}
 
 /** Transfers leadership, and converts the outcome to a `TransferResult`. */
 export async function transferLeadership(

@@ -18,7 +18,7 @@ import {
   optimisticResult,
   type CommandResult,
 } from '../command';
-import { isStoreError, storeError, type StoreError } from '../errors';
+import { isStoreError, type StoreError } from '../errors';
 import { openLocalWatch, type WatchFeed } from '../feed';
 import type {
   CountResult,
@@ -56,6 +56,7 @@ import type {
   WatchHandle,
 } from '../wire';
 import type { Session, WriteAttempt } from '../write-id';
+import type { ApplyBacklog } from './apply-backlog';
 import type { FormatGate } from './format-gate';
 import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
@@ -82,8 +83,8 @@ export interface ReplicatedStoreOptions {
   readonly random: Random;
   /** The minimum TTL, which must outlast an election (S41). */
   readonly leaseTtlSecondsMin: number;
-  /** Entries committed and not yet applied here. */
-  readonly commitApplyGap: () => number;
+  /** A store without Raft has none. */
+  readonly backlog?: ApplyBacklog | undefined;
   /** Called when a read finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
   /** Forwards the calls that only the leader can serve. */
@@ -116,7 +117,7 @@ export class ReplicatedStore implements ServedStore {
       proposals,
       caller,
       formatGate,
-      overload: () => this.#overload(),
+      overload: () => options.backlog?.overload('write'),
       catchUp: () => reads.confirm(),
       checked: (read) => this.#checked(read),
     });
@@ -348,7 +349,7 @@ export class ReplicatedStore implements ServedStore {
     read: (state: ServedState) => Promise<T>,
   ): Promise<T> {
     const { state, restart, reads } = this.#options;
-    refuse(this.#overload());
+    refuse(this.#options.backlog?.overload('read'));
     if (serializable === true && restart.pending !== undefined)
       await abortable(restart.pending, signal);
     if (serializable !== true && hasAlarm(state.alarms(), 'corrupt')) throw disagreement('read');
@@ -367,15 +368,6 @@ export class ReplicatedStore implements ServedStore {
       if (isStoreError(error) && error.code === 'STORE_CORRUPT') this.#options.onDamage(error);
       throw error;
     });
-  }
-
-  #overload(): StoreError | undefined {
-    const gap = this.#options.commitApplyGap();
-    if (gap <= STORE_LIMITS.commitApplyGapMax) return undefined;
-    return storeError(
-      'STORE_OVERLOADED',
-      `Too many requests: ${gap} entries are waiting to be applied`,
-    );
   }
 }
 

@@ -76,7 +76,6 @@ export class SnapshotMember<Home extends EngineHome = EngineHome> {
       incarnation: 1,
       electionTimeoutMs: 500,
       historyKeptMs: 0,
-      commitApplyGap: () => 0,
       askLeader: () => Promise.reject(new Error('no leader')),
       status: () => Promise.resolve({} as MemberStatus),
       transfer: () => Promise.resolve({} as TransferResult),

@@ -71,7 +71,6 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
     historyKeptMs,
     historyKeptRevisionsMin: options.historyKeptRevisionsMin,
-    commitApplyGap: () => 0,
     askLeader: (ask) => ask(assembled.store.atLeader),
     status: async () => ({
       name: 'local',
