@@ -41,6 +41,8 @@ export class Reclaimer {
   /** The last scrub, unless it has passed. It lasts for minutes, and can be done again later. */
   scrub:
     { readonly source: StateExport; readonly isRetry: boolean; isHurried: boolean } | undefined;
+  /** The watches or shutdowns that wait for a sweep. While there is one, no piece waits. */
+  waitingCallers = 0;
   readonly #options: ReclaimerOptions;
 
   constructor(options: ReclaimerOptions) {
@@ -118,6 +120,7 @@ export class Reclaimer {
   async #waitForMerges(): Promise<void> {
     const { engine, clock, isClosed } = this.#options;
     for (let waitedMs = 0; waitedMs < BACKLOG_WAIT_MS_MAX; waitedMs += BACKLOG_POLL_MS) {
+      if (this.waitingCallers > 0) return;
       if (clock === undefined || isClosed() || !engine.hasMergeBacklog()) return;
       await delay(clock, BACKLOG_POLL_MS);
     }

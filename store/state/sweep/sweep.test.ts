@@ -4,6 +4,7 @@
  * slices and crashes. Results and reads are compared all along, and the stored records at the end.
  */
 import t, { type Test } from 'tap';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { observeMarks } from '../../../base/mark';
@@ -317,6 +318,18 @@ t.test('in a large state, a sweep reclaims larger pieces, and its rest (S9)', as
   for (const namespace of [NAMESPACE.revisionLog, NAMESPACE.history]) {
     t.ok(engine.getSync(Uint8Array.of(namespace - 1)), 'scans stop before its tombstones');
   }
+});
+
+t.test('a sweep that someone waits for does not wait for merges (S9)', async (t) => {
+  const bench = await Bench.open(undefined, { clock: new ManualClock() });
+  const { engine, store } = bench;
+  const value = new Uint8Array(1 << 20);
+  for (let i = 0; i < 40; i++) await bench.apply({ ...put(`k${i}`, ''), value } as CommandBody);
+  await bench.apply(DELETE_ALL);
+  engine.hasMergeBacklog = () => true;
+  const pieces = t.capture(engine, 'reclaim', engine.reclaim.bind(engine));
+  await store.sweeper.finish();
+  t.equal(pieces().length, 1);
 });
 
 t.test('a sweep does not copy values that are compacted already (S9)', async (t) => {

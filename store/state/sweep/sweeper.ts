@@ -142,7 +142,13 @@ export class Sweeper {
     const isWaiting = (): boolean =>
       revision === undefined ||
       this.#options.position().sweeps.sweeps.some(({ main }) => main === revision);
-    while (this.isDue && isWaiting()) await this.step();
+    const { reclaimer } = this.#options;
+    reclaimer.waitingCallers += 1;
+    try {
+      while (this.isDue && isWaiting()) await this.step();
+    } finally {
+      reclaimer.waitingCallers -= 1;
+    }
   }
 
   /** Sweeps an unpublished position until it may be read. The caller holds the state's queue. */
