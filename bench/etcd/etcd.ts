@@ -14,7 +14,6 @@ import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
 import type { EtcdPeer } from '../harness/etcd-peer';
 import { fillGroup, groupPrefix, VALUE } from '../harness/keys';
 import { sumUsage } from '../harness/process-usage';
-import { printVersions } from '../kubernetes/kubernetes';
 import { grpcDriver, nativeDriver, READ_KEY, type Driver } from './drivers';
 import { measureFanOut } from './fan-out';
 import { runGrpcLoad, type Workload } from './load';
@@ -62,7 +61,6 @@ export async function benchEtcd(
     console.error('This benchmark needs etcd on PATH (Debian: etcd-server, Homebrew: etcd).');
     return 2;
   }
-  if (parts.includes('kube-apiserver') && !printVersions()) return 2;
   const peers: EtcdPeer[] = [];
   try {
     peers.push(await startEtcd(version, members));

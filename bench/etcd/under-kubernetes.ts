@@ -1,4 +1,5 @@
 /** A real kube-apiserver on each store, driven by h2load. */
+import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ApiCluster } from '../harness/api-cluster';
@@ -20,6 +21,10 @@ export async function benchUnderKubernetes(
   peers: readonly EtcdPeer[],
   seconds: number,
 ): Promise<void> {
+  if (['kube-apiserver', 'h2load'].some((name) => spawnSync(name, ['--version']).status !== 0)) {
+    console.error('Skipped the part kube-apiserver, which needs it and h2load on PATH.');
+    return;
+  }
   const clusters: ApiCluster[] = [];
   try {
     for (const peer of peers) {

@@ -106,7 +106,7 @@ export async function benchKubernetes(
 }
 
 /** Returns false if a program is missing. */
-export function printVersions(): boolean {
+function printVersions(): boolean {
   let isComplete = true;
   for (const [program, source] of Object.entries(PROGRAMS)) {
     const { status, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 
-/** A count is NaN where perf, the permission or the hardware counter is missing. */
+/** NaN without perf or its permission to trace, and where the hardware has no counter. */
 export interface KernelCounts {
   readonly systemCalls: number;
   readonly instructions: number;
@@ -22,7 +22,8 @@ export async function startKernelCounts(pid: number): Promise<() => Promise<Kern
   return async () => {
     perf.stdin.end();
     const rows = (await output).split('\n').map((line) => line.split(','));
-    const count = (event: string): number => Number(rows.find((row) => row[2] === event)?.[0]);
+    const count = (event: string): number =>
+      Number(rows.find((row) => row[2]?.startsWith(event))?.[0]);
     return { systemCalls: count(EVENTS.systemCalls), instructions: count(EVENTS.instructions) };
   };
 }

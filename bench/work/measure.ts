@@ -11,7 +11,7 @@ import type { ProbeSettings, Reading } from './probe';
 import type { Launch, Subject } from './subjects';
 
 /** What one process did during one load. */
-export interface ProcessWork extends Reading, KernelCounts {
+export interface ProcessWork extends Reading, Partial<KernelCounts> {
   readonly cpuSeconds: number;
 }
 
@@ -44,7 +44,7 @@ export async function measureWork(
   const subject = await start({ command, node: [...node, probe] });
   const count = async (phase: string, requests: number): Promise<RoleWork[]> => {
     const roles = Object.entries(subject.roles).map(async ([role, pids]) => {
-      const stops = await Promise.all(pids.map((pid) => startCounts(directory, pid)));
+      const stops = await Promise.all(pids.map((pid) => startCounts(directory, pid, isTraced)));
       return { title: `${phase}, ${role}`, stops };
     });
     const started = await Promise.all(roles);
@@ -65,17 +65,20 @@ export async function measureWork(
   }
 }
 
-async function startCounts(directory: string, pid: number): Promise<() => Promise<ProcessWork>> {
+async function startCounts(
+  directory: string,
+  pid: number,
+  isTraced: boolean,
+): Promise<() => Promise<ProcessWork>> {
   const read = (): Promise<Reading> =>
     json(connect(join(directory, String(pid)))) as Promise<Reading>;
-  // The first reading covers the whole start, and takes long.
   await read();
-  const stop = await startKernelCounts(pid);
-  await read();
+  // The first trace covers the whole start, and takes long.
+  if (isTraced) await read();
+  const stop = isTraced ? undefined : await startKernelCounts(pid);
   const cpuBefore = sumUsage([pid]).cpuSeconds;
   return async () => {
     const cpuSeconds = sumUsage([pid]).cpuSeconds - cpuBefore;
-    const [kernel, reading] = await Promise.all([stop(), read()]);
-    return { ...kernel, ...reading, cpuSeconds };
+    return { ...(await stop?.()), ...(await read()), cpuSeconds };
   };
 }
