@@ -115,9 +115,9 @@ export class DiskWorker {
     this.#current = undefined;
     if (next === undefined) this.#worker.unref();
     else this.#start(next);
-    this.#onSynced?.((performance.now() - job.startMs) / 1_000);
     if (answer === null) job.resolve();
     else job.reject(Object.assign(new Error(answer.message), { code: answer.code }));
+    if (answer === null) this.#onSynced?.((performance.now() - job.startMs) / 1_000);
   }
 
   #fail(error: Error): void {
