@@ -4,7 +4,7 @@
  * test is given that number.
  */
 import { randomInt } from 'node:crypto';
-import { createSocket } from 'node:dgram';
+import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
@@ -12,8 +12,12 @@ const HOST = '127.0.0.1';
 /** Below the ports that `keelson up` chooses, and those of outgoing connections. */
 const PORTS = { first: 11_000, end: 18_000 } as const;
 const ATTEMPTS_MAX = 1_000;
+/** A long campaign would take all ports, so the oldest reservations end. */
+const RESERVATIONS_MAX = 1_000;
 
-/** Reserves free ports until this process ends. */
+const reservations: Socket[] = [];
+
+/** Reserves free ports. */
 export function freePorts(count: number): Promise<readonly number[]> {
   return Promise.all(Array.from({ length: count }, reservePort));
 }
@@ -32,6 +36,7 @@ async function reservePort(): Promise<number> {
       const probe = createServer();
       await once(probe.listen(port, HOST), 'listening');
       await once(probe.close(), 'close');
+      if (reservations.push(reservation) > RESERVATIONS_MAX) reservations.shift()?.close();
       return port;
     } catch (error) {
       reservation.close();
