@@ -14,8 +14,8 @@ function run(appliedPerStep: (nowMs: number) => number) {
   const backlog = new ApplyBacklog({ status, clock, deadlineMs });
   for (; clock.monotonicMs() < 300_000; clock.advance(20)) {
     const nowMs = clock.monotonicMs();
-    if (backlog.overload('read')) seen.rejectedReads += 1;
-    if (backlog.overload('write')) seen.rejected += 5;
+    if (backlog.overload()) seen.rejectedReads += 1;
+    if (backlog.overload(true)) seen.rejected += 5;
     else committedMs.push(...Array<number>(5).fill(nowMs));
     const applied = committedMs.slice(seen.applied, seen.applied + appliedPerStep(nowMs));
     seen.applied += applied.length;

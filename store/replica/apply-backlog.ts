@@ -31,10 +31,10 @@ export class ApplyBacklog {
   }
 
   /** The error for a new request; undefined if it may run. */
-  overload(kind: 'read' | 'write'): StoreError | undefined {
+  overload(rejectsIfLate = false): StoreError | undefined {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#sampledMs >= SAMPLE_INTERVAL_MS) this.#sample(nowMs);
-    const isLate = kind === 'write' && this.#awaited.blocksWrites;
+    const isLate = rejectsIfLate && this.#awaited.blocksWrites;
     if (!isLate && this.#entries <= STORE_LIMITS.commitApplyGapMax) return undefined;
     return storeError(
       'STORE_OVERLOADED',

@@ -117,7 +117,7 @@ export class ReplicatedStore implements ServedStore {
       proposals,
       caller,
       formatGate,
-      overload: () => options.backlog?.overload('write'),
+      overload: (rejectsIfLate) => options.backlog?.overload(rejectsIfLate),
       catchUp: () => reads.confirm(),
       checked: (read) => this.#checked(read),
     });
@@ -349,7 +349,7 @@ export class ReplicatedStore implements ServedStore {
     read: (state: ServedState) => Promise<T>,
   ): Promise<T> {
     const { state, restart, reads } = this.#options;
-    refuse(this.#options.backlog?.overload('read'));
+    refuse(this.#options.backlog?.overload());
     if (serializable === true && restart.pending !== undefined)
       await abortable(restart.pending, signal);
     if (serializable !== true && hasAlarm(state.alarms(), 'corrupt')) throw disagreement('read');

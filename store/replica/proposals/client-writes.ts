@@ -25,7 +25,7 @@ export interface ClientWritesOptions {
   readonly caller?: Caller | undefined;
   readonly formatGate: FormatGate;
   /** The rejection while too many entries wait to be applied. */
-  readonly overload: () => StoreError | undefined;
+  readonly overload: (rejectsIfLate: boolean) => StoreError | undefined;
   /** Resolves when the state includes all that was committed before the call. */
   readonly catchUp: () => Promise<unknown>;
   /** Reports corruption that a read meets. */
@@ -47,8 +47,10 @@ export class ClientWrites {
     // An old member would exit on a write id, so none gets into the log before the first session.
     if (writeId !== undefined && state.sessionCount() === 0)
       return this.#submitLater(body, attempt);
+    // A client with write ids moves to another member when this one is late.
+    const busy = overload(body.kind === 'txn' && writeId === undefined);
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
-    const refusal = overload() ?? refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body);
+    const refusal = busy ?? refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body);
     if (refusal !== undefined) return Promise.reject(refusal);
     if (writeId === undefined) return proposals.submit(body, caller && { caller });
     return proposals
