@@ -6,7 +6,8 @@
  *
  * Expected outcomes are values (`succeeded: false`); failures are `KeelsonError`s of `errors.ts`.
  * The caller must not modify byte arguments until the call settles, and owns the bytes in
- * responses. Every response carries the store revision at which it is valid.
+ * a client's responses. A replica's own `Kv`, which is not exported, shares them with its state,
+ * so its callers only read them. Every response carries the store revision at which it is valid.
  */
 import type { Brand } from '../base/brand';
 import type { Alarms, QuotaExemption } from './alarm';

@@ -136,8 +136,8 @@ class Evaluation {
       return this.#fits(keyValue);
     };
     let deleted = 0;
-    yield* this.#prefetch(step.range);
     for (const range of this.#changes.unchanged(step.range)) {
+      yield* this.#prefetch(range);
       const isTaking = step.withPrevious && this.#bytesLeft >= 0;
       const count = yield* this.#count(range, this.#source.revision, isTaking ? take : undefined);
       if (count > 0) this.#changes.list.push({ kind: 'delete', range, count });

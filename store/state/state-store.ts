@@ -319,7 +319,7 @@ export class StateStore {
         this.#position = yield* waitFor(() => this.#writeBehindView(batch));
       } else {
         // Nothing hides the batch from reads, so a test may crash here, but not stall.
-        void faults('applyAfterBatch');
+        assert(!faults('applyAfterBatch'), 'a batch that was written at once is published at once');
         this.#position = batch.position;
       }
       this.#publish(batch);

@@ -34,6 +34,44 @@ t.test('in memory, it passes the conformance suite', async (t) => {
   });
 });
 
+t.test('a caller may overwrite the bytes of results and events', async (t) => {
+  for (const options of [undefined, { directory: t.testdir() }]) {
+    await using store = await openStore(options);
+    const key = Buffer.from('a');
+    const { revision } = await store.put(key, 'secret');
+    const read = async () => {
+      const { results } = await store.txn({
+        success: [
+          { kind: 'range', prefix: 'a' },
+          { kind: 'put', key: 'z', value: '' },
+        ],
+      });
+      return results.flatMap((each) => (each.kind === 'range' ? each.keyValues : []))[0]!.value;
+    };
+    (await read()).fill(0);
+    t.equal(String(await read()), 'secret');
+    const watch = store.watch(
+      { start: key, end: Buffer.from('b') },
+      { startRevision: (revision + 3) as Revision },
+    );
+    await watch.requestProgress();
+    await store.put(key, 'other');
+    for await (const batch of watch) {
+      if (batch.kind !== 'events') continue;
+      batch.events[0]!.keyValue.value.fill(0);
+      break;
+    }
+    t.ok(
+      (
+        await store.txn({
+          compare: [{ key, value: 'other' }],
+          success: [{ kind: 'deleteRange', key }],
+        })
+      ).succeeded,
+    );
+  }
+});
+
 t.test('stores in memory are independent, and have locks and elections', async (t) => {
   await using one = await openStore();
   await using other = await openStore({ historyKeptMs: Infinity });

@@ -6,7 +6,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
 import { Commands, expectSame, keyOf, KEYS } from '../sweep/test-support';
-import { at, Bench, CONF, LEASE, put, remove } from '../test-support';
+import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';
 
 const DELETE_A = { kind: 'deleteRange', range: { key: utf8('a') }, withPrevious: false } as const;
 const GRANT = { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 } as const;
@@ -61,6 +61,19 @@ t.test('a cached range follows the batch, until another displaces it', async (t)
   const success = [clear, remove('c', 'd')];
   await bench.apply(put('a3', ''), { kind: 'txn', txn: { compare: [], success, failure: [] } });
   t.equal(await bench.keys(), 'b=');
+});
+
+t.test('a range that is too large for the cache is not tried again at once', async (t) => {
+  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 2, bytesMax: 1e6 } });
+  await bench.apply(put('a1', ''), put('a2', ''));
+  const iterations = t.capture(bench.engine, 'iterate', bench.engine.iterate.bind(bench.engine));
+  const options = { revision: at(0), limit: 0, keysOnly: false, countOnly: false };
+  const read = { kind: 'range', range: ALL, ...options } as const;
+  await bench.apply({
+    kind: 'txn',
+    txn: { compare: [], success: [read, read, read], failure: [] },
+  });
+  t.equal(iterations().length, 4);
 });
 
 t.test('a sweep empties the cached range', async (t) => {

@@ -6,7 +6,7 @@
  * It follows each change as that is staged, so reading it never ends a batch. Nothing but apply
  * reads it, and a batch that fails to be written ends the process.
  */
-import { bytesId } from '../../../base/encoding/bytes';
+import { bytesId, copyBytes } from '../../../base/encoding/bytes';
 import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyRange } from '../../kv';
@@ -16,6 +16,8 @@ import type { BatchLimits } from './batch-result';
 
 /** Above the `bytesId` of every key. */
 const NO_END = '\u0100';
+/** A range that proves too large was read in vain, so this many later ones are not tried. */
+const LOADS_SKIPPED = 32;
 
 /** Holds one whole range, or nothing. */
 export class RangeCache {
@@ -23,6 +25,7 @@ export class RangeCache {
   readonly #bytesMax: number;
   /** The bounds are `bytesId`s, and the records are in key order. */
   #held: { start: string; end: string; records: CurrentRecord[]; bytes: number } | undefined;
+  #loadsToSkip = 0;
 
   constructor({ keysMax, bytesMax }: BatchLimits) {
     this.#keysMax = Math.ceil(keysMax / 2);
@@ -40,11 +43,18 @@ export class RangeCache {
 
   /** Holds this range instead, if it is small. The engine must have all its changes. */
   async load(engine: KvEngine, sweeps: SweepQueue, range: KeyRange): Promise<void> {
+    if (this.#loadsToSkip > 0) {
+      this.#loadsToSkip -= 1;
+      return;
+    }
     const entries: EngineEntry[] = [];
     let bytes = 0;
     for await (const chunk of chunksOf(iterateCurrent(engine, sweeps, range), this.#keysMax + 1)) {
       for (const { key, value } of chunk) bytes += key.length + value.length;
-      if (entries.push(...chunk) > this.#keysMax || bytes > this.#bytesMax) return;
+      if (entries.push(...chunk) > this.#keysMax || bytes > this.#bytesMax) {
+        this.#loadsToSkip = LOADS_SKIPPED;
+        return;
+      }
     }
     const records = entries.map(({ key, value }) => decodeCurrent(engine.location, key, value));
     this.#held = { start: bytesId(range.start), end: endId(range.end), records, bytes };
@@ -55,7 +65,7 @@ export class RangeCache {
     const held = this.#held;
     if (held === undefined || id < held.start || id >= held.end) return;
     const at = countBelow(held.records, Buffer.from(id, 'latin1'), keyOf);
-    held.records.splice(at, previous ? 1 : 0, ...(record ? [record] : []));
+    held.records.splice(at, previous ? 1 : 0, ...(record ? [copyOf(record)] : []));
     held.bytes += bytesOf(record) - bytesOf(previous);
     if (held.records.length > this.#keysMax || held.bytes > this.#bytesMax) this.clear();
   }
@@ -67,6 +77,11 @@ export class RangeCache {
 
 function endId(end: Uint8Array | undefined): string {
   return end === undefined ? NO_END : bytesId(end);
+}
+
+/** A staged record would retain its whole slab (R94). */
+function copyOf({ engineKey, engineValue }: CurrentRecord): CurrentRecord {
+  return decodeCurrent('memory', copyBytes(engineKey), copyBytes(engineValue));
 }
 
 function keyOf({ keyValue }: CurrentRecord): Uint8Array {

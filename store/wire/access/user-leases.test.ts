@@ -48,9 +48,8 @@ async function setUp(t: Test) {
   /** From now on the follower applies each batch 300 ms late. */
   const lag = async () => {
     await run(local.currentRevision());
-    follower.faults = async (step) => {
-      if (step === 'applyBeforeBatch') await delay(follower.process!.clock, 300);
-    };
+    follower.faults = (step) =>
+      step === 'applyBeforeBatch' ? delay(follower.process!.clock, 300) : undefined;
   };
   return { cluster, follower, run, root, eve, leaseId, change, attach, lag };
 }
