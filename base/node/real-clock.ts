@@ -1,5 +1,9 @@
 /** The real clock: `performance.now` for durations, `Date.now` for timestamps. */
+import timers from 'node:timers';
 import type { Cancel, Clock } from '../ports/clock';
+
+/** Taken at load, so that work which only yields goes on in a user's test with fake timers. */
+const { setImmediate, clearImmediate } = timers;
 
 /** Node's timers keep their delay in 31 bits and run at once beyond it. */
 const TIMER_MS_MAX = 2 ** 31 - 1;

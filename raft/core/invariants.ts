@@ -1,7 +1,7 @@
 /**
  * All invariants of the core's states and transitions. The cheap checks run before each Ready is
- * handed out, and in tests and the simulator after every call. `verifyState` reads the whole log
- * and is for those alone.
+ * handed out and when a message changes term, vote or leader. Tests and the simulator run them
+ * after every call. `verifyState` reads the whole log and is for those alone.
  */
 import { assert, InvariantError } from '../../base/assert';
 import type { RaftState } from './state';

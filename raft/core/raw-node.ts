@@ -101,6 +101,10 @@ export class RawNode {
    */
   step(message: Message): void {
     step(this.#state, message);
+    // A later term in the same turn would hide a second vote or leader from the Ready's check.
+    const { vote, leaderId, term } = this.#state;
+    const known = this.#memory;
+    if (term !== known.term || vote !== known.vote || leaderId !== known.leaderId) this.check();
   }
 
   /** Proposes entries. Either all are appended, contiguously and in order, or none. */
@@ -131,7 +135,7 @@ export class RawNode {
     return ask(this.#state);
   }
 
-  /** What `readIndex` would confirm, if this member leads as the only voter (R86). */
+  /** @internal What `readIndex` would confirm, if this member leads as the only voter (R86). */
   get soleReadIndex(): Index | undefined {
     return soleReadIndexOf(this.#state);
   }
@@ -275,7 +279,7 @@ export class RawNode {
     verifyState(this.#state);
   }
 
-  /** Throws if an invariant is broken. `ready` calls it, so no effect of such a state gets out. */
+  /** @internal Throws if the state, or its change since the last check, breaks an invariant. */
   check(): void {
     checkState(this.#state);
     const next = remember(this.#state);

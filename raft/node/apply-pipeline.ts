@@ -18,7 +18,7 @@ import {
   type Index,
   type SnapshotMeta,
 } from '../core';
-import type { StateMachine } from './state-machine';
+import type { AnyStateMachine } from './state-machine';
 
 /**
  * Limits of one apply call; a larger entry goes alone. A call blocks the event loop and delays
@@ -29,7 +29,7 @@ const CALL_LIMITS = { entries: 256, bytes: 128 * 1024 } as const;
 
 /** The state machine and callbacks of an {@link ApplyPipeline}. */
 export interface ApplyPipelineOptions {
-  readonly stateMachine: StateMachine;
+  readonly stateMachine: AnyStateMachine;
   readonly confState: ConfState;
   /** Whether entries may wait for `flush`, to share one call (R16). */
   readonly mayDefer: () => boolean;
@@ -54,8 +54,8 @@ export class ApplyPipeline {
   #confState: ConfState;
   #waiting: Entry[] = [];
   #lastIndex: number;
-  /** What was applied since the last pause. */
-  #slice = { entries: 0, bytes: 0 };
+  /** What was applied since the event loop is last known to have run. */
+  readonly #slice = { entries: 0, bytes: 0 };
   #isPaused = false;
   #isHeld = false;
   #isStopped = false;
@@ -113,6 +113,13 @@ export class ApplyPipeline {
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  /** The event loop has run, so the next slice of entries needs no pause. */
+  beginSlice(): void {
+    this.#slice.entries = 0;
+    this.#slice.bytes = 0;
+    this.#isPaused = false;
   }
 
   /** Waits for the running call and drops queued entries, which the snapshot covers (R43). */
@@ -185,10 +192,9 @@ export class ApplyPipeline {
     this.#slice.entries += entries;
     this.#slice.bytes += bytes;
     if (this.#slice.entries < CALL_LIMITS.entries && this.#slice.bytes < CALL_LIMITS.bytes) return;
-    this.#slice = { entries: 0, bytes: 0 };
     this.#isPaused = true;
     this.#options.pause(() => {
-      this.#isPaused = false;
+      this.beginSlice();
       this.flush();
     });
   }

@@ -6,4 +6,4 @@ export type { RaftNodeOptions, RaftNodeStatus } from './options';
 export { RaftNode } from './raft-node';
 export { DEFAULT_LOG_RETENTION, type LogRetention } from './retention';
 export type { TransferAbort, TransferOutcome } from './transfers';
-export type { AppliedState, StateMachine } from './state-machine';
+export type { AnyStateMachine, AppliedState, StateMachine } from './state-machine';

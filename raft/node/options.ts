@@ -8,7 +8,7 @@ import type { Transport } from '../transport';
 import type { Wal } from '../wal';
 import type { DiskState } from './disk-health';
 import type { LogRetention } from './retention';
-import type { StateMachine } from './state-machine';
+import type { AnyStateMachine } from './state-machine';
 
 /** The identity, settings and injected dependencies of a `RaftNode`. */
 export interface RaftNodeOptions {
@@ -23,7 +23,7 @@ export interface RaftNodeOptions {
   readonly wal: Wal;
   /** The node starts and closes it. */
   readonly transport: Transport;
-  readonly stateMachine: StateMachine;
+  readonly stateMachine: AnyStateMachine;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

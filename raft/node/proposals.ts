@@ -130,6 +130,11 @@ export function forwardingError(
   return leader?.isConnected === false ? dropped('no connection to the leader') : undefined;
 }
 
+/** The error for any request to a node that does not run. */
+export function stopped(): RaftError {
+  return raftError('RAFT_STOPPED', 'The Raft node is not running');
+}
+
 function dropped(why: string): RaftError {
   return raftError('RAFT_PROPOSAL_DROPPED', `Proposal dropped: ${why}`);
 }

@@ -351,3 +351,12 @@ t.test('a synchronous apply that throws ends the node (R95)', async (t) => {
   void node.propose(utf8('x'));
   t.equal(await cluster.simulator.runUntilSettled(ended), machine.failure);
 });
+
+t.test('writes in sequence need no timer, which a test may have faked', async (t) => {
+  const cluster = new Cluster('no timers', 1);
+  await cluster.startAll();
+  const leader = await cluster.untilLeader();
+  leader.process.clock.after = () => () => undefined;
+  for (let i = 0; i < 300; i++) await cluster.put(leader, String(i));
+  t.equal(cluster.list(leader.node.status().id).items.length, 300);
+});

@@ -25,7 +25,6 @@ import type {
   RawNode,
   Ready,
 } from '../core';
-import { raftError, type RaftError } from '../errors';
 import { AppendPipeline } from './append-pipeline';
 import { ApplyPipeline } from './apply-pipeline';
 import { leaderRefusal, PendingConfChanges } from './conf-changes';
@@ -34,7 +33,7 @@ import { DiskHealth, syncFailure, type DiskState } from './disk-health';
 import { LeadershipWatch, type Leadership } from './leadership';
 import { MemberFilter } from './member-filter';
 import type { RaftNodeOptions, RaftNodeStatus } from './options';
-import { forwardingError, PendingProposals } from './proposals';
+import { forwardingError, PendingProposals, stopped } from './proposals';
 import { PendingReads, type LeaseUse } from './reads';
 import { DEFAULT_LOG_RETENTION, releaseLog } from './retention';
 import { SnapshotTransfer } from './snapshot-transfer';
@@ -78,6 +77,8 @@ export class RaftNode {
       wal,
       release: (messages) => {
         this.#queue(messages);
+        // The event loop ran during the write, and no further write follows at once.
+        if (this.#proposals.isEmpty) this.#apply.beginSlice();
         this.#scheduleTurnIfNeeded();
       },
     });
@@ -178,7 +179,7 @@ export class RaftNode {
     return index;
   }
 
-  /** The same index at once, if this member leads as the only voter (R86). */
+  /** @internal The same index at once on a leading sole voter (R86); it may not be applied yet. */
   soleReadIndex(): Index | undefined {
     return this.#state === 'running' ? this.#core.soleReadIndex : undefined;
   }
@@ -393,8 +394,4 @@ export class RaftNode {
       this.#fail,
     );
   }
-}
-
-function stopped(): RaftError {
-  return raftError('RAFT_STOPPED', 'The Raft node is not running');
 }

@@ -5,7 +5,7 @@
  */
 import type { Index } from '../core';
 import type { Wal } from '../wal';
-import type { StateMachine } from './state-machine';
+import type { AnyStateMachine } from './state-machine';
 
 /** Bounds of the log that is held in memory and on disk. */
 export interface LogRetention {
@@ -81,7 +81,7 @@ export function releasableIndex(log: HeldLog, retention: LogRetention): Index | 
 /** Releases what {@link releasableIndex} allows, if anything; rejects if the WAL fails. */
 export function releaseLog(
   wal: Wal,
-  stateMachine: StateMachine,
+  stateMachine: AnyStateMachine,
   retention: LogRetention,
   neededIndex: () => number,
 ): Promise<void> | undefined {

@@ -18,14 +18,14 @@ import type { MemberId, RawNode, Ready, SnapshotMeta } from '../core';
 import type { SnapshotOffer, SnapshotReceiver, SnapshotSink, SnapshotVerdict } from '../transport';
 import type { Wal } from '../wal';
 import type { ApplyPipeline } from './apply-pipeline';
-import type { StateMachine } from './state-machine';
+import type { AnyStateMachine } from './state-machine';
 
 /** The components that a {@link SnapshotInstaller} coordinates. */
 export interface SnapshotInstallerOptions {
   readonly memberId: MemberId;
   readonly core: RawNode;
   readonly wal: Wal;
-  readonly stateMachine: StateMachine;
+  readonly stateMachine: AnyStateMachine;
   readonly apply: ApplyPipeline;
   readonly logger: Logger;
   /** Carries out a Ready whose snapshot, if it had one, is installed. */

@@ -12,10 +12,10 @@ import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { Index, MemberId, Term } from '../core';
 import type { SnapshotSendResult, StateSnapshot, Transport } from '../transport';
-import type { StateMachine } from './state-machine';
+import type { AnyStateMachine } from './state-machine';
 
 export interface SnapshotSenderOptions {
-  readonly stateMachine: StateMachine;
+  readonly stateMachine: AnyStateMachine;
   readonly transport: Transport;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -9,19 +9,17 @@ export interface AppliedState {
   readonly confState: ConfState;
 }
 
-/** Applies committed entries; creates and installs snapshots. A failure is fatal (R95). */
+/** Applies committed entries; creates and installs snapshots. A rejection is fatal (R95). */
 export interface StateMachine {
   /** The applied state at startup; index 0 and no voters for a new state machine. */
   applied(): AppliedState;
   /**
-   * Applies whole entries in order, as one batch. Returns undefined if their effects and the new
-   * applied index are in the engine already, or else a promise that resolves when they are.
-   *
-   * At most one entry changes the membership, and it is the last; `confState` is the configuration
-   * after it. A change that Raft rejected leaves it as it was: such an entry has no effect here
-   * either.
+   * Applies whole entries in order, one batch: resolves when their effects and the new applied
+   * index are in the engine. At most one entry changes the membership, and it is the last;
+   * `confState` is the configuration after it. A change that Raft rejected leaves it as it was:
+   * such an entry has no effect here either.
    */
-  apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined;
+  apply(entries: readonly Entry[], confState: ConfState): Promise<void>;
   /** The highest applied index that survives a power loss; the log is kept above it (R40). */
   durableAppliedIndex(): Index;
   /**
@@ -41,4 +39,10 @@ export interface StateMachine {
   install(meta: SnapshotMeta): Promise<void>;
   /** The log now starts after the snapshot, so the old state can be deleted (R43). */
   installed(meta: SnapshotMeta): Promise<void>;
+}
+
+/** A {@link StateMachine}, or one that can also apply synchronously. */
+export interface AnyStateMachine extends Omit<StateMachine, 'apply'> {
+  /** Returns undefined if the batch is applied already. An exception is fatal (R95). */
+  apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined;
 }

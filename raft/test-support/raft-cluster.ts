@@ -21,7 +21,7 @@ import {
   type SnapshotMeta,
   type SnapshotSink,
   type SnapshotStreamSettings,
-  type StateMachine,
+  type AnyStateMachine,
   type StateSnapshot,
   type Term,
   type Wal,
@@ -55,7 +55,7 @@ export class ListStorage {
 }
 
 /** A state machine that is a list. */
-export class ListMachine implements StateMachine {
+export class ListMachine implements AnyStateMachine {
   failure: Error | undefined;
   readonly #storage: ListStorage;
   readonly #process: SimProcess;

@@ -11,7 +11,7 @@ import {
   type Index,
   type SnapshotMeta,
   type SnapshotSink,
-  type StateMachine,
+  type AnyStateMachine,
   type StateSnapshot,
 } from '../../raft';
 import { assert } from '../../base/assert';
@@ -49,7 +49,7 @@ export interface ApplyListener {
 const COMPACT_SLICE = { changesMin: 100, changesMax: 500, perChangeApplied: 2 } as const;
 
 /** Applies what Raft commits. */
-export class Applier implements StateMachine {
+export class Applier implements AnyStateMachine {
   readonly #state: ServedState;
   readonly #snapshots: StateSnapshots | undefined;
   #listener: ApplyListener | undefined;

@@ -38,6 +38,9 @@ export function installTaps(sink: TapSink): () => void {
 function tapStates(sink: TapSink): () => void {
   // eslint-disable-next-line @typescript-eslint/unbound-method -- called with its `this` below
   const { open } = StateStore;
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- called with its `this` below
+  const { apply } = StateStore.prototype;
+  const pending = new WeakMap<StateStore, StateEntry[]>();
   StateStore.open = async (options) => {
     const engine = options.engine instanceof OverlayEngine ? options.engine.base : options.engine;
     const opened: { state?: StateStore } = {};
@@ -46,18 +49,24 @@ function tapStates(sink: TapSink): () => void {
       onApplied: (outcome) => {
         const { state: own } = opened;
         if (own !== undefined) {
-          const { entries } = outcome;
+          const entries = pending.get(own)?.splice(0, outcome.results.length) ?? [];
           sink.applied(engine, own, { entries, outcome, confState: own.applied().confState });
         }
         options.onApplied?.(outcome);
       },
     });
     opened.state = state;
+    pending.set(state, []);
     sink.opened(engine, state);
     return state;
   };
+  StateStore.prototype.apply = function (this: StateStore, entries, confState) {
+    pending.get(this)?.push(...entries);
+    return apply.call(this, entries, confState);
+  };
   return () => {
     StateStore.open = open;
+    StateStore.prototype.apply = apply;
   };
 }
 

@@ -3,7 +3,7 @@
  * always leads, a command is applied as soon as it is proposed, by the same applier. What a turn
  * proposes is applied as one batch.
  */
-import type { Entry, Index, StateMachine, Term } from '../../../raft';
+import type { Entry, Index, AnyStateMachine, Term } from '../../../raft';
 import type { Leadership, Proposer } from '../../../raft/service';
 
 const TERM = 1 as Term;
@@ -12,7 +12,7 @@ const TERM = 1 as Term;
 export class LocalProposer implements Proposer {
   readonly #leadership: Leadership;
   readonly #fail: (error: unknown) => void;
-  #machine: StateMachine | undefined;
+  #machine: AnyStateMachine | undefined;
   #lastIndex = 0;
   #queue: Uint8Array[] = [];
   #isApplying = false;
@@ -24,7 +24,7 @@ export class LocalProposer implements Proposer {
   }
 
   /** Sets the state machine to apply to. Call it before the first proposal. */
-  attach(machine: StateMachine): void {
+  attach(machine: AnyStateMachine): void {
     this.#machine = machine;
     this.#lastIndex = machine.applied().index;
   }
