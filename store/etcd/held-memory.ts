@@ -40,20 +40,27 @@ export class HeldMemory implements HeldBytes {
     this.#bytes += bytes;
   }
 
-  /** Runs `read` once a read slot is free, unless the call was aborted meanwhile. */
-  async inTurn<T>(call: Pick<Call<never>, 'signal'>, read: () => Promise<T>): Promise<T> {
-    const isFree = this.#reads < READS_MAX;
-    if (isFree) this.#reads += 1;
+  /** Runs `read` once a slot is free, unless the call was aborted. It may free its slot early. */
+  async inTurn<T>(
+    call: Pick<Call<never>, 'signal'>,
+    read: (freeSlot: () => void) => Promise<T>,
+  ): Promise<T> {
+    if (this.#reads < READS_MAX) this.#reads += 1;
     else await new Promise<void>((resolve) => this.#line.push(resolve));
-    try {
-      // A signal is created on first use, and most calls never need one.
-      if (!isFree) call.signal.throwIfAborted();
-      return await read();
-    } finally {
+    let hasSlot = true;
+    const freeSlot = (): void => {
+      if (!hasSlot) return;
+      hasSlot = false;
       // Pass the slot directly to the next waiter.
       const next = this.#line.shift();
       if (next === undefined) this.#reads -= 1;
       else next();
+    };
+    try {
+      call.signal.throwIfAborted();
+      return await read(freeSlot);
+    } finally {
+      freeSlot();
     }
   }
 }

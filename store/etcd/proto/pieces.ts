@@ -49,7 +49,7 @@ function watchPieces(response: Given<WatchResponse>, headroom: number): readonly
   if (events === undefined) return [first];
   let shared = encodedEvents.get(events);
   if (shared === undefined) {
-    shared = WatchResponse.encodePooled({ events });
+    shared = WatchResponse.encode({ events });
     encodedEvents.set(events, shared);
   }
   return [first, shared];

@@ -113,7 +113,10 @@ t.test('a long read stops at the memory limit or when its caller leaves', async 
     const call = new AbortController();
     const source = { store: user, catchUp: () => Promise.resolve(), memory, call };
     await t.rejects(readRange(source, { ...READ_ALL, selection }, true), /too many requests/);
-    call.abort(new Error('gone'));
+    memory.take = (bytes) => {
+      memory.hold(bytes);
+      call.abort(new Error('gone'));
+    };
     await t.rejects(readRange(source, { ...READ_ALL, selection }, true), /gone/);
     t.equal(memory.bytesLeft, 1_000_000);
   }
@@ -133,6 +136,18 @@ t.test('a long read is whole although its caller lost access for a moment', asyn
   };
   const { encoded } = await readRange(source, READ_ALL, true);
   t.same(encoded?.pairs.decode().map(summaryOf), all);
+});
+
+t.test('a long read frees its slot before it ends', async (t) => {
+  const { store } = await withPairs(t, Array<number>(25).fill(200_000));
+  const [memory, call] = [new HeldMemory(), new AbortController()];
+  for (let i = 0; i < 31; i++) void memory.inTurn(call, () => new Promise(() => undefined));
+  const list = store.list.bind(store);
+  store.list = (...asked) =>
+    list(...asked).then((found) => memory.inTurn(call, () => Promise.resolve(found)));
+  const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
+  const source = { store: user, catchUp: () => Promise.resolve(), memory, call };
+  t.equal((await readRange(source, READ_ALL, true)).count, 25);
 });
 
 t.test('a read at the latest revision completes despite concurrent compactions', async (t) => {

@@ -18,6 +18,8 @@ import type { UserStore } from '../../wire';
 /** Clients set no limit, but a replica must bound the memory of one response. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 
+type ListOptions = Parameters<UserStore['list']>[1];
+
 /** A range as it was at one revision. */
 export interface RangeAnswer {
   /** The store's current revision. */
@@ -136,11 +138,9 @@ export async function* readPages(
   for (let isFirst = true; ; isFirst = false) {
     // This member has reached the revision, so later pages need not contact the leader.
     await prepare(source, operation, serializable || !isFirst);
-    const page = await list(
-      source,
-      { ...operation, range, limit, revision },
-      { withCount: isFirst },
-    );
+    const page = await list(source, { ...operation, range, limit, revision }, () => ({
+      withCount: isFirst,
+    }));
     yield page;
     const last = page.keyValues.at(-1);
     if (last === undefined || !isCut(page, limit)) return;
@@ -167,13 +167,18 @@ async function listInParts(
     memory.take(total - bytes);
     bytes = total;
   };
-  const onPart: OnPart = (part) => {
-    call.signal.throwIfAborted();
-    charge(part);
-    take(part);
-  };
+  const inParts = (freeSlot: () => void): ListOptions => ({
+    bytesMax: ANSWER_BYTES_MAX + 1,
+    onPart: (part) => {
+      call.signal.throwIfAborted();
+      charge(part);
+      take(part);
+      // The memory limit bounds how many reads get this far, so short lists need not wait for them.
+      if (bytes >= STORE_LIMITS.listBytesMax) freeSlot();
+    },
+  });
   try {
-    const found = await list(source, operation, { onPart, bytesMax: ANSWER_BYTES_MAX + 1 });
+    const found = await list(source, operation, inParts);
     const { offset, keyValues, count = 0 } = found;
     charge(found);
     if (offset === undefined) return { ...found, count, bytes };
@@ -199,11 +204,15 @@ async function prepare(
 function list(
   { store, memory, call }: RangeSource,
   { range, revision, limit, keysOnly, selection }: RangeOperation,
-  options?: Parameters<UserStore['list']>[1],
+  options?: (freeSlot: () => void) => ListOptions,
 ): Promise<ListResult & PickedPairs> {
-  const read = { revision, limit, keysOnly, serializable: true, withCount: true, ...options };
-  return memory.inTurn(call, () =>
-    store.list(asRange(range), selection ? { ...read, selection } : read),
+  const read = { revision, limit, keysOnly, serializable: true, withCount: true };
+  return memory.inTurn(call, (freeSlot) =>
+    store.list(asRange(range), {
+      ...read,
+      ...(selection && { selection }),
+      ...options?.(freeSlot),
+    }),
   );
 }
 
