@@ -3,63 +3,85 @@
  * may reject the result. Reads are not admitted. The duration of each step is measured (K65).
  */
 import type { Clock } from '../../base/ports/clock';
-import type { Histogram, MetricsRegistry } from '../../base/metrics';
+import type { Histogram, HistogramSeries, MetricsRegistry } from '../../base/metrics';
 import { groupResourceName, type KubernetesObject } from '../machinery/object';
 import type { AdmissionAttributes, AdmissionPlugin } from './plugin';
 import { Reinvocation } from './reinvocation';
 
-/** The plugins of each phase, by the phase's name in metrics. */
-type Phases = Readonly<Record<'admit' | 'validate', readonly AdmissionPlugin[]>>;
+type Operation = AdmissionAttributes['operation'];
 
-interface Meters {
-  readonly clock: Clock;
-  readonly phases: Histogram;
-  readonly plugins: Histogram;
+/** The durations of one step: of one plugin, or of all together. */
+class StepDurations {
+  readonly #histogram: Histogram;
+  readonly #labels: readonly string[];
+  /** Cached by operation and outcome, so that a write's many steps need no series lookups. */
+  readonly #series = new Map<string, HistogramSeries>();
+
+  constructor(histogram: Histogram, labels: readonly string[]) {
+    this.#histogram = histogram;
+    this.#labels = labels;
+  }
+
+  observe(operation: Operation, isRejected: boolean, ms: number): void {
+    const key = isRejected ? `${operation} rejected` : operation;
+    let series = this.#series.get(key);
+    if (series === undefined) {
+      const labels = [...this.#labels, operation.toUpperCase(), String(isRejected)];
+      series = this.#histogram.series(labels);
+      this.#series.set(key, series);
+    }
+    series.observe(ms / 1000);
+  }
 }
 
-const OPERATION_LABELS = {
-  create: 'CREATE',
-  update: 'UPDATE',
-  delete: 'DELETE',
-  connect: 'CONNECT',
-};
+/** A plugin's turn in one phase. */
+interface Step {
+  readonly plugin: AdmissionPlugin;
+  readonly durations: StepDurations;
+}
 
 /** Times one phase of one write. Each step begins when the one before it ends. */
 class PhaseTimer {
-  readonly #meters: Meters;
-  readonly #phase: keyof Phases;
-  readonly #operation: string;
+  readonly #clock: Clock;
+  readonly #operation: Operation;
+  readonly #total: StepDurations;
   readonly #startMs: number;
   #lastMs: number;
 
-  constructor(meters: Meters, phase: keyof Phases, { operation }: AdmissionAttributes) {
-    this.#meters = meters;
-    this.#phase = phase;
-    this.#operation = OPERATION_LABELS[operation];
-    this.#startMs = this.#lastMs = meters.clock.monotonicMs();
+  constructor(clock: Clock, operation: Operation, total: StepDurations) {
+    this.#clock = clock;
+    this.#operation = operation;
+    this.#total = total;
+    this.#startMs = this.#lastMs = clock.monotonicMs();
   }
 
   /** A rejection ends the phase too. */
-  endStep({ name }: AdmissionPlugin, isRejected: boolean): void {
-    const nowMs = this.#meters.clock.monotonicMs();
-    const labels = [name, this.#phase, this.#operation, String(isRejected)];
-    this.#meters.plugins.observe(labels, (nowMs - this.#lastMs) / 1000);
+  endStep({ durations }: Step, isRejected: boolean): void {
+    const nowMs = this.#clock.monotonicMs();
+    durations.observe(this.#operation, isRejected, nowMs - this.#lastMs);
     this.#lastMs = nowMs;
     if (isRejected) this.end(true);
   }
 
   end(isRejected: boolean): void {
-    const labels = [this.#phase, this.#operation, String(isRejected)];
-    this.#meters.phases.observe(labels, (this.#lastMs - this.#startMs) / 1000);
+    this.#total.observe(this.#operation, isRejected, this.#lastMs - this.#startMs);
   }
+}
+
+/** The steps of both phases. */
+interface Steps {
+  readonly admit: readonly Step[];
+  readonly validate: readonly Step[];
 }
 
 /** The plugins of a server in Kubernetes' order (K74). */
 export class AdmissionChain {
-  readonly #meters: Meters;
-  readonly #phases: Phases;
-  /** The plugins that apply to each resource, so that a write skips the others. */
-  readonly #byResource = new Map<string, Phases>();
+  readonly #clock: Clock;
+  readonly #steps: Steps;
+  /** The steps that apply to each resource, so that a write skips the others. */
+  readonly #byResource = new Map<string, Steps>();
+  readonly #admit: StepDurations;
+  readonly #validate: StepDurations;
 
   constructor(
     plugins: readonly AdmissionPlugin[],
@@ -72,32 +94,36 @@ export class AdmissionChain {
         labelNames: [...labels, 'type', 'operation', 'rejected'],
         buckets: [0.005, 0.025, 0.1, 0.5, 1, 2.5],
       });
-    this.#meters = {
-      clock,
-      phases: histogram('step', 'Time of all plugins together.'),
-      plugins: histogram('controller', 'Time of each plugin.', 'name'),
-    };
-    this.#phases = {
-      admit: plugins.filter((plugin) => plugin.mutate !== undefined),
-      validate: plugins.filter((plugin) => plugin.validate !== undefined),
-    };
+    const steps = histogram('step', 'Time of all plugins together.');
+    const controllers = histogram('controller', 'Time of each plugin.', 'name');
+    const stepsOf = (method: 'mutate' | 'validate', type: string): readonly Step[] =>
+      plugins
+        .filter((plugin) => plugin[method] !== undefined)
+        .map((plugin) => ({
+          plugin,
+          durations: new StepDurations(controllers, [plugin.name, type]),
+        }));
+    this.#clock = clock;
+    this.#admit = new StepDurations(steps, ['admit']);
+    this.#validate = new StepDurations(steps, ['validate']);
+    this.#steps = { admit: stepsOf('mutate', 'admit'), validate: stepsOf('validate', 'validate') };
   }
 
   /** Returns the mutated object, or undefined for a deletion. Throws a plugin's `ApiError`. */
   async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
-    const timer = new PhaseTimer(this.#meters, 'admit', attributes);
+    const timer = new PhaseTimer(this.#clock, attributes.operation, this.#admit);
     const reinvocation = new Reinvocation();
     let current = attributes;
     do {
-      for (const plugin of this.#phasesFor(attributes).admit) {
+      for (const step of this.#stepsFor(attributes).admit) {
         let isRejected = true;
         try {
-          const object = await plugin.mutate?.(current, reinvocation);
+          const object = await step.plugin.mutate?.(current, reinvocation);
           isRejected = false;
           // Most plugins leave most objects as they are.
           if (object !== current.object) current = { ...current, object };
         } finally {
-          timer.endStep(plugin, isRejected);
+          timer.endStep(step, isRejected);
         }
       }
     } while (reinvocation.nextRound());
@@ -107,25 +133,25 @@ export class AdmissionChain {
 
   /** Resolves if every plugin accepts the write, and otherwise throws the first `ApiError`. */
   async validate(attributes: AdmissionAttributes): Promise<void> {
-    const timer = new PhaseTimer(this.#meters, 'validate', attributes);
-    for (const plugin of this.#phasesFor(attributes).validate) {
+    const timer = new PhaseTimer(this.#clock, attributes.operation, this.#validate);
+    for (const step of this.#stepsFor(attributes).validate) {
       let isRejected = true;
       try {
-        await plugin.validate?.(attributes);
+        await step.plugin.validate?.(attributes);
         isRejected = false;
       } finally {
-        timer.endStep(plugin, isRejected);
+        timer.endStep(step, isRejected);
       }
     }
     timer.end(false);
   }
 
-  #phasesFor({ resource }: AdmissionAttributes): Phases {
+  #stepsFor({ resource }: AdmissionAttributes): Steps {
     const name = groupResourceName(resource);
     const known = this.#byResource.get(name);
     if (known !== undefined) return known;
-    const applies = (plugin: AdmissionPlugin): boolean => plugin.resources?.includes(name) ?? true;
-    const { admit, validate } = this.#phases;
+    const applies = ({ plugin }: Step): boolean => plugin.resources?.includes(name) ?? true;
+    const { admit, validate } = this.#steps;
     const found = { admit: admit.filter(applies), validate: validate.filter(applies) };
     this.#byResource.set(name, found);
     return found;

@@ -72,6 +72,7 @@ export class VersionReader {
     sources: readonly Source[],
     signal?: AbortSignal,
   ): Promise<readonly StoredObject[]> {
+    if (this.conversion.isIdle?.() === true) return sources.map(({ stored }) => stored);
     if (this.conversion.webhook === undefined)
       return sources.map((each) => this.#readLocally(each));
     const results: Results = new Map();

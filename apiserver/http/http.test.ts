@@ -9,7 +9,7 @@ import { readWrite } from './encoding/body';
 import { isPretty, negotiate, PLAIN } from './encoding/negotiate';
 import { Warnings } from './encoding/warnings';
 import { compressed } from './filters/compress';
-import { measured } from './filters/measure';
+import { RequestMeter } from './filters/measure';
 import { apiMetrics } from './filters/metrics';
 import type { RequestContext } from './request-context';
 import { isLongRunning, requestInfoOf } from './request-info';
@@ -122,15 +122,21 @@ t.test('warnings are escaped, not repeated, and bounded (K38)', (t) => {
 
 t.test('unknown HTTP methods create no new metric series (K65)', (t) => {
   const metrics = apiMetrics(new MetricsRegistry());
-  const parts = { logger: nullLogger, metrics, isKnown: () => false };
+  const meter = new RequestMeter({ logger: nullLogger, metrics, isKnown: () => false });
+  const series = metrics.durations.series.bind(metrics.durations);
+  let targets = 0;
+  metrics.durations.series = (labels) => {
+    targets += 1;
+    return series(labels);
+  };
   for (const method of ['BREW', 'STEEP', 'POUR']) {
     const request = { query: new URLSearchParams(), headers: {} };
     const record = { annotations: { 'authorization.k8s.io/decision': 'allow' } };
     const context = { request, info: infoOf(method, '/pot'), record };
     const answer = { status: 405, headers: {}, body: new Uint8Array() };
-    measured(parts, context as unknown as RequestContext, answer, 1);
+    meter.record(context as unknown as RequestContext, answer, 1);
   }
-  t.equal(metrics.durations.expose().match(/_count/g)?.length, 1, 'all are one target');
+  t.equal(targets, 1, 'all are one target');
   t.end();
 });
 

@@ -32,7 +32,7 @@ import { authorizationAttributes, demand, refusal } from './filters/authorizatio
 import { acceptsGzip, compressed } from './filters/compress';
 import { isProbe } from './endpoints/health';
 import { InFlight, type InFlightParts } from './filters/in-flight';
-import { measured, targetLabels } from './filters/measure';
+import { RequestMeter, targetLabels } from './filters/measure';
 import { userLabel, type ApiMetrics } from './filters/metrics';
 import { repairRequest } from './lenient-request';
 import { isLongRunning, requestInfoOf } from './request-info';
@@ -82,6 +82,7 @@ const NOT_AUTHORIZED: RequestContext['authorize'] = () =>
 
 /** Builds the request pipeline, with `router` as its last stage. */
 export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
+  const meter = new RequestMeter(parts);
   const inFlight = new InFlight(parts);
   const { clock, limits, storeSilentMs } = parts;
   const timed = {
@@ -120,7 +121,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
     }
     return withCommonHeaders(
       context,
-      measured(parts, context, response, clock.monotonicMs() - startMs),
+      meter.record(context, response, clock.monotonicMs() - startMs),
     );
   };
 }
@@ -204,7 +205,6 @@ function deadline(
   // Deriving a signal costs a third of a GET on Node.js 20, and a GET has no write to cancel.
   const needsSignal = context.info.verb !== 'get' && context.request.abortsOnTimeout !== true;
   const { abort, release } = needsSignal ? cancellable(context) : NO_CANCELLATION;
-  const answer = next(context);
   return new Promise((resolve, reject) => {
     const end = <Outcome>(settle: (outcome: Outcome) => void, outcome: Outcome): void => {
       own.end(due);
@@ -220,10 +220,12 @@ function deadline(
     };
     const due = own.begin(expire);
     const endSilenceCheck = storeSilence.begin(expire);
-    answer.then(
-      (response) => end(resolve, response),
-      (error: unknown) => end(reject, error),
-    );
+    const fail = (error: unknown): void => end(reject, error);
+    try {
+      next(context).then((response) => end(resolve, response), fail);
+    } catch (error) {
+      fail(error);
+    }
   });
 }
 

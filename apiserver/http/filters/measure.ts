@@ -2,6 +2,7 @@
  * The outermost stage: counts, times and logs every response, whichever stage produced it (K65).
  */
 import type { Logger } from '../../../base/ports/logger';
+import type { CounterSeries, HistogramSeries } from '../../../base/metrics';
 import { API_SERVER_USER } from '../../auth';
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { ApiMetrics } from './metrics';
@@ -22,34 +23,75 @@ export interface MeasureParts {
   readonly isKnown: (info: RequestInfo) => boolean;
 }
 
-/** Records the outcome of a request. The result is the response to send. */
-export function measured(
-  parts: MeasureParts,
-  context: RequestContext,
-  response: ApiResponse,
-  latencyMs: number,
-): ApiResponse {
-  const { metrics, interceptor, isKnown } = parts;
-  const { info, request, record } = context;
-  const { status } = response;
-  const seconds = latencyMs / 1000;
-  interceptor?.onResponse(context, status, latencyMs);
-  logRequest(parts, context, { status, seconds });
-  // Anyone can send the others, so they get no resource labels and no histograms.
-  const isAllowed = record.annotations['authorization.k8s.io/decision'] === 'allow';
-  const labels = targetLabels(info, isAllowed && isKnown(info));
-  const dryRun = request.query.get('dryRun') === 'All' ? 'All' : '';
-  metrics.requests.increment([...labels, dryRun, String(status)]);
-  if (!isAllowed) return response;
-  metrics.durations.observe(labels, seconds);
-  if (isLongRunning(info)) {
-    // Every target has all three series, even if two stay empty.
-    metrics.sliDurations.series(labels);
-    metrics.responseSizes.series(labels);
-    return response;
+/** The metric series of one request target. */
+interface TargetSeries {
+  readonly labels: readonly string[];
+  /** By dry run and code. */
+  readonly requests: Map<string, CounterSeries>;
+  readonly durations: HistogramSeries;
+  readonly sliDurations: HistogramSeries;
+  readonly responseSizes: HistogramSeries;
+}
+
+/** Bounds the lookup cache, which would otherwise keep the targets of deleted CRDs. */
+const TARGETS_MAX = 4_096;
+
+/** The outermost stage. It caches each target's series, as a lookup costs more than an update. */
+export class RequestMeter {
+  readonly #parts: MeasureParts;
+  readonly #targets = new Map<string, TargetSeries>();
+
+  constructor(parts: MeasureParts) {
+    this.#parts = parts;
   }
-  metrics.sliDurations.observe(labels, seconds);
-  return withSize(response, (bytes) => metrics.responseSizes.observe(labels, bytes));
+
+  /** Records the outcome of a request. The result is the response to send. */
+  record(context: RequestContext, response: ApiResponse, latencyMs: number): ApiResponse {
+    const seconds = latencyMs / 1000;
+    const dryRun = context.request.query.get('dryRun') === 'All' ? 'All' : '';
+    this.#parts.interceptor?.onResponse(context, response.status, latencyMs);
+    logRequest(this.#parts, context, { status: response.status, seconds });
+    if (context.record.annotations['authorization.k8s.io/decision'] !== 'allow') {
+      // Anyone can send these, so they get no resource labels and no histograms.
+      const labels = [...targetLabels(context.info, false), dryRun, String(response.status)];
+      this.#parts.metrics.requests.increment(labels);
+      return response;
+    }
+    const target = this.#target(context.info);
+    this.#count(target, dryRun, response.status);
+    target.durations.observe(seconds);
+    if (isLongRunning(context.info)) return response;
+    target.sliDurations.observe(seconds);
+    return withSize(response, (bytes) => target.responseSizes.observe(bytes));
+  }
+
+  #target(info: RequestInfo): TargetSeries {
+    const { metrics, isKnown } = this.#parts;
+    const labels = targetLabels(info, isKnown(info));
+    const key = labels.join(' ');
+    const known = this.#targets.get(key);
+    if (known !== undefined) return known;
+    const series = {
+      labels,
+      requests: new Map<string, CounterSeries>(),
+      durations: metrics.durations.series(labels),
+      sliDurations: metrics.sliDurations.series(labels),
+      responseSizes: metrics.responseSizes.series(labels),
+    };
+    if (this.#targets.size >= TARGETS_MAX) this.#targets.clear();
+    this.#targets.set(key, series);
+    return series;
+  }
+
+  #count({ labels, requests }: TargetSeries, dryRun: string, status: number): void {
+    const key = `${dryRun}${String(status)}`;
+    let series = requests.get(key);
+    if (series === undefined) {
+      series = this.#parts.metrics.requests.series([...labels, dryRun, String(status)]);
+      requests.set(key, series);
+    }
+    series.increment();
+  }
 }
 
 /** Reports the size of a response; for a stream, when it ends. */
@@ -96,7 +138,7 @@ function causeOf(info: RequestInfo, { error }: RequestContext['record']): string
 
 /** Metric labels of a request. Clients choose paths, so unserved ones get empty labels. */
 export function targetLabels(info: RequestInfo, isKnown: boolean): readonly string[] {
-  const verb = VERB_LABELS.get(info.verb) ?? 'OTHER';
+  const verb = VERBS.has(info.verb) ? info.verb.toUpperCase() : 'OTHER';
   if (info.kind === 'nonResource' || !isKnown) return [verb, '', '', '', '', '', 'apiserver'];
   const { group, version, resource, subresource } = info;
   return [verb, group, version, resource, subresource, scopeOf(info), 'apiserver'];
@@ -107,7 +149,7 @@ function scopeOf({ isNamed, namespace }: ResourceRequestInfo): string {
   return namespace === '' ? 'cluster' : 'namespace';
 }
 
-const VERBS = [
+const VERBS = new Set([
   'get',
   'list',
   'watch',
@@ -119,5 +161,4 @@ const VERBS = [
   'head',
   'post',
   'put',
-];
-const VERB_LABELS = new Map(VERBS.map((verb) => [verb, verb.toUpperCase()]));
+]);

@@ -280,7 +280,7 @@ export class ModelKv implements Kv {
     const id = bytesId(write.key);
     let history = this.#keys.get(id);
     if (history === undefined) {
-      history = { key: write.key.slice(), states: [] };
+      history = { key: new Uint8Array(write.key), states: [] };
       this.#keys.set(id, history);
       this.#sorted = undefined;
     }
@@ -289,7 +289,7 @@ export class ModelKv implements Kv {
     const { key } = history;
     const keyValue: KeyValue = {
       key,
-      value: write.value?.slice() ?? new Uint8Array(),
+      value: new Uint8Array(write.value ?? []),
       createRevision: previous?.createRevision ?? revision,
       modRevision: revision,
       version: write.value === undefined ? 0 : (previous?.version ?? 0) + 1,
