@@ -18,7 +18,7 @@ import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
        npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
-       npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--node PATH]...
+       npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N] [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
@@ -59,7 +59,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for maintenance)
   --gib N       the size of the large store's values (default 8)
-  --minutes N   how long it is overwritten (default 10)`;
+  --minutes N   how long it is overwritten (default 10)
+  --puts N      how many keys are overwritten in a second (default 250)`;
 
 const BENCHMARKS = [
   'store',
@@ -74,7 +75,16 @@ const BENCHMARKS = [
   'workloads',
   'inspection',
 ];
-const NUMBERS = ['seconds', 'versions', 'tries', 'gib', 'members', 'minutes', 'in-flight'] as const;
+const NUMBERS = [
+  'seconds',
+  'versions',
+  'tries',
+  'gib',
+  'members',
+  'minutes',
+  'puts',
+  'in-flight',
+] as const;
 
 const FLAGS = {
   json: { type: 'boolean', default: false },
@@ -86,6 +96,7 @@ const FLAGS = {
   gib: { type: 'string', default: '8' },
   members: { type: 'string' },
   minutes: { type: 'string', default: '10' },
+  puts: { type: 'string', default: '250' },
   beside: { type: 'string', multiple: true },
   'in-flight': { type: 'string', default: '1' },
   functions: { type: 'boolean', default: false },
@@ -126,7 +137,7 @@ async function main(): Promise<number> {
     return parts === undefined ? 2 : benchWork(parts, options);
   } else if (name === 'maintenance') {
     const size = { gib: number('gib'), members: number('members'), minutes: number('minutes') };
-    return benchMaintenance(size, runtimes);
+    return benchMaintenance({ ...size, putsPerSecond: number('puts') }, runtimes);
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
     return parts === undefined ? 2 : benchKubernetes(parts, seconds, runtimes);

@@ -13,7 +13,6 @@ import { EtcdClient } from '../clients/etcd-client';
 import { printComparison, printHead, type Runtime } from '../harness/comparison';
 import { VALUE_BYTES } from './data';
 import { measure, type Figure } from './phases';
-import { PUTS_PER_SECOND } from './steady-load';
 
 /** The size of a run. */
 export interface MaintenanceOptions {
@@ -21,6 +20,7 @@ export interface MaintenanceOptions {
   readonly members: number;
   /** Of steady load, on each side. */
   readonly minutes: number;
+  readonly putsPerSecond: number;
 }
 
 const MIB = 1024 * 1024;
@@ -37,7 +37,7 @@ export async function benchMaintenance(
   }
   console.log(
     `${options.members} x ${options.gib} GiB in values of ${VALUE_BYTES} bytes; ` +
-      `${PUTS_PER_SECOND} puts a second for ${options.minutes} minutes`,
+      `${options.putsPerSecond} puts a second for ${options.minutes} minutes`,
   );
   const ours: (readonly Figure[])[] = [];
   for (const { execPath } of runtimes) {
@@ -65,7 +65,12 @@ async function runSide(launch: EtcdOptions, options: MaintenanceOptions): Promis
   try {
     const figures: Figure[] = [];
     console.log(isEtcd ? 'etcd' : 'keelson');
-    const side = { members, clients, needsDefragmentation: isEtcd };
+    const side = {
+      members,
+      clients,
+      needsDefragmentation: isEtcd,
+      putsPerSecond: options.putsPerSecond,
+    };
     for await (const figure of measure(side, bytes, options.minutes * 60)) {
       console.log(`  ${figure[0]}: ${figure[1].toFixed(1)}${figure[2]}`);
       figures.push(figure);

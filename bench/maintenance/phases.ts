@@ -14,6 +14,8 @@ export interface Side {
   readonly members: readonly EtcdProcess[];
   readonly clients: readonly EtcdClient[];
   readonly needsDefragmentation: boolean;
+  /** Over all members. */
+  readonly putsPerSecond: number;
 }
 
 const COMPACTION_SECONDS = 30;
@@ -54,13 +56,17 @@ export async function* measure(side: Side, bytes: number, seconds: number): Asyn
 
 async function* underLoad(
   phase: string,
-  { clients }: Side,
+  { clients, putsPerSecond }: Side,
   keys: number,
   work: () => Promise<void>,
 ): AsyncGenerator<Figure> {
   const client = clients[0] as EtcdClient;
   const term = await client.term();
-  const { p99Ms, stallMs, failures } = await overwriteDuring(clients, keys, work());
+  const { p99Ms, stallMs, failures } = await overwriteDuring(
+    clients,
+    { keys, putsPerSecond },
+    work(),
+  );
   yield [`${phase}: p99 of a put`, p99Ms, ' ms'];
   yield [`${phase}: longest stall`, stallMs, ' ms'];
   yield [`${phase}: failed puts`, failures, ''];

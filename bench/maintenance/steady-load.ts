@@ -5,9 +5,6 @@ import type { EtcdClient } from '../clients/etcd-client';
 import { percentile } from '../harness/workload';
 import { pairOf } from './data';
 
-/** Over all members. */
-export const PUTS_PER_SECOND = 250;
-
 /** What the clients saw. */
 export interface LoadResult {
   readonly p99Ms: number;
@@ -19,7 +16,7 @@ export interface LoadResult {
 /** Calls the members in turn while `work` runs. */
 export async function overwriteDuring(
   clients: readonly EtcdClient[],
-  keys: number,
+  { keys, putsPerSecond }: { readonly keys: number; readonly putsPerSecond: number },
   work: Promise<unknown>,
 ): Promise<LoadResult> {
   const startMs = performance.now();
@@ -44,7 +41,7 @@ export async function overwriteDuring(
   const send = async (): Promise<void> => {
     while (!stop.signal.aborted) {
       puts.push(put(clients[puts.length % clients.length] as EtcdClient));
-      const waitMs = startMs + (1000 * puts.length) / PUTS_PER_SECOND - performance.now();
+      const waitMs = startMs + (1000 * puts.length) / putsPerSecond - performance.now();
       if (waitMs > 0) await sleep(waitMs);
     }
   };
