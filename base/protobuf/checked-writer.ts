@@ -1,6 +1,5 @@
 /** protobufjs's writer for our field values. It rejects what protobufjs would round or wrap. */
 import { Writer } from 'protobufjs/minimal';
-import { VARINT_BYTES_MAX } from '../encoding/varint';
 import { bitsOfId } from './ids';
 
 /** Writes the fields of a message. */
@@ -8,33 +7,18 @@ export type Encode = (writer: CheckedWriter, message: object) => void;
 
 /** Generated encoders call it. `field` is the name for an error. */
 export class CheckedWriter extends Writer {
-  /** Makes room for `bytes` more. */
-  reserve(bytes: number): void {
-    const size = this.pos + bytes;
-    if (size <= this.buf.length) return;
-    this.buf = this.finishInto(new Uint8Array(Math.max(size, 2 * this.buf.length)));
-    this.view = null;
-  }
-
-  /** A tag or a counter. protobufjs's `uint64` allocates an object for each. */
-  counter(value: number, field?: string): this {
-    if (!Number.isSafeInteger(value) || value < 0) {
-      throw new RangeError(`${field} must be an integer from 0 to 2^53-1, got ${String(value)}`);
-    }
-    if (this.pos + VARINT_BYTES_MAX > this.buf.length) this.reserve(VARINT_BYTES_MAX);
-    let rest = value;
-    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.buf[this.pos++] = rest | 0x80;
-    this.buf[this.pos++] = rest;
-    return this;
+  /** `uint32` writes the same bytes as `uint64`, which allocates an object. */
+  counter(value: number, field: string): void {
+    if (Number.isInteger(value) && value >>> 0 === value) this.uint32(value);
+    else if (Number.isSafeInteger(value) && value > 0) this.uint64(value);
+    else throw new RangeError(`${field} must be an integer from 0 to 2^53-1, got ${value}`);
   }
 
   /** Like {@link counter}, with negative values allowed. */
   integer(value: number, field: string): void {
-    if (!Number.isSafeInteger(value)) {
-      throw new RangeError(`${field} must be a safe integer, got ${value}`);
-    }
-    if (value < 0) this.int64(value);
-    else this.counter(value);
+    if (Number.isInteger(value) && value >>> 0 === value) this.uint32(value);
+    else if (Number.isSafeInteger(value)) this.int64(value);
+    else throw new RangeError(`${field} must be a safe integer, got ${value}`);
   }
 
   fixedId(id: string): void {
@@ -49,7 +33,7 @@ export class CheckedWriter extends Writer {
   enum(name: string, field: string, names: readonly unknown[]): void {
     const number = names.indexOf(name);
     if (number < 0) throw new RangeError(`unknown ${field} ${name}`);
-    this.counter(number);
+    this.uint32(number);
   }
 
   /** Encodes each object once, and keeps the bytes for as long as the object lives. */

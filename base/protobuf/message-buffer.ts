@@ -27,7 +27,11 @@ export class MessageBuffer {
 
   /** Makes room for `bytes` more. Growing to megabytes step by step costs more than encoding. */
   reserve(bytes: number): void {
-    this.#writer.reserve(bytes);
+    const size = this.length + bytes;
+    const capacity = this.#writer.buf.length;
+    if (size <= capacity) return;
+    this.#writer.buf = this.#writer.finishInto(new Uint8Array(Math.max(size, 2 * capacity)));
+    this.#writer.view = null;
   }
 
   /** Drops everything after the first `length` bytes. */

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert';
 import { bytePool } from '../../base/encoding/byte-pool';
-import { utf8 } from '../../base/encoding/bytes';
+import { utf8, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import type { DecodeOptions } from '../../base/protobuf';
 import type { MemberId, Message, Proposal } from '../core';
@@ -140,15 +140,8 @@ export function openFrame(frame: Uint8Array): Uint8Array {
   if (frame.length < CRC_BYTES || frame[0] !== CRC_TAG) {
     throw new RangeError('Raft frame does not start with a checksum');
   }
-  // Views on a plain array are cheaper than those on a Buffer, and each entry takes one.
-  const content = new Uint8Array(
-    frame.buffer,
-    frame.byteOffset + CRC_BYTES,
-    frame.length - CRC_BYTES,
-  );
-  let stored = 0;
-  for (let at = CRC_BYTES - 1; at > 0; at--) stored = stored * 256 + (frame[at] as number);
-  if (stored !== crc32(content)) {
+  const content = frame.subarray(CRC_BYTES);
+  if (viewOf(frame).getUint32(1, true) !== crc32(content)) {
     throw new RangeError('Raft frame has a checksum mismatch');
   }
   return content;
@@ -157,8 +150,7 @@ export function openFrame(frame: Uint8Array): Uint8Array {
 /** Fills in the checksum of a frame that was encoded with `crc: 0`. */
 export function sealFrame(frame: Uint8Array): Uint8Array {
   assert(frame[0] === CRC_TAG, 'a frame starts with its checksum');
-  const crc = crc32(frame.subarray(CRC_BYTES));
-  for (let at = 1; at < CRC_BYTES; at++) frame[at] = crc >>> (8 * (at - 1));
+  viewOf(frame).setUint32(1, crc32(frame.subarray(CRC_BYTES)), true);
   return frame;
 }
 

@@ -101,7 +101,7 @@ function proposalsFromProto({ proposals }: proto.Propose): readonly Proposal[] {
   return proposals.map(({ kind, data }) => ({ kind, data: copyData(data) }));
 }
 
-/** Entries of about the same age share memory, and leave the log together (R94). */
+/** Entries of about the same age share memory (R94), also with those that the log rejects. */
 function copyData(data: Uint8Array): Uint8Array {
   const copy = entryPool(data.length);
   copy.set(data);

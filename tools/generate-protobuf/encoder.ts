@@ -1,5 +1,5 @@
 /** The function that writes a message to a `CheckedWriter`, straight from our form of it. */
-import { Type } from 'protobufjs';
+import type { Type } from 'protobufjs';
 import { isUnion, LENGTH_DELIMITED, propertyOf, tagOf, type Property } from './properties';
 import { camelCase, hasOption } from './schema';
 
@@ -38,16 +38,15 @@ function fieldStatement(property: Property): string {
 
 /** A zero value is left out, unless the field is `optional` or part of a oneof. */
 function isWritten({ field, zero }: Property, load: string): string {
-  const isNullable = field.resolvedType instanceof Type || field.type === 'bytes';
-  // Elsewhere null reaches the writer, which must not take it for revision 0 or for no lease.
-  const isSet = isNullable ? `${load} != null` : `${load} !== undefined`;
+  // The writer rejects null for 64 bits, where it must not pass for revision 0 or for no lease.
+  const isSet = field.type.endsWith('64') ? `${load} !== undefined` : `${load} != null`;
   if (zero === 'undefined') return isSet;
   return `${isSet} && ${field.type === 'bytes' ? 'value.length > 0' : `value !== ${zero}`}`;
 }
 
 function withTag(property: Property, value: string): string {
   const { field, wireType, write } = property;
-  if (write !== undefined) return `writer.counter(${tagOf(field, wireType)}).${write(value)};`;
+  if (write !== undefined) return `writer.uint32(${tagOf(field, wireType)}).${write(value)};`;
   const encode = `${field.resolvedType?.name}$encode`;
   return delimited(
     property,
@@ -58,7 +57,7 @@ function withTag(property: Property, value: string): string {
 }
 
 function delimited({ field }: Property, content: string): string {
-  return `{ writer.counter(${tagOf(field, LENGTH_DELIMITED)}).fork(); ${content} writer.ldelim(); }`;
+  return `{ writer.uint32(${tagOf(field, LENGTH_DELIMITED)}).fork(); ${content} writer.ldelim(); }`;
 }
 
 function cacheOf({ field }: Property): string {

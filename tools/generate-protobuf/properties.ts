@@ -78,6 +78,10 @@ function wireTypeOf({ type, resolvedType }: Field): number {
 function representationOf(field: Field): Representation {
   const { type, resolvedType } = field;
   if (field.map) throw new Error(`${field.fullName}: maps are not supported`);
+  const needsPresence = hasOption(field, 'mandatory') || hasOption(field, 'omit_empty');
+  if (needsPresence && (field.repeated || (type === 'bytes' && field.partOf === null))) {
+    throw new Error(`${field.fullName}: an empty value cannot be told from an absent one`);
+  }
   if (resolvedType instanceof Enum) return enumRepresentation(field, resolvedType);
   if (resolvedType instanceof Type) {
     const { name } = resolvedType;
