@@ -8,7 +8,6 @@
  * to read for `deadAfterMs` in spite of pings is dead (N8).
  */
 import type { Socket } from 'node:net';
-import timers from 'node:timers';
 import { WebSocket, type RawData } from 'ws';
 import { assert } from '../assert';
 import type { CloseReason, Link, LinkHandler } from '../ports/network';
@@ -38,9 +37,6 @@ export const WS_NETWORK_LIMITS: WsNetworkLimits = {
   pingIntervalMs: 1_000,
   deadAfterMs: 4_000,
 };
-
-/** Taken at load, so that a user's test with fake timers still sends its requests. */
-const { setImmediate } = timers;
 
 /** A send that leaves more than this unsent asks for `onDrain`. */
 const DRAIN_MARK_BYTES = 64 * 1024;

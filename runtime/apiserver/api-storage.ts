@@ -50,6 +50,7 @@ function replicas(
     endpoints,
     followsMembers: true,
     // Across machines a follower is the safer choice: it notices a partitioned leader sooner.
+    waitsForInput: true,
     prefersLeader: options.endpoints === undefined,
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     logger,

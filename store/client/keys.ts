@@ -2,7 +2,7 @@
 import { types } from 'node:util';
 import { checkArgument, isOptions, show, type Rule } from '../../base/arguments/check-fields';
 import { essential, readFields } from '../../base/arguments/read-fields';
-import { prefixRangeEnd } from '../../base/encoding/bytes';
+import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { asRange, subtractRanges, type RangeOrKey } from '../key-range';
 import type { KeyRange } from '../kv';
 
@@ -54,7 +54,7 @@ function isByte(value: unknown): boolean {
 export function toBytes(caller: string, name: string, value: unknown): Uint8Array {
   checkArgument(caller, name, value, BYTES);
   if (Array.isArray(value)) return Uint8Array.from(value as number[]);
-  return typeof value === 'string' ? Buffer.from(value) : (value as Uint8Array);
+  return typeof value === 'string' ? utf8(value) : (value as Uint8Array);
 }
 
 /** Checks and converts a {@link Target}. It may have fields of its own, except `unsupported`. */

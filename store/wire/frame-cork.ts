@@ -9,8 +9,10 @@ import { MessageBuffer } from '../../base/protobuf';
 
 const framePool = bytePool();
 
-/** Callbacks before and after a frame is sent. */
-export interface CorkHooks {
+/** When a frame is sent, and callbacks before and after that. */
+export interface CorkOptions {
+  /** Collects until the link's `afterInput`, instead of the next microtask. */
+  readonly waitsForInput?: boolean;
   /** The frame is about to be sent: the last moment to add to it. */
   beforeFlush?(): void;
   /** Called after the send. False means that the link rejected the frame, and sent none of it. */
@@ -22,15 +24,15 @@ export class FrameCork {
   /** Holds the frame being collected. */
   readonly writer = new MessageBuffer();
   readonly #link: Link;
-  readonly #hooks: CorkHooks;
+  readonly #options: CorkOptions;
   #isScheduled = false;
   readonly #flushIfDue = (): void => {
     if (this.#isScheduled) this.flush();
   };
 
-  constructor(link: Link, hooks: CorkHooks = {}) {
+  constructor(link: Link, options: CorkOptions = {}) {
     this.#link = link;
-    this.#hooks = hooks;
+    this.#options = options;
   }
 
   /** Schedules a flush for something that was written, or will be in `beforeFlush`. */
@@ -41,16 +43,17 @@ export class FrameCork {
     }
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    if (this.#link.afterInput) this.#link.afterInput(this.#flushIfDue);
-    else void Promise.resolve().then(this.#flushIfDue);
+    if (this.#options.waitsForInput === true && this.#link.afterInput) {
+      this.#link.afterInput(this.#flushIfDue);
+    } else void Promise.resolve().then(this.#flushIfDue);
   }
 
   /** Sends what was collected. */
   flush(): void {
     this.#isScheduled = false;
-    this.#hooks.beforeFlush?.();
+    this.#options.beforeFlush?.();
     if (this.writer.length === 0) return;
     const isSent = this.#link.send(this.writer.takePooled(framePool));
-    this.#hooks.afterFlush?.(isSent);
+    this.#options.afterFlush?.(isSent);
   }
 }

@@ -16,6 +16,7 @@ import type {
   WatchEvent,
 } from '../kv';
 import { double, World } from '../test-support/wire-world';
+import { ClientConnection, type ClientConnectionOwner } from './client/client-connection';
 import { writeClientMessage } from './codec/client-codec';
 import { eventBytes, WIRE_LIMITS } from './flow-control';
 import { FrameCork } from './frame-cork';
@@ -206,6 +207,15 @@ t.test('responses share a frame until the link has handled its input', async (t)
   for (const run of due) run();
   const kinds = link.frames.map((frame) => readServerFrame(frame).map(({ body }) => body.kind));
   t.strictSame(kinds, [['hello'], ['pong', 'revision']]);
+});
+
+t.test('a client sends without the event loop, whose timers its user may have faked', async (t) => {
+  const link = Object.assign(new FakeLink(), { afterInput: () => undefined });
+  const network = { dial: () => link, listen: () => Promise.reject(new Error('unused')) };
+  const owner: Partial<ClientConnectionOwner> = { beforeFlush: () => undefined };
+  new ClientConnection(network, 'a:1', owner as ClientConnectionOwner).write(1, { kind: 'ping' });
+  await Promise.resolve();
+  t.equal(link.frames.length, 1);
 });
 
 /** A link that keeps what it is given. */

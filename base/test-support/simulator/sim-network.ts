@@ -269,6 +269,10 @@ export class SimLink implements Link {
     return true;
   }
 
+  afterInput(run: () => void): void {
+    this.process.schedule(0, run);
+  }
+
   pause(): void {
     this.#isPaused = true;
   }

@@ -255,6 +255,7 @@ export class ObservedCluster implements TapSink {
       endpoints,
       requestTimeoutMs: this.swarm.requestTimeoutMs,
       followsMembers: this.swarm.churnEveryMs > 0,
+      waitsForInput: this.simulator.random.fork(`${name} frames`).unit() < 0.5,
       prefersLeader: this.simulator.random.fork(`${name} affinity`).unit() < 0.3,
     });
     return { kv, process };

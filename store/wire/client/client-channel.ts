@@ -34,6 +34,8 @@ export interface ChannelOptions {
   readonly logger?: Logger;
   /** How long a request may take, fail-over included. Default 10 s. */
   readonly requestTimeoutMs?: number | undefined;
+  /** For a server: requests caused by different sockets share a frame. Needs real timers. */
+  readonly waitsForInput?: boolean;
 }
 
 /** The callbacks from a channel to its client. */
@@ -110,9 +112,9 @@ export class ClientChannel {
   }
 
   #createSelector(options: ChannelOptions): ReplicaSelector {
-    const { network, clock, random, endpoints, logger = nullLogger } = options;
+    const { network, clock, random, endpoints, logger = nullLogger, waitsForInput } = options;
     return new ReplicaSelector(
-      { network, clock, random: random.fork('session'), endpoints, logger },
+      { network, clock, random: random.fork('session'), endpoints, logger, waitsForInput },
       {
         onCurrent: (connection) => this.#onCurrent(connection),
         onMessage: (connection, message) => this.#onMessage(connection, message),

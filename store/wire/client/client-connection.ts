@@ -53,11 +53,17 @@ export class ClientConnection implements LinkHandler {
   /** The requests to mark as sent once the current frame has left. */
   #inFrame: { isSent: boolean }[] = [];
 
-  constructor(network: Network, address: string, owner: ClientConnectionOwner) {
+  constructor(
+    network: Network,
+    address: string,
+    owner: ClientConnectionOwner,
+    waitsForInput = false,
+  ) {
     this.address = address;
     this.#owner = owner;
     this.#link = network.dial(address, 'kv', this);
     this.#cork = new FrameCork(this.#link, {
+      waitsForInput,
       beforeFlush: () => this.#owner.beforeFlush(this),
       afterFlush: (isSent) => this.#afterFlush(isSent),
     });

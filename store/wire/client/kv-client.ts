@@ -295,8 +295,11 @@ class WireClient implements AbortableKvClient {
 
   #write(body: ClientBody): Promise<ServerBody> {
     const response = this.#channel.requests.request(body, 'write', this.#signal);
-    if (this.#options.prefersLeader === true) this.#affinity.noteWrite();
-    return response;
+    if (this.#options.prefersLeader !== true) return response;
+    return response.then((answer) => {
+      this.#affinity.noteWrite();
+      return answer;
+    });
   }
 }
 

@@ -30,7 +30,7 @@ export class LeaderAffinity {
     this.#selector = selector;
   }
 
-  /** Called for each write. */
+  /** Called after each successful write. */
   noteWrite(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#windowEndMs) {

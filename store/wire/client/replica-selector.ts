@@ -42,6 +42,7 @@ export interface SelectorOptions {
   readonly random: Random;
   readonly endpoints: readonly string[];
   readonly logger: Logger;
+  readonly waitsForInput?: boolean | undefined;
 }
 
 export interface SelectorOwner {
@@ -235,7 +236,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     const endpoints = this.#endpoints;
     const address = wanted ?? endpoints[this.#next++ % endpoints.length];
     if (address === undefined || this.#isClosed) return;
-    const connection = new ClientConnection(network, address, this);
+    const connection = new ClientConnection(network, address, this, this.#options.waitsForInput);
     this.#dialling = connection;
     const { connectTimeoutMs, connectMaxMs } = SELECTOR_TIMES;
     const rounds = Math.floor(this.#failures / endpoints.length);

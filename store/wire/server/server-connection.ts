@@ -62,7 +62,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   constructor(link: Link, context: ServerContext) {
     this.#link = link;
     this.#context = context;
-    this.#cork = new FrameCork(link, { beforeFlush: () => this.#outbox.flush() });
+    this.#cork = new FrameCork(link, {
+      waitsForInput: true,
+      beforeFlush: () => this.#outbox.flush(),
+    });
     this.#outbox = new WatchOutbox(this.#cork.writer);
     this.write(0, context.hello());
   }

@@ -72,7 +72,8 @@ export class WatchOutbox {
       this.#events.clear();
       this.#places.clear();
       this.#eventsBytes = 0;
-    } else if (this.#progress.size > 0) {
+    }
+    if (this.#progress.size > 0) {
       for (const [requestId, group] of this.#progress) {
         writeServerMessage(this.#writer, requestId, { kind: 'progress', ...group });
       }
