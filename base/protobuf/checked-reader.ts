@@ -2,9 +2,8 @@
  * protobufjs's reader with the checks that untrusted input needs (R93). They apply while the input
  * is decoded, before it can fill the heap or the stack.
  */
-import { Reader, type Long } from 'protobufjs/minimal';
+import { Reader } from 'protobufjs/minimal';
 import type { MessageDescriptor } from './descriptor';
-import { idOfBits } from './ids';
 
 /**
  * Replaces protobufjs's process-wide limit of 100, which is too low: transactions may nest 128
@@ -12,8 +11,6 @@ import { idOfBits } from './ids';
  */
 const DEPTH_MAX = 1_000;
 const START_GROUP = 3;
-/** A varint of this length has 28 bits, so `uint32` reads it whole. */
-const SHORT_VARINT_BYTES = 4;
 
 /** How a message is decoded. */
 export interface DecodeOptions {
@@ -29,90 +26,57 @@ export interface DecodeOptions {
   readonly rejectsUnknownFields?: (type: MessageDescriptor) => boolean;
 }
 
-/** Reads the fields of a message, up to `reader.len`. */
-export type Decode = (reader: CheckedReader, kind?: string) => object;
+interface OpenMessage {
+  readonly type: MessageDescriptor;
+  readonly parent: OpenMessage | undefined;
+  readonly depth: number;
+  children: number;
+}
 
-/** Generated decoders call it. `field` is the name for an error. No `Long` gets past it. */
+/** Generated decoders call {@link enter} and {@link leave} around each message. */
 export class CheckedReader extends Reader {
-  /** The innermost message that is being decoded. */
-  type: MessageDescriptor;
   readonly #options: DecodeOptions;
-  readonly #childrenMax: number;
-  #container: MessageDescriptor | undefined;
-  #depth = 0;
+  #current: OpenMessage | undefined;
   #sharedCopy: Uint8Array | undefined;
+  #lastTag = 0;
 
-  constructor(type: MessageDescriptor, bytes: Uint8Array, options: DecodeOptions) {
+  constructor(bytes: Uint8Array, options: DecodeOptions) {
     super(bytes);
     this.pos = options.start ?? 0;
-    this.type = type;
+    this.discardUnknown = true;
     this.#options = options;
-    this.#childrenMax = options.childrenMax ?? Infinity;
   }
 
-  /** Reads a nested message, with which the current one has `children`. */
-  message(type: MessageDescriptor, decode: Decode, children: number, kind?: string): object {
-    if (++this.#depth > DEPTH_MAX) throw new RangeError('nested too deep');
-    if (children > this.#childrenMax) {
-      throw new RangeError(`too many nested messages (the limit is ${this.#childrenMax})`);
+  /** The innermost message that is being decoded. */
+  get currentType(): MessageDescriptor | undefined {
+    return this.#current?.type;
+  }
+
+  enter(type: MessageDescriptor): void {
+    const parent = this.#current;
+    const depth = parent === undefined ? 0 : parent.depth + 1;
+    if (depth > DEPTH_MAX) throw new RangeError('nested too deep');
+    const { childrenMax = Infinity } = this.#options;
+    if (parent !== undefined && ++parent.children > childrenMax) {
+      throw new RangeError(`too many nested messages (the limit is ${childrenMax})`);
     }
-    const parent = this.type;
-    const grandparent = this.#container;
-    this.#container = parent;
-    this.type = type;
-    const outerEnd = this.#narrow();
-    const message = decode(this, kind);
-    this.len = outerEnd;
-    this.type = parent;
-    this.#container = grandparent;
-    this.#depth -= 1;
-    return message;
+    this.#current = { type, parent, depth, children: 0 };
   }
 
-  /** Appends the values of a packed list to `items`. */
-  packed<Item>(items: Item[], read: (reader: this) => Item): void {
-    const outerEnd = this.#narrow();
-    while (this.pos < this.len) items.push(read(this));
-    this.len = outerEnd;
+  leave(): void {
+    this.#current = this.#current?.parent;
   }
 
-  /** Rejects a value that a number cannot hold exactly. */
-  counter(field: string): number {
-    const number = this.#varint(false);
-    if (number > Number.MAX_SAFE_INTEGER) throw new RangeError(`${field} exceeds 2^53-1`);
-    return number;
-  }
-
-  /**
-   * Clamps to the safe range. No real revision, count or time comes near it, so the meaning is
-   * kept: revision 2^63-1 is still in the future, and such a TTL is still too long.
-   */
-  integer(isSigned: boolean): number {
-    const number = this.#varint(isSigned);
-    return Number.isSafeInteger(number) ? number : Math.sign(number) * Number.MAX_SAFE_INTEGER;
-  }
-
-  fixedId(): string {
-    return idOfBits(this.sfixed32(), this.sfixed32());
-  }
-
-  varintId(): string {
-    const { low, high } = requireLong(this.int64());
-    return idOfBits(low, high);
-  }
-
-  /** `names` is indexed by number. Zero may have no name, and then stands for an absent field. */
-  enum(field: string, names: readonly (string | undefined)[]): string | undefined {
-    const number = this.int32();
-    const name = names[number];
-    if (name === undefined && number !== 0) throw new RangeError(`unknown ${field} ${number}`);
-    return name;
+  override tag(): number {
+    this.#lastTag = super.tag();
+    return this.#lastTag;
   }
 
   override raw(start: number, end: number): Uint8Array {
     const { copiesBytes, sharesBytesIn } = this.#options;
-    if (copiesBytes !== true) return this.buf.subarray(start, end);
-    if (this.#container && sharesBytesIn?.includes(this.#container) === true) {
+    if (copiesBytes !== true) return super.raw(start, end);
+    const container = this.#current?.parent?.type;
+    if (container && sharesBytesIn?.includes(container) === true) {
       this.#sharedCopy ??= new Uint8Array(this.buf);
       return this.#sharedCopy.subarray(start, end);
     }
@@ -121,39 +85,15 @@ export class CheckedReader extends Reader {
   }
 
   /** Called for an unknown field, and also for a known one that has the wrong wire type. */
-  skipField(tag: number): void {
-    const number = tag >>> 3;
-    const wireType = tag & 7;
-    if (wireType === START_GROUP || this.type.fields.some((field) => field.number === number)) {
+  override skipType(wireType: number): Reader {
+    const number = this.#lastTag >>> 3;
+    const type = this.currentType as MessageDescriptor;
+    if (wireType === START_GROUP || type.fields.some((field) => field.number === number)) {
       throw new RangeError(`wrong wire type ${wireType} for field ${number}`);
     }
-    if (this.#options.rejectsUnknownFields?.(this.type) === true) {
+    if (this.#options.rejectsUnknownFields?.(type) === true) {
       throw new RangeError(`unknown field ${number}`);
     }
-    this.skipType(wireType, 0, number);
+    return super.skipType(wireType, 0, number);
   }
-
-  /** Reads a length, and ends the input after that many bytes. Returns the previous end. */
-  #narrow(): number {
-    const outerEnd = this.len;
-    this.len = this.size() + this.pos;
-    if (this.len > outerEnd) throw new RangeError('index out of range');
-    return outerEnd;
-  }
-
-  /** Rounded beyond the safe range. Only a long varint is worth the allocation of a `Long`. */
-  #varint(isSigned: boolean): number {
-    const start = this.pos;
-    const short = this.uint32();
-    if (this.pos - start <= SHORT_VARINT_BYTES) return short;
-    this.pos = start;
-    const { low, high } = requireLong(this.int64());
-    return (isSigned ? high : high >>> 0) * 2 ** 32 + (low >>> 0);
-  }
-}
-
-/** A program that shares our protobufjs can turn `Long` off, and ids would then be rounded. */
-function requireLong(value: Long | number): Long {
-  if (typeof value === 'object') return value;
-  throw new TypeError('protobufjs is configured without Long, which 64-bit fields need');
 }

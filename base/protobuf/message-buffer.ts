@@ -1,13 +1,16 @@
 /** Collects encoded messages in a protobufjs writer, whose memory is reused. */
+import { Writer } from 'protobufjs/minimal';
 import type { Allocate } from '../encoding/byte-pool';
-import { CheckedWriter, type Encode } from './checked-writer';
 
 /** A writer that has grown beyond this is replaced once it is emptied. */
 const KEPT_BYTES_MAX = 512 * 1024;
 
+/** Encodes the fields of a message into a writer. */
+export type Encode = (message: object, writer: Writer) => Writer;
+
 /** Bytes that are being collected. `MessageType.write` adds to them. */
 export class MessageBuffer {
-  #writer = new CheckedWriter();
+  #writer = new Writer();
 
   /** Bytes written since the buffer was last emptied. */
   get length(): number {
@@ -18,7 +21,7 @@ export class MessageBuffer {
   append(encode: Encode, message: object): void {
     const before = this.#writer.pos;
     try {
-      encode(this.#writer, message);
+      encode(message, this.#writer);
     } catch (error) {
       this.rewind(before);
       throw error;
@@ -65,7 +68,7 @@ export class MessageBuffer {
   }
 
   #empty(): void {
-    if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new CheckedWriter();
-    else this.#writer.pos = 0;
+    if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new Writer();
+    else this.#writer.reset();
   }
 }

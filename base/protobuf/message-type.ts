@@ -1,9 +1,8 @@
 /** What a generated module exports for each message of its `.proto` file. */
 import type { Allocate } from '../encoding/byte-pool';
-import { CheckedReader, type Decode, type DecodeOptions } from './checked-reader';
-import type { Encode } from './checked-writer';
+import { CheckedReader, type DecodeOptions } from './checked-reader';
 import type { FieldDescriptor, MessageDescriptor } from './descriptor';
-import { MessageBuffer } from './message-buffer';
+import { MessageBuffer, type Encode } from './message-buffer';
 
 /** A message to encode: zero values may be left out, at any depth. */
 export type Given<T> = T extends number | string | boolean | Uint8Array | undefined
@@ -18,7 +17,7 @@ export type Of<Type> = Type extends MessageType<infer T> ? T : never;
 /** The generated functions of one message type. */
 export interface GeneratedCodec {
   readonly encode: Encode;
-  readonly decode: Decode;
+  readonly decode: (reader: CheckedReader, length?: number) => object;
   readonly describe: () => readonly FieldDescriptor[];
 }
 
@@ -61,12 +60,12 @@ export class MessageType<T extends object> implements MessageDescriptor {
   }
 
   decode(bytes: Uint8Array, options: DecodeOptions = {}): T {
-    const reader = new CheckedReader(this, bytes, options);
+    const reader = new CheckedReader(bytes, options);
     try {
       return this.#codec.decode(reader) as T;
     } catch (error) {
       // protobufjs also throws Error and TypeError for malformed input.
-      const { name } = reader.type;
+      const { name } = reader.currentType ?? this;
       throw new RangeError(`Invalid ${name}: ${(error as Error).message}`, { cause: error });
     }
   }

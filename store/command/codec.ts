@@ -8,7 +8,7 @@ import type { Given } from '../../base/protobuf';
 import { authChangeFromProto, authChangeToProto } from './auth-codec';
 import type { Command, CommandBody, CommandOrigin, RequestId } from './command';
 import * as proto from './generated/store';
-import { rangeFromProto, txnFromProto } from './txn-codec';
+import { rangeFromProto, txnFromProto, txnToProto } from './txn-codec';
 
 type ProtoBody = proto.Command['body'];
 /** What a decoded command has only if its bytes do. */
@@ -57,6 +57,8 @@ function commandToProto(
 function bodyToProto(body: CommandBody): Given<ProtoBody> {
   const { kind } = body;
   switch (kind) {
+    case 'txn':
+      return txnToProto(body.txn);
     case 'leaseExpire':
       return { ...body, leaseIds: body.leaseIds.map(hexIdToBytes) };
     case 'alarm': {
@@ -79,7 +81,7 @@ function commandOf(requestId: RequestId, body: ProtoBody): Command {
       return { requestId, ...body, range };
     }
     case 'txn':
-      return { requestId, kind, txn: txnFromProto(body.txn) };
+      return { requestId, kind, txn: txnFromProto(body) };
     case 'leaseExpire':
       return { requestId, ...body, leaseIds: body.leaseIds.map((bytes) => hexIdFromBytes(bytes)) };
     case 'alarm': {

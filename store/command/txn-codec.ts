@@ -1,9 +1,24 @@
-/** Checks decoded transactions, and narrows their ranges and comparisons to one form each. */
+/** Maps transactions to the messages of `store.proto`. */
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import type { Given } from '../../base/protobuf';
 import type { RangeOrKey } from '../key-range';
 import type { Compare, Operation, Txn } from '../kv';
 import { STORE_LIMITS } from '../limits';
 import type * as proto from './generated/store';
+
+/** A transaction as the body of a command or of an operation. */
+export function txnToProto(txn: Txn): Given<proto.Txn> & { readonly kind: 'txn' } {
+  return {
+    kind: 'txn',
+    compare: txn.compare,
+    success: txn.success.map(operationToProto),
+    failure: txn.failure.map(operationToProto),
+  };
+}
+
+function operationToProto(operation: Operation): Given<proto.Operation> {
+  return { operation: operation.kind === 'txn' ? txnToProto(operation.txn) : operation };
+}
 
 /** Throws a `RangeError` if the transaction is nested too deep. */
 export function txnFromProto(txn: proto.Txn, depth = 0): Txn {
@@ -20,7 +35,7 @@ export function rangeFromProto({ key, start = EMPTY_BYTES, end }: proto.Range): 
   return key === undefined ? { start, end } : { key };
 }
 
-function operationFromProto(operation: proto.Operation, depth: number): Operation {
+function operationFromProto({ operation }: proto.Operation, depth: number): Operation {
   switch (operation.kind) {
     case 'put':
       return operation;
@@ -28,7 +43,7 @@ function operationFromProto(operation: proto.Operation, depth: number): Operatio
     case 'range':
       return { ...operation, range: rangeFromProto(operation.range) };
     case 'txn':
-      return { kind: 'txn', txn: txnFromProto(operation.txn, depth + 1) };
+      return { kind: 'txn', txn: txnFromProto(operation, depth + 1) };
   }
 }
 

@@ -69,7 +69,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
     use: (bytes) => {
       const link = new FakeLink();
       const cork = new FrameCork(link);
-      cork.writer.append((writer) => writer.raw(new Uint8Array(bytes)), {});
+      cork.writer.append((_, writer) => writer.raw(new Uint8Array(bytes)), {});
       cork.touch();
       return link.frames.length === 0 ? '' : 'sent before the turn has ended';
     },

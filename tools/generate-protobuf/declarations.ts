@@ -1,7 +1,7 @@
 /** The `.d.ts` file of a generated module. */
 import type { Enum, OneOf, Service, Type } from 'protobufjs';
 import { methodsOf } from './methods';
-import { enumLiterals, isUnion, plainProperties, propertyOf, taggedOneof } from './properties';
+import { enumLiterals, plainProperties, propertyOf, taggedOneofs } from './properties';
 import type { Property } from './properties';
 import { camelCase, hasOption, isOwnFormat, optionValues, type Schema } from './schema';
 
@@ -41,15 +41,11 @@ function enumDeclaration(type: Enum): string {
 }
 
 function messageDeclaration(message: Type): readonly string[] {
-  const { name } = message;
-  const value = `export const ${name}: MessageType<${name}>;`;
-  const oneof = taggedOneof(message);
-  if (oneof && isUnion(message)) return [value, `export type ${name} =${unionOf(oneof)};`];
   return [
-    value,
-    `export interface ${name} {`,
+    `export const ${message.name}: MessageType<${message.name}>;`,
+    `export interface ${message.name} {`,
     ...plainProperties(message).map(propertyDeclaration),
-    ...(oneof ? [`  readonly ${camelCase(oneof.name)}:${unionOf(oneof)};`] : []),
+    ...taggedOneofs(message).map(unionDeclaration),
     '}',
   ];
 }
@@ -60,12 +56,11 @@ function propertyDeclaration({ field, name, type, zero }: Property): string {
   return `  readonly ${name}: ${type}${isOptional ? ' | undefined' : ''};`;
 }
 
-function unionOf(oneof: OneOf): string {
-  const variants = oneof.fieldsArray.map(propertyOf).map(({ name, type, under }) => {
-    const content = under === undefined ? type : `{ readonly ${under}: ${type} }`;
-    return `\n    | ({ readonly kind: '${name}' } & ${content})`;
-  });
-  return variants.join('');
+function unionDeclaration(oneof: OneOf): string {
+  const variants = oneof.fieldsArray
+    .map(propertyOf)
+    .map(({ name, type }) => `\n    | ({ readonly kind: '${name}' } & ${type})`);
+  return `  readonly ${camelCase(oneof.name)}:${variants.join('')};`;
 }
 
 function serviceDeclaration(service: Service): readonly string[] {

@@ -1,9 +1,8 @@
 /**
  * Generates `generated/NAME.js` and its types beside each `NAME.proto` in {@link ENTRY_FILES}.
  *
- * protobufjs parses the files, and the generated functions call its reader and writer. Those that
- * `pbjs` generates need a second form of each message with `Long`s, skip known fields of the wrong
- * wire type, and share a process-wide depth limit.
+ * It calls protobufjs's code generator directly. The modules that `pbjs` makes with it expose
+ * `Long`, skip known fields of the wrong wire type, and share a process-wide depth limit.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';

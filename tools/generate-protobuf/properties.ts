@@ -1,9 +1,6 @@
 /** How each field appears in TypeScript, by the rules in `base/protobuf/options.proto`. */
-import { Enum, Type, types, type Field, type OneOf } from 'protobufjs';
+import { Enum, Type, type Field, type OneOf } from 'protobufjs';
 import { camelCase, hasOption, isOwnFormat, optionValues } from './schema';
-
-/** The wire type of strings, bytes, messages and packed lists. */
-export const LENGTH_DELIMITED = 2;
 
 /** How one value of a field is represented. All strings are source code. */
 interface Representation {
@@ -11,20 +8,15 @@ interface Representation {
   readonly zero: string;
   /** The `FieldKind` of the descriptor. */
   readonly kind: string;
-  /** The call of a `CheckedWriter` method, and the expression that reads. A message has neither. */
-  readonly write?: (value: string) => string;
-  readonly read?: string;
+  /** Converts an expression for protobufjs, if that is needed. */
+  readonly encode?: (value: string) => string;
+  readonly decode?: (value: string) => string;
 }
 
 /** A field as a property. `zero` is its value when the field is absent. */
 export interface Property extends Representation {
   readonly field: Field;
   readonly name: string;
-  /** Of one value. */
-  readonly wireType: number;
-  /** The tagged oneof that it belongs to. */
-  readonly variantOf: OneOf | undefined;
-  readonly under: string | undefined;
 }
 
 /** The property of a field. */
@@ -32,33 +24,19 @@ export function propertyOf(field: Field): Property {
   const value = representationOf(field);
   const [name = camelCase(field.name)] = optionValues(field, 'ts_name');
   const [type = value.type] = optionValues(field, 'ts_type');
-  const [under] = optionValues(field, 'under');
-  const variantOf = field.partOf && hasOption(field.partOf, 'tagged') ? field.partOf : undefined;
-  const common = { ...value, field, name, wireType: wireTypeOf(field), variantOf, under };
-  if (field.repeated) return { ...common, type: `readonly ${type}[]`, zero: '[]' };
-  return { ...common, type, zero: field.partOf === null ? value.zero : 'undefined' };
+  if (field.repeated) return { ...value, field, name, type: `readonly ${type}[]`, zero: '[]' };
+  return { ...value, field, name, type, zero: field.partOf === null ? value.zero : 'undefined' };
 }
 
-/** The oneof that becomes a discriminated union. */
-export function taggedOneof(message: Type): OneOf | undefined {
-  const [oneof, second] = message.oneofsArray.filter((each) => hasOption(each, 'tagged'));
-  if (second !== undefined) throw new Error(`${message.fullName}: only one oneof may be tagged`);
-  return oneof;
+/** The oneofs that become discriminated unions. */
+export function taggedOneofs(message: Type): readonly OneOf[] {
+  return message.oneofsArray.filter((oneof) => hasOption(oneof, 'tagged'));
 }
 
-/** The properties of all fields outside the {@link taggedOneof}. */
+/** The properties of all fields outside {@link taggedOneofs}. */
 export function plainProperties(message: Type): readonly Property[] {
-  return message.fieldsArray.map(propertyOf).filter(({ variantOf }) => variantOf === undefined);
-}
-
-/** Whether a message has nothing but a tagged oneof, and so is that union. */
-export function isUnion(message: Type): boolean {
-  return taggedOneof(message)?.fieldsArray.length === message.fieldsArray.length;
-}
-
-/** The number that precedes a field's value. */
-export function tagOf({ id }: Field, wireType: number): number {
-  return id * 8 + wireType;
+  const tagged = taggedOneofs(message).flatMap((oneof) => oneof.fieldsArray);
+  return message.fieldsArray.filter((field) => !tagged.includes(field)).map(propertyOf);
 }
 
 /** The string literals of an enum's values, indexed by number; `undefined` where there is none. */
@@ -70,18 +48,9 @@ export function enumLiterals({ values, valuesById }: Enum): readonly string[] {
   });
 }
 
-function wireTypeOf({ type, resolvedType }: Field): number {
-  if (resolvedType instanceof Type) return LENGTH_DELIMITED;
-  return types.basic[resolvedType instanceof Enum ? 'int32' : (type as keyof typeof types.basic)];
-}
-
 function representationOf(field: Field): Representation {
   const { type, resolvedType } = field;
   if (field.map) throw new Error(`${field.fullName}: maps are not supported`);
-  const needsPresence = hasOption(field, 'mandatory') || hasOption(field, 'omit_empty');
-  if (needsPresence && (field.repeated || (type === 'bytes' && field.partOf === null))) {
-    throw new Error(`${field.fullName}: an empty value cannot be told from an absent one`);
-  }
   if (resolvedType instanceof Enum) return enumRepresentation(field, resolvedType);
   if (resolvedType instanceof Type) {
     const { name } = resolvedType;
@@ -89,30 +58,25 @@ function representationOf(field: Field): Representation {
   }
   if (type === 'fixed64' || hasOption(field, 'hex_id')) {
     const kind = `{ name: 'id', isSigned: ${type === 'int64'} }`;
-    const method = type === 'fixed64' ? 'fixedId' : 'varintId';
-    return { type: 'string', zero: 'NO_ID', kind, ...calls(method) };
+    return { type: 'string', zero: 'NO_ID', kind, ...conversion('Id') };
   }
   const kind = `{ name: '${type}' }`;
   switch (type) {
     case 'int64':
     case 'uint64': {
-      const name = `'${field.name}'`;
-      if (isOwnFormat(field)) return { type: 'number', zero: '0', kind, ...calls('counter', name) };
-      const read = `reader.integer(${type === 'int64'})`;
-      return { type: 'number', zero: '0', kind, ...calls('integer', name), read };
+      const name = isOwnFormat(field) ? 'Counter' : 'Integer';
+      return { type: 'number', zero: '0', kind, ...conversion(name, `'${field.name}'`) };
     }
     case 'uint32':
     case 'fixed32':
-      return { type: 'number', zero: '0', kind: `{ name: 'uint32' }`, ...calls(type) };
+      return { type: 'number', zero: '0', kind: `{ name: 'uint32' }` };
     case 'bool':
-      return { type: 'boolean', zero: 'false', kind, ...calls(type) };
+      return { type: 'boolean', zero: 'false', kind };
     case 'bytes':
-      return { type: 'Uint8Array', zero: 'EMPTY_BYTES', kind, ...calls(type) };
-    case 'string': {
+      return { type: 'Uint8Array', zero: 'EMPTY_BYTES', kind };
+    case 'string':
       // protobufjs writes a lone surrogate as invalid UTF-8, which no member could then decode.
-      const write = (value: string): string => `string(${value}.toWellFormed())`;
-      return { type: 'string', zero: `''`, kind, write, read: 'reader.stringVerify()' };
-    }
+      return { type: 'string', zero: `''`, kind, encode: (value) => `${value}.toWellFormed()` };
     default:
       throw new Error(`${field.fullName}: type ${type} is not supported`);
   }
@@ -120,15 +84,15 @@ function representationOf(field: Field): Representation {
 
 function enumRepresentation(field: Field, type: Enum): Representation {
   const kind = `{ name: 'enum', values: ${JSON.stringify(type.values)} }`;
-  if (!isOwnFormat(type)) return { type: 'number', zero: '0', kind, ...calls('int32') };
+  if (!isOwnFormat(type)) return { type: 'number', zero: '0', kind };
   const [zero = 'undefined'] = enumLiterals(type);
-  return { type: type.name, zero, kind, ...calls('enum', `'${field.name}'`, type.name) };
+  return { type: type.name, zero, kind, ...conversion('Enum', `'${field.name}'`, type.name) };
 }
 
-/** Calls to the method of this name in the writer and in the reader. */
-function calls(method: string, ...args: string[]): Pick<Representation, 'write' | 'read'> {
+/** Calls to a pair of functions in `base/protobuf/conversions.ts`. */
+function conversion(name: string, ...args: string[]): Pick<Representation, 'encode' | 'decode'> {
   return {
-    write: (value) => `${method}(${[value, ...args].join(', ')})`,
-    read: `reader.${method}(${args.join(', ')})`,
+    encode: (value) => `convert.encode${name}(${[value, ...args].join(', ')})`,
+    decode: (value) => `convert.decode${name}(${[value, ...args].join(', ')})`,
   };
 }

@@ -47,7 +47,7 @@ function bodyToProto(body: ClientBody): Given<ProtoBody> {
     case 'count':
       return isLatest(body.read) ? { ...body, read: undefined } : body;
     case 'txn':
-      return { kind: 'txn', txn: txnToProto(body.txn) };
+      return txnToProto(body.txn);
     case 'watch':
       return { ...body.filter, ...body };
     default:
@@ -64,7 +64,7 @@ function bodyFromProto(body: ProtoBody): ClientBody {
     case 'count':
       return { ...body, range: body.range ?? ALL_KEYS, read: body.read ?? LATEST };
     case 'txn':
-      return { kind, txn: txnFromProto(body.txn) };
+      return { kind, txn: txnFromProto(body) };
     case 'watch': {
       const { range = ALL_KEYS, startRevision, fragments, noPuts, noDeletes, noPrevious } = body;
       return { kind, range, startRevision, fragments, filter: { noPuts, noDeletes, noPrevious } };

@@ -9,6 +9,7 @@ import {
   statusFromProto,
   transferFromProto,
 } from './member-codec';
+import { txnResultFromProto, txnResultToProto } from './txn-codec';
 
 type ProtoBody = proto.ServerMessage['body'];
 
@@ -45,6 +46,8 @@ function bodyToProto(body: ServerBody): Given<ProtoBody> {
       return { kind, ...failureToProto(body.failure) };
     case 'watchEnded':
       return { kind, failure: body.failure && failureToProto(body.failure) };
+    case 'txn':
+      return txnResultToProto(body.result);
     case 'leaseTimeToLive': {
       const { remainingSeconds, ...lease } = { ...body.lease, nextKey: body.nextKey };
       return remainingSeconds < 0 ? { kind, ...lease } : { kind, remainingSeconds, ...lease };
@@ -68,6 +71,8 @@ function bodyFromProto(body: ProtoBody): ServerBody {
       return { kind: body.kind, failure: failureFromProto(body) };
     case 'watchEnded':
       return { kind: body.kind, failure: body.failure && failureFromProto(body.failure) };
+    case 'txn':
+      return { kind: body.kind, result: txnResultFromProto(body) };
     case 'leaseTimeToLive': {
       const { kind, remainingSeconds = -1, nextKey, ...lease } = body;
       return { kind, lease: { ...lease, remainingSeconds }, ...(nextKey && { nextKey }) };

@@ -1,8 +1,8 @@
-/** Maps transactions to the messages of `kv-wire.proto`. */
+/** Maps transactions and their results to the messages of `kv-wire.proto`. */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Given } from '../../../base/protobuf';
 import type { RangeOrKey } from '../../key-range';
-import type { Compare, Operation, Txn } from '../../kv';
+import type { Compare, Operation, Txn, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import type * as proto from './generated/kv-wire';
 
@@ -11,9 +11,13 @@ const TXN_DEPTH_MAX = 2 * STORE_LIMITS.txnDepthMax;
 
 const NUMBER_TARGETS = ['version', 'createRevision', 'modRevision'] as const;
 
-/** Only ranges and comparisons differ in shape. */
-export function txnToProto(txn: Txn): Given<proto.Txn> {
+/** The `txn` variant of a oneof. */
+type TxnVariant<Message> = Given<Message> & { readonly kind: 'txn' };
+
+/** A transaction as the body of a request or of an operation. */
+export function txnToProto(txn: Txn): TxnVariant<proto.Txn> {
   return {
+    kind: 'txn',
     compare: txn.compare.map(compareToProto),
     success: txn.success.map(operationToProto),
     failure: txn.failure.map(operationToProto),
@@ -28,6 +32,22 @@ export function txnFromProto(txn: proto.Txn, depth = 0): Txn {
     success: txn.success.map((each) => operationFromProto(each, depth)),
     failure: txn.failure.map((each) => operationFromProto(each, depth)),
   };
+}
+
+/** A result as the body of a response or of an operation's result. */
+export function txnResultToProto(txn: TxnResult): TxnVariant<proto.TxnResult> {
+  const results = txn.results.map((each) => ({
+    result: each.kind === 'txn' ? txnResultToProto(each.result) : each,
+  }));
+  return { kind: 'txn', revision: txn.revision, succeeded: txn.succeeded, results };
+}
+
+/** The inverse of {@link txnResultToProto}. */
+export function txnResultFromProto(txn: proto.TxnResult): TxnResult {
+  const results = txn.results.map(({ result }) =>
+    result.kind === 'txn' ? { kind: result.kind, result: txnResultFromProto(result) } : result,
+  );
+  return { revision: txn.revision, succeeded: txn.succeeded, results };
 }
 
 function compareToProto(compare: Compare): Given<proto.Compare> {
@@ -51,14 +71,14 @@ function compareFromProto(compare: proto.Compare): Compare {
 }
 
 function operationToProto(operation: Operation): Given<proto.Operation> {
-  if (operation.kind === 'put') return operation;
-  if (operation.kind === 'txn') return { kind: 'txn', txn: txnToProto(operation.txn) };
-  return { ...operation, range: targetToProto(operation.range) };
+  if (operation.kind === 'put') return { operation };
+  if (operation.kind === 'txn') return { operation: txnToProto(operation.txn) };
+  return { operation: { ...operation, range: targetToProto(operation.range) } };
 }
 
-function operationFromProto(operation: proto.Operation, depth: number): Operation {
+function operationFromProto({ operation }: proto.Operation, depth: number): Operation {
   if (operation.kind === 'put') return operation;
-  if (operation.kind === 'txn') return { kind: 'txn', txn: txnFromProto(operation.txn, depth + 1) };
+  if (operation.kind === 'txn') return { kind: 'txn', txn: txnFromProto(operation, depth + 1) };
   return { ...operation, range: targetFromProto(operation.range) };
 }
 
