@@ -11,8 +11,8 @@ import { benchMaintenance } from './maintenance/maintenance';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
-import { WORK_PARTS } from './work/subjects';
-import { benchWork } from './work/work';
+import { WORK_PARTS } from './meter/subjects';
+import { benchWork } from './meter/work';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]

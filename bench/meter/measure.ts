@@ -40,7 +40,7 @@ export async function measureWork(
   const workspace = new Workspace('work');
   const { directory } = workspace;
   process.env['KEELSON_PROBE'] = JSON.stringify({ directory, isTraced } satisfies ProbeSettings);
-  const probe = `--require=${builtPath('bench/work/probe.ts')}`;
+  const probe = `--require=${builtPath('bench/meter/probe.ts')}`;
   const subject = await start({ command, node: [...node, probe] });
   const count = async (phase: string, requests: number): Promise<RoleWork[]> => {
     const roles = Object.entries(subject.roles).map(async ([role, pids]) => {
