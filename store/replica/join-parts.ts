@@ -107,7 +107,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   });
   const proposer = new RaftProposer(node);
   const link = makeLeaderLink({ options, opened, proposer, electionTimeoutMs }, () => assembled);
-  const deadlineMs = requestDeadlineMs(electionTimeoutMs);
   const assembled = assembleStore({
     state,
     applier,
@@ -121,7 +120,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     ...storeSettingsOf(config),
     formatGate: formatGate({ config, state, transport }),
     logEnd: logEndOf(wal),
-    backlog: new ApplyBacklog({ status: () => node.status(), clock, deadlineMs }),
+    backlog: makeBacklog(node, clock, electionTimeoutMs),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
     transfer: (targetId) => transferLeadership(node, targetId),
@@ -378,4 +377,9 @@ function makeNode(parts: {
     ...(config.retention !== undefined && { retention: config.retention }),
     ...(faults !== undefined && { faultPoint: faults }),
   });
+}
+
+function makeBacklog(node: RaftNode, clock: Clock, electionTimeoutMs: number): ApplyBacklog {
+  const deadlineMs = requestDeadlineMs(electionTimeoutMs);
+  return new ApplyBacklog({ status: () => node.status(), clock, deadlineMs });
 }
