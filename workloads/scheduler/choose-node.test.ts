@@ -145,6 +145,10 @@ void t.test('affinity and anti-affinity between Pods', (t) => {
   t.same(together.place(1, nearWeb, client), ['b']);
   t.same(together.place(1, term('podAffinity', {}), client), alone);
 
+  const zoneless = cluster([node('a', 'east'), node('b', '', { labels: { [ZONE]: undefined } })]);
+  t.same(zoneless.place(1, on('b')), ['b']);
+  t.same(zoneless.place(1, term('podAffinity', {})), ['a'], 'a Pod in no zone starts no group');
+
   const podAffinityTerm = { labelSelector, topologyKey: ZONE };
   const affinity = { podAntiAffinity: { [PREFERRED]: [{ weight: 1, podAffinityTerm }] } };
   t.same(cluster().place(4, { affinity }), ['a', 'c', 'b', 'c']);

@@ -57,13 +57,14 @@ function attraction(
 ): (node: Node) => boolean {
   if (terms.length === 0) return () => true;
   const counts = selected(terms, view);
-  if (
-    counts.length === 0 &&
-    terms.every((term) => selectsPod(term, metadata, view.namespaceLabels))
-  ) {
+  const counters = terms.map(({ topologyKey }) => domainCounts(view, topologyKey, counts));
+  // A Pod on a Node without any of the keys starts no group.
+  const hasGroup = counters.some((countAt) =>
+    [...view.nodes.values()].some((node) => countAt(node) > 0),
+  );
+  if (!hasGroup && terms.every((term) => selectsPod(term, metadata, view.namespaceLabels))) {
     return (node) => terms.every(({ topologyKey }) => domainOf(node, topologyKey) !== undefined);
   }
-  const counters = terms.map(({ topologyKey }) => domainCounts(view, topologyKey, counts));
   return (node) => counters.every((countAt) => countAt(node) > 0);
 }
 
