@@ -12,7 +12,9 @@ import { SeededRandom, type Random } from '../../../base/ports/random';
 import { startKeelson } from '../../../testing';
 import { missingPrograms, runDuringTest } from '../../launch/programs';
 
-const PODS = 400;
+/** kube-scheduler breaks ties at random, so a rare reason can take more than the minimum. */
+const PODS = { min: 400, max: 10_000 };
+const REASONS = 13;
 const HOST = 'kubernetes.io/hostname';
 const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution';
 const APPS = ['a', 'b', 'c'];
@@ -120,7 +122,7 @@ void t.test('decisions and reasons match those of kube-scheduler', { skip }, asy
   const placed: Pod[] = [];
   const reasons = new Set<string>();
   const isDecided = (pod: Pod) => conditionOf(pod, 'PodScheduled');
-  for (let i = 0; i < PODS; i++) {
+  for (let i = 0; i < (reasons.size < REASONS ? PODS.max : PODS.min); i++) {
     const created = await k.apply<Pod>(randomPod(random, `pod-${i}`));
     const pod = await k.waitFor<Pod>(created, isDecided, { timeoutMs: 60_000 });
     const [message = ''] = /^.*?\.(?= |$)/.exec(isDecided(pod)?.message ?? '') ?? [];
@@ -134,7 +136,7 @@ void t.test('decisions and reasons match those of kube-scheduler', { skip }, asy
       placements.delete(old.metadata.name);
     }
   }
-  t.equal(reasons.size, 13, [...reasons].join('\n'));
+  t.equal(reasons.size, REASONS, [...reasons].join('\n'));
   await stopScheduler();
   await k.stop();
 });
