@@ -133,7 +133,7 @@ async function assemble(
     ...{ network, originOf, clientUrls },
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
-    engines: new LevelHome({ disk, root: directory, logger, quotaBytes, ...level }),
+    engines: new LevelHome({ disk, root: directory, clock, logger, quotaBytes, ...level }),
     logger,
   });
   defer(() => replica.close());

@@ -1,12 +1,13 @@
 /** Runs the conformance suite on both engines, then tests what is specific to each. */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync } from 'node:fs';
+import { existsSync, mkdtempSync } from 'node:fs';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { Level } from 'level';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { RealDisk } from '../../base/node';
+import { RealClock, RealDisk } from '../../base/node';
 import { engineConformance } from './conformance';
 import { openLevelEngine } from './level-engine';
 import { LevelFiles } from './level-files';
@@ -170,6 +171,31 @@ t.test('writes resume during a flush as soon as LevelDB has a new log (S4)', asy
   const again = await openLevelEngine({ directory });
   for (const key of ['before', 'beside']) t.ok(again.getSync(utf8(key)), key);
   await again.close();
+});
+
+t.test("a reclaim's flush ends before its merges, even if nothing more is written", async (t) => {
+  const level = Level.prototype as unknown as { compactRange: (...keys: unknown[]) => unknown };
+  const { compactRange } = level;
+  let endMerges = () => {};
+  const merges = new Promise<void>((resolve) => (endMerges = resolve));
+  t.teardown(() => (level.compactRange = compactRange));
+  level.compactRange = function (...keys) {
+    return Promise.all([compactRange.apply(this, keys), merges]);
+  };
+  const directory = freshDirectory();
+  const disk = new RealDisk(root);
+  const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
+  const engine = await openLevelEngine({ directory, files, clock: new RealClock() });
+  const batch = engine.batch();
+  batch.put(utf8('a'), randomBytes(8_000_000));
+  await batch.write();
+  const [old = ''] = await files.logs();
+  const onFlushed = () => {
+    t.notOk(existsSync(join(directory, old)), 'the old log is gone');
+    endMerges();
+  };
+  await engine.reclaim({ start: utf8('a') }, () => undefined, onFlushed);
+  await engine.close();
 });
 
 t.test('a flush empties the log of LevelDB (S4)', async (t) => {

@@ -11,6 +11,7 @@
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
+import { delay, type Clock } from '../../base/ports/clock';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { damagedState } from '../errors';
 import type {
@@ -54,12 +55,11 @@ const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
  * syncs the rest, has little to do.
  */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
-/** How often a flush polls for LevelDB's new log (0.1 s or more) before waiting for its end. */
-const LOOKS_MAX = 1_000;
+/** Writes wait for LevelDB's new log, so this many polls for it (0.1 s or more) have no pause. */
+const QUICK_POLLS = 1_000;
+const POLL_INTERVAL_MS = 25;
 /** Each holds one of libuv's threads while it waits for a merge, and there may be only four. */
 const COMPACTIONS_MAX = 3;
-/** A running flush is checked for completion each time this many bytes were written. */
-const BYTES_PER_LOOK = 1024 * 1024;
 
 /** The directory and tuning of a LevelDB engine. */
 export interface LevelEngineOptions {
@@ -72,10 +72,14 @@ export interface LevelEngineOptions {
   readonly cacheBytes?: number;
   /**
    * Direct access to the same directory, for recovery and table checks. With it, a flush lets
-   * writes resume once LevelDB has started a new log, and finishes when the old log is deleted.
-   * Without it, a flush waits for LevelDB's callback, which comes only after any running merge.
+   * writes resume once LevelDB has started a new log.
    */
   readonly files?: LevelFiles;
+  /**
+   * With it and `files`, a flush that overlaps writes finishes when the old log is deleted.
+   * Otherwise it waits for LevelDB's callback, which comes only after any running merge.
+   */
+  readonly clock?: Clock;
   /** The process's limit on file descriptors, of which `checkUsedFiles` holds a share. */
   readonly openFilesLimit?: number;
   /** Called when a batch write starts. The returned function is called when it ends. */
@@ -146,9 +150,7 @@ class LevelEngine implements KvEngine {
   #writesInFlight = 0;
   #flushes = 0;
   #hasNewLog = false;
-  /** Set during a flush that overlaps writes: checks whether the flush has finished. */
-  #lookForEnd: (() => void) | undefined;
-  #nextLookBytes = 0;
+  #isFlushing = false;
 
   constructor(database: Database, options: LevelEngineOptions) {
     this.#database = database;
@@ -251,7 +253,6 @@ class LevelEngine implements KvEngine {
           this.#garbage.add(bytes);
           this.#writesInFlight -= 1;
         }
-        if (this.#unflushedBytes >= this.#nextLookBytes) this.#lookForEnd?.();
       },
     };
   }
@@ -295,54 +296,50 @@ class LevelEngine implements KvEngine {
     onRoom?: () => void,
   ): Promise<{ readonly compacted: Promise<void> }> {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
-    assert(this.#lookForEnd === undefined, 'one flush at a time');
+    assert(!this.#isFlushing, 'one flush at a time');
     await this.#snapshots.age();
-    const before = await this.#logs();
+    const before = (await this.#options.files?.logs()) ?? [];
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
     const compacted = this.#database
       .compactRange(start, end)
       .finally(() => void this.#compactions.delete(compacted));
     this.#compactions.add(compacted);
-    await Promise.race([compacted, this.#newLog(before)]);
+    const isOld = (name: string): boolean => before.includes(name);
+    await this.#pollLogs(compacted, (logs) => !logs.every(isOld), QUICK_POLLS);
+    this.#isFlushing = true;
     this.#flushingBytes = this.#unflushedBytes;
     this.#unflushedBytes = 0;
     this.#unsyncedBytes = 0;
     this.#hasNewLog = true;
     onRoom?.();
-    await Promise.race([compacted, this.#endOf(before)]);
-    this.#lookForEnd = undefined;
+    // LevelDB deletes a log when all of it is in synced tables, also in the middle of a merge.
+    await (onRoom ? this.#pollLogs(compacted, (logs) => !logs.some(isOld)) : compacted);
+    this.#isFlushing = false;
     this.#flushingBytes = 0;
     if (this.#compactions.size >= COMPACTIONS_MAX) await Promise.race(this.#compactions);
     return { compacted };
   }
 
-  /** Resolves once LevelDB writes to a new log; never, if that is unobservable or takes long. */
-  async #newLog(before: readonly string[]): Promise<void> {
-    for (let looks = 0; looks < LOOKS_MAX && before.length > 0; looks++) {
-      const logs = await this.#logs();
-      if (logs.some((name) => !before.includes(name))) return;
-    }
-    await new Promise(() => undefined);
-  }
-
-  /** LevelDB deletes a log when all of it is in synced tables, also in the middle of a merge. */
-  #endOf(oldLogs: readonly string[]): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const look = async (): Promise<void> => {
-        const logs = await this.#logs();
-        if (oldLogs.length > 0 && !logs.some((name) => oldLogs.includes(name))) resolve();
-      };
-      this.#nextLookBytes = BYTES_PER_LOOK;
-      this.#lookForEnd = () => {
-        this.#nextLookBytes = this.#unflushedBytes + BYTES_PER_LOOK;
-        look().catch(reject);
-      };
-    });
-  }
-
-  async #logs(): Promise<readonly string[]> {
-    return (await this.#options.files?.logs()) ?? [];
+  /** Resolves once LevelDB's logs meet a condition, and at the latest with `compacted`. */
+  async #pollLogs(
+    compacted: Promise<void>,
+    isMet: (logs: readonly string[]) => boolean,
+    quickPolls = 0,
+  ): Promise<void> {
+    const { files, clock } = this.#options;
+    const stop = new AbortController();
+    const poll = async (): Promise<void> => {
+      for (let polls = 0; files !== undefined; polls++) {
+        if (polls >= quickPolls) {
+          if (clock === undefined) break;
+          await delay(clock, POLL_INTERVAL_MS, stop.signal);
+        }
+        if (stop.signal.aborted || isMet(await files.logs())) return;
+      }
+      await compacted;
+    };
+    await Promise.race([compacted, poll()]).finally(() => stop.abort());
   }
 
   async checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {

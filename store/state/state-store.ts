@@ -126,6 +126,7 @@ export class StateStore {
     this.upkeep = new StateUpkeep({
       ...common,
       compactor: this.#compactor,
+      flusher,
       sweeper: this.sweeper,
       reclaimer,
       export: () => this.export(),

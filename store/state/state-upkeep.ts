@@ -5,6 +5,7 @@ import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
 import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter } from '../mvcc';
 import type { Compactor } from './compactor';
+import type { Flusher } from './flusher';
 import { scrubState } from './integrity/scrub';
 import type { Reclaimer } from './reclaimer';
 import type { StateExport } from './snapshot/state-export';
@@ -16,6 +17,7 @@ export interface StateUpkeepOptions {
   /** Serializes work with the state's applies. */
   readonly serial: Serial;
   readonly compactor: Compactor;
+  readonly flusher: Flusher;
   readonly sweeper: Sweeper;
   readonly reclaimer: Reclaimer;
   readonly export: () => StateExport;
@@ -101,6 +103,8 @@ export class StateUpkeep {
 
   /** Flushes the state, unless it was closed or replaced. */
   async flush(): Promise<void> {
+    // Waiting for an earlier flush inside the queue would keep applies waiting too.
+    await this.#options.flusher.idle();
     if (!this.#options.isClosed()) await this.#options.flush();
   }
 

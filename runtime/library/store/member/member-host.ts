@@ -84,6 +84,7 @@ export class MemberHost {
     const disk = await takeDirectory(plan, defer);
     const network = (this.#network = new MemberNetwork(plan));
     const engines = new LevelHome({
+      clock,
       disk,
       root,
       quotaBytes: config.quotaBytes,
