@@ -312,3 +312,40 @@ t.test('the stand-in for cert-manager', async (t) => {
     t.match(await ready(`${CERTIFICATES}/late`), { status: 'True' });
   });
 });
+
+t.test('a signer with only the members of 0.4.0 still issues through a CA', async (t) => {
+  const certManager: typeof certificateIssuer = {
+    issue: (...given) => certificateIssuer.issue(...given),
+    fits: (...given) => certificateIssuer.fits(...given),
+    inspect(pair) {
+      const found = certificateIssuer.inspect(pair);
+      return found && { isCa: found.isCa, notAfterMs: found.notAfterMs };
+    },
+  };
+  const { client, idle } = await startSimulation(t, {
+    controllers: [],
+    workloads: { certManager },
+  });
+  const subject = { commonName: 'a', privateKey: { algorithm: 'ECDSA' } };
+  for (const [kind, name, spec] of [
+    ['Issuer', 'self', { selfSigned: {} }],
+    [
+      'Certificate',
+      'ca',
+      { ...subject, secretName: 'ca', isCA: true, issuerRef: { name: 'self' } },
+    ],
+    ['Issuer', 'ca', { ca: { secretName: 'ca' } }],
+    ['Certificate', 'leaf', { ...subject, secretName: 'leaf', issuerRef: { name: 'ca' } }],
+  ] as const) {
+    const body = { apiVersion: 'cert-manager.io/v1', kind, metadata: { name }, spec };
+    await client.send({ method: 'POST', path: `${HERE}/${kind.toLowerCase()}s`, body });
+    await idle();
+  }
+  t.match(await client.find(`${CERTIFICATES}/leaf`), {
+    status: { conditions: [{ status: 'True' }] },
+  });
+  t.equal(
+    secretText(await client.find(`${SECRET_PATH}/leaf`), 'ca.crt'),
+    secretText(await client.find(`${SECRET_PATH}/ca`), 'tls.crt'),
+  );
+});

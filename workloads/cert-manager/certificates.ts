@@ -59,10 +59,13 @@ export async function reconcileCertificate(step: Step, object: KubernetesObject)
     validity.notAfterMs > nowMs
   ) {
     if (!hasMetadata(secret, metadata)) return writeSecret(step, object, secret, { metadata });
+    const { notBeforeMs, notAfterMs } = validity;
     return writeStatus(step, subject, READY, {
-      notBefore: formatTime(validity.notBeforeMs),
-      notAfter: formatTime(validity.notAfterMs),
-      renewalTime: formatTime(renewalMsOf(object, validity)),
+      notAfter: formatTime(notAfterMs),
+      ...(notBeforeMs !== undefined && {
+        notBefore: formatTime(notBeforeMs),
+        renewalTime: formatTime(renewalMsOf(object, { notBeforeMs, notAfterMs })),
+      }),
       revision: Number(revision) || 1,
     });
   }
@@ -130,6 +133,11 @@ async function issuerOf(step: Step, { metadata, spec }: KubernetesObject): Promi
 
 /** Of `ca.crt`, which may be a bundle, cert-manager reads only the first certificate. */
 function chainOf({ pki }: Step, ca: KubernetesObject): Chain | undefined {
+  if (pki.chain === undefined) {
+    const stored = secretText(ca, 'tls.crt');
+    const top = secretText(ca, 'ca.crt') || stored;
+    return { intermediates: stored === top ? [] : [stored], top };
+  }
   const blocks = (key: string): readonly string[] =>
     secretText(ca, key).match(PEM_CERTIFICATE) ?? [];
   return pki.chain([...blocks('tls.crt'), ...blocks('ca.crt').slice(0, 1)]);

@@ -75,7 +75,6 @@ export class FakeRuntime implements PodRuntime {
         this.volumes.set(`${pod.name}/${name}`, files);
         return Promise.resolve();
       },
-      shareVolume: () => () => Promise.resolve(),
       start: (launch) => this.duringStart().then(() => this.#start(pod, launch)),
       apiAddress: () => Promise.resolve('[::1]:6443'),
       connect: (port) => {

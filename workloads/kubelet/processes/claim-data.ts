@@ -38,8 +38,9 @@ export class ClaimData {
     this.#volumeOf = (key) => volumes.get(claims.get(key)?.spec.volumeName ?? '');
   }
 
-  /** Gives a Pod's volume the files of its claim. Throws unless that is bound. */
-  mount(pod: Pod, use: { volume: string; name: string }, sandbox: PodSandbox): void {
+  /** Gives a Pod's volume the files of its claim. Rejects unless that is bound. */
+  async mount(pod: Pod, use: { volume: string; name: string }, sandbox: PodSandbox): Promise<void> {
+    if (sandbox.shareVolume === undefined) return sandbox.writeVolume(use.volume);
     const volume = this.#volumeOf(keyIn(pod.metadata.namespace, use.name));
     if (volume === undefined) throw new Error(`claim "${use.name}" has no PersistentVolume`);
     const { uid } = volume.metadata;

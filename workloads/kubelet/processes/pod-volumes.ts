@@ -47,7 +47,7 @@ export class PodVolumes {
       const files = volumeFiles(volume, { ...parts, tokenOf: this.#tokens.tokenOf });
       if (this.#written.has(name) && isDeepStrictEqual(this.#written.get(name), files)) return;
       const claim = claimsOf(parts.pod).find((use) => use.volume === name);
-      if (claim !== undefined) this.#claims.mount(parts.pod, claim, this.#sandbox);
+      if (claim !== undefined) await this.#claims.mount(parts.pod, claim, this.#sandbox);
       else await this.#sandbox.writeVolume(name, files);
       this.#written.set(name, files);
       return undefined;
