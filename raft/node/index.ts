@@ -1,5 +1,4 @@
 /** The driver of one member. */
-export { applyWholeLog } from './apply-whole-log';
 export type { DiskState } from './disk-health';
 export type { Leadership } from './leadership';
 export type { RaftNodeOptions, RaftNodeStatus } from './options';

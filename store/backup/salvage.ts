@@ -1,6 +1,7 @@
 /** Writes a snapshot of all that a stopped member has, in its state and in its WAL (S62). */
 import { CommandError } from '../../base/failure';
-import { applyWholeLog, openWal, type Index, type SnapshotMeta } from '../../raft';
+import { openWal, type Index, type SnapshotMeta } from '../../raft';
+import { applyWholeLog } from '../../raft/node/apply-whole-log';
 import type { MemberAddress } from '../membership';
 import { Applier, isLogDeferred } from '../replica';
 import { StateStore, type StateExport } from '../state';

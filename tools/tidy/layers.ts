@@ -105,8 +105,9 @@ export const OPEN_FOLDERS: readonly string[] = [
   'apiserver/registry/resources/validation',
 ];
 
-/** Files that their folder's index omits on purpose, so that not every importer loads them. */
+/** Files that their folder's index omits on purpose, so that not every importer gets them. */
 export const SIDE_DOORS: readonly string[] = [
+  'raft/node/apply-whole-log.ts',
   'raft/service/member-table.ts',
   'store/engine/level-engine.ts',
   'store/engine/level-home.ts',
