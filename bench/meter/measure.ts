@@ -15,7 +15,7 @@ export interface ProcessWork extends Reading, Partial<KernelCounts> {
   readonly cpuSeconds: number;
 }
 
-/** The work of a role's processes during one load. */
+/** The work of a role's processes during one load. Repeated loads have the same title. */
 export interface RoleWork {
   readonly title: string;
   readonly requests: number;
@@ -28,9 +28,10 @@ export interface Run extends Launch {
   readonly inFlight: number;
 }
 
-const COLD_REQUESTS = 500;
+const REQUESTS = 500;
 const WARM_UP = { requests: 5_000, inFlight: 4 };
-const WARM_REQUESTS = 2_000;
+/** A scrub or a flush falls into some of them, and their median leaves it out. */
+const WARM_LOADS = { traced: 3, untraced: 7 };
 
 /** The work for the first requests of a new cluster, and for some after a warm-up. */
 export async function measureWork(
@@ -42,7 +43,7 @@ export async function measureWork(
   process.env['KEELSON_PROBE'] = JSON.stringify({ directory, isTraced } satisfies ProbeSettings);
   const probe = `--require=${builtPath('bench/meter/probe.ts')}`;
   const subject = await start({ command, node: [...node, probe] });
-  const count = async (phase: string, requests: number): Promise<RoleWork[]> => {
+  const count = async (phase: string, requests = REQUESTS): Promise<RoleWork[]> => {
     const roles = Object.entries(subject.roles).map(async ([role, pids]) => {
       const stops = await Promise.all(pids.map((pid) => startCounts(directory, pid, isTraced)));
       return { title: `${phase}, ${role}`, stops };
@@ -55,10 +56,13 @@ export async function measureWork(
     return Promise.all(stopped);
   };
   try {
-    const cold = await count('cold', COLD_REQUESTS);
+    const loads = await count('cold');
     // Traced code is never optimized.
     if (!isTraced) await runLoad(subject.request, WARM_UP);
-    return [...cold, ...(await count('warm', isTraced ? COLD_REQUESTS : WARM_REQUESTS))];
+    for (let i = 0; i < WARM_LOADS[isTraced ? 'traced' : 'untraced']; i++) {
+      loads.push(...(await count('warm')));
+    }
+    return loads;
   } finally {
     await subject.close();
     await workspace.close();

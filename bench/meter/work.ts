@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { ALL_RELEASES, releasedCommand } from '../../cluster-test/upgrade/release';
+import { percentile } from '../harness/workload';
 import { functionsOf, isOwn, listCalls, sumCalls } from './function-calls';
 import { measureWork, type ProcessWork, type RoleWork } from './measure';
 import { WORK_PARTS } from './subjects';
@@ -48,9 +49,9 @@ export async function benchWork(
       const traced = await run(true);
       const untraced = listsFunctions ? [] : await run(false);
       printRow(`\n${part}: ${name}`, Object.keys({ ...TRACED, ...UNTRACED }));
-      for (const [i, role] of traced.entries()) {
-        printRow(role.title, [...cellsOf(TRACED, role), ...cellsOf(UNTRACED, untraced[i])]);
-        if (!listsFunctions || role.title.startsWith('cold')) continue;
+      for (const [title, role] of new Map(traced.map((each) => [each.title, each]))) {
+        printRow(title, [...cellsOf(TRACED, traced, title), ...cellsOf(UNTRACED, untraced, title)]);
+        if (!listsFunctions || title.startsWith('cold')) continue;
         console.log(listCalls(functionsOf(role.processes[0]?.scripts ?? []), role.requests));
       }
     }
@@ -63,12 +64,20 @@ function commandOf(name: string): string {
   return release === undefined ? resolve(name, 'dist/bin/keelson.js') : releasedCommand(release);
 }
 
-function cellsOf(columns: Columns, role: RoleWork | undefined): string[] {
-  const { processes = [], requests = 0 } = role ?? {};
+/** The medians over the loads with this title. */
+function cellsOf(columns: Columns, loads: readonly RoleWork[], title: string): string[] {
   return Object.values(columns).map((pick) => {
-    const total = processes.reduce((sum, work) => sum + (pick(work) ?? NaN), 0);
-    const mean = total / processes.length / requests;
-    return Number.isNaN(mean) ? '-' : mean.toFixed(mean < 100 ? 1 : 0);
+    const means = loads
+      .filter((load) => load.title === title)
+      .map(({ processes, requests }) => {
+        const total = processes.reduce((sum, work) => sum + (pick(work) ?? NaN), 0);
+        return total / processes.length / requests;
+      });
+    const median = percentile(
+      means.sort((a, b) => a - b),
+      0.5,
+    );
+    return Number.isNaN(median) ? '-' : median.toFixed(median < 100 ? 1 : 0);
   });
 }
 
