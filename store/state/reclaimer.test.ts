@@ -44,3 +44,22 @@ t.test('closing the state ends the wait', async (t) => {
   await pass;
   t.equal(pieces().length, 0);
 });
+
+t.test('a background flush that waits for an earlier one lets applies pass', async (t) => {
+  const bench = await Bench.open();
+  let endFlush = () => {};
+  const flushed = new Promise<void>((resolve) => (endFlush = resolve));
+  bench.engine.flush = (onRoom) => {
+    onRoom?.();
+    return flushed;
+  };
+  const flushes = [];
+  for (const key of ['a', 'b', 'c']) {
+    await t.resolves(bench.apply(put(key, '1')));
+    flushes.push(bench.store.upkeep.flush());
+    await setImmediate();
+  }
+  endFlush();
+  await Promise.all(flushes);
+  t.equal(bench.store.durableAppliedIndex(), bench.store.applied().index);
+});

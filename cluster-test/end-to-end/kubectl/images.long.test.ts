@@ -5,6 +5,7 @@ import { isPodReady, type Pod } from '../../../apiserver/controllers';
 import { startKeelson, type Keelson } from '../../../testing';
 import { LEVELS, testAt } from '../../../testing/images/test-support';
 import { findHelm, findKubectl, Kubectl, run } from '../../launch/kubectl';
+import { eventually } from '../../launch/process-cluster';
 
 const HOOK = `
 {{- define "hook" }}{ name: hook, annotations: { helm.sh/hook: pre-install, helm.sh/hook-weight: "{{ . }}" } }{{ end }}
@@ -82,7 +83,9 @@ for (const imageLevel of LEVELS) {
     const script = 'script=kubectl create secret generic cert --from-literal=key=PEM';
     t.has(await install('retries=0', script), { exitCode: 0 });
     t.match(await kubectl.ok(['logs', 'job/hook']), /^secret\/cert created/);
-    t.match(await kubectl.ok(['logs', 'deployment/op']), /^PEM at (127\.0|10\.96)\.0\.1/);
+    const log = () => kubectl.ok(['logs', 'deployment/op']);
+    await eventually('the Pod logs a line', async () => (await log()).includes(' at '));
+    t.match(await log(), /^PEM at (127\.0|10\.96)\.0\.1/);
   });
 }
 
