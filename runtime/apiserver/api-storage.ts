@@ -49,8 +49,8 @@ function replicas(
     random: random.fork('kv-client'),
     endpoints,
     followsMembers: true,
-    // Across machines a follower is the safer choice: it notices a partitioned leader sooner.
     waitsForInput: true,
+    // Across machines a follower is the safer choice: it notices a partitioned leader sooner.
     prefersLeader: options.endpoints === undefined,
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     logger,
