@@ -27,6 +27,8 @@ export interface FlushInterval {
 
 /** Runs flushes. Each starts between two applies, and finishes concurrently with later ones. */
 export class Flusher {
+  /** How many flushes have begun. */
+  begunCount = 0;
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
   readonly #due: FlushInterval;
@@ -79,6 +81,7 @@ export class Flusher {
     const engine = this.#engine;
     if (flush === undefined && isSame && engine.unflushedBytes < SAME_INDEX_BYTES_MIN) return;
     this.#begun = applied;
+    this.begunCount += 1;
     await new Promise<void>((resolve, reject) => {
       const flushing = flush ? flush(resolve) : engine.flush(resolve);
       this.#ending = flushing.then(() => this.#finish(applied));

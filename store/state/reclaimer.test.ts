@@ -56,7 +56,7 @@ t.test('a background flush that waits for an earlier one lets applies pass', asy
   const flushes = [];
   for (const key of ['a', 'b', 'c']) {
     await t.resolves(bench.apply(put(key, '1')));
-    flushes.push(bench.store.upkeep.flush());
+    flushes.push(bench.store.upkeep.flush(), bench.store.upkeep.flush());
     await setImmediate();
   }
   endFlush();

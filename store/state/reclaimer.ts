@@ -6,11 +6,10 @@
  * Each piece also rewrites all of level 1, and has priority over the merges that drain that level.
  * Pieces in a row would let it grow until writes stall, so each waits for those merges first.
  */
-import type { Serial } from '../../base/async/serial';
 import { delay, type Clock } from '../../base/ports/clock';
 import { writeAgain, type EngineRange, type KvEngine } from '../engine';
 import type { AppliedRecord } from '../mvcc';
-import type { Flusher } from './flusher';
+import { betweenFlushes, type FlushingState } from './between-flushes';
 import type { ReadViews } from './read/read-view';
 import type { StateExport } from './snapshot/state-export';
 
@@ -25,15 +24,11 @@ const BACKLOG_WAIT_MS_MAX = 30_000;
 const BACKLOG_POLL_MS = 100;
 
 /** The parts of a state that it works on. */
-export interface ReclaimerOptions {
+export interface ReclaimerOptions extends FlushingState {
   readonly engine: KvEngine;
-  /** Serializes work with the state's applies. */
-  readonly serial: Serial;
-  readonly flusher: Flusher;
   readonly clock: Clock | undefined;
   readonly views: Pick<ReadViews, 'close'>;
   readonly applied: () => AppliedRecord;
-  readonly isClosed: () => boolean;
 }
 
 /** Reclaims the ranges of one state. */
@@ -72,7 +67,7 @@ export class Reclaimer {
       return flusher.begin(applied(), (onRoom) => engine.flush(onRoom));
     };
     // A failure stays in the queue or the flusher, and so fails a later apply.
-    this.#betweenFlushes(flush).catch(() => undefined);
+    betweenFlushes(this.#options, flush).catch(() => undefined);
   }
 
   /**
@@ -105,8 +100,8 @@ export class Reclaimer {
         merging.then(resolve, reject);
       });
     // Deletes that are only in the overlay would be pinned by the view for the next read.
-    await this.#betweenFlushes(() => flusher.begin(applied()));
-    await this.#betweenFlushes(async () => {
+    await betweenFlushes(this.#options, () => flusher.begin(applied()));
+    await betweenFlushes(this.#options, async () => {
       const { start, end = start } = piece;
       // This makes a table that overlaps the whole piece.
       if (mode === 'rewrite') await writeAgain(engine, [start, end]);
@@ -124,11 +119,5 @@ export class Reclaimer {
       if (clock === undefined || isClosed() || !engine.hasMergeBacklog()) return;
       await delay(clock, BACKLOG_POLL_MS);
     }
-  }
-
-  async #betweenFlushes(job: () => Promise<void>): Promise<void> {
-    const { serial, flusher, isClosed } = this.#options;
-    await flusher.idle();
-    if (!isClosed()) await serial.run(job);
   }
 }

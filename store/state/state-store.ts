@@ -130,7 +130,7 @@ export class StateStore {
       sweeper: this.sweeper,
       reclaimer,
       export: () => this.export(),
-      flush: () => this.flush(),
+      applied: () => this.#applied,
     });
   }
 

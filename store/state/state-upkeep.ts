@@ -1,28 +1,23 @@
 /** State maintenance: scrubbing, reclaiming space, and marking a state as corrupt. */
-import type { Serial } from '../../base/async/serial';
 import type { KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
-import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter } from '../mvcc';
+import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter, type AppliedRecord } from '../mvcc';
 import type { Compactor } from './compactor';
-import type { Flusher } from './flusher';
+import { betweenFlushes, type FlushingState } from './between-flushes';
 import { scrubState } from './integrity/scrub';
 import type { Reclaimer } from './reclaimer';
 import type { StateExport } from './snapshot/state-export';
 import type { Sweeper } from './sweep/sweeper';
 
 /** The parts of a state that it works on. */
-export interface StateUpkeepOptions {
+export interface StateUpkeepOptions extends FlushingState {
   readonly engine: KvEngine;
-  /** Serializes work with the state's applies. */
-  readonly serial: Serial;
   readonly compactor: Compactor;
-  readonly flusher: Flusher;
   readonly sweeper: Sweeper;
   readonly reclaimer: Reclaimer;
   readonly export: () => StateExport;
-  readonly flush: () => Promise<void>;
-  readonly isClosed: () => boolean;
+  readonly applied: () => AppliedRecord;
 }
 
 /** The namespaces that hold the values and their history. */
@@ -103,9 +98,9 @@ export class StateUpkeep {
 
   /** Flushes the state, unless it was closed or replaced. */
   async flush(): Promise<void> {
-    // Waiting for an earlier flush inside the queue would keep applies waiting too.
-    await this.#options.flusher.idle();
-    if (!this.#options.isClosed()) await this.#options.flush();
+    const { flusher, applied } = this.#options;
+    await betweenFlushes(this.#options, () => flusher.begin(applied()));
+    await flusher.idle();
   }
 
   /** Frees the space of removed records, while applies and reads continue. */
