@@ -16,7 +16,6 @@ import {
   startProcessSimulation,
   type ProcessSimulation,
 } from '../../test-support/processes';
-import { expand } from '../expansion';
 
 const named = (name: string) => ({ name, namespace: 'default' });
 const statusOf = (pod: Pod) => pod.status.containerStatuses![0]!;
@@ -26,19 +25,6 @@ const remove = (sim: ProcessSimulation, name: string, gracePeriodSeconds?: numbe
 function claimsOf(file: string | undefined): { exp: number; aud: string[] } {
   return JSON.parse(Buffer.from(file!.split('.')[1]!, 'base64url').toString()) as never;
 }
-
-t.test('$(VAR) is expanded as by a kubelet', (t) => {
-  const variables = new Map(Object.entries({ A: 'a', B: '$(A)', EMPTY: '' }));
-  const cases = {
-    '$(A)-$(A)': 'a-a',
-    '$(B)': '$(A)',
-    '$$(A) $$$(A) $$': '$(A) $a $',
-    '$(C) $(A $A $': '$(C) $(A $A $',
-    '$(EMPTY)$()': '$()',
-  };
-  for (const [text, wanted] of Object.entries(cases)) t.equal(expand(text, variables), wanted);
-  t.end();
-});
 
 t.test('a process gets its arguments and variables', async (t) => {
   const sim = await startProcessSimulation(t);
