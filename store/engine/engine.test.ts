@@ -198,6 +198,21 @@ t.test("a reclaim's flush ends before its merges, even if nothing more is writte
   await engine.close();
 });
 
+t.test('a flush outlasts polls that find no free file descriptor', async (t) => {
+  const directory = freshDirectory();
+  const disk = new RealDisk(root);
+  const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
+  const engine = await openLevelEngine({ directory, files, clock: new RealClock() });
+  const before = await files.logs();
+  const error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  let calls = 0;
+  files.logs = () => (calls++ === 0 ? Promise.resolve(before) : Promise.reject(error));
+  await engine.flush(() => undefined);
+  t.ok(calls > 1);
+  t.notOk(existsSync(join(directory, before[0]!)), 'the old log is gone');
+  await engine.close();
+});
+
 t.test('a flush empties the log of LevelDB (S4)', async (t) => {
   const directory = freshDirectory();
   const engine = await openLevelEngine({ directory });

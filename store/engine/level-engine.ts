@@ -27,7 +27,7 @@ import type {
 import { LevelCursor } from './level-cursor';
 import { openError, readError } from './level-errors';
 import { codeOf, type LevelFiles } from './level-files';
-import { LevelGuard } from './level-guard';
+import { LevelGuard, isOutOfDescriptors } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
 import { splitAtTables } from './level-manifest';
 import { recoverLevelFiles } from './level-recovery';
@@ -335,7 +335,11 @@ class LevelEngine implements KvEngine {
           if (clock === undefined) break;
           await delay(clock, POLL_INTERVAL_MS, stop.signal);
         }
-        if (stop.signal.aborted || isMet(await files.logs())) return;
+        try {
+          if (stop.signal.aborted || isMet(await files.logs())) return;
+        } catch (error) {
+          if (!isOutOfDescriptors(error)) throw error;
+        }
       }
       await compacted;
     };

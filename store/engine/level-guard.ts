@@ -144,6 +144,7 @@ export class LevelGuard {
   }
 }
 
-function isOutOfDescriptors(error: unknown): boolean {
+/** Whether the process or the system has reached its limit on open files. */
+export function isOutOfDescriptors(error: unknown): boolean {
   return codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE';
 }

@@ -1,7 +1,10 @@
 /** Goal: reclaiming gives way to the engine's own merges, but neither forever nor at a stop. */
 import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
+import { Serial } from '../../base/async/serial';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { betweenFlushes } from './between-flushes';
+import { Reclaimer } from './reclaimer';
 import { Bench, put } from './test-support';
 
 async function startBehind(t: Test) {
@@ -62,4 +65,28 @@ t.test('a background flush that waits for an earlier one lets applies pass', asy
   endFlush();
   await Promise.all(flushes);
   t.equal(bench.store.durableAppliedIndex(), bench.store.applied().index);
+});
+
+t.test('readers that close together share one flush', async (t) => {
+  const begin = t.captureFn(() => Promise.resolve());
+  const reclaimer = new Reclaimer({
+    serial: new Serial(),
+    flusher: { begin, idle: () => Promise.resolve() },
+    views: { close: () => undefined },
+    applied: () => undefined,
+    isClosed: () => false,
+  } as never);
+  for (const flushes of [1, 2]) {
+    for (let readers = 0; readers < 5; readers++) reclaimer.freeUnpinned();
+    await setImmediate();
+    t.equal(begin.calls.length, flushes);
+  }
+});
+
+t.test('flushes without a pause do not starve a background flush', async (t) => {
+  const flusher = { begunCount: 0, idle: () => Promise.resolve(flusher.begunCount++) };
+  const state = { serial: new Serial(), flusher, isClosed: () => flusher.begunCount > 100 };
+  const job = t.captureFn(() => Promise.resolve());
+  await betweenFlushes(state as never, job);
+  t.equal(job.calls.length, 1);
 });

@@ -39,6 +39,7 @@ export class Reclaimer {
   /** The watches or shutdowns that wait for a sweep. While there is one, no piece waits. */
   waitingCallers = 0;
   readonly #options: ReclaimerOptions;
+  #isFreeingQueued = false;
 
   constructor(options: ReclaimerOptions) {
     this.#options = options;
@@ -61,8 +62,11 @@ export class Reclaimer {
 
   /** LevelDB deletes the files that a reader has pinned only at its next flush or merge. */
   freeUnpinned(): void {
+    if (this.#isFreeingQueued) return;
+    this.#isFreeingQueued = true;
     const { engine, flusher, views, applied } = this.#options;
     const flush = (): Promise<void> => {
+      this.#isFreeingQueued = false;
       views.close();
       return flusher.begin(applied(), (onRoom) => engine.flush(onRoom));
     };
