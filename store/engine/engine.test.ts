@@ -1,7 +1,7 @@
 /** Runs the conformance suite on both engines, then tests what is specific to each. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync } from 'node:fs';
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Level } from 'level';
@@ -10,7 +10,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../base/node';
 import { engineConformance } from './conformance';
 import { openLevelEngine } from './level-engine';
-import { LevelFiles } from './level-files';
+import { fileName, LevelFiles } from './level-files';
 import { showsMergeBacklog } from './level-stats';
 import { MemoryEngine } from './memory-engine';
 
@@ -198,7 +198,7 @@ t.test("a reclaim's flush ends before its merges, even if nothing more is writte
   await engine.close();
 });
 
-t.test('a flush outlasts polls that find no free file descriptor', async (t) => {
+t.test('a flush outlasts a poll that finds no free file descriptor', async (t) => {
   const directory = freshDirectory();
   const disk = new RealDisk(root);
   const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
@@ -206,10 +206,32 @@ t.test('a flush outlasts polls that find no free file descriptor', async (t) => 
   const before = await files.logs();
   const error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
   let calls = 0;
-  files.logs = () => (calls++ === 0 ? Promise.resolve(before) : Promise.reject(error));
+  const logs = files.logs.bind(files);
+  files.logs = () => (++calls === 2 ? Promise.reject(error) : logs());
   await engine.flush(() => undefined);
-  t.ok(calls > 1);
+  t.ok(calls > 2);
   t.notOk(existsSync(join(directory, before[0]!)), 'the old log is gone');
+  await engine.close();
+});
+
+t.test('a flush fails if LevelDB cannot create its next log (S4)', async (t) => {
+  const directory = freshDirectory();
+  const disk = new RealDisk(root);
+  const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
+  const engine = await openLevelEngine({ directory, files, clock: new RealClock() });
+  const before = await files.logs();
+  // Directories take the next names, and the listing omits them.
+  const taken = [1, 2, 3].map((step) => fileName(parseInt(before[0]!, 10) + step, 'log'));
+  for (const name of taken) await mkdir(join(directory, name));
+  const logs = files.logs.bind(files);
+  files.logs = async () => (await logs()).filter((name) => !taken.includes(name));
+  const batch = engine.batch();
+  batch.put(utf8('a'), utf8('1'));
+  await batch.write();
+  const onRoom = t.captureFn(() => undefined);
+  await t.rejects(engine.flush(onRoom), { message: /cannot create a log/ });
+  t.equal(onRoom.calls.length, 0);
+  t.ok(engine.unflushedBytes > 0);
   await engine.close();
 });
 

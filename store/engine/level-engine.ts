@@ -25,7 +25,7 @@ import type {
   KvEngine,
 } from './engine';
 import { LevelCursor } from './level-cursor';
-import { openError, readError } from './level-errors';
+import { noNewLog, openError, readError } from './level-errors';
 import { codeOf, type LevelFiles } from './level-files';
 import { LevelGuard, isOutOfDescriptors } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
@@ -298,7 +298,8 @@ class LevelEngine implements KvEngine {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(!this.#isFlushing, 'one flush at a time');
     await this.#snapshots.age();
-    const before = (await this.#options.files?.logs()) ?? [];
+    const { files, directory } = this.#options;
+    const before = (await files?.logs()) ?? [];
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
     const compacted = this.#database
@@ -307,6 +308,9 @@ class LevelEngine implements KvEngine {
     this.#compactions.add(compacted);
     const isOld = (name: string): boolean => before.includes(name);
     await this.#pollLogs(compacted, (logs) => !logs.every(isOld), QUICK_POLLS);
+    // `compactRange` hides errors. The next write reports a failed table, but not a failed log.
+    const hasEnded = !this.#compactions.has(compacted);
+    if (hasEnded && (await files?.logs())?.every(isOld) === true) throw noNewLog(directory);
     this.#isFlushing = true;
     this.#flushingBytes = this.#unflushedBytes;
     this.#unflushedBytes = 0;

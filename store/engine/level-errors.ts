@@ -25,6 +25,13 @@ export function openError(directory: string, error: unknown): StoreError {
   });
 }
 
+/** A flush did not begin. LevelDB does not say why. */
+export function noNewLog(directory: string): Error {
+  return new Error(
+    `LevelDB cannot create a log in ${directory}: check the free space and the limit on open files`,
+  );
+}
+
 /** Corruption that LevelDB found itself. */
 function damaged(directory: string, reason: string, error: unknown): StoreError {
   return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
