@@ -30,8 +30,8 @@ export interface Run extends Launch {
 
 const REQUESTS = 500;
 const WARM_UP = { requests: 5_000, inFlight: 4 };
-/** A scrub or a flush falls into some of them, and their median leaves it out. */
-const WARM_LOADS = { traced: 3, untraced: 7 };
+/** Enough that one of them has no scrub or flush. */
+const WARM_LOADS = { traced: 4, untraced: 7 };
 
 /** The work for the first requests of a new cluster, and for some after a warm-up. */
 export async function measureWork(

@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { ALL_RELEASES, releasedCommand } from '../../cluster-test/upgrade/release';
-import { percentile } from '../harness/workload';
 import { functionsOf, isOwn, listCalls, sumCalls } from './function-calls';
 import { measureWork, type ProcessWork, type RoleWork } from './measure';
 import { WORK_PARTS } from './subjects';
@@ -64,7 +63,7 @@ function commandOf(name: string): string {
   return release === undefined ? resolve(name, 'dist/bin/keelson.js') : releasedCommand(release);
 }
 
-/** The medians over the loads with this title. */
+/** The lowest counts among the loads with this title, since background work only adds. */
 function cellsOf(columns: Columns, loads: readonly RoleWork[], title: string): string[] {
   return Object.values(columns).map((pick) => {
     const means = loads
@@ -73,11 +72,8 @@ function cellsOf(columns: Columns, loads: readonly RoleWork[], title: string): s
         const total = processes.reduce((sum, work) => sum + (pick(work) ?? NaN), 0);
         return total / processes.length / requests;
       });
-    const median = percentile(
-      means.sort((a, b) => a - b),
-      0.5,
-    );
-    return Number.isNaN(median) ? '-' : median.toFixed(median < 100 ? 1 : 0);
+    const lowest = Math.min(...means);
+    return Number.isFinite(lowest) ? lowest.toFixed(lowest < 100 ? 1 : 0) : '-';
   });
 }
 
