@@ -13,7 +13,7 @@ import { judgeRevisionOrder } from '../fault-injection/check';
 import { KvLoad } from '../end-to-end/commands/kv-load';
 import { eventually, KEELSON, ProcessCluster } from '../launch/process-cluster';
 import { outputOf } from './command';
-import { ALL_RELEASES, LAST_RELEASE, releasedCommand } from './release';
+import { ALL_RELEASES, releasedCommand } from './release';
 
 const VALID = ['-f', join(__dirname, 'objects.yaml')];
 const INVALID = ['-f', join(__dirname, 'invalid-objects.yaml')];
@@ -40,7 +40,7 @@ async function checkObjects(t: Test, cluster: ProcessCluster, files: string[], e
   t.equal(await kubectl.ok(['get', ...files, '--ignore-not-found']), '', 'they can be deleted');
 }
 
-for (const release of isLongRun ? ALL_RELEASES : [LAST_RELEASE]) {
+for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-2)) {
   t.test(`what ${release} stored opens with the current code`, (t) =>
     openStoredData(
       t,
