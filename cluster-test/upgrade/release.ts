@@ -13,7 +13,7 @@ export const RELEASES = {
   '0.2.0': 'fa82535f',
   '0.3.0': 'ee17a937',
   '0.4.0': '64d42fb9',
-  '0.5.0': '27da169d',
+  '0.5.0': '56e9469f',
 } as const;
 
 /** A released version. */
