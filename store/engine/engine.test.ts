@@ -23,6 +23,14 @@ function freshDirectory(): string {
   return join(root, String(count));
 }
 
+async function openWithFiles() {
+  const directory = freshDirectory();
+  const disk = new RealDisk(root);
+  const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
+  const engine = await openLevelEngine({ directory, files, clock: new RealClock() });
+  return { directory, files, engine };
+}
+
 t.test('memory engine', (t) =>
   engineConformance(t, {
     create: () => Promise.resolve(new MemoryEngine()),
@@ -182,10 +190,7 @@ t.test("a reclaim's flush ends before its merges, even if nothing more is writte
   level.compactRange = function (...keys) {
     return Promise.all([compactRange.apply(this, keys), merges]);
   };
-  const directory = freshDirectory();
-  const disk = new RealDisk(root);
-  const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
-  const engine = await openLevelEngine({ directory, files, clock: new RealClock() });
+  const { directory, files, engine } = await openWithFiles();
   const batch = engine.batch();
   batch.put(utf8('a'), randomBytes(8_000_000));
   await batch.write();
@@ -199,10 +204,7 @@ t.test("a reclaim's flush ends before its merges, even if nothing more is writte
 });
 
 t.test('a flush outlasts a poll that finds no free file descriptor', async (t) => {
-  const directory = freshDirectory();
-  const disk = new RealDisk(root);
-  const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
-  const engine = await openLevelEngine({ directory, files, clock: new RealClock() });
+  const { directory, files, engine } = await openWithFiles();
   const before = await files.logs();
   const error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
   let calls = 0;
@@ -214,11 +216,17 @@ t.test('a flush outlasts a poll that finds no free file descriptor', async (t) =
   await engine.close();
 });
 
+t.test('a flush succeeds if it ends before its first poll', async (t) => {
+  const { files, engine } = await openWithFiles();
+  let calls = 0;
+  const logs = files.logs.bind(files);
+  files.logs = () => (++calls === 2 ? new Promise(() => undefined) : logs());
+  await t.resolves(engine.flush());
+  await engine.close();
+});
+
 t.test('a flush fails if LevelDB cannot create its next log (S4)', async (t) => {
-  const directory = freshDirectory();
-  const disk = new RealDisk(root);
-  const files = new LevelFiles({ disk, directory: basename(directory), location: directory });
-  const engine = await openLevelEngine({ directory, files, clock: new RealClock() });
+  const { directory, files, engine } = await openWithFiles();
   const before = await files.logs();
   // Directories take the next names, and the listing omits them.
   const taken = [1, 2, 3].map((step) => fileName(parseInt(before[0]!, 10) + step, 'log'));
