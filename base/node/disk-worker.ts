@@ -4,17 +4,13 @@
  * acknowledgement, and so cause an election. Synchronous calls are also cheaper: no queue, no
  * second trip between threads.
  *
- * A request costs one memory copy into shared memory and one futex wake; the response is one
- * message. Measured on 2 cores with Node 20, 300 B a batch: 40 µs CPU on both threads together
- * including the write, without the sync (a message each way: 48 to 57 µs).
- *
- *   control[0]  number of the last request: the worker sleeps on it
- *   control[1]  descriptor      control[2]  bytes used of the data block
- *   control[3]  offset, low 32 bits          control[4]  offset, high bits
- *   control[5]  1: sync after the write
+ * The threads share no memory. One buffer is transferred with each request and returns with its
+ * response, so only one of them can touch it at a time. A response carries the number of its
+ * request. Any other number fails this and every later write, which stops the member (R61):
+ * accepting it would acknowledge a write that is not on disk.
  */
 import type * as Fs from 'node:fs';
-import { Worker } from 'node:worker_threads';
+import { Worker, type MessagePort } from 'node:worker_threads';
 
 /** What one request may carry; longer writes take several, and the last one syncs. */
 const DATA_BYTES = 1024 * 1024;
@@ -31,13 +27,30 @@ interface Job {
   readonly reject: (error: Error) => void;
 }
 
+/** Asks the thread to write the first `length` bytes of `buffer`. */
+interface WriteRequest {
+  readonly number: number;
+  readonly fd: number;
+  readonly offset: number;
+  readonly length: number;
+  readonly mustSync: boolean;
+  readonly buffer: ArrayBuffer;
+}
+
+interface WriteResponse {
+  readonly number: number;
+  readonly buffer: ArrayBuffer;
+  readonly failure: { readonly code: string; readonly message: string } | undefined;
+}
+
 /** Writes and syncs on a dedicated thread, one request at a time. */
 export class DiskWorker {
-  readonly #control = new Int32Array(new SharedArrayBuffer(6 * 4));
-  readonly #data = new Uint8Array(new SharedArrayBuffer(DATA_BYTES));
   readonly #worker: Worker;
   readonly #waiting: Job[] = [];
   readonly #onSynced: ((seconds: number) => void) | undefined;
+  /** Detached while the thread has it. */
+  #buffer = new ArrayBuffer(DATA_BYTES);
+  #lastRequest = 0;
   #current: Job | undefined;
   #failure: Error | undefined;
 
@@ -47,21 +60,18 @@ export class DiskWorker {
     // The thread's code is the text of one self-contained function, so that it starts in
     // milliseconds and needs no path to itself, compiled or not.
     this.#worker = new Worker(
-      `(${runDiskWorker.toString()})(require('node:fs'), require('node:worker_threads'))`,
+      `(${runDiskWorker.toString()})(require('node:fs'), require('node:worker_threads').parentPort)`,
       {
         eval: true,
         name: 'disk',
         execArgv: [],
-        workerData: { control: this.#control, data: this.#data },
         resourceLimits: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 },
       },
     );
-    this.#worker.on(
-      'message',
-      (answer: { readonly code: string; readonly message: string } | null) => this.#finish(answer),
-    );
-    this.#worker.on('error', (error) => this.#fail(error));
-    this.#worker.on('exit', () => this.#fail(new Error('the WAL writer thread exited')));
+    this.#worker.on('message', (response: WriteResponse) => this.#finish(response));
+    this.#worker.on('messageerror', (error) => void this.#stop(error));
+    this.#worker.on('error', (error) => (this.#failure ??= error));
+    this.#worker.on('exit', () => this.#rejectAll());
     // The thread keeps the process alive only while a write is pending.
     this.#worker.unref();
   }
@@ -81,33 +91,34 @@ export class DiskWorker {
   }
 
   /** Stops the thread; pending writes fail. */
-  async close(): Promise<void> {
-    this.#fail(new Error('the disk was closed'));
-    await this.#worker.terminate();
+  close(): Promise<void> {
+    return this.#stop(new Error('the disk was closed'));
   }
 
   #start(job: Job): void {
     this.#current = job;
-    const control = this.#control;
+    const buffer = this.#buffer;
     const length = Math.min(DATA_BYTES, job.bytes.length - job.done);
     const offset = job.offset + job.done;
-    this.#data.set(
-      length === job.bytes.length ? job.bytes : job.bytes.subarray(job.done, job.done + length),
-    );
+    new Uint8Array(buffer).set(job.bytes.subarray(job.done, job.done + length));
     job.done += length;
-    control[1] = job.fd;
-    control[2] = length;
-    control[3] = offset | 0;
-    control[4] = Math.floor(offset / 2 ** 32);
-    control[5] = job.done === job.bytes.length ? 1 : 0;
-    Atomics.add(control, 0, 1);
-    Atomics.notify(control, 0);
+    const mustSync = job.done === job.bytes.length;
+    const number = ++this.#lastRequest;
+    const request: WriteRequest = { number, fd: job.fd, offset, length, mustSync, buffer };
+    this.#worker.postMessage(request, [buffer]);
   }
 
-  #finish(answer: { readonly code: string; readonly message: string } | null): void {
+  #finish({ number, buffer, failure }: WriteResponse): void {
+    if (this.#failure !== undefined) return;
     const job = this.#current;
-    if (job === undefined) return;
-    if (answer === null && job.done < job.bytes.length) {
+    if (job === undefined || number !== this.#lastRequest) {
+      const awaited = job === undefined ? 'none' : `request ${this.#lastRequest}`;
+      const message = `the WAL writer thread responded to request ${number}, but ${awaited} was pending`;
+      void this.#stop(new Error(message));
+      return;
+    }
+    this.#buffer = buffer;
+    if (failure === undefined && job.done < job.bytes.length) {
       this.#start(job);
       return;
     }
@@ -115,13 +126,25 @@ export class DiskWorker {
     this.#current = undefined;
     if (next === undefined) this.#worker.unref();
     else this.#start(next);
-    if (answer === null) job.resolve();
-    else job.reject(Object.assign(new Error(answer.message), { code: answer.code }));
-    if (answer === null) this.#onSynced?.((performance.now() - job.startMs) / 1_000);
+    if (failure !== undefined) {
+      job.reject(Object.assign(new Error(failure.message), { code: failure.code }));
+      return;
+    }
+    job.resolve();
+    this.#onSynced?.((performance.now() - job.startMs) / 1_000);
   }
 
-  #fail(error: Error): void {
-    this.#failure ??= error;
+  /**
+   * Pending writes fail only when the thread has exited. Before that, their callers could close a
+   * descriptor that it still writes to, and another file could take its number. Never rejects.
+   */
+  async #stop(reason: Error): Promise<void> {
+    this.#failure ??= reason;
+    await this.#worker.terminate();
+  }
+
+  #rejectAll(): void {
+    this.#failure ??= new Error('the WAL writer thread exited');
     const jobs = [this.#current, ...this.#waiting.splice(0)];
     this.#current = undefined;
     for (const job of jobs) job?.reject(this.#failure);
@@ -129,32 +152,21 @@ export class DiskWorker {
 }
 
 /** Runs in the thread. It is sent as text, so it may use only its parameters and built-ins. */
-function runDiskWorker(
-  fs: typeof Fs,
-  threads: {
-    readonly workerData: { readonly control: Int32Array; readonly data: Uint8Array };
-    readonly parentPort: { postMessage(answer: unknown): void };
-  },
-): void {
-  const { control, data } = threads.workerData;
-  let seen = 0;
-  for (;;) {
-    Atomics.wait(control, 0, seen);
-    seen = Atomics.load(control, 0);
-    let answer: { code: string; message: string } | null = null;
+function runDiskWorker(fs: typeof Fs, port: MessagePort): void {
+  port.on('message', ({ number, fd, offset, length, mustSync, buffer }: WriteRequest) => {
+    let failure: WriteResponse['failure'];
     try {
-      const fd = control[1] as number;
-      const length = control[2] as number;
-      const at = ((control[3] as number) >>> 0) + (control[4] as number) * 4294967296;
+      const data = new Uint8Array(buffer);
       let written = 0;
       while (written < length) {
-        written += fs.writeSync(fd, data, written, length - written, at + written);
+        written += fs.writeSync(fd, data, written, length - written, offset + written);
       }
-      if (control[5] === 1) fs.fdatasyncSync(fd);
+      if (mustSync) fs.fdatasyncSync(fd);
     } catch (error) {
-      const failure = error as { code?: string; message?: string };
-      answer = { code: failure.code ?? 'EIO', message: failure.message ?? String(error) };
+      const { code, message } = error as { code?: string; message?: string };
+      failure = { code: code ?? 'EIO', message: message ?? String(error) };
     }
-    threads.parentPort.postMessage(answer);
-  }
+    const response: WriteResponse = { number, buffer, failure };
+    port.postMessage(response, [buffer]);
+  });
 }

@@ -15,6 +15,7 @@ import {
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Worker } from 'node:worker_threads';
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../encoding/bytes';
 import { lockDirectory, type LockGuard } from './directory-lock';
@@ -86,7 +87,7 @@ t.test('log writes do not wait for the shared thread pool (R91)', async (t) => {
   await file.close();
 });
 
-t.test('a write longer than the block shared with the thread arrives whole', async (t) => {
+t.test("a write longer than the thread's buffer arrives whole", async (t) => {
   const { disk } = newDisk(t);
   const file = await disk.open('long', { create: true });
   const bytes = Uint8Array.from({ length: 2_500_001 }, (_, i) => (i * 31) & 0xff);
@@ -125,6 +126,36 @@ t.test('a failed write rejects with its code, and the thread keeps running (R61)
   await t.rejects(worker.writeAndSync(9999, 0, utf8('x')), { code: 'EBADF' });
   await worker.close();
   await t.rejects(worker.writeAndSync(9999, 0, utf8('x')), /the disk was closed/);
+});
+
+async function newWriter(t: Test) {
+  const fd = openSync(join(temporaryDirectory(t), 'log'), 'w');
+  const started = once(process, 'worker');
+  const writer = new DiskWorker();
+  t.teardown(() => writer.close().then(() => closeSync(fd)));
+  const [thread] = (await started) as [Worker];
+  return { writer, thread, write: () => writer.writeAndSync(fd, 0, utf8('x')) };
+}
+
+for (const isPending of [true, false]) {
+  const when = isPending ? 'during the next write' : 'between writes';
+  t.test(`a response repeated ${when} acknowledges nothing more (R61)`, async (t) => {
+    const { thread, write } = await newWriter(t);
+    const responded = once(thread, 'message');
+    await write();
+    const [first] = (await responded) as [object];
+    const pending = isPending ? [write(), write()] : [];
+    thread.emit('message', { ...first, buffer: new ArrayBuffer(1024) });
+    const reason = /responded to request 1, but (request 2|none) was pending/;
+    await Promise.all([...pending, write()].map((each) => t.rejects(each, reason)));
+  });
+}
+
+t.test('a write that a close interrupts fails only when its thread has exited', async (t) => {
+  const { writer, thread, write } = await newWriter(t);
+  const threadIdAtFailure = write().catch(() => thread.threadId);
+  await writer.close();
+  t.equal(await threadIdAtFailure, -1);
 });
 
 t.test('files are replaced whole, listed in byte order, moved and removed', async (t) => {
