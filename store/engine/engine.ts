@@ -73,6 +73,8 @@ export interface KvEngine {
    * well before the engine would start a new log file on its own (S4).
    */
   readonly unflushedBytes: number;
+  /** Set while a flush would have to wait for a merge, and resolves after that. Writes go on. */
+  readonly flushBlocker?: Promise<void> | undefined;
   /** Whether its own merges lag behind the writes. A {@link KvEngine.reclaim} would delay them. */
   hasMergeBacklog(): boolean;
   /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */

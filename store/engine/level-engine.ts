@@ -3,8 +3,8 @@
  *
  * A flush is one synced write and then a compaction of an empty range, which moves the memory table
  * into a synced table file (S4). The owner flushes while `unflushedBytes` is at most half of
- * `writeBufferBytes`, so that LevelDB rarely switches logs by itself. After a power cut,
- * `level-recovery.ts` leaves a prefix of the batches that were not flushed (S3).
+ * `writeBufferBytes`, so that LevelDB switches logs by itself only during a long merge. After a
+ * power cut, `level-recovery.ts` leaves a prefix of the batches that were not flushed (S3).
  *
  * Neither of LevelDB's checksum options can be reached from here: each record carries its own
  * (`mvcc/checked-record.ts`), and `level-files.ts` verifies LevelDB's.
@@ -137,6 +137,7 @@ async function rejectLocked(directory: string): Promise<void> {
 }
 
 class LevelEngine implements KvEngine {
+  flushBlocker: Promise<void> | undefined;
   readonly #database: Database;
   readonly #options: LevelEngineOptions;
   readonly #guard: LevelGuard | undefined;
@@ -297,15 +298,20 @@ class LevelEngine implements KvEngine {
   ): Promise<{ readonly compacted: Promise<void> }> {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(!this.#isFlushing, 'one flush at a time');
+    await this.flushBlocker;
     await this.#snapshots.age();
     const { files, directory } = this.#options;
-    const before = (await files?.logs()) ?? [];
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
+    // Listed only now: if the buffer was full, that write has started a log of its own.
+    const before = (await files?.logs()) ?? [];
     const compacted = this.#database
       .compactRange(start, end)
       .finally(() => void this.#compactions.delete(compacted));
-    this.#compactions.add(compacted);
+    if (this.#compactions.add(compacted).size >= COMPACTIONS_MAX) {
+      const unblock = (): void => (this.flushBlocker = undefined);
+      this.flushBlocker = Promise.race(this.#compactions).then(unblock, unblock);
+    }
     const isOld = (name: string): boolean => before.includes(name);
     await this.#pollLogs(compacted, (logs) => !logs.every(isOld), QUICK_POLLS);
     // `compactRange` hides errors. The next write reports a failed table, but not a failed log.
@@ -321,7 +327,6 @@ class LevelEngine implements KvEngine {
     await (onRoom ? this.#pollLogs(compacted, (logs) => !logs.some(isOld)) : compacted);
     this.#isFlushing = false;
     this.#flushingBytes = 0;
-    if (this.#compactions.size >= COMPACTIONS_MAX) await Promise.race(this.#compactions);
     return { compacted };
   }
 
@@ -365,7 +370,8 @@ class LevelEngine implements KvEngine {
     // Read first: a flush that ends meanwhile must count twice rather than not at all.
     const inMemory = this.#unflushedBytes + this.#flushingBytes;
     const tables = await this.#database.approximateSize(new Uint8Array(0), END_KEY);
-    return tables + inMemory;
+    // Of more than its two buffers hold, LevelDB has made tables by itself.
+    return tables + Math.min(inMemory, 2 * (this.#options.writeBufferBytes ?? WRITE_BUFFER_BYTES));
   }
 
   async close(): Promise<void> {

@@ -4,6 +4,7 @@
  * check at open starts at `meta.flushed`, so the journal is kept from the previous flush on.
  */
 import { assert } from '../../base/assert';
+import type { Serial } from '../../base/async/serial';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
 import {
@@ -19,69 +20,93 @@ const JOURNAL_TRIM = 500;
 /** More than a flush itself leaves behind in the usual case, which is not worth another. */
 const SAME_INDEX_BYTES_MIN = 64 * 1024;
 
-/** After how much a flush is due. */
-export interface FlushInterval {
-  readonly flushBytes: number;
-  readonly flushEntries: number;
+/** The parts of a state that its flusher works on. */
+export interface FlusherOptions {
+  readonly engine: KvEngine;
+  /** Serializes work with the state's applies. */
+  readonly serial: Serial;
+  readonly faults: FaultPoint;
+  /** After how much a flush is due. */
+  readonly due: { readonly flushBytes: number; readonly flushEntries: number };
+  readonly applied: () => AppliedRecord;
+  readonly isClosed: () => boolean;
 }
 
 /** Runs flushes. Each starts between two applies, and finishes concurrently with later ones. */
 export class Flusher {
-  /** How many flushes have begun. */
-  begunCount = 0;
+  readonly #options: FlusherOptions;
   readonly #engine: KvEngine;
-  readonly #faults: FaultPoint;
-  readonly #due: FlushInterval;
   readonly #writer = new RecordWriter();
+  /** Each flush serves the oldest, so that flushes without a pause cannot starve one. */
+  readonly #requests = new Set<KvEngine['flush'] | undefined>();
   #flushed: FlushedRecord;
   #trimmedFrom = journalKey(0);
   #begun: Pick<AppliedRecord, 'index' | 'fold'>;
   #ending: Promise<void> = Promise.resolve();
 
-  constructor(options: {
-    readonly engine: KvEngine;
-    readonly flushed: FlushedRecord;
-    readonly faults: FaultPoint;
-    readonly due: FlushInterval;
-  }) {
-    this.#due = options.due;
+  constructor(options: FlusherOptions, flushed: FlushedRecord) {
+    this.#options = options;
     this.#engine = options.engine;
-    this.#flushed = options.flushed;
-    this.#begun = options.flushed;
-    this.#faults = options.faults;
+    this.#flushed = flushed;
+    this.#begun = flushed;
   }
 
   get flushed(): FlushedRecord {
     return this.#flushed;
   }
 
-  /** Like {@link begin}, if enough was written since the latest flush began. */
+  /**
+   * Like {@link begin}, if enough was written since the latest flush began. One that would wait for
+   * a merge stays due, which only keeps the Raft log longer.
+   */
   beginIfDue(applied: AppliedRecord): Promise<void> | undefined {
-    const { flushBytes, flushEntries } = this.#due;
+    const { flushBytes, flushEntries } = this.#options.due;
     const entries = applied.index - this.#begun.index;
     const isDue = this.#engine.unflushedBytes >= flushBytes || entries >= flushEntries;
-    return isDue ? this.begin(applied) : undefined;
+    return isDue && this.#engine.flushBlocker === undefined ? this.begin(applied) : undefined;
   }
 
   /** Resolves when background work may write without making {@link begin} wait for long. */
   async room(): Promise<void> {
-    if (this.#engine.unflushedBytes >= this.#due.flushBytes / 2) await this.#ending;
+    if (this.#engine.unflushedBytes < this.#options.due.flushBytes / 2) return;
+    await this.#ending;
+    await this.#engine.flushBlocker;
+  }
+
+  /**
+   * Flushes everything applied, unless the state closes first. It waits outside the state's queue,
+   * so that applies pass. `flush` replaces the engine's, and runs even if nothing was written.
+   * Callers that wait with the same one share it.
+   */
+  async request(flush?: KvEngine['flush']): Promise<void> {
+    const { serial, applied, isClosed } = this.#options;
+    const isWaiting = (): boolean => this.#requests.has(flush) && !isClosed();
+    for (this.#requests.add(flush); isWaiting();) {
+      const ending = this.#ending;
+      await ending;
+      await this.#engine.flushBlocker;
+      await serial.run(async () => {
+        if (this.#ending === ending && isWaiting()) await this.begin(applied());
+      });
+    }
+    await this.#ending;
   }
 
   /**
    * Starts a flush of everything applied, and resolves when applies may resume. It first waits for
    * the previous flush, since the engine has room for the writes of only one, and fails if that
-   * did. `flush` replaces the engine's, and runs even if nothing was written.
+   * did. The caller holds the state's queue.
    */
-  async begin(applied: AppliedRecord, flush?: KvEngine['flush']): Promise<void> {
+  async begin(applied: AppliedRecord): Promise<void> {
     assert(applied.index >= this.#begun.index, 'the applied index never falls');
     await this.#ending;
+    const [flush] = this.#options.isClosed() ? [] : this.#requests;
+    this.#requests.delete(flush);
     // Sweeps and compaction write without advancing the index.
     const isSame = applied.index === this.#begun.index && applied.fold === this.#begun.fold;
     const engine = this.#engine;
     if (flush === undefined && isSame && engine.unflushedBytes < SAME_INDEX_BYTES_MIN) return;
     this.#begun = applied;
-    this.begunCount += 1;
     await new Promise<void>((resolve, reject) => {
       const flushing = flush ? flush(resolve) : engine.flush(resolve);
       this.#ending = flushing.then(() => this.#finish(applied));
@@ -95,7 +120,7 @@ export class Flusher {
   }
 
   async #finish(applied: AppliedRecord): Promise<void> {
-    await this.#faults('flushBeforeMeta');
+    await this.#options.faults('flushBeforeMeta');
     const { index, term, revision, fold, link } = applied;
     const flushed = { index, term, revision, fold, link };
     const batch = this.#engine.batch();

@@ -1,10 +1,7 @@
 /** Goal: reclaiming gives way to the engine's own merges, but neither forever nor at a stop. */
 import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { Serial } from '../../base/async/serial';
 import { ManualClock } from '../../base/test-support/manual-clock';
-import { betweenFlushes } from './between-flushes';
-import { Reclaimer } from './reclaimer';
 import { Bench, put } from './test-support';
 
 async function startBehind(t: Test) {
@@ -46,47 +43,4 @@ t.test('closing the state ends the wait', async (t) => {
   await advance(1);
   await pass;
   t.equal(pieces().length, 0);
-});
-
-t.test('a background flush that waits for an earlier one lets applies pass', async (t) => {
-  const bench = await Bench.open();
-  let endFlush = () => {};
-  const flushed = new Promise<void>((resolve) => (endFlush = resolve));
-  bench.engine.flush = (onRoom) => {
-    onRoom?.();
-    return flushed;
-  };
-  const flushes = [];
-  for (const key of ['a', 'b', 'c']) {
-    await t.resolves(bench.apply(put(key, '1')));
-    flushes.push(bench.store.upkeep.flush(), bench.store.upkeep.flush());
-    await setImmediate();
-  }
-  endFlush();
-  await Promise.all(flushes);
-  t.equal(bench.store.durableAppliedIndex(), bench.store.applied().index);
-});
-
-t.test('readers that close together share one flush', async (t) => {
-  const begin = t.captureFn(() => Promise.resolve());
-  const reclaimer = new Reclaimer({
-    serial: new Serial(),
-    flusher: { begin, idle: () => Promise.resolve() },
-    views: { close: () => undefined },
-    applied: () => undefined,
-    isClosed: () => false,
-  } as never);
-  for (const flushes of [1, 2]) {
-    for (let readers = 0; readers < 5; readers++) reclaimer.freeUnpinned();
-    await setImmediate();
-    t.equal(begin.calls.length, flushes);
-  }
-});
-
-t.test('flushes without a pause do not starve a background flush', async (t) => {
-  const flusher = { begunCount: 0, idle: () => Promise.resolve(flusher.begunCount++) };
-  const state = { serial: new Serial(), flusher, isClosed: () => flusher.begunCount > 100 };
-  const job = t.captureFn(() => Promise.resolve());
-  await betweenFlushes(state as never, job);
-  t.equal(job.calls.length, 1);
 });

@@ -9,7 +9,7 @@
 import { delay, type Clock } from '../../base/ports/clock';
 import { writeAgain, type EngineRange, type KvEngine } from '../engine';
 import type { AppliedRecord } from '../mvcc';
-import { betweenFlushes, type FlushingState } from './between-flushes';
+import type { Flusher } from './flusher';
 import type { ReadViews } from './read/read-view';
 import type { StateExport } from './snapshot/state-export';
 
@@ -24,7 +24,9 @@ const BACKLOG_WAIT_MS_MAX = 30_000;
 const BACKLOG_POLL_MS = 100;
 
 /** The parts of a state that it works on. */
-export interface ReclaimerOptions extends FlushingState {
+export interface ReclaimerOptions {
+  readonly flusher: Flusher;
+  readonly isClosed: () => boolean;
   readonly engine: KvEngine;
   readonly clock: Clock | undefined;
   readonly views: Pick<ReadViews, 'close'>;
@@ -39,7 +41,10 @@ export class Reclaimer {
   /** The watches or shutdowns that wait for a sweep. While there is one, no piece waits. */
   waitingCallers = 0;
   readonly #options: ReclaimerOptions;
-  #isFreeingQueued = false;
+  readonly #flushUnpinned: KvEngine['flush'] = (onRoom) => {
+    this.#options.views.close();
+    return this.#options.engine.flush(onRoom);
+  };
 
   constructor(options: ReclaimerOptions) {
     this.#options = options;
@@ -62,16 +67,8 @@ export class Reclaimer {
 
   /** LevelDB deletes the files that a reader has pinned only at its next flush or merge. */
   freeUnpinned(): void {
-    if (this.#isFreeingQueued) return;
-    this.#isFreeingQueued = true;
-    const { engine, flusher, views, applied } = this.#options;
-    const flush = (): Promise<void> => {
-      this.#isFreeingQueued = false;
-      views.close();
-      return flusher.begin(applied(), (onRoom) => engine.flush(onRoom));
-    };
     // A failure stays in the queue or the flusher, and so fails a later apply.
-    betweenFlushes(this.#options, flush).catch(() => undefined);
+    this.#options.flusher.request(this.#flushUnpinned).catch(() => undefined);
   }
 
   /**
@@ -95,7 +92,7 @@ export class Reclaimer {
 
   /** Later flushes, and so applies, do not wait for its merges, which can take many seconds. */
   async #runPiece(piece: EngineRange, mode: 'reclaim' | 'rewrite'): Promise<void> {
-    const { engine, flusher, views, applied } = this.#options;
+    const { engine, flusher, views } = this.#options;
     await this.#waitForMerges();
     let merging = Promise.resolve();
     const flush = (onRoom?: () => void): Promise<void> =>
@@ -104,16 +101,15 @@ export class Reclaimer {
         merging.then(resolve, reject);
       });
     // Deletes that are only in the overlay would be pinned by the view for the next read.
-    await betweenFlushes(this.#options, () => flusher.begin(applied()));
-    await betweenFlushes(this.#options, async () => {
+    await flusher.request();
+    await flusher.request(async (onRoom) => {
       const { start, end = start } = piece;
       // This makes a table that overlaps the whole piece.
       if (mode === 'rewrite') await writeAgain(engine, [start, end]);
       views.close();
-      await flusher.begin(applied(), flush);
+      await flush(onRoom);
     });
     await merging;
-    await flusher.idle();
   }
 
   async #waitForMerges(): Promise<void> {

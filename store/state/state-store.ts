@@ -54,7 +54,6 @@ export class StateStore {
   /** The session table's share of the visible state hash. The table itself can be a batch ahead. */
   readonly #sessionsHash = emptyHash128();
   readonly #compactor: Compactor;
-  readonly #flusher: Flusher;
   readonly #encoders = makeEncoders();
   readonly #serial = new Serial();
   #syncEveryBatch: boolean;
@@ -72,6 +71,7 @@ export class StateStore {
   readonly events: EventReader;
   /** Recent state hashes, for comparison with other members. */
   readonly hashes = new StateHashes(() => this.#position);
+  readonly flusher: Flusher;
   /** Finishes large deletes. */
   readonly sweeper: Sweeper;
   /** Scrubbing and space reclamation. */
@@ -99,14 +99,14 @@ export class StateStore {
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
     this.#compactor = new Compactor({ engine, compactDone, faults });
-    this.#flusher = new Flusher({ engine, flushed: opened.flushed, faults, due: this.#options });
     this.#views = new ReadViews(engine, () => {
       const { revision, compactRevision } = this.#applied;
       return { revision, compactRevision, sweeps: sweeps() };
     });
     const isClosed = (): boolean => this.#isClosed;
     const common = { engine, serial: this.#serial, views: this.#views, isClosed };
-    const flusher = this.#flusher;
+    const flushing = { ...common, faults, due: this.#options, applied: () => this.#applied };
+    const flusher = (this.flusher = new Flusher(flushing, opened.flushed));
     const reclaimer = new Reclaimer({ ...common, flusher, clock, applied: () => this.#applied });
     this.sweeper = new Sweeper({
       ...common,
@@ -150,7 +150,7 @@ export class StateStore {
 
   /** The highest applied index that survives a power cut (R40). */
   durableAppliedIndex(): number {
-    return this.#flusher.flushed.index;
+    return this.flusher.flushed.index;
   }
 
   /** 32 hex digits over all live keys: equal on all members at one index, except in a sweep. */
@@ -233,21 +233,20 @@ export class StateStore {
   /** Does one slice of the sweeps, and one of compaction. Resolves with false when none is left. */
   async compactSlice(recordsMax = 1000): Promise<boolean> {
     if (this.sweeper.isDue) await this.sweeper.step();
-    await this.#flusher.room();
+    await this.flusher.room();
     return this.#serial.run(async () => {
       if (this.#isClosed) return false;
       // Sweeps and refolding need the revision log from their position on.
       const target = Math.min(this.compactRevision(), this.sweeper.nextRevision) as Revision;
       const isMore = await this.#compactor.slice(target, recordsMax);
-      await this.#flusher.beginIfDue(this.#applied);
+      await this.flusher.beginIfDue(this.#applied);
       return isMore || this.sweeper.isDue;
     });
   }
 
   /** Makes everything applied safe against a power cut; moves `durableAppliedIndex`. */
-  async flush(): Promise<void> {
-    await this.#serial.run(() => this.#flusher.begin(this.#applied));
-    await this.#flusher.idle();
+  flush(): Promise<void> {
+    return this.flusher.request();
   }
 
   sizeBytes(): Promise<number> {
@@ -294,7 +293,7 @@ export class StateStore {
     this.#isClosed = true;
     for (const each of this.#exports) each.close();
     await this.#serial.idle();
-    await this.#flusher.idle();
+    await this.flusher.idle();
     await this.#views.drained();
   }
 
@@ -303,7 +302,8 @@ export class StateStore {
     if (this.#isClosed) return;
     this.#isClosed = true;
     for (const each of this.#exports) each.close();
-    await this.flush();
+    await this.#serial.run(() => this.flusher.begin(this.#applied));
+    await this.flusher.idle();
     this.#views.close();
   }
 
@@ -324,7 +324,7 @@ export class StateStore {
         this.#position = batch.position;
       }
       this.#publish(batch);
-      const flushBegun = this.#flusher.beginIfDue(this.#applied);
+      const flushBegun = this.flusher.beginIfDue(this.#applied);
       if (flushBegun) yield () => flushBegun;
       if (outcome.entries.length === rest.length) return outcome;
       rest = rest.slice(outcome.entries.length);

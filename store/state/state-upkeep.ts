@@ -1,17 +1,21 @@
 /** State maintenance: scrubbing, reclaiming space, and marking a state as corrupt. */
+import type { Serial } from '../../base/async/serial';
 import type { KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import type { Revision } from '../kv';
 import { NAMESPACE, namespaceBounds, putDamaged, RecordWriter, type AppliedRecord } from '../mvcc';
 import type { Compactor } from './compactor';
-import { betweenFlushes, type FlushingState } from './between-flushes';
+import type { Flusher } from './flusher';
 import { scrubState } from './integrity/scrub';
 import type { Reclaimer } from './reclaimer';
 import type { StateExport } from './snapshot/state-export';
 import type { Sweeper } from './sweep/sweeper';
 
 /** The parts of a state that it works on. */
-export interface StateUpkeepOptions extends FlushingState {
+export interface StateUpkeepOptions {
+  readonly serial: Serial;
+  readonly flusher: Flusher;
+  readonly isClosed: () => boolean;
   readonly engine: KvEngine;
   readonly compactor: Compactor;
   readonly sweeper: Sweeper;
@@ -98,9 +102,7 @@ export class StateUpkeep {
 
   /** Flushes the state, unless it was closed or replaced. */
   async flush(): Promise<void> {
-    const { flusher, applied } = this.#options;
-    await betweenFlushes(this.#options, () => flusher.begin(applied()));
-    await flusher.idle();
+    await this.#options.flusher.request();
   }
 
   /** Frees the space of removed records, while applies and reads continue. */

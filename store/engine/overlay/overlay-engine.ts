@@ -86,6 +86,10 @@ export class OverlayEngine implements KvEngine {
     return this.base.unflushedBytes + this.#open.bytes;
   }
 
+  get flushBlocker(): Promise<void> | undefined {
+    return this.base.flushBlocker;
+  }
+
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
     const moment = this.#momentOf(options);
     const change = findChange(moment, key);

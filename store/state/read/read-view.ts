@@ -108,8 +108,9 @@ export class ReadViews {
     this.close();
   }
 
-  /** Releases the cached view. */
+  /** Releases the cached view, unless it hides a write. */
   close(): void {
+    if (this.#isWriting) return;
     this.#current?.held.release();
     this.#current = undefined;
   }
