@@ -22,3 +22,41 @@ export function toError(value: unknown): Error {
   }
   return new Error(describeThrown(value), { cause: value });
 }
+
+/** Also ends a chain of causes that is a cycle. */
+const CAUSES_MAX = 8;
+/** As `ENOSPC`. The codes of keelson and of Node.js have an underscore. */
+const SYSTEM_CODE = /^E[A-Z0-9]+$/;
+
+/**
+ * An error's message, followed by whatever its causes add to it: their messages and system codes.
+ * Never throws.
+ */
+export function describeWithCauses(error: unknown): string {
+  let text = '';
+  const pending = [error];
+  for (let at = 0; at < Math.min(pending.length, CAUSES_MAX); at++) {
+    const { message, code, causes } = partsOf(pending[at]);
+    if (!text.includes(message)) text += text === '' ? message : ` (caused by: ${message})`;
+    if (!text.includes(code)) text += ` (${code})`;
+    pending.push(...causes.filter((cause) => cause !== undefined));
+  }
+  return text;
+}
+
+function partsOf(value: unknown): { message: string; code: string; causes: readonly unknown[] } {
+  try {
+    // Not `instanceof`, which fails for the errors of another realm.
+    const { message, code, cause, errors } = value as Partial<Record<string, unknown>>;
+    if (typeof message === 'string') {
+      return {
+        message,
+        code: typeof code === 'string' && SYSTEM_CODE.test(code) ? code : '',
+        causes: Array.isArray(errors) ? [cause, ...(errors as unknown[])] : [cause],
+      };
+    }
+  } catch {
+    // It is null, or a getter or proxy trap has thrown.
+  }
+  return { message: describeThrown(value), code: '', causes: [] };
+}

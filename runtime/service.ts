@@ -3,6 +3,7 @@ import { installNativeCrc32 } from '../base/node';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';
+import { describeWithCauses } from '../base/thrown';
 import type { BackupStatus } from './cluster/backups/status';
 
 /** What the caller provides to a service. */
@@ -49,7 +50,7 @@ export async function startService<Service extends Omit<RunningService, 'close'>
     return { ...(await start((release) => releases.unshift(release))), close };
   } catch (error) {
     await close().catch((cause: unknown) => {
-      logger.warn('cleanup after a failed start failed', { error: String(cause) });
+      logger.warn('cleanup after a failed start failed', { error: describeWithCauses(cause) });
     });
     throw error;
   }

@@ -8,7 +8,7 @@ import { abortable } from '../../base/async/abortable';
 import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
-import { describeThrown } from '../../base/thrown';
+import { describeWithCauses } from '../../base/thrown';
 import type { Index } from '../core';
 import { raftError } from '../errors';
 import type { WalIdentity } from '../wal';
@@ -198,7 +198,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       return await ending;
     } catch (error) {
       this.#state = 'failed';
-      this.#options.logger.error('the member failed', { error: describeThrown(error) });
+      this.#options.logger.error('the member failed', { error: describeWithCauses(error) });
       throw error;
     } finally {
       await this.#close();

@@ -16,6 +16,7 @@
  */
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
+import { describeWithCauses } from '../../base/thrown';
 import type { Message, RaftStatus } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { Wal } from '../wal';
@@ -106,6 +107,8 @@ export class DiskHealth {
 /** The fatal error for a failed WAL write or sync (R61). */
 export function syncFailure(cause: unknown): RaftError {
   mark('sync error ended the process');
-  const message = "WAL write failed; stopping because the file's contents are now unknown";
+  const message =
+    `WAL write failed (${describeWithCauses(cause)}); ` +
+    "stopping because the file's contents are now unknown";
   return raftError('RAFT_LOG_WRITE_FAILED', message, { cause });
 }

@@ -1,6 +1,7 @@
 /** Calls methods in a worker thread, which keeps real timers and runs while the test blocks. */
 import { createRequire } from 'node:module';
 import { MessagePort, Worker, type ResourceLimits } from 'node:worker_threads';
+import { describeWithCauses } from '../../thrown';
 import type { Call, Methods, Reply } from './messages';
 
 type CallResult = { readonly value: unknown } | { readonly error: Error };
@@ -34,7 +35,7 @@ export class CallThread<Calls extends Methods<Calls>> {
       else this.#pending.get(reply.callId)?.(reply);
     });
     this.#worker.on('error', (cause) => {
-      this.#fail(new Error(`The keelson server crashed: ${cause.message}`, { cause }));
+      this.#fail(new Error(`The keelson server crashed: ${describeWithCauses(cause)}`, { cause }));
     });
     this.#exited = new Promise((resolve) => {
       this.#worker.on('exit', () => {

@@ -1,6 +1,7 @@
 /** The client of a store that runs in this process, which it owns. */
 import { delay, type Clock } from '../../../base/ports/clock';
 import { KeelsonError } from '../../../base/error';
+import { describeWithCauses } from '../../../base/thrown';
 import { isStoreError, type StoreError } from '../../../store';
 import { StoreClient, type RequestOptions } from '../../../store/client';
 import type { AbortableKvClient } from '../../../store/wire';
@@ -84,6 +85,6 @@ export class OpenedStore extends StoreClient {
 /** Never retriable: a retry loop would spin on a store that does not come back. */
 function toFailure(cause: unknown): StoreError {
   const code = isStoreError(cause) ? cause.code : 'STORE_STOPPED';
-  const why = cause instanceof Error ? cause.message : String(cause);
+  const why = describeWithCauses(cause);
   return new KeelsonError(code, `The store has stopped: ${why}`, { retriable: false, cause });
 }

@@ -11,6 +11,7 @@ import {
   systemRandom,
 } from '../../../../base/node';
 import type { Logger } from '../../../../base/ports/logger';
+import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
 import { LevelHome } from '../../../../store/engine/level-home';
 import { Replica } from '../../../../store/replica';
@@ -194,7 +195,7 @@ async function failureOf(run: () => Promise<void>): Promise<Failure | undefined>
       cause instanceof CommandError ? raftError('RAFT_DIRECTORY_UNUSABLE', cause.message) : cause;
     return {
       code: systemCode(error) ?? 'STORE_STOPPED',
-      message: error instanceof Error ? error.message : String(error),
+      message: describeWithCauses(error),
       retriable: error instanceof KeelsonError && error.retriable,
       cause,
     };
