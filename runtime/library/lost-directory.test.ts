@@ -210,3 +210,22 @@ t.test('openStore: restarts do not get an old copy past its only peer', async (t
   await t.rejects(open('b', 'ab'), REJECTED);
   await a.close();
 });
+
+t.test('both libraries warn once on stderr if "members" comes without "bootstrap"', async (t) => {
+  const { root, start, open } = await setUp(t);
+  const stderr = t.capture(console, 'error');
+  const warnings = () =>
+    stderr().filter(({ args }) => /without "bootstrap".*"bootstrap: false"/.test(String(args[0])));
+  for (const [id, begin] of [
+    ['a', start],
+    ['b', open],
+  ] as const) {
+    for (const bootstrap of [undefined, true, false]) {
+      await (await begin(id, 'abc', { bootstrap, logger: undefined }))[Symbol.asyncDispose]();
+      t.equal(warnings().length, bootstrap === undefined ? 1 : 0, `${id} with ${bootstrap}`);
+    }
+  }
+  await (await start('c', 'ac', { join: true, logger: undefined })).stop();
+  await (await openStore({ directory: join(root, 'alone') })).close();
+  t.equal(warnings().length, 0, 'a joiner founds nothing, and a store alone has no peers');
+});

@@ -1,6 +1,7 @@
 /** A process with one member of `startRaftNode`, from any release. Its parent calls it over IPC. */
 import { createRequire } from 'node:module';
 import { inspect } from 'node:util';
+import { builtPath } from '../../../base/node/package-info';
 import type * as Library from '../../../runtime/raft-entry';
 
 /** Adds `count` records of about 100 bytes, or throws. `alias` makes one record shared. */
@@ -36,6 +37,8 @@ async function start({ library, options: { counters = 0, ...options } }: WorkerS
   const log = (...line: unknown[]): unknown => lines.push(JSON.stringify(line));
   let snapshots = 0;
   const node = await startRaftNode({
+    // Releases up to 0.4.0 reject the option.
+    ...(library === builtPath('runtime/raft-entry.ts') && { bootstrap: true }),
     ...options,
     logger: { info: () => undefined, warn: log, error: log },
     apply: ({ count = 0, fail, alias, add = 0 }: RecordsCommand) => {

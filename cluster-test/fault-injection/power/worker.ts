@@ -1,6 +1,7 @@
 /** A program that embeds one member, with `openStore` or `startRaftNode`, and serves its parent. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { packageRoot } from '../../../base/node/package-info';
 import type * as RaftLibrary from '../../../runtime/raft-entry';
 import type * as StoreLibrary from '../../../runtime/store-entry';
 import { storeConnection, type Requests, type WorkerRequest } from './connections';
@@ -21,7 +22,9 @@ const SNAPSHOT_EVERY_ENTRIES = 50;
 
 const { library, build, ...place } = JSON.parse(process.argv[2] ?? '') as WorkerStart;
 const entry: unknown = createRequire(__filename)(join(build, `dist/runtime/${library}-entry.js`));
-const options = { ...place, profile: 'up', logger: console } as const;
+// Any start may be the first that completes. Releases up to 0.4.0 reject the option.
+const founding = build === packageRoot() && { bootstrap: true };
+const options = { ...place, ...founding, profile: 'up', logger: console } as const;
 
 async function startStore({ openStore }: typeof StoreLibrary): Promise<Requests> {
   const { directory, members, logger } = options;

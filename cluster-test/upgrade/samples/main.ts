@@ -24,7 +24,7 @@ async function raftStandIns(code: string, cleanups: Step[]): Promise<object> {
   const members = Object.fromEntries(addresses.map(([, id = '', address = '']) => [id, address]));
   const stateMachine = { apply: () => 5, snapshot: () => 5, restore: () => undefined };
   const start = (id: string): ReturnType<typeof raft.startRaftNode> =>
-    raft.startRaftNode({ id, members, directory: `data/${id}`, ...stateMachine });
+    raft.startRaftNode({ id, members, directory: `data/${id}`, bootstrap: true, ...stateMachine });
   const [node, other] = await Promise.all([start('b'), start('c')]);
   cleanups.push(() => Promise.all([node.stop(), other.stop()]));
   return { ...stateMachine, members, node };

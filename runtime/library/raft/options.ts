@@ -42,8 +42,8 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   readonly join?: boolean | undefined;
   /**
    * Whether an empty directory may found a cluster; default true. Pass false after the first
-   * start, so that a lost directory is an error and not a second, empty cluster. `join` ignores
-   * this option.
+   * start, so that a lost directory is an error and not a second, empty cluster. Leaving it out
+   * logs a warning. `join` ignores this option.
    */
   readonly bootstrap?: boolean | undefined;
   /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */
@@ -112,6 +112,19 @@ export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = 
 export function checkOptions(options: StartRaftNodeOptions): void {
   checkFields(CALLER, options, MEMBER_RULES);
   checkMembers(CALLER, options);
+}
+
+/** The default of `bootstrap` is unsafe, and stays only because programs depend on it. */
+export function warnOfDefaultBootstrap(
+  { bootstrap, join }: Pick<StartRaftNodeOptions, 'bootstrap' | 'join'>,
+  logger: RaftLogger,
+): void {
+  if (bootstrap !== undefined || join === true) return;
+  logger.warn(
+    '"members" is given without "bootstrap", so a member that loses its directory may found a ' +
+      'second, empty cluster. Pass "bootstrap: true" at the first start, and "bootstrap: false" ' +
+      'at every later one.',
+  );
 }
 
 /** Checks `members` against the other options, which have passed their own rules. */

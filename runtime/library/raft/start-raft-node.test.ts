@@ -35,6 +35,7 @@ async function setUp(t: Test, ids: readonly string[]) {
       id,
       members,
       directory: join(root, id),
+      bootstrap: true,
       apply: (n) => (count += n),
       snapshot: () => count,
       restore: (saved) => (count = saved),
@@ -203,7 +204,14 @@ t.test('a wrong option or argument is a TypeError that names it', async (t) => {
 
 t.test('apply gets the index with passIndex, and otherwise only the command', async (t) => {
   const { root, members } = await setUp(t, ['a']);
-  const common = { id: 'a', members, directory: root, snapshot: () => 0, restore: () => undefined };
+  const common = {
+    id: 'a',
+    members,
+    directory: root,
+    bootstrap: true,
+    snapshot: () => 0,
+    restore: () => undefined,
+  };
   {
     const apply = (_: string, isDryRun?: boolean) => isDryRun;
     await using node = await startRaftNode({ ...common, apply });

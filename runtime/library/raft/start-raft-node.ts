@@ -20,7 +20,12 @@ import {
 import { memberIdOf } from '../../data-dir/data-directory';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
-import { checkOptions, type IndexedRaftNodeOptions, type StartRaftNodeOptions } from './options';
+import {
+  checkOptions,
+  warnOfDefaultBootstrap,
+  type IndexedRaftNodeOptions,
+  type StartRaftNodeOptions,
+} from './options';
 import { hearPeers, requireNotRejected } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
@@ -43,7 +48,9 @@ export async function startRaftNode<Command, Result, State>(
   const disk = new RealDisk(directory);
   const release = await takeDirectory(disk, directory);
   try {
-    const member = await openMember({ ...settingsOf(options), directory, disk, network }, network);
+    const settings = settingsOf(options);
+    warnOfDefaultBootstrap(options, settings.logger);
+    const member = await openMember({ ...settings, directory, disk, network }, network);
     return checkedMember(member, options, release) as RaftMember<Command, Result>;
   } catch (error) {
     await release();

@@ -28,7 +28,8 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   readonly join?: boolean | undefined;
   /**
    * Whether an empty directory may found a cluster; default true. Pass false after the first
-   * start, so that a lost directory is an error and not a second, empty cluster.
+   * start, so that a lost directory is an error and not a second, empty cluster. With `members`
+   * and without `join`, leaving it out logs a warning.
    */
   readonly bootstrap?: boolean | undefined;
   /** Cancels the opening. It has no effect afterwards. */

@@ -19,5 +19,5 @@ export function memberOptions(
   id: string,
   members: Readonly<Record<string, string>>,
 ): DurableOptions {
-  return { directory: join(root, id), id, members, logger: nullLogger };
+  return { directory: join(root, id), id, members, bootstrap: true, logger: nullLogger };
 }

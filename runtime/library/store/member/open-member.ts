@@ -13,7 +13,7 @@ import type { Network } from '../../../../base/ports/network';
 import { createKvClient, withLogin } from '../../../../store/wire';
 import { replicaThreadLimits } from '../../../replica/heap-growth';
 import { adaptLogger } from '../../raft/adapt-logger';
-import type { RaftLogger } from '../../raft/options';
+import { warnOfDefaultBootstrap, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import { askClusterId, join } from './join';
@@ -36,6 +36,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   require('level');
   const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
   const logger = adaptLogger(sink, names, { member: config.name });
+  if (options.members !== undefined) warnOfDefaultBootstrap(options, logger);
   const thread = new CallThread<MemberHost>(
     builtPath('runtime/library/store/member/worker.ts'),
     (_id, line) => {
