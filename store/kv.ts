@@ -324,8 +324,8 @@ export interface MemberStatus {
 }
 
 /**
- * A 32-bit hash of all changes up to a revision, equal on members that applied the same changes.
- * History is available from `compactRevision` on.
+ * A 32-bit hash of the key versions from `compactRevision` to `revision`. It is equal in stores
+ * that have the same history between these two.
  */
 export interface HistoryHash {
   readonly revision: Revision;

@@ -28,12 +28,13 @@ async function open({ StateStore }: typeof current, engine: MemoryEngine, keysMa
   return new Bench(engine, store, batches);
 }
 
-async function hashesOf({ store }: Bench) {
-  await store.sweeper.finish();
-  return [store.stateHash(), await store.events.historyHash(at(0))];
-}
-
 async function runSeed(seed: number, released: typeof current): Promise<void> {
+  /** The history hash of 0.4.0 is the fold of the revision log. */
+  const hashesOf = async ({ store, engine }: Bench) => {
+    await store.sweeper.finish();
+    const reader = await open(released, engine.fork(), 1e6);
+    return [store.stateHash(), await reader.store.events.historyHash(at(0))];
+  };
   const random = new SeededRandom(`verdicts ${seed}`);
   const commands = new Commands(random);
   const keysMax = random.pick([1, 4, 1e6]);

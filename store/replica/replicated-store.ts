@@ -294,8 +294,8 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.transfer(targetId);
   }
 
-  historyHash(revision: Revision): Promise<HistoryHash> {
-    return this.#options.state.events.historyHash(revision);
+  historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash> {
+    return this.#checked(this.#options.state.events.historyHash(revision, signal));
   }
 
   async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {

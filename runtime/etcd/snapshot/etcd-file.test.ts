@@ -99,12 +99,13 @@ function restore(source: string, skipHashCheck = false): Promise<StateStore> {
 
 /** All that clients can learn of a state. */
 async function contentOf(store: StateStore): Promise<unknown[]> {
+  const hash = await store.events.historyHash(at(0));
   await store.sweeper.finish();
   const { isEnabled, revision: authRevision, users, roles } = store.auth();
   const leases = [...store.leases()].map((each) =>
     [each.leaseId, each.ttlSeconds, each.remainingSeconds].join(),
   );
-  const content: unknown[] = [store.revision(), store.compactRevision(), leases.sort()];
+  const content: unknown[] = [store.revision(), store.compactRevision(), hash, leases.sort()];
   content.push(isEnabled, authRevision, [...users], [...roles], await store.ranges.list(ALL));
   for (let main = Math.max(2, store.compactRevision()); main <= store.revision(); main++) {
     const revision = at(main);

@@ -47,12 +47,12 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
     }),
     onUnary(Maintenance.hash, async (_, call) => {
       await access.storeOf(call).requireRoot();
-      const { hash, currentRevision } = await store.historyHash(0 as Revision);
+      const { hash, currentRevision } = await store.historyHash(0 as Revision, call.signal);
       return { header: headerOf(member, currentRevision), hash };
     }),
     onUnary(Maintenance.hashKv, async ({ revision: wanted }, call) => {
       await access.storeOf(call).requireRoot();
-      const found = await store.historyHash(Math.max(0, wanted) as Revision);
+      const found = await store.historyHash(Math.max(0, wanted) as Revision, call.signal);
       const { hash, currentRevision, compactRevision, revision: hashRevision } = found;
       const header = headerOf(member, currentRevision);
       return { header, hash, compactRevision, hashRevision };

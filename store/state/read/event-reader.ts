@@ -4,7 +4,7 @@
  */
 import { assert } from '../../../base/assert';
 import { mark } from '../../../base/mark';
-import { chunksOf, readValue, type KvEngine } from '../../engine';
+import { chunksOf, type KvEngine } from '../../engine';
 import type { HistoryHash, KeyRange, Revision, WatchEvent } from '../../kv';
 import {
   checkReadRevision,
@@ -21,6 +21,7 @@ import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
 import type { BatchLimits } from '../apply/batch-result';
 import type { Sweeper } from '../sweep/sweeper';
 import { eventSize, EventValues } from './event-values';
+import { hashHistory } from './history-hash';
 import type { ReadView, ReadViews } from './read-view';
 
 /** A revision whose events a sweep has yet to write. */
@@ -114,25 +115,17 @@ export class EventReader {
     }
   }
 
-  /** See {@link HistoryHash}; 0 for the latest revision. */
-  async historyHash(wanted: Revision): Promise<HistoryHash> {
-    const view = this.#views.acquire();
-    try {
+  /** See {@link HistoryHash}; 0 for the latest revision. It reads every key version. */
+  historyHash(wanted: Revision, signal?: AbortSignal): Promise<HistoryHash> {
+    return this.#views.use(async (view) => {
       const failure = checkReadRevision(wanted, view);
       if (failure !== undefined) throw failure;
-      const { revision: currentRevision, compactRevision, snapshot } = view;
+      const { revision: currentRevision, compactRevision } = view;
       const revision = wanted === 0 ? currentRevision : wanted;
-      const key = revisionLogKey(revision, 0);
-      // A full store compacts even its latest revision, whose log members then delete at any time.
-      const isKept = revision >= compactRevision;
-      const value = isKept ? await readValue(this.#engine, key, snapshot) : undefined;
-      // Revisions up to the cluster's base revision were never logged.
-      const record = value && decodeRevisionLog(this.#engine.location, key, value);
-      const fold = isKept ? await this.#sweeper.finalFold(view, revision) : 0;
-      return { revision, hash: fold ?? record?.head?.fold ?? 0, currentRevision, compactRevision };
-    } finally {
-      view.release();
-    }
+      const swept = this.#sweeper.sweptView(view, signal);
+      const hash = await hashHistory({ engine: this.#engine, view, swept, revision });
+      return { revision, hash, currentRevision, compactRevision };
+    });
   }
 
   async #read(

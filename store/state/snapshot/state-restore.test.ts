@@ -16,15 +16,15 @@ const NEW_CLUSTER = '00000000000000c2';
 const BASE = at(1_000_000_007);
 
 /** A source with keys, a lease and history, and the state restored from it. */
-async function restored(): Promise<{ source: Bench; engine: MemoryEngine; bench: Bench }> {
+async function restored(revision = BASE, [old, value] = ['1', '4']) {
   const source = await Bench.open();
   await source.one({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 60 });
-  await source.apply(put('a', '1'), put('b', '2'), put('a', '3'), put('c', '4', LEASE));
+  await source.apply(put('a', old), put('b', '2'), put('a', '3'), put('c', value, LEASE));
   await source.apply(remove('b'), { kind: 'compact', revision: at(3) });
   const reading = source.store.export();
   const engine = new MemoryEngine();
   const { header } = await reading.meta();
-  const options = { engine, header, clusterId: NEW_CLUSTER, members: MEMBERS, revision: BASE };
+  const options = { engine, header, clusterId: NEW_CLUSTER, members: MEMBERS, revision };
   const restore = new StateRestore(options);
   for (;;) {
     const piece = await reading.next(50);
@@ -96,3 +96,36 @@ t.test('a restored state can be scrubbed, compacted and exported like any other'
     }
   }
 });
+
+const hashOf = async ({ store }: Bench, revision = 0): Promise<number> =>
+  (await store.events.historyHash(at(revision))).hash;
+
+t.test(
+  'the history hash covers restored keys and history, and equals that of the source',
+  async (t) => {
+    const LAST = at(6);
+    const { source, bench } = await restored(LAST);
+    for (const revision of [0, 3, 4, 5]) {
+      t.equal(await hashOf(bench, revision), await hashOf(source, revision), `at ${revision}`);
+    }
+    const otherPast = (await restored(LAST, ['other', '4'])).bench;
+    t.not(await hashOf(otherPast), await hashOf(bench), 'a replaced value counts');
+
+    const bumped = (await restored()).bench;
+    const otherValue = (await restored(BASE, ['1', 'other'])).bench;
+    t.not(await hashOf(otherValue, BASE), await hashOf(bumped, BASE), 'at the base revision');
+    for (const each of [source, otherPast]) await each.apply({ kind: 'compact', revision: LAST });
+    const compacted = await hashOf(source);
+    t.equal(await hashOf(bumped), compacted, 'a bump is a compaction');
+    t.equal(await hashOf(otherPast), compacted, 'a compacted value does not count');
+    while (await source.store.compactSlice());
+    t.equal(await hashOf(source), compacted, 'whether or not its record is deleted');
+
+    for (const each of [bumped, otherValue]) {
+      await each.apply(put('d', ''), put('d', ''), { kind: 'compact', revision: at(BASE + 2) });
+    }
+    t.not(await hashOf(otherValue), await hashOf(bumped), 'after writes and a compaction');
+    const reason = new Error('the caller has left');
+    await t.rejects(bench.store.events.historyHash(LAST, AbortSignal.abort(reason)), reason);
+  },
+);

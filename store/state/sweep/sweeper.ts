@@ -162,12 +162,13 @@ export class Sweeper {
     return current;
   }
 
-  /** See {@link SweptView.foldThrough}. It can take long, so it fails once the state is closed. */
-  finalFold(view: ReadView, revision: Revision): Promise<number | undefined> {
+  /** Reading it can take long, so that fails once the state is closed or `signal` aborts. */
+  sweptView(view: ReadView, signal?: AbortSignal): SweptView {
     const { engine, isClosed } = this.#options;
     return new SweptView(engine, view, () => {
       if (isClosed()) throw storeError('STORE_STOPPED', 'Read aborted: the state was closed');
-    }).foldThrough(revision);
+      signal?.throwIfAborted();
+    });
   }
 
   /** The approximate size of the records that are deleted and compacted, but not swept yet. */

@@ -58,7 +58,7 @@ export class SweptView {
     return refolder.position.fold;
   }
 
-  /** A namespace's records, given its stored ones. Call {@link foldThrough} first. */
+  /** A namespace's records, given its stored ones. For the log, call {@link foldThrough} first. */
   async *records(
     namespace: number,
     iterator: EngineIterator,

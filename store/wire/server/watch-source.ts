@@ -138,7 +138,7 @@ export interface ServedStore
   /** The lowest revision from which this replica can start a watch. */
   compactRevision(): Revision;
   /** The local history hash; 0 is the latest revision. Throws as a read at `revision` would. */
-  historyHash(revision: Revision): Promise<HistoryHash>;
+  historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash>;
   /** Raises or clears an alarm by hand. A member raises its own again if the cause persists. */
   setAlarm(alarm: Alarm, isRaised: boolean): Promise<void>;
   /** The members, and changes of them. */
