@@ -5,6 +5,7 @@ import type { Fault } from './fault';
 import { LINK_FAULTS } from './link-faults';
 import { MEMBER_FAULTS } from './member-faults';
 import { POWER_FAULTS } from './power-faults';
+import { PRESSURE_FAULTS } from './pressure-faults';
 import { PROCESS_FAULTS } from './process-faults';
 
 /** In the order in which `--help` lists them. */
@@ -15,6 +16,7 @@ export const CATALOGUE: readonly Fault[] = [
   ...DISK_FAULTS,
   ...CLOCK_FAULTS,
   ...MEMBER_FAULTS,
+  ...PRESSURE_FAULTS,
 ];
 
 /** Resolves a comma-separated list of faults and groups; undefined if a name is unknown. */

@@ -38,12 +38,14 @@ async function startOrReplace(cluster: TestCluster, name: string): Promise<void>
 /** Stops a replica that the quorum can spare, and damages its files. */
 async function damage(
   scene: Scene,
+  part: 'state' | 'wal' | 'all',
   hurt: (directory: string, random: Random) => string,
 ): Promise<Ongoing> {
   const { cluster, random } = scene;
   const [name = ''] = someOf(scene, 1);
   await cluster.process(name).kill();
   cluster.disks?.detach(name);
+  if (part === 'wal') cluster.damagedLogs.add(name);
   const what = `${name}: ${hurt(cluster.directoryOf(name), random)}`;
   cluster.disks?.attach(name);
   return { what, targets: [name], heal: () => startOrReplace(cluster, name) };
@@ -182,7 +184,7 @@ const LOSSES: readonly Fault[] = [
     ...{ name: 'rot-state', group, lastsMs: [1, 1_000], isAlone: true },
     summary: "a bit flips in a stopped replica's LevelDB",
     begin: (scene) =>
-      damage(scene, (directory, random) =>
+      damage(scene, 'state', (directory, random) =>
         flipBit(directory, /^state\/.*(\.ldb|\.log|MANIFEST-\d+)$/, random),
       ),
   },
@@ -190,18 +192,18 @@ const LOSSES: readonly Fault[] = [
     ...{ name: 'rot-log', group, lastsMs: [1, 1_000], isAlone: true },
     summary: "a bit flips in a stopped replica's WAL",
     begin: (scene) =>
-      damage(scene, (directory, random) => flipBit(directory, /^wal\/.*\.wal$/, random)),
+      damage(scene, 'wal', (directory, random) => flipBit(directory, /^wal\/.*\.wal$/, random)),
   },
   {
     ...{ name: 'truncate-log', group, lastsMs: [1, 1_000], isAlone: true },
     summary: "a stopped replica's WAL is truncated",
-    begin: (scene) => damage(scene, truncateLog),
+    begin: (scene) => damage(scene, 'wal', truncateLog),
   },
   {
     ...{ name: 'delete-data', group, lastsMs: [1, 1_000], isAlone: true },
     summary: 'the directory of a replica is deleted',
     begin: (scene) =>
-      damage(scene, (directory) => {
+      damage(scene, 'all', (directory) => {
         if (existsSync(directory)) rmSync(directory, { recursive: true });
         return 'data directory deleted';
       }),

@@ -3,11 +3,13 @@ import type { Random } from '../../../base/ports/random';
 import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultGroup } from '../harness/time-line';
+import type { RunningWorkloads } from '../load';
 
 /** The context in which a fault is injected. */
 export interface Scene {
   readonly cluster: TestCluster;
   readonly observer: Observer;
+  readonly workloads: RunningWorkloads;
   /** Chooses targets and magnitudes. The stream is fixed by the seed and the fault. */
   readonly random: Random;
 }
@@ -37,6 +39,10 @@ export interface Fault {
   readonly isAlone?: boolean;
   /** Set if it uses `cluster.disks`, which slow the replicas down a little. */
   readonly usesDisks?: boolean;
+  /** Set if it calls `cluster.preempt`. */
+  readonly usesNativePauses?: boolean;
+  /** The limit on descriptors that it needs. A process reads that at its start, so it always holds. */
+  readonly openFilesMax?: number;
   /** Why this machine or this cluster does not allow it; undefined if it does. */
   readonly obstacle?: (cluster: TestCluster) => string | undefined;
   readonly begin: (scene: Scene) => Ongoing | Promise<Ongoing>;

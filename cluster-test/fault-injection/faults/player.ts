@@ -3,6 +3,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultSpan } from '../harness/time-line';
+import type { RunningWorkloads } from '../load';
 import type { Ongoing } from './fault';
 import type { PlannedFault } from './schedule';
 
@@ -10,6 +11,7 @@ import type { PlannedFault } from './schedule';
 export interface PlayerOptions {
   readonly cluster: TestCluster;
   readonly observer: Observer;
+  readonly workloads: RunningWorkloads;
   readonly seed: string;
   /** No fault starts after this time, even if it was delayed by others. */
   readonly totalMs: number;
@@ -55,20 +57,24 @@ export class Player {
     await this.#recovered();
   }
 
-  /** Waits for conflicting faults: `isAlone` ones overlap none, nor do two membership changes. */
+  /**
+   * Waits for conflicting faults. `isAlone` ones overlap none, nor do two membership changes, or
+   * two of the same pressure.
+   */
   async #turnOf({ fault }: PlannedFault): Promise<void> {
     const inTheWay = [...this.#ongoing].filter(
       ([{ fault: other }]) =>
         fault.isAlone === true ||
         other.isAlone === true ||
-        (fault.group === 'members' && other.group === 'members'),
+        (fault.group === 'members' && other.group === 'members') ||
+        (fault.group === 'pressure' && other === fault),
     );
     await Promise.all(inTheWay.map(([, done]) => done));
     if (fault.isAlone === true) await this.#recovered();
   }
 
   async #run({ number, fault, forMs }: PlannedFault): Promise<void> {
-    const { cluster, observer, seed } = this.#options;
+    const { cluster, observer, workloads, seed } = this.#options;
     const reason = fault.obstacle?.(cluster);
     if (reason !== undefined) {
       this.skipped.push({ name: fault.name, reason });
@@ -78,7 +84,7 @@ export class Player {
     const startMs = performance.now();
     try {
       const random = new SeededRandom(`${seed}/fault-${number}`);
-      const ongoing = await fault.begin({ cluster, observer, random });
+      const ongoing = await fault.begin({ cluster, observer, workloads, random });
       const note = this.#note({ name, group, ...told(ongoing), startMs, endMs: Infinity });
       await this.#pause(forMs);
       await ongoing.heal();

@@ -17,6 +17,14 @@ function startAll(victims: readonly SupervisedChild[]): void {
   for (const victim of victims) victim.start();
 }
 
+/** Stops the replicas with SIGTERM, after which their WALs are checked; healing restarts them. */
+async function stop(scene: Scene, names: readonly string[]): Promise<Ongoing> {
+  const what = `${names.map((name) => described(scene, name)).join(', ')} stopped`;
+  const victims = names.map((name) => scene.cluster.process(name));
+  await Promise.all(victims.map((victim) => victim.kill('SIGTERM')));
+  return { what, targets: names, heal: () => startAll(victims) };
+}
+
 /** Pauses a process with its connections open; healing resumes it. */
 function pause(scene: Scene, name: string): Ongoing {
   const victim = scene.cluster.process(name);
@@ -60,12 +68,12 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'stop-leader', group, lastsMs: [1, 3_000] },
     summary: 'SIGTERM to the leader, which transfers leadership first',
-    begin: async (scene) => {
-      const name = leaderOf(scene);
-      const victim = scene.cluster.process(name);
-      await victim.kill('SIGTERM');
-      return { what: `${name} (leader) stopped`, targets: [name], heal: () => startAll([victim]) };
-    },
+    begin: (scene) => stop(scene, [leaderOf(scene)]),
+  },
+  {
+    ...{ name: 'stop-all', group, lastsMs: [1, 1_000] },
+    summary: 'SIGTERM to all replicas at once',
+    begin: (scene) => stop(scene, scene.cluster.replicas),
   },
   {
     ...{ name: 'pause-leader', group, lastsMs: [100, 30_000] },

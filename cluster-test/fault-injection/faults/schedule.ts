@@ -27,6 +27,8 @@ const REST_MS = 8_000;
 const SHARE_MAX = 1 / 4;
 /** The probability that a fault overlaps the previous one. */
 const OVERLAPS = 0.35;
+/** The same after a `pressure` fault, which does the most harm together with others. */
+const OVERLAPS_PRESSURE = 0.8;
 
 /** Draws a schedule in which every kind of fault occurs once before any repeats. */
 export function drawSchedule({ seed, totalMs, faults }: ScheduleOptions): readonly PlannedFault[] {
@@ -39,9 +41,14 @@ export function drawSchedule({ seed, totalMs, faults }: ScheduleOptions): readon
     const fault = left.splice(random.below(left.length), 1)[0] as Fault;
     const forMs = Math.min(draw(fault.lastsMs, random), totalMs * SHARE_MAX);
     planned.push({ number: planned.length + 1, fault, atMs, forMs });
-    const isOverlapping = random.unit() < OVERLAPS;
+    const isPressure = fault.group === 'pressure';
+    const isOverlapping = random.unit() < (isPressure ? OVERLAPS_PRESSURE : OVERLAPS);
     const restMs = 1_000 + random.below(3_000);
-    atMs += isOverlapping ? restMs / 2 : forMs + restMs;
+    // Pressure takes seconds to build up.
+    const overlapsAfterMs = isPressure
+      ? Math.round(forMs * (0.2 + 0.6 * random.unit()))
+      : restMs / 2;
+    atMs += isOverlapping ? overlapsAfterMs : forMs + restMs;
   }
   return planned;
 }

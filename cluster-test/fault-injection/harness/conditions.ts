@@ -15,6 +15,8 @@ export interface Conditions {
   readonly syncDelayMs: number;
   /** Whether syncs of the log fail, as on a broken disk. */
   readonly isSyncFailing: boolean;
+  /** Seeds the random pauses of its threads; 0 for none. */
+  readonly pauseSeed: number;
 }
 
 /** The conditions of a process without faults. */
@@ -22,6 +24,7 @@ export const SOUND: Conditions = {
   clockOffsetMs: 0,
   syncDelayMs: 0,
   isSyncFailing: false,
+  pauseSeed: 0,
 };
 
 /** Replaces the file atomically, so that a process never reads half of it. */

@@ -1,11 +1,12 @@
 /**
  * Preloaded into each cluster process (`node --require`), without keelson's knowledge. It offsets
- * the wall clock, and delays or fails syncs of the log, as the process's conditions file currently
- * says (`conditions.ts`). It needs neither root nor a compiler.
+ * the wall clock, pauses threads, and delays or fails syncs of the log, as the process's conditions
+ * file currently says (`conditions.ts`). It needs neither root nor a compiler.
  */
 import fs from 'node:fs';
 import threads, { type WorkerOptions } from 'node:worker_threads';
 import type { Conditions } from './conditions';
+import { installPauses } from './preemption/script-pauses';
 
 /** Maximum age of the cached conditions. */
 const FRESH_MS = 50;
@@ -21,8 +22,13 @@ function read(): Conditions {
 function conditions(): Conditions {
   const nowMs = performance.now();
   if (nowMs - knownSinceMs > FRESH_MS) {
-    known = read();
     knownSinceMs = nowMs;
+    try {
+      known = read();
+    } catch (error) {
+      // A lack of descriptors must not fail the call that this hook has replaced.
+      if ((error as NodeJS.ErrnoException).code !== 'EMFILE') throw error;
+    }
   }
   return known;
 }
@@ -70,6 +76,7 @@ function hookThreads(): void {
   Object.assign(threads, { Worker: HookedWorker });
 }
 
+installPauses(() => conditions().pauseSeed);
 if (threads.isMainThread) {
   hookClock();
   hookThreads();

@@ -3,6 +3,7 @@
  * This interface stays valid while members join, leave, die or are partitioned.
  */
 import type { ClientHttp2Session } from 'node:http2';
+import type { ConnectionOptions } from 'node:tls';
 import type { KvClient } from '../../../store/wire';
 
 /** An API server. Its address is stable across restarts. */
@@ -18,6 +19,12 @@ export interface AdminIdentity {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+}
+
+/** Where a replica or an API server listens, and the credentials of a client that it trusts. */
+export interface TlsEndpoint {
+  readonly url: string;
+  readonly tls: Pick<ConnectionOptions, 'ca' | 'cert' | 'key' | 'servername'>;
 }
 
 /** What a workload may use of a running cluster. */

@@ -20,6 +20,7 @@ import { pkiPaths, readPem } from '../../../runtime/pki/pki';
 import type { PROFILES } from '../../../runtime/replica/start-replica';
 import { openStoreAccess, type StoreAccess } from '../../../runtime/client/store-access';
 import type {
+  ChildEnd,
   ChildEvents,
   ChildSpec,
   RunningChild,
@@ -28,7 +29,8 @@ import type { SupervisedChild } from '../../../runtime/cluster/supervisor/superv
 import { createKvClient, type KvClient } from '../../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
 import { ReplicaDisks } from './disk/replica-disks';
-import type { AdminIdentity, ApiServerPlace, RunningCluster } from './running-cluster';
+import { NativePauses } from './preemption/native-pauses';
+import type { AdminIdentity, ApiServerPlace, RunningCluster, TlsEndpoint } from './running-cluster';
 import { ThreadedLinks } from './threaded-links';
 
 /** The size, location and settings of a test cluster. */
@@ -41,6 +43,10 @@ export interface TestClusterOptions {
   readonly profile: keyof typeof PROFILES;
   /** Intercepts the replicas' file operations, which needs a C compiler. */
   readonly hasDisks?: boolean;
+  /** Lets `preempt` reach native threads too, if there is a C compiler. */
+  readonly hasNativePauses?: boolean;
+  /** The limit on descriptors with which each process starts. */
+  readonly openFilesMax?: number | undefined;
   /** Removes the directory when the cluster ends, even after a crash. */
   readonly isTemporary?: boolean;
 }
@@ -72,6 +78,14 @@ export class TestCluster implements RunningCluster {
   readonly admin: AdminIdentity;
   /** Set if `hasDisks` was given. */
   readonly disks: ReplicaDisks | undefined;
+  /** The replicas whose WAL a fault has damaged. */
+  readonly damagedLogs = new Set<string>();
+  /** The replicas that were ready, have exited with code 0, and have not started again. */
+  readonly stoppedCleanly = new Set<string>();
+  /** Called when a replica joins them, before it can start again. */
+  onCleanStop: ((replica: string) => void) | undefined;
+  readonly #nativePauses: NativePauses | undefined;
+  readonly #openFilesMax: number | undefined;
   readonly #cluster: Cluster;
   readonly #access: StoreAccess;
   readonly #routes: Routes;
@@ -99,6 +113,10 @@ export class TestCluster implements RunningCluster {
     if (options.isTemporary === true) this.#guard.temporary(root);
     makePrivateDirectory(join(root, 'conditions'));
     if (options.hasDisks === true) this.disks = new ReplicaDisks(join(root, 'conditions'));
+    if (options.hasNativePauses === true) {
+      this.#nativePauses = new NativePauses(join(root, 'conditions'));
+    }
+    this.#openFilesMax = options.openFilesMax;
   }
 
   /** Resolves when it is ready. On failure, nothing is left running. */
@@ -119,7 +137,7 @@ export class TestCluster implements RunningCluster {
       for (const name of apiServerNames(settings)) {
         cluster.#apiAddresses.set(name, await reserveAddress());
       }
-      await cluster.#routes.connect(cluster.#names, prepared.members);
+      await cluster.#routes.connect(cluster.names, prepared.members);
       await prepared.start();
     } catch (error) {
       await cluster.destroy();
@@ -136,6 +154,11 @@ export class TestCluster implements RunningCluster {
     return this.#cluster.members.map(({ name }) => name);
   }
 
+  /** The replicas and the API servers. */
+  get names(): readonly string[] {
+    return [...this.replicas, ...this.#apiAddresses.keys()];
+  }
+
   storeClient({ replica }: { readonly replica?: string } = {}): KvClient {
     const { members } = this.#cluster;
     const chosen = members.filter(({ name }) => replica === undefined || name === replica);
@@ -149,10 +172,19 @@ export class TestCluster implements RunningCluster {
   }
 
   etcdSession(): ClientHttp2Session {
-    const { address } = this.#random.pick(this.#cluster.members);
+    const { url, tls } = this.endpointOf(this.#random.pick(this.replicas));
+    return connect(url, tls);
+  }
+
+  /** How to connect to a replica or an API server. */
+  endpointOf(name: string): TlsEndpoint {
+    const member = this.#cluster.members.find((each) => each.name === name);
+    if (member === undefined) {
+      return { url: apiUrl(this.#apiAddresses.get(name) ?? ''), tls: this.admin };
+    }
     const { identity, peerName: servername } = this.#access.tls ?? {};
     const tls = { ca: identity?.authority, cert: identity?.certificate, key: identity?.key };
-    return connect(`https://${address}`, { ...tls, servername });
+    return { url: `https://${member.address}`, tls: { ...tls, servername } };
   }
 
   /** The process of a replica or an API server. */
@@ -174,12 +206,18 @@ export class TestCluster implements RunningCluster {
     writeConditions(this.#conditionsFile(name), conditions);
   }
 
+  /** Starts random pauses in all threads of all processes, or ends them with the seed 0. */
+  preempt(pauseSeed: number): void {
+    this.#nativePauses?.setSeed(pauseSeed);
+    for (const name of this.names) this.afflict(name, { pauseSeed });
+  }
+
   /** Allocates a name and an address for a new replica, and opens the links to and from it. */
   async prepareReplica(): Promise<NamedMember> {
     const name = `replica-${++this.#lastReplica}`;
     const replica = { name, address: await reserveAddress() };
     await this.#routes.connect([name], this.#cluster.members);
-    await this.#routes.connect(this.#names, [replica]);
+    await this.#routes.connect(this.names, [replica]);
     return replica;
   }
 
@@ -204,24 +242,52 @@ export class TestCluster implements RunningCluster {
     await this.#guard.release();
   }
 
-  get #names(): readonly string[] {
-    return [...this.replicas, ...this.#apiAddresses.keys()];
-  }
-
   #startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
     const { name, role } = spec;
     if (!this.#conditions.has(name)) this.afflict(name, SOUND);
     const address = this.#apiAddresses.get(name);
     const flags = address === undefined ? [] : [`--listen=${address}`, NO_ADMISSION_LEASE];
+    const pauses = this.#nativePauses?.environment;
+    const disk = role === 'replica' ? this.disks?.prepare(name, this.directoryOf(name)) : undefined;
+    const libraries = [pauses?.['LD_PRELOAD'], disk?.['LD_PRELOAD']].filter(Boolean);
     const env = {
-      ...spec.env,
+      ...{ ...spec.env, ...pauses, ...disk },
+      ...(libraries.length > 0 && { LD_PRELOAD: libraries.join(':') }),
       [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
-      ...(role === 'replica' && this.disks?.prepare(name, this.directoryOf(name))),
     };
-    return this.#guard.startChild({ ...spec, env, args: () => [...spec.args(), ...flags] }, events);
+    const hooked = { ...spec, env, args: () => [...spec.args(), ...flags] };
+    return this.#guard.startChild(
+      withOpenFilesMax(hooked, this.#openFilesMax),
+      role === 'replica' ? this.#notingCleanStop(name, events) : events,
+    );
+  }
+
+  #notingCleanStop(replica: string, events: ChildEvents): ChildEvents {
+    this.stoppedCleanly.delete(replica);
+    // Before it is ready, it may not have repaired what an earlier crash left.
+    let wasReady = false;
+    const onReady: ChildEvents['onReady'] = (places) => {
+      wasReady = true;
+      events.onReady(places);
+    };
+    const onEnd = (end: ChildEnd): void => {
+      if (wasReady && end.how === 'exit code 0' && this.replicas.includes(replica)) {
+        this.stoppedCleanly.add(replica);
+        this.onCleanStop?.(replica);
+      }
+      events.onEnd(end);
+    };
+    return { ...events, onReady, onEnd };
   }
 
   #conditionsFile(name: string): string {
     return join(this.dataDir, 'conditions', `${name}.json`);
   }
+}
+
+/** Starts the process through a shell, since Node.js cannot set a child's limits. */
+function withOpenFilesMax(spec: ChildSpec, limit: number | undefined): ChildSpec {
+  if (limit === undefined) return spec;
+  const shell = ['-c', `ulimit -n ${limit} && exec "$0" "$@"`, spec.execPath ?? process.execPath];
+  return { ...spec, execPath: '/bin/sh', args: () => [...shell, ...spec.args()] };
 }

@@ -5,7 +5,7 @@
 import type { MemberStatus } from '../../../store';
 
 /** The groups of the fault catalogue. */
-export type FaultGroup = 'processes' | 'links' | 'disks' | 'clocks' | 'members';
+export type FaultGroup = 'processes' | 'links' | 'disks' | 'clocks' | 'members' | 'pressure';
 
 /** A fault from injection to healing. */
 export interface FaultSpan {

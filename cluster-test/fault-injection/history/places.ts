@@ -8,3 +8,6 @@ export const LISTS = '/load/lists/';
 
 /** Long values that repeat one word. The history records only that word. */
 export const LONG = '/load/long/';
+
+/** The same for the values of an overload. */
+export const HEAVY = '/load/heavy/';

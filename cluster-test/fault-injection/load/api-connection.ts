@@ -27,6 +27,7 @@ export interface Followed {
 
 /** The servers' 8 s limit, plus two seconds for a loaded machine. */
 const DEADLINE_MS = 10_000;
+const TICK_MS = 250;
 
 /** An HTTPS client that fails over between the API servers. */
 export class ApiConnection {
@@ -74,14 +75,17 @@ export class ApiConnection {
     const body = value === undefined ? '' : JSON.stringify(value);
     const headers = { 'content-type': 'application/json' };
     const stop = new AbortController();
-    // Defer the abort, so that a response that arrived while this process stalled is read first.
-    const late = setTimeout(() => setImmediate(() => stop.abort(failure(SILENCE))), DEADLINE_MS);
+    // Count ticks, so that the server is not charged for the time in which this process stalled.
+    let ticks = 0;
+    const late = setInterval(() => {
+      if (++ticks * TICK_MS >= DEADLINE_MS) setImmediate(() => stop.abort(failure(SILENCE)));
+    }, TICK_MS);
     try {
       const request = { url: this.#url + path, method, headers, body, signal: stop.signal };
       const response = await sendRequest({ ...request, agent: this.#agent });
       return [response.statusCode ?? 0, await textOf(response)];
     } finally {
-      clearTimeout(late);
+      clearInterval(late);
     }
   }
 

@@ -1,6 +1,10 @@
 /** The history recorder that all clients of a run share. */
+import type { Acknowledged } from '../check/wal-check';
 import type { HistoryWriter } from '../history/history-file';
-import type { HistoryRecord } from '../history/record';
+import type { HistoryRecord, WriteRecord } from '../history/record';
+
+/** More changes than a WAL holds at the workloads' rate. */
+const ACKNOWLEDGED_KEPT = 100_000;
 
 /** The timestamp for a record, rounded to 0.01 ms to keep the history short. */
 export function nowMs(): number {
@@ -15,6 +19,8 @@ export function pause(ms: number): Promise<void> {
 /** Writes the history, and counts requests and errors. */
 export class Notebook {
   readonly errors = new Map<string, number>();
+  /** The latest acknowledged changes whose revision is known. */
+  readonly acknowledged: Acknowledged[] = [];
   operations = 0;
   readonly #writer: HistoryWriter;
 
@@ -29,5 +35,13 @@ export class Notebook {
     this.operations += 1;
     const { error } = record;
     if (error !== '') this.errors.set(error, (this.errors.get(error) ?? 0) + 1);
+    if (record.kind === 'write') this.#remember(record);
+  }
+
+  #remember({ outcome, revision, changes }: WriteRecord): void {
+    if (outcome !== 'done' || revision === 0) return;
+    const { acknowledged } = this;
+    for (const [key, value] of changes) acknowledged.push({ revision, key, value });
+    if (acknowledged.length > 2 * ACKNOWLEDGED_KEPT) acknowledged.splice(0, ACKNOWLEDGED_KEPT);
   }
 }

@@ -1,5 +1,6 @@
 /** The interface between the harness and the workloads. */
 import type { Random } from '../../../base/ports/random';
+import type { Acknowledged } from '../check/wal-check';
 import type { RunningCluster } from '../harness/running-cluster';
 
 /** The cluster to load, and how. */
@@ -19,6 +20,10 @@ export interface RunningWorkloads {
   readonly operations: number;
   /** The failed requests so far, counted by error. */
   readonly errors: ReadonlyMap<string, number>;
+  /** The latest acknowledged changes. */
+  readonly acknowledged: readonly Acknowledged[];
+  /** Adds more writers than the cluster can serve, until the result is called. */
+  overload(random: Random): () => Promise<void>;
   /**
    * Ends the load once all faults are healed: waits until every watch has caught up, and reads the
    * final state from each server. The history is complete when this resolves; anything that did not

@@ -9,6 +9,7 @@ import { Notebook, pause } from './notebook';
 import { objectLocks } from './object-locks';
 import { objectLists, objects } from './objects';
 import { observers } from './observers';
+import { Overload } from './overload';
 import { Place } from './place';
 import { registerLists, registers, steadyReads } from './registers';
 import type { RunningWorkloads, WorkloadsOptions } from './running-workloads';
@@ -41,19 +42,23 @@ export async function startWorkloads(options: WorkloadsOptions): Promise<Running
   const lanes = Promise.all(WORKLOADS.flatMap((workload) => workload(place)).map(work));
   // A client that throws is a bug, which `finish` reports.
   lanes.catch(() => (isRunning = false));
+  const overload = new Overload(cluster, notebook);
   let isOpen = true;
   const close = (): void => {
     isRunning = false;
     if (!isOpen) return;
     isOpen = false;
-    place.close();
+    // The writer first: an end of the reference watch would mark the history as complete.
     writer.close();
+    place.close();
   };
   return {
     get operations() {
       return notebook.operations;
     },
     errors: notebook.errors,
+    acknowledged: notebook.acknowledged,
+    overload: (own) => overload.start(own),
     finish: async () => {
       isRunning = false;
       await lanes;

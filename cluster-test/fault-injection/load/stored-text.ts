@@ -2,15 +2,16 @@
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { KeyValue, WatchEvent } from '../../../store';
 import { digestOf } from '../check/complaints';
-import { LONG } from '../history/places';
+import { HEAVY, LONG } from '../history/places';
 import type { EventRecord, Found } from '../history/record';
 import { resourceOfKey, type ApiObject } from './api-resources';
 
 const LONG_CHARACTERS = 64 * 1024;
+const HEAVY_CHARACTERS = 100_000;
 
 /** The history's text for a value. A value that no workload wrote is represented by its digest. */
 export function storedText(key: string, value: Uint8Array): string {
-  if (key.startsWith(LONG)) return shortText(fromUtf8(value));
+  if (isLong(key)) return shortText(key, fromUtf8(value));
   if (key.startsWith('/load/')) return fromUtf8(value);
   const resource = resourceOfKey(key);
   if (resource !== undefined) return resource.textOf(JSON.parse(fromUtf8(value)) as ApiObject);
@@ -19,17 +20,22 @@ export function storedText(key: string, value: Uint8Array): string {
 
 /** The bytes to store for a text in the history. */
 export function valueOf(key: string, text: string): Uint8Array {
-  return utf8(key.startsWith(LONG) ? longText(text) : text);
+  return utf8(isLong(key) ? longText(key, text) : text);
 }
 
-function longText(word: string): string {
-  return `${word} `.repeat(LONG_CHARACTERS / (word.length + 1));
+function isLong(key: string): boolean {
+  return key.startsWith(LONG) || key.startsWith(HEAVY);
+}
+
+function longText(key: string, word: string): string {
+  const characters = key.startsWith(HEAVY) ? HEAVY_CHARACTERS : LONG_CHARACTERS;
+  return `${word} `.repeat(characters / (word.length + 1));
 }
 
 /** A value that does not repeat one word is returned whole, and so matches no write. */
-function shortText(text: string): string {
+function shortText(key: string, text: string): string {
   const word = text.slice(0, text.indexOf(' '));
-  return text === longText(word) ? word : text;
+  return text === longText(key, word) ? word : text;
 }
 
 /** Converts a `KeyValue` to its form in the history. */

@@ -17,6 +17,7 @@ export const PAGE_STYLE = `
   --disks: light-dark(#92700c, #d9b13b);
   --clocks: light-dark(#0e7490, #4fc3de);
   --members: light-dark(#be185d, #f279ae);
+  --pressure: light-dark(#4d7c0f, #a3d65c);
 }
 * { box-sizing: border-box; }
 body {

@@ -8,7 +8,7 @@ import { PAGE_STYLE } from './page-style';
 import type { ReportedRun } from './reported-run';
 import { timeStrips, type TimedRun } from './time-strips';
 
-const GROUPS = ['processes', 'links', 'disks', 'clocks', 'members'] as const;
+const GROUPS = ['processes', 'links', 'disks', 'clocks', 'members', 'pressure'] as const;
 
 /** Renders the complete HTML document. */
 export function reportPage(run: ReportedRun, timed: TimedRun): string {

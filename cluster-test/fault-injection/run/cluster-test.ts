@@ -2,6 +2,7 @@
  * One run of the cluster test: starts a cluster and its workloads, injects the faults that a seed
  * draws, and checks the clients' history.
  */
+import { once } from 'node:events';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRandom } from '../../../base/ports/random';
@@ -20,6 +21,7 @@ import { checkDisks } from './disk-check';
 import { unexplainedEnds } from './own-ends';
 import { Progress } from './progress';
 import { describeVerdict } from './verdict-text';
+import { WalAudit } from './wal-audit';
 
 /** The cluster, faults, load and duration of a run. */
 export interface ClusterTestOptions extends Omit<TestClusterOptions, 'dataDir'> {
@@ -42,8 +44,13 @@ export async function runClusterTest(options: ClusterTestOptions): Promise<boole
   const [dataDir, historyPath] = [join(place, 'cluster'), join(place, 'history')];
   const schedule = drawSchedule({ seed, totalMs: minutes * 60_000, faults });
   out.write(`${heading(options)}\n${schedule.map(describePlanned).join('\n')}\n\n`);
-  const hasDisks = faults.some(({ usesDisks }) => usesDisks === true);
-  const cluster = await TestCluster.start({ ...options, dataDir, hasDisks });
+  const cluster = await TestCluster.start({
+    ...options,
+    dataDir,
+    hasDisks: faults.some(({ usesDisks }) => usesDisks === true),
+    hasNativePauses: faults.some(({ usesNativePauses }) => usesNativePauses === true),
+    openFilesMax: faults.find(({ openFilesMax }) => openFilesMax !== undefined)?.openFilesMax,
+  });
   let seen: Seen;
   try {
     seen = await hurt(cluster, schedule, { ...options, historyPath });
@@ -51,7 +58,7 @@ export async function runClusterTest(options: ClusterTestOptions): Promise<boole
     await cluster.destroy();
   }
   const history = readHistory(historyPath);
-  const verdict = withBreaches(judge(history), seen.breaches);
+  const verdict = withSeen(judge(history), seen);
   const report = join(place, 'report.html');
   const availability = writeReport(report, { timeLine: seen.timeLine, history, verdict });
   out.write(describeVerdict({ verdict, availability, timeLine: seen.timeLine, report, place }));
@@ -75,6 +82,7 @@ function makePlace(directory: string, seed: string): string {
 interface Seen {
   readonly timeLine: TimeLine;
   readonly breaches: readonly Breach[];
+  readonly counts: Verdict['counts'];
 }
 
 async function hurt(
@@ -82,7 +90,7 @@ async function hurt(
   schedule: readonly PlannedFault[],
   options: ClusterTestOptions & { readonly historyPath: string },
 ): Promise<Seen> {
-  const { seed, minutes, load, out, signal, historyPath } = options;
+  const { seed, load, out, historyPath } = options;
   const startMs = performance.now();
   const random = new SeededRandom(`${seed}/workloads`);
   const observer = new Observer(cluster);
@@ -91,28 +99,63 @@ async function hurt(
   try {
     workloads = await startWorkloads({ cluster, random, load, historyPath });
     progress = new Progress({ out, startMs, observer, workloads });
-    const onChange = progress.fault.bind(progress);
-    const totalMs = minutes * 60_000;
-    const player = new Player({ cluster, observer, seed, totalMs, signal, onChange });
-    await player.play(schedule);
-    progress.phase('all faults healed: waiting for watches, then reading the final state');
-    await workloads.finish();
-    const damage = await checkDisks(cluster, player.spans);
+    const stage = { cluster, observer, workloads, progress };
+    const { player, audit, damage } = await play(stage, schedule, options);
     const { spans: faults, skipped, problems } = player;
     const unhealed = [...problems, ...(cluster.disks?.problems ?? [])].map((what) => ({
       rule: 'the cluster recovers from tolerated faults',
       what,
       records: [],
     }));
+    const exits = unexplainedEnds(cluster.ownEnds, faults);
     return {
       timeLine: { seed, startMs, faults, skipped, sightings: observer.sightings },
-      breaches: [...unhealed, ...damage, ...unexplainedEnds(cluster.ownEnds, faults)],
+      breaches: [...audit.breaches, ...unhealed, ...damage, ...exits],
+      counts: audit.counts,
     };
   } finally {
     progress?.close();
     workloads?.close();
     observer.close();
   }
+}
+
+/** The running parts of a test. */
+interface Stage {
+  readonly cluster: TestCluster;
+  readonly observer: Observer;
+  readonly workloads: RunningWorkloads;
+  readonly progress: Progress;
+}
+
+/** Plays the schedule and ends the load. A broken WAL ends it at once: its member may never start. */
+async function play(
+  { progress, ...scene }: Stage,
+  schedule: readonly PlannedFault[],
+  { seed, minutes, signal: interrupted }: ClusterTestOptions,
+): Promise<{ player: Player; audit: WalAudit; damage: readonly Breach[] }> {
+  const { cluster, observer, workloads } = scene;
+  const broken = new AbortController();
+  const signal = AbortSignal.any([interrupted, broken.signal]);
+  const onChange = progress.fault.bind(progress);
+  const player = new Player({ ...scene, seed, totalMs: minutes * 60_000, signal, onChange });
+  const audit = new WalAudit({
+    ...{ cluster, observer, acknowledged: () => workloads.acknowledged },
+    isMembershipChanging: () =>
+      player.spans.some(({ group, endMs }) => group === 'members' && endMs === Infinity),
+    onBreach: ({ rule }) => {
+      progress.say(`BROKEN: ${rule}`);
+      broken.abort();
+    },
+  });
+  await Promise.race([player.play(schedule), once(broken.signal, 'abort')]);
+  await audit.idle();
+  if (broken.signal.aborted) return { player, audit, damage: [] };
+  progress.phase('all faults healed: waiting for watches, then reading the final state');
+  await workloads.finish();
+  const damage = await checkDisks(cluster, player.spans);
+  await audit.idle();
+  return { player, audit, damage };
 }
 
 function heading({ replicas, apiServers, profile, minutes, seed }: ClusterTestOptions): string {
@@ -122,6 +165,7 @@ function heading({ replicas, apiServers, profile, minutes, seed }: ClusterTestOp
   );
 }
 
-function withBreaches(verdict: Verdict, further: readonly Breach[]): Verdict {
-  return { ...verdict, breaches: [...verdict.breaches, ...further] };
+function withSeen(verdict: Verdict, seen: Seen): Verdict {
+  const breaches = [...verdict.breaches, ...seen.breaches];
+  return { ...verdict, breaches, counts: { ...verdict.counts, ...seen.counts } };
 }

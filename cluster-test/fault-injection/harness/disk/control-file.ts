@@ -4,14 +4,17 @@ import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'nod
 const OFFSETS = {
   delayMs: 0,
   isFailing: 4,
-  lock: 8,
-  segment: 12,
-  trap: 24,
-  trapAfter: 28,
-  trapFrom: 32,
+  isLimited: 8,
+  freeBlocks: 12,
+  lock: 16,
+  segment: 20,
+  trap: 32,
+  trapAfter: 36,
+  trapFrom: 40,
   current: 256,
 } as const;
 const FILE_BYTES = 4096;
+const BLOCK_BYTES = 4096;
 const TRAP_WAITING = 1;
 const TRAP_SPRUNG = 3;
 
@@ -61,13 +64,19 @@ export class ControlFile {
     this.#write(OFFSETS.isFailing, Uint32Array.of(Number(isFailing)));
   }
 
+  /** Leaves so much free space, or lifts the limit. */
+  limitSpace(freeBytes: number | undefined): void {
+    this.#write(OFFSETS.freeBlocks, Uint32Array.of((freeBytes ?? 0) / BLOCK_BYTES));
+    this.#write(OFFSETS.isLimited, Uint32Array.of(Number(freeBytes !== undefined)));
+  }
+
   arm({ from, after }: Trap): void {
     this.#write(OFFSETS.trapFrom, Buffer.from(`${from}\0`));
     this.#write(OFFSETS.trapAfter, Uint32Array.of(after));
     this.#write(OFFSETS.trap, Uint32Array.of(TRAP_WAITING));
   }
 
-  /** Clears all but the sync faults. No process may be running. */
+  /** Clears all but the faults of syncs and space. No process may be running. */
   reset(): void {
     this.#write(OFFSETS.lock, Buffer.alloc(FILE_BYTES - OFFSETS.lock));
   }

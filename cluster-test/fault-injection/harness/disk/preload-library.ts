@@ -1,13 +1,13 @@
 /**
  * The C library that is preloaded into each process on a `VolatileDisk`. It journals every change
  * and sync below one directory, from Node.js and LevelDB alike. On demand it delays or fails
- * syncs, or kills the process at a chosen operation.
+ * syncs, runs out of space, or kills the process at a chosen operation.
  *
  * An operation and its record happen under one lock, which all processes on the disk share. So at
  * most one operation lacks its record after a SIGKILL, and the control file names it.
  * `journal.ts` reads the records, and `control-file.ts` mirrors `struct control`.
  */
-import { execFileSync } from 'node:child_process';
+import { compileShared } from '../c-compiler';
 
 const SOURCE = String.raw`
 #define _GNU_SOURCE
@@ -26,6 +26,7 @@ const SOURCE = String.raw`
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -34,13 +35,14 @@ const SOURCE = String.raw`
   ({ static void *next; if (!next) next = dlsym(RTLD_NEXT, #name); (__typeof__(&name))next; })
 #define SEGMENT_BYTES (4 << 20)
 #define STREAMS_MAX 65536
+#define BLOCK_BYTES 4096
 
 enum { TRAP_OFF, TRAP_WAITING, TRAP_COUNTING, TRAP_SPRUNG };
 
 static struct control {
-  volatile uint32_t delay_ms, is_failing, lock, segment, segment_bytes, operations;
-  volatile uint32_t trap, trap_after;
-  char trap_from[224], current[3840];
+  volatile uint32_t delay_ms, is_failing, is_limited, free_blocks;
+  volatile uint32_t lock, segment, segment_bytes, operations, trap, trap_after;
+  char trap_from[216], current[3840];
 } *control;
 static const char *root, *records, *troubled;
 static FILE *streams[STREAMS_MAX];
@@ -122,11 +124,21 @@ static void append(int journal, const void *bytes, size_t length) {
   control->segment_bytes += length;
 }
 
-static void record(uint64_t inode, uint64_t number, const struct iovec *data, size_t length) {
+/* It stays open, because the process may run out of descriptors. */
+static int current_journal(void) {
+  static int journal = -1;
+  static uint32_t segment;
   char path[PATH_MAX];
+  if (journal >= 0 && segment == control->segment) return journal;
+  if (journal >= 0) close(journal);
+  segment = control->segment;
+  snprintf(path, sizeof path, "%s/%u", records, segment);
+  return journal = REAL(open)(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+}
+
+static void record(uint64_t inode, uint64_t number, const struct iovec *data, size_t length) {
   check_trap();
-  snprintf(path, sizeof path, "%s/%u", records, control->segment);
-  int journal = REAL(open)(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+  int journal = current_journal();
   uint64_t header[] = { strlen(control->current), length, inode, number };
   append(journal, header, sizeof header);
   append(journal, control->current, header[0]);
@@ -135,7 +147,6 @@ static void record(uint64_t inode, uint64_t number, const struct iovec *data, si
     append(journal, data->iov_base, part);
     length -= part;
   }
-  close(journal);
   control->operations++;
   if (control->segment_bytes < SEGMENT_BYTES) return;
   control->segment_bytes = 0;
@@ -147,16 +158,60 @@ static int finish(int result, uint64_t inode, uint64_t number) {
   return end(result);
 }
 
+/* Space. While it is limited, files grow by whole blocks, and return them when they shrink. */
+
+static off_t blocks(off_t bytes) { return (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES; }
+
+static void resized(off_t before, off_t after) {
+  off_t left = control->free_blocks + blocks(before) - blocks(after);
+  if (control->is_limited) control->free_blocks = left < 0 ? 0 : left;
+}
+
+/* The bytes that the removal of a name would free. */
+static off_t held_by(int at, const char *name) {
+  struct stat file;
+  int is_last = fstatat(at, name, &file, AT_SYMLINK_NOFOLLOW) == 0 && file.st_nlink == 1;
+  return is_last && S_ISREG(file.st_mode) ? file.st_size : 0;
+}
+
+int statfs(const char *name, struct statfs *found) {
+  char buffer[PATH_MAX];
+  if (REAL(statfs)(name, found) != 0) return -1;
+  if (control && control->is_limited && realpath(name, buffer) && relative(buffer))
+    found->f_bfree = found->f_bavail = (off_t)control->free_blocks * BLOCK_BYTES / found->f_bsize;
+  return 0;
+}
+
 /* Contents. An offset of -1 stands for the descriptor's position. */
+
+static ssize_t write_all(int fd, const struct iovec *data, int count, off_t offset) {
+  if (offset < 0) return syscall(SYS_writev, fd, data, count);
+  return REAL(pwritev)(fd, data, count, offset);
+}
+
+/* Like a real disk, it writes what fits, and fails only if nothing does. */
+static ssize_t write_fitting(int fd, const struct iovec *data, off_t offset) {
+  struct stat before, after;
+  fstat(fd, &before);
+  off_t start = fcntl(fd, F_GETFL) & O_APPEND ? before.st_size
+                : offset < 0 ? lseek(fd, 0, SEEK_CUR) : offset;
+  off_t room = (blocks(before.st_size) + control->free_blocks) * BLOCK_BYTES - start;
+  if (room <= 0) return errno = ENOSPC, -1;
+  struct iovec part = { data->iov_base, (off_t)data->iov_len < room ? data->iov_len : room };
+  ssize_t done = write_all(fd, &part, 1, offset);
+  if (done > 0 && fstat(fd, &after) == 0) resized(before.st_size, after.st_size);
+  return done;
+}
 
 static ssize_t write_at(int fd, const struct iovec *data, int count, off_t offset) {
   char buffer[PATH_MAX];
   struct stat file;
   const char *path = by_descriptor(fd, &file, buffer);
-  if (path) begin("write", path, "");
-  ssize_t done = offset < 0 ? syscall(SYS_writev, fd, data, count)
-                            : REAL(pwritev)(fd, data, count, offset);
-  if (!path) return done;
+  if (!path) return write_all(fd, data, count, offset);
+  begin("write", path, "");
+  ssize_t done = control->is_limited && count > 0 && data->iov_len > 0
+                     ? write_fitting(fd, data, offset)
+                     : write_all(fd, data, count, offset);
   if (offset < 0) offset = lseek(fd, 0, SEEK_CUR) - done;
   if (done > 0) record(file.st_ino, offset, data, done);
   return end(done);
@@ -181,6 +236,7 @@ int ftruncate(int fd, off_t size) {
   const char *path = by_descriptor(fd, &file, buffer);
   if (!path) return REAL(ftruncate)(fd, size);
   begin("truncate", path, "");
+  resized(file.st_size, size);
   return finish(REAL(ftruncate)(fd, size), file.st_ino, size);
 }
 
@@ -219,6 +275,7 @@ int open(const char *name, int flags, ...) {
   if (flags & O_DSYNC) fail("model O_SYNC or O_DSYNC");
   begin("create", path, "");
   int is_new = access(name, F_OK) != 0;
+  if (flags & O_TRUNC) resized(held_by(AT_FDCWD, name), 0);
   int fd = REAL(open)(name, flags, mode);
   if (fd >= 0) fstat(fd, &file);
   if (is_new) return finish(fd, file.st_ino, file.st_mode);
@@ -248,6 +305,7 @@ int unlinkat(int at, const char *name, int flags) {
   const char *path = by_name(at, name, buffer);
   if (!path) return REAL(unlinkat)(at, name, flags);
   begin("remove", path, "");
+  resized(held_by(at, name), 0);
   return finish(REAL(unlinkat)(at, name, flags), 0, 0);
 }
 
@@ -260,6 +318,7 @@ static int name_with(__typeof__(&link) call, const char *kind, const char *old, 
   const char *path = by_name(AT_FDCWD, old, buffers[0]), *to = by_name(AT_FDCWD, new, buffers[1]);
   if (!path || !to) return call(old, new);
   begin(kind, path, to);
+  if (strcmp(kind, "rename") == 0) resized(held_by(AT_FDCWD, new), 0);
   return finish(call(old, new), 0, 0);
 }
 
@@ -298,20 +357,11 @@ int fileno(FILE *stream) {
 #ifdef __GLIBC__
 #define LARGE(name) __typeof__(name##64) name##64 __attribute__((alias(#name)))
 _Static_assert(sizeof(off_t) == 8, "it needs a 64-bit system");
-LARGE(open); LARGE(fopen); LARGE(pwrite); LARGE(pwritev); LARGE(ftruncate);
+LARGE(open); LARGE(fopen); LARGE(pwrite); LARGE(pwritev); LARGE(ftruncate); LARGE(statfs);
 #endif
 `;
 
 /** Compiles the library to `path`. Returns why that is impossible here, or undefined. */
 export function compileLibrary(path: string): string | undefined {
-  if (process.platform !== 'linux') return 'it needs Linux';
-  const args = ['-O1', '-shared', '-fPIC', '-o', path, '-x', 'c', '-', '-ldl'];
-  try {
-    execFileSync('cc', args, { input: SOURCE, stdio: 'pipe' });
-    return undefined;
-  } catch (error) {
-    const lines = (error as Error).message.split('\n');
-    const reason = lines.find((line) => line.includes('error')) ?? lines[0] ?? '';
-    return `cannot compile the C library: ${reason}`;
-  }
+  return compileShared(SOURCE, path);
 }

@@ -47,6 +47,11 @@ export class ReplicaDisks {
     this.#disks.get(replica)?.control.trouble(trouble);
   }
 
+  /** Leaves so much free space on a replica's disk, or lifts the limit. */
+  limitSpace(replica: string, freeBytes: number | undefined): void {
+    this.#disks.get(replica)?.control.limitSpace(freeBytes);
+  }
+
   /** Cuts the power of a dead replica. Returns a line for each loss. */
   cut(replica: string, random: Random, severity?: Severity): readonly string[] {
     return this.#disks.get(replica)?.cut(random, severity) ?? [];

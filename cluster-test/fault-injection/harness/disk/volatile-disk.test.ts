@@ -112,6 +112,26 @@ t.test('a change that was not intercepted is an error', options, (t) => {
   t.end();
 });
 
+t.test('a full disk takes what fits, and regains the space of a removed file', options, (t) => {
+  const { disk, run } = setUp();
+  run(`save('old', Buffer.alloc(8192))`);
+  disk.control.limitSpace(4096);
+  const attempt = `const free = () => fs.statfsSync('.').bavail * fs.statfsSync('.').bsize;
+    const append = (bytes) => {
+      try { fs.appendFileSync('new', Buffer.alloc(bytes)) } catch ({ code }) { console.log(code) }
+      console.log(String(fs.statSync('new').size), String(Math.min(free(), 1e6)));
+    };`;
+  const output = run(`${attempt} append(5000);
+    fs.writeSync(fs.openSync('old', 'r+'), 'in place');
+    fs.rmSync('old'); append(4096)`);
+  t.equal(output, 'ENOSPC\n4096 0\n8192 4096');
+  disk.settle();
+  t.equal(run(`${attempt} append(5000)`), 'ENOSPC\n12288 0', 'the limit outlasts a restart');
+  disk.control.limitSpace(undefined);
+  t.equal(run(`${attempt} append(1)`), '12289 1000000');
+  t.end();
+});
+
 t.test('injected sync faults affect only the state', options, (t) => {
   const { disk, run, files, loseAll } = setUp();
   disk.control.trouble({ delayMs: 300, isFailing: true });

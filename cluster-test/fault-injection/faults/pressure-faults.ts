@@ -1,0 +1,101 @@
+/** Shortages of CPU time, capacity, descriptors and space. No process may exit because of one. */
+import { openFilesLimit } from '../../../base/node';
+import { flood } from '../load/connection-flood';
+import { pause } from '../load/notebook';
+import { NEEDS_DISKS } from './disk-faults';
+import type { Fault, Ongoing, Scene } from './fault';
+import { shuffled, someOf } from './victims';
+
+const group = 'pressure';
+/** The usual soft limit on descriptors, and enough connections to exceed it. */
+const OPEN_FILES_MAX = 1024;
+const CONNECTIONS = 1_200;
+const FLOODED_MAX = 3;
+/** Between two freezes of some process, and the length of one. */
+const THAWED_MS_MAX = 400;
+const FROZEN_MS_MAX = 60;
+const MIB = 1024 * 1024;
+
+/** Stops one process after another for a moment, until `signal` aborts. */
+async function freezeAtRandom({ cluster, random }: Scene, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    const victim = cluster.process(random.pick(cluster.names));
+    const { pid } = victim;
+    // Bypass the supervisor, so that a `pause-*` fault that overlaps this one stays in force.
+    const send = (name: NodeJS.Signals): void => {
+      if (pid !== undefined && pid > 0 && victim.pid === pid && !victim.isPaused) {
+        process.kill(pid, name);
+      }
+    };
+    send('SIGSTOP');
+    await pause(random.below(FROZEN_MS_MAX));
+    send('SIGCONT');
+    await pause(random.below(THAWED_MS_MAX));
+  }
+}
+
+function preempt(scene: Scene): Ongoing {
+  const { cluster, random } = scene;
+  const stop = new AbortController();
+  cluster.preempt(1 + random.below(2 ** 31));
+  const freezing = freezeAtRandom(scene, stop.signal);
+  // `heal` awaits it; it must not be an unhandled rejection before that.
+  freezing.catch(() => undefined);
+  const heal = (): Promise<void> => {
+    stop.abort();
+    cluster.preempt(0);
+    return freezing;
+  };
+  return { what: 'all threads and processes pause at random', targets: cluster.names, heal };
+}
+
+function exhaustDescriptors({ cluster, random }: Scene): Ongoing {
+  const targets = shuffled(cluster.names, random).slice(0, 1 + random.below(FLOODED_MAX));
+  const floods = targets.map((name) => flood(cluster.endpointOf(name), CONNECTIONS));
+  const what = `${CONNECTIONS} connections each to ${targets.join(', ')}`;
+  return { what, targets, heal: () => Promise.all(floods.map((close) => close())) };
+}
+
+function exhaustSpace(scene: Scene): Ongoing {
+  const { cluster, random } = scene;
+  const targets = someOf(scene, 1 + random.below(cluster.replicas.length));
+  const freeMib = random.pick([0, 0, 1, 8]);
+  const limit = (freeBytes: number | undefined): void => {
+    for (const name of targets) cluster.disks?.limitSpace(name, freeBytes);
+  };
+  limit(freeMib * MIB);
+  const what = `${freeMib} MiB left on the disks of ${targets.join(', ')}`;
+  return { what, targets, heal: () => limit(undefined) };
+}
+
+/** The faults of the `pressure` group. */
+export const PRESSURE_FAULTS: readonly Fault[] = [
+  {
+    ...{ name: 'preempt', group, lastsMs: [10_000, 30_000], usesNativePauses: true },
+    summary: 'every thread and process pauses for up to 60 ms at random points',
+    begin: preempt,
+  },
+  {
+    ...{ name: 'overload', group, lastsMs: [5_000, 20_000] },
+    summary: '400 more clients write values of 100 KB',
+    begin: ({ workloads, random }) => ({
+      what: 'hundreds of writers of large values',
+      targets: [],
+      heal: workloads.overload(random),
+    }),
+  },
+  {
+    ...{ name: 'many-connections', group, lastsMs: [6_000, 20_000], openFilesMax: OPEN_FILES_MAX },
+    summary: 'some processes get more connections than their 1,024 descriptors',
+    obstacle: () => {
+      const needed = FLOODED_MAX * CONNECTIONS + OPEN_FILES_MAX;
+      return openFilesLimit() < needed ? `it needs ulimit -n ${needed}` : undefined;
+    },
+    begin: exhaustDescriptors,
+  },
+  {
+    ...{ name: 'no-space', group, lastsMs: [3_000, 20_000], ...NEEDS_DISKS },
+    summary: 'the simulated disks of some or all replicas are full',
+    begin: exhaustSpace,
+  },
+];
