@@ -115,4 +115,22 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     ],
     killers: [WAL, DAMAGE, sim()],
   },
+  {
+    name: 'a member with a cut log campaigns',
+    rule: 'R65',
+    patches: [
+      {
+        file: 'raft/core/election.ts',
+        old: `if (!reachesLostEnd(state, state.log.lastPosition)) return false;`,
+        new: ``,
+      },
+    ],
+    killers: [test('raft/embedded/holes')],
+  },
+  {
+    name: 'a member with a cut log votes by what is left',
+    rule: 'R65',
+    patches: [{ file: 'raft/core/election.ts', old: ` && reachesLostEnd(state, last)`, new: `` }],
+    killers: [test('raft/embedded/holes')],
+  },
 ];

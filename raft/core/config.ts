@@ -1,6 +1,6 @@
 /** Settings of the core, with their units, defaults and bounds. */
 import { raftError } from '../errors';
-import type { MemberId } from './types';
+import type { Index, MemberId, Term } from './types';
 
 /** Timing settings. A tick is `tickMs` on the driver's monotonic clock (R11). */
 export interface RaftTiming {
@@ -15,6 +15,11 @@ export interface RaftConfig extends RaftTiming {
   readonly id: MemberId;
   /** How often this member has started, including now. Makes read keys unique (R82). */
   readonly incarnation: number;
+  /**
+   * Where the log ended before it was cut at a hole. The member may have acknowledged entries up to
+   * there, so it votes as if it still had them, and does not campaign until it has caught up (R65).
+   */
+  readonly lostEnd?: { readonly index: Index; readonly term: Term } | undefined;
   /**
    * The heartbeat interval while the log is idle (R15); no effect unless above `heartbeatTicks`.
    * It needs an election timeout of at least four heartbeats. With that, `RaftNode` defaults it to
@@ -65,7 +70,7 @@ export type ReadMode = 'safe' | 'lease';
 const READ_MODES: readonly string[] = ['safe', 'lease'] satisfies ReadMode[];
 
 /** Everything that has a default. */
-export type RaftSettings = Omit<RaftConfig, 'id' | 'incarnation'>;
+export type RaftSettings = Omit<RaftConfig, 'id' | 'incarnation' | 'lostEnd'>;
 
 const MIB = 1024 * 1024;
 

@@ -13,6 +13,7 @@ import type {
 } from './message';
 import { endQuiet } from './pacing';
 import { electionTimeoutOf } from './election-backoff';
+import { isAtLeast, type Position } from './raft-log';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles';
 import { send, type RaftState } from './state';
 import type { Index, MemberId, Term } from './types';
@@ -95,12 +96,25 @@ export function mayCampaign(state: RaftState): boolean {
     mark('campaign waits for a snapshot');
     return false;
   }
+  // As leader it would replace committed entries that it has lost.
+  if (!reachesLostEnd(state, state.log.lastPosition)) return false;
   if (hasUnappliedConfChange(state)) {
     // It would request votes from an outdated configuration.
     mark('campaign waits for apply of a configuration change');
     return false;
   }
   return true;
+}
+
+/** Whether a log is as up to date as this member's was before it lost entries (R65). */
+function reachesLostEnd({ config: { lostEnd } }: RaftState, last: Position): boolean {
+  return lostEnd === undefined || isAtLeast(last, lostEnd);
+}
+
+/** Whether the candidate has every entry that this member may have helped to commit (R3). */
+function isEligible(state: RaftState, { lastIndex, lastTerm }: PreVote | RequestVote): boolean {
+  const last = { index: lastIndex, term: lastTerm };
+  return state.log.isUpToDate(last) && reachesLostEnd(state, last);
 }
 
 /** Whether the leader made contact within the minimum election timeout, which bars voting (R6). */
@@ -124,8 +138,7 @@ export function handlePreVote(state: RaftState, message: PreVote): void {
     becomeFollower(state, state.term, undefined);
   }
   const isGranted =
-    (message.term > state.term || mayVoteFor(state, message.from)) &&
-    state.log.isUpToDate({ index: message.lastIndex, term: message.lastTerm });
+    (message.term > state.term || mayVoteFor(state, message.from)) && isEligible(state, message);
   send(state, {
     kind: 'preVoteResponse',
     from: state.config.id,
@@ -150,9 +163,7 @@ export function refusePreVote(state: RaftState, { from: to }: PreVote): void {
 export function handleRequestVote(state: RaftState, message: RequestVote): void {
   assert(message.term === state.term, 'a vote is asked in the own term', { term: message.term });
   learnCommit(state, message);
-  const isGranted =
-    mayVoteFor(state, message.from) &&
-    state.log.isUpToDate({ index: message.lastIndex, term: message.lastTerm });
+  const isGranted = mayVoteFor(state, message.from) && isEligible(state, message);
   if (isGranted) {
     // Another member became a candidate first, so abandon the pre-vote.
     if (state.role === 'preCandidate') becomeFollower(state, state.term, undefined);

@@ -26,6 +26,11 @@ export interface Position {
   readonly term: Term;
 }
 
+/** Whether a log that ends at `last` is as up to date as one that ends at `own` (Raft §3.6.1). */
+export function isAtLeast(last: Position, own: Position): boolean {
+  return last.term > own.term || (last.term === own.term && last.index >= own.index);
+}
+
 /** The stable log and the positions that a {@link RaftLog} starts from. */
 export interface RaftLogOptions {
   readonly reader: LogReader;
@@ -107,8 +112,7 @@ export class RaftLog {
 
   /** Whether a log that ends at `last` is at least as up to date as this one (Raft §3.6.1, R3). */
   isUpToDate(last: Position): boolean {
-    const own = this.lastPosition;
-    return last.term > own.term || (last.term === own.term && last.index >= own.index);
+    return isAtLeast(last, this.lastPosition);
   }
 
   /** Entries in [from, to), limited to `bytesMax` but at least one. */

@@ -8,7 +8,7 @@
 import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
-import { openWal, type Wal } from '../wal';
+import { openOrHealWal, openWal, type Wal } from '../wal';
 import { sharedPartOf } from './json-like';
 import { foundingTable } from './member-table';
 import type { EmbeddedOptions } from './options';
@@ -103,7 +103,7 @@ function firstState(state: unknown, { holdFormat, isJoining }: EmbeddedOptions):
 
 function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined): Promise<Wal> {
   const { disk, clusterId, name, idOf, clock, random, logger, walSegmentBytes } = options;
-  return openWal({
+  const log = {
     disk,
     directory: WAL_DIRECTORY,
     clusterId,
@@ -115,7 +115,9 @@ function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined)
     isCreationAllowed: snapshot === undefined,
     ...(snapshot !== undefined && { durableAppliedIndex: snapshot.meta.index }),
     ...(snapshot?.isInstalled === true && { installedSnapshot: snapshot.meta }),
-  });
+  };
+  if (snapshot === undefined) return openWal(log);
+  return openOrHealWal(log, { location: options.directory, applied: snapshot.meta });
 }
 
 /** The error for a directory with which the member must not run. */

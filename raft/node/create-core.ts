@@ -18,7 +18,7 @@ export function createCore(options: RaftNodeOptions): RawNode {
   const quietHeartbeatTicks = isPaced ? Math.ceil(QUIET_HEARTBEAT_MS / settings.tickMs) : 1;
   const { incarnation } = wal.identity;
   return new RawNode({
-    config: { quietHeartbeatTicks, ...settings, id: memberId, incarnation },
+    config: { quietHeartbeatTicks, ...settings, id: memberId, incarnation, lostEnd: wal.lostEnd },
     log: wal.log,
     random,
     appliedIndex: stateMachine.applied().index,

@@ -5,8 +5,8 @@
 import { viewOf } from '../../base/encoding/bytes';
 import type { Disk } from '../../base/ports/disk';
 import type { HardState } from '../core';
-import { raftError } from '../errors';
 import { judgeTail, type TailVerdict } from './damage';
+import { LOST_END } from './lost-end';
 import { decodeSeal } from './payload';
 import { readHeader, readPayload, RECORD_TYPE } from './record';
 import { Replay } from './replay';
@@ -50,13 +50,16 @@ export interface LogReport {
   /** The log up to the first damage, and the hard state at that point. */
   readonly log: StableLog;
   readonly hardState: HardState | undefined;
+  /** Whether it was cut at a hole, and its last start had not caught up yet. */
+  readonly wasCut: boolean;
   /** The highest index and term in any readable seal, including those after the damage. */
   readonly highest: { readonly index: number; readonly term: number };
 }
 
 /** Reads all of a log. Needs memory for one segment and the entries. */
 export async function inspectLog(disk: Disk, directory: string): Promise<LogReport> {
-  const names = segmentNames(await disk.list(directory));
+  const files = await disk.list(directory);
+  const names = segmentNames(files);
   const headers = new Map<string, SegmentHeader | undefined>();
   for (const { name } of names) headers.set(name, await readSegmentHeader(disk, directory, name));
   const log = new StableLog();
@@ -75,7 +78,8 @@ export async function inspectLog(disk: Disk, directory: string): Promise<LogRepo
     damage ??= report.damage;
     if (report.header !== undefined) findHighest(bytes, report.header, highest);
   }
-  return { segments, damage, log, hardState: replay.hardState, highest };
+  const wasCut = files.includes(LOST_END);
+  return { segments, damage, log, hardState: replay.hardState, wasCut, highest };
 }
 
 async function readSegmentHeader(
@@ -177,10 +181,4 @@ function findHighest(
     highest.index = Math.max(highest.index, seal.lastIndex);
     highest.term = Math.max(highest.term, seal.hardState.term);
   }
-}
-
-/** Fails if there is no log: a mistyped path must not look like an empty one. */
-export function requireSegments(report: LogReport, directory: string): void {
-  if (report.segments.length > 0) return;
-  throw raftError('RAFT_LOG_DAMAGED', `No WAL segments found in ${directory}`);
 }

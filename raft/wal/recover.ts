@@ -7,12 +7,14 @@
 import type { Disk } from '../../base/ports/disk';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
-import type { HardState, Index, LogReader, SnapshotMeta } from '../core';
+import type { HardState, Index, LogReader, SnapshotMeta, Term } from '../core';
+import { isAtLeast } from '../core';
 import { raftError, type RaftError } from '../errors';
 import { REPLACE_MEMBER } from './remedy';
 import { positionOf, type LogEnd } from './batch';
 import { judgeTail } from './damage';
 import { newerHardState } from './hard-state';
+import { LOST_END, readLostEnd, type LostEnd } from './lost-end';
 import { isZero, RECORD_TYPE, SECTOR_BYTES } from './record';
 import { Replay } from './replay';
 import {
@@ -68,6 +70,8 @@ export interface RecoveredLog {
   readonly highestBatch: number;
   readonly highestSequence: number;
   readonly highestIncarnation: number;
+  /** Set while the log has not caught up since it was cut at a hole. */
+  readonly lostEnd: LostEnd | undefined;
   /** Obsolete files, to be removed once a new segment is durable. */
   readonly leftovers: readonly string[];
 }
@@ -148,8 +152,17 @@ class Recovery {
       highestBatch: this.#highestBatch,
       highestSequence: this.#names.at(-1)?.sequence ?? 0,
       highestIncarnation: this.#highestIncarnation,
+      lostEnd: names.includes(LOST_END) ? await this.#lostEnd(replay.end) : undefined,
       leftovers: this.#leftovers,
     };
+  }
+
+  async #lostEnd({ lastIndex, lastTerm }: LogEnd): Promise<LostEnd | undefined> {
+    const lostEnd = await readLostEnd(this.#options.disk, this.#options.directory);
+    const end = { index: lastIndex as Index, term: lastTerm as Term };
+    if (lostEnd !== undefined && !isAtLeast(end, lostEnd)) return lostEnd;
+    this.#leftovers.push(LOST_END);
+    return undefined;
   }
 
   /** Finds the newest segment with a complete batch. Newer ones are leftovers. */

@@ -1,4 +1,5 @@
 /** What to do about a member whose log cannot be trusted (R66): one text for all such messages. */
+import { quoteForShell } from '../../base/encoding/shell';
 
 /** The operator's recovery options, safest first. */
 export const REPLACE_MEMBER =
@@ -6,3 +7,19 @@ export const REPLACE_MEMBER =
   '(the cluster stays available while it has quorum) and replace it: keelson member remove, ' +
   'then keelson member add with a new name. In a single-member cluster, keelson wal repair ' +
   '--accept-loss keeps the readable part';
+
+/** For a single member, whose missing entries no peer has. */
+export function acceptLossRemedy(location: string): string {
+  return (
+    'Restore a backup, or accept that loss with ' +
+    `\`keelson wal repair --accept-loss ${quoteForShell(location)}\`, which keeps a copy of the WAL`
+  );
+}
+
+/** For a member that waits for entries, in case too many others do. */
+export function waitingRemedy(location: string): string {
+  return (
+    'If no leader is elected while all members run, stop them and run ' +
+    `\`keelson wal repair ${quoteForShell(location)} --from OTHER_MEMBER_DIR\``
+  );
+}

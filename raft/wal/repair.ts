@@ -1,20 +1,31 @@
 /**
- * Rebuilds a damaged log from its readable part, for a single-member cluster, which has no peer to
- * recover from. Acknowledged entries may be lost, so it runs only on request. The new log gets a
- * new log id; the old files are kept beside it.
+ * Repairs the log of a stopped member on request: fills its holes from the logs of other members,
+ * or gives up the entries from the first hole on. The old segments are kept beside the log.
  */
-import type { HardState, Index, SnapshotMeta, Term } from '../core';
-import { raftError } from '../errors';
-import { inspectLog, requireSegments, type LogReport } from './inspect';
-import { openWal, type Wal, type WalOptions } from './wal';
+import type { Disk } from '../../base/ports/disk';
+import { raftError, type RaftError } from '../errors';
+import {
+  assessLog,
+  describeLoss,
+  hardStateOf,
+  readAllRuns,
+  type Assessment,
+  type AssessOptions,
+} from './assess';
+import { LOST_END } from './lost-end';
+import { copyPath, keepCopy, rewriteLog } from './rewrite';
+import { endOf, type Run } from './runs';
+import type { WalOptions } from './wal';
 
 /** Where the log is, and what the state machine has. */
-export interface RepairOptions extends Pick<
-  WalOptions,
-  'disk' | 'directory' | 'clusterId' | 'memberId' | 'clock' | 'random' | 'logger' | 'segmentBytes'
-> {
-  /** The state machine's applied position and configuration; nothing up to it is lost. */
-  readonly applied: SnapshotMeta;
+export interface RepairOptions
+  extends
+    AssessOptions,
+    Pick<WalOptions, 'clusterId' | 'memberId' | 'clock' | 'random' | 'logger' | 'segmentBytes'> {
+  /** The directories of other members, with their logs under the same name. They are only read. */
+  readonly from?: readonly { readonly disk: Disk; readonly location: string }[];
+  /** False rejects a repair that would lose entries. Default true. */
+  readonly isLossAccepted?: boolean;
 }
 
 /** What {@link repairLog} kept and lost. */
@@ -25,65 +36,62 @@ export interface RepairResult {
   readonly lastIndex: number;
   /** A lower bound on the entries that are now in neither the log nor the state. */
   readonly lostEntries: number;
+  /** Whether it is certain that nothing is lost. */
+  readonly isComplete: boolean;
+  /** Whether the cluster has other members. */
+  readonly hasPeers: boolean;
 }
 
-/** Replaces the log by its readable part, or by the applied state where that is ahead. */
+/** Replaces the log by the longest one that continues the applied state, which must be durable. */
 export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   const { disk, directory, applied } = options;
-  if (applied.confState.voters.length !== 1 || applied.confState.learners.length > 0) {
-    throw raftError(
-      'RAFT_LOG_DAMAGED',
-      'WAL repair is only safe in a single-member cluster: this member may have voted, and its ' +
-        'peers still have the data. Replace it: keelson member remove, then keelson member add ' +
-        'with a new name',
+  const foreign = await foreignRuns(options);
+  const found = await assessLog(options, foreign);
+  if (found === undefined) throw rejected(`No readable WAL segment found in ${directory}`);
+  if (!found.isComplete) checkLoss({ ...found, runs: [...found.runs, ...foreign] }, options);
+  const keptAt = copyPath(directory, await keepCopy(options));
+  await rewriteLog(options, { ...found, hardState: hardStateOf(found, applied) });
+  await disk.remove(`${directory}/${LOST_END}`);
+  await disk.syncDirectory(directory);
+  const lastIndex = endOf(found.run).index;
+  const { isComplete, hasPeers } = found;
+  const lostEntries = Math.max(0, found.end.index - lastIndex);
+  return { keptAt, lastIndex, lostEntries, isComplete, hasPeers };
+}
+
+function checkLoss(found: Assessment, { isLossAccepted = true }: RepairOptions): void {
+  const { hasPeers, isEndIntact, lostEnd } = found;
+  if (hasPeers && !isEndIntact) {
+    throw rejected(
+      'The end of the WAL is unreadable: this member may have voted, and its peers still have ' +
+        'the data. Replace it: keelson member remove, then keelson member add with a new name, ' +
+        'or removeMember and addMember in a program',
     );
   }
-  const report = await inspectLog(disk, directory);
-  requireSegments(report, directory);
-  const fresh = `${directory}.new`;
-  await disk.remove(fresh);
-  const wal = await openWal({ ...options, directory: fresh });
-  const lastIndex = await copyLog(wal, report, applied);
-  await wal.close();
-  const keptAt = await unusedDirectoryName(options);
-  await disk.rename(directory, keptAt);
-  await disk.syncDirectory('');
-  await disk.rename(fresh, directory);
-  await disk.syncDirectory('');
-  return { keptAt, lastIndex, lostEntries: Math.max(0, report.highest.index - lastIndex) };
+  if (hasPeers && lostEnd === undefined) {
+    throw rejected('Nothing was changed. Start the member: its peers resend what it has lost');
+  }
+  if (isLossAccepted) return;
+  const first = hasPeers
+    ? 'Name every other member with --from, and repair them first. If none has those entries and ' +
+      'no leader is elected, pass'
+    : 'To accept that, pass';
+  throw rejected(`${describeLoss(found)}. Nothing was changed. ${first} --accept-loss`);
 }
 
-/** Fills the new log; returns its last index. */
-async function copyLog(wal: Wal, report: LogReport, applied: SnapshotMeta): Promise<number> {
-  const { log, highest } = report;
-  const commitIndex = Math.max(report.hardState?.commitIndex ?? 0, applied.index) as Index;
-  const term = Math.max(highest.term, applied.term, log.termAt(log.lastIndex()) ?? 0) as Term;
-  const hardState: HardState = { term, vote: undefined, commitIndex };
-  const base = (log.firstIndex() - 1) as Index;
-  const baseTerm = log.termAt(base) ?? (0 as Term);
-  // Applied state is always kept, and so are the entries that continue it.
-  const isContinued = log.termAt(applied.index) === applied.term;
-  if (isContinued && base > 0) {
-    await wal.installSnapshot({ ...applied, index: base, term: baseTerm }, hardState);
+async function foreignRuns({ from = [], directory, clusterId }: RepairOptions): Promise<Run[]> {
+  const runs: Run[] = [];
+  for (const { disk, location } of from) {
+    const remains = await readAllRuns(disk, directory);
+    if (remains === undefined) throw rejected(`No WAL found in ${location}/${directory}`);
+    if (remains.header.clusterId !== clusterId) {
+      throw raftError('RAFT_LOG_FOREIGN', `${location} belongs to another cluster`);
+    }
+    runs.push(...remains.runs);
   }
-  if (isContinued) {
-    const entries = log.entries((base + 1) as Index, (log.lastIndex() + 1) as Index, Infinity);
-    await new Promise<void>((resolve, reject) => {
-      void wal.whenFailed.then(reject);
-      wal.save({ hardState, entries, mustSync: true, onDurable: resolve });
-    });
-  } else if (applied.index > 0) {
-    await wal.installSnapshot(applied, hardState);
-  }
-  return wal.log.lastIndex();
+  return runs;
 }
 
-async function unusedDirectoryName({ disk, directory }: RepairOptions): Promise<string> {
-  const names = await disk.list('');
-  // Above all others, so that the newest can be found after an interruption.
-  const prefix = `${directory}.damaged-`;
-  const numbers = names
-    .filter((name) => name.startsWith(prefix))
-    .map((name) => Number(name.slice(prefix.length)) || 0);
-  return `${prefix}${Math.max(0, ...numbers) + 1}`;
+function rejected(message: string): RaftError {
+  return raftError('RAFT_LOG_DAMAGED', message);
 }

@@ -179,6 +179,8 @@ export interface ScanOptions {
   /** The offset to stop at, from the next segment's header. */
   readonly limit: number;
   readonly keepAbove: number;
+  /** The offset to start at, if the header's chain and first batch are those of that place. */
+  readonly from?: number;
 }
 
 /** Reads batches from the start of a segment to the first invalid record or the limit. */
@@ -189,7 +191,7 @@ export function scanSegment(
 ): SegmentScan {
   const view = viewOf(bytes);
   const batches: ScannedBatch[] = [];
-  let end = SEGMENT_HEADER_BYTES;
+  let end = options.from ?? SEGMENT_HEADER_BYTES;
   let chain = header.prevChain;
   const limit = Math.min(options.limit, bytes.length);
   while (end < limit) {

@@ -16,7 +16,7 @@ import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { Random } from '../../base/ports/random';
 import { Serial } from '../../base/async/serial';
-import type { HardState, Index, SnapshotMeta, Term } from '../core';
+import type { HardState, Index, RaftConfig, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
 import { batchBytes, entryRecord, recordsToCopy, snapshotRecord, type LogEnd } from './batch';
@@ -93,6 +93,8 @@ export async function openWal(options: WalOptions): Promise<Wal> {
 export class Wal {
   readonly identity: WalIdentity;
   readonly log: StableLog;
+  /** Where the log ended before it was cut at a hole, if it was still behind that at open (R65). */
+  readonly lostEnd: RaftConfig['lostEnd'];
   /** Resolves with the error that stopped all writes; otherwise stays pending. */
   readonly whenFailed: Promise<unknown>;
   readonly #options: WalOptions;
@@ -113,6 +115,7 @@ export class Wal {
     const { disk, directory, clock, logger, random, faultPoint } = options;
     this.#options = options;
     this.log = found?.log ?? new StableLog();
+    this.lostEnd = found?.lostEnd;
     this.identity = {
       clusterId: options.clusterId,
       memberId: options.memberId,

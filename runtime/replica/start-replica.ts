@@ -130,7 +130,7 @@ async function assemble(
     clock,
     random,
     disk,
-    ...{ network, originOf, clientUrls },
+    ...{ directory, network, originOf, clientUrls },
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
     engines: new LevelHome({ disk, root: directory, clock, logger, quotaBytes, ...level }),

@@ -20,7 +20,9 @@ export interface OfflineMember {
 }
 
 /** The options with which `raft` creates or repairs the member's WAL. */
-export function walOptions(member: OfflineMember): Parameters<typeof createLog>[0] {
+export function walOptions(
+  member: Omit<OfflineMember, 'engines'>,
+): Parameters<typeof createLog>[0] {
   const { disk, clusterId, memberId, clock, random } = member;
   return { disk, directory: 'wal', clusterId, memberId, clock, random, logger: nullLogger };
 }

@@ -1,25 +1,42 @@
-/** Repairs the corrupt WAL of a single-member cluster, which has no peer to recover from. */
+/** Repairs the WAL of a stopped member that cannot get past the damage by itself. */
 import { CommandError } from '../../base/failure';
-import { inspectLog, repairLog, type Index, type SnapshotMeta, type Term } from '../../raft';
+import {
+  inspectLog,
+  repairLog,
+  simpleConfState,
+  type MemberId,
+  type RepairOptions,
+  type RepairResult,
+  type SnapshotMeta,
+} from '../../raft';
 import { StateStore } from '../state';
 import { walOptions, type OfflineMember } from './offline-member';
 
-/** Replaces a corrupt WAL with its readable part. Acknowledged entries may be lost. */
-export async function repairWal(member: OfflineMember): ReturnType<typeof repairLog> {
+/** Where missing entries may come from, and whether they may be given up. */
+export type RepairChoices = Pick<RepairOptions, 'from' | 'isLossAccepted'>;
+
+/** Changes nothing if the WAL is intact and reaches the position that `readApplied` returns. */
+export async function repairWal(
+  member: Omit<OfflineMember, 'engines'>,
+  readApplied: () => Promise<SnapshotMeta>,
+  choices: RepairChoices,
+): Promise<RepairResult> {
   const { disk, location } = member;
   await undoInterruptedRepair(member);
-  const report = await inspectLog(disk, 'wal');
-  if (report.segments.length === 0) {
+  const { segments, damage, log, wasCut } = await inspectLog(disk, 'wal');
+  if (segments.length === 0) {
     throw new CommandError(`No WAL segments found in ${location}/wal: nothing to repair.`);
   }
-  if (report.damage === undefined) {
+  const applied = await readApplied();
+  const isIntact = damage === undefined && applied.index <= log.lastIndex();
+  if (isIntact && !wasCut) {
     throw new CommandError(`No corruption found in ${location}/wal: nothing was changed.`);
   }
-  return repairLog({ ...walOptions(member), applied: await readApplied(member) });
+  return repairLog({ ...walOptions(member), applied, ...choices });
 }
 
-/** A repair that ended between its two renames left no WAL. Puts the corrupt one back. */
-async function undoInterruptedRepair({ disk }: OfflineMember): Promise<void> {
+/** Up to 0.5.0, a repair that ended between two renames left no WAL. Puts the corrupt one back. */
+async function undoInterruptedRepair({ disk }: Pick<OfflineMember, 'disk'>): Promise<void> {
   const names = await disk.list('');
   const kept = names.filter((name) => /^wal\.damaged-\d+$/.test(name));
   const last = kept.sort((a, b) => a.length - b.length).at(-1);
@@ -29,8 +46,8 @@ async function undoInterruptedRepair({ disk }: OfflineMember): Promise<void> {
   await disk.syncDirectory('');
 }
 
-/** The state's applied position and membership, from which the repaired WAL can start. */
-async function readApplied(member: OfflineMember): Promise<SnapshotMeta> {
+/** Makes a store's state durable, and returns its applied position and membership. */
+export async function storeApplied(member: OfflineMember): Promise<SnapshotMeta> {
   const { disk, engines, location, clusterId } = member;
   if (!(await disk.list('')).includes('state')) {
     throw new CommandError(
@@ -38,9 +55,10 @@ async function readApplied(member: OfflineMember): Promise<SnapshotMeta> {
     );
   }
   const state = await StateStore.open({ engine: await engines.open(), clusterId });
-  const { index, term, confState } = state.applied();
-  if (confState.voters.length === 0) {
-    throw new CommandError(`Cannot repair ${location}: its state records no cluster membership.`);
-  }
-  return { index: index as Index, term: term as Term, confState } as SnapshotMeta;
+  const applied = state.applied() as SnapshotMeta;
+  const founders = [...state.members().members.keys()] as MemberId[];
+  await state.close();
+  if (applied.confState.voters.length > 0) return applied;
+  if (founders.length > 0) return { ...applied, confState: simpleConfState(founders) };
+  throw new CommandError(`Cannot repair ${location}: its state records no cluster membership.`);
 }

@@ -1,6 +1,6 @@
 /** Writes a snapshot of all that a stopped member has, in its state and in its WAL (S62). */
 import { CommandError } from '../../base/failure';
-import { openWal, type Index, type SnapshotMeta } from '../../raft';
+import { openOrHealWal, type Index, type SnapshotMeta } from '../../raft';
 import { applyWholeLog } from '../../raft/node/apply-whole-log';
 import type { MemberAddress } from '../membership';
 import { Applier, isLogDeferred } from '../replica';
@@ -50,11 +50,21 @@ export async function salvageMember(
 
 async function applyLog(copy: OfflineMember, state: StateStore): Promise<void> {
   const installedSnapshot = state.installedSnapshot() as SnapshotMeta | undefined;
-  const wal = await openWal({
+  const options = {
     ...walOptions(copy),
     durableAppliedIndex: state.durableAppliedIndex() as Index,
     ...(installedSnapshot && { installedSnapshot }),
-  });
+  };
+  const { location } = copy;
+  const wal = await openOrHealWal(options, { location, applied: state.applied() as SnapshotMeta });
+  if (wal.lostEnd !== undefined) {
+    await wal.close();
+    throw new CommandError(
+      `The WAL in ${location} lacks index ${wal.log.lastIndex() + 1} to ${wal.lostEnd.index}. ` +
+        'Use another member, or a backup. To accept the loss of the last writes instead, move ' +
+        `${location}/wal away.`,
+    );
+  }
   const stateMachine = new Applier(state, () => undefined);
   // Compaction in the background would make the snapshot depend on timing.
   stateMachine.stop();

@@ -18,8 +18,8 @@ export interface VerifiedMember {
 }
 
 const LOG_REMEDY =
-  'the member cannot vote safely. Replace it: keelson member remove, then keelson member add. ' +
-  'In a single-member cluster, run keelson wal repair --accept-loss';
+  'start the member: it recovers if its state or its peers cover the damage, and otherwise ' +
+  'says what is lost and how to go on';
 const STATE_REMEDY =
   'start the member to rebuild its state from a peer. In a single-member cluster, restore the ' +
   'latest backup (keelson snapshot restore)';

@@ -87,6 +87,8 @@ export interface ReplicaOptions {
   readonly random: Random;
   /** The data directory; `wal/` in it belongs to the log. */
   readonly disk: Disk;
+  /** Its path, for the commands in messages. */
+  readonly directory?: string;
   readonly network: Network;
   /** Checks clients' passwords. Without it, every client of the native protocol is trusted. */
   readonly credentials?: Credentials;

@@ -305,6 +305,11 @@ export class ReplicaState implements ServedState, StateSnapshots {
     await home.dropOthers();
   }
 
+  /** Makes everything applied durable. */
+  flush(): Promise<void> {
+    return this.#current.flush();
+  }
+
   /** Flushes, and closes the home. */
   async close(): Promise<void> {
     await this.#receiving?.abort();

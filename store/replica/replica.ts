@@ -10,7 +10,14 @@ import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { nullLogger } from '../../base/ports/logger';
 import type { Listener } from '../../base/ports/network';
-import { openWal, type Index, type SnapshotMeta, type Wal } from '../../raft';
+import {
+  openOrHealWal,
+  simpleConfState,
+  type Index,
+  type MemberId,
+  type SnapshotMeta,
+  type Wal,
+} from '../../raft';
 import { peersOf } from '../../raft/service';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
@@ -233,8 +240,9 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     random: random.fork('wal'),
     logger,
   };
-  await createDeferredLog(log, state.applied() as SnapshotMeta);
-  return openWal({
+  const applied = state.applied() as SnapshotMeta;
+  await createDeferredLog(log, applied);
+  const walOptions = {
     ...log,
     durableAppliedIndex: state.durableAppliedIndex() as Index,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
@@ -243,5 +251,12 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     // A member that has applied entries had a log, and must not forget its votes (R66).
     isCreationAllowed: (isLogCreationAllowed ?? true) && state.applied().index === 0,
     ...(faults !== undefined && { faultPoint: faults }),
+  };
+  // Before its first entry, a state has only its founders.
+  const founders = simpleConfState([...state.members().members.keys()] as MemberId[]);
+  return openOrHealWal(walOptions, {
+    location: options.directory ?? 'DIR',
+    applied: applied.index > 0 ? applied : { ...applied, confState: founders },
+    flush: () => state.flush(),
   });
 }

@@ -17,11 +17,12 @@ export function registerWal(program: Command): void {
   wal
     .command('repair <dir>')
     .description(
-      'Discard the corrupt part of a WAL.\n\n' +
-        'For single-member clusters only. In a larger cluster the peers still have the data: ' +
-        'replace the member with `keelson member remove` and `keelson member add`.',
+      'Repair a WAL whose member cannot recover by itself.\n\n' +
+        'DIR is the directory of a stopped member of a store, or of startRaftNode. Without ' +
+        '--accept-loss, it only makes a repair that loses nothing. It keeps a copy of the old WAL.',
     )
-    .option('--accept-loss', 'confirm that acknowledged writes may be lost')
+    .option('--from <dirs...>', 'fill holes from the WALs of these other members')
+    .option('--accept-loss', 'give up the entries from the first hole on')
     .action(async (directory: string, flags: WalRepairFlags) =>
       tool().runWalRepair(directory, flags),
     );

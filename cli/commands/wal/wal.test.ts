@@ -1,5 +1,5 @@
 /** `keelson wal` on the files of members that do not run (R63, R66). */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -18,6 +18,10 @@ import {
 } from '../../../raft';
 import { LevelHome } from '../../../store/engine/level-home';
 import { StateStore } from '../../../store/state';
+import { punchHoles } from '../../../raft/test-support/holes';
+import { startRaftNode } from '../../../runtime/raft-entry';
+import { openStore } from '../../../runtime/store-entry';
+import { reserveAddress } from '../../../base/test-support/free-ports';
 import { runWalInspect, runWalRepair } from './wal';
 
 const CLUSTER = '00000000000000c1';
@@ -113,8 +117,8 @@ t.test('inspect names segments, batches and the first damage (R63)', async (t) =
 t.test('repair keeps what is readable, and what the store has (4.5 step 7)', async (t) => {
   for (const [applied, first, last, lost] of [
     [3, 1, 5, 5],
-    [8, 9, 8, 2],
-    [10, 11, 10, 0],
+    [6, 7, 10, 0],
+    [10, 8, 10, 0],
   ] as const) {
     const { root, disk } = await memberDirectory(t);
     const before = await inspectLog(disk, 'wal');
@@ -126,20 +130,20 @@ t.test('repair keeps what is readable, and what the store has (4.5 step 7)', asy
     const wal = await openWal({ ...walOptions(disk), durableAppliedIndex: applied as Index });
     t.equal(wal.log.firstIndex(), first);
     t.equal(wal.log.lastIndex(), last);
-    t.equal(wal.log.initialState().hardState?.term, 1, 'terms do not fall');
-    t.not(wal.identity.logId, before.segments.at(-1)?.header?.logId, 'it is another log');
+    t.equal(wal.log.initialState().hardState?.term, lost > 0 ? 2 : 1, 'terms do not fall');
+    t.equal(wal.identity.logId, before.segments.at(-1)?.header?.logId, 'later peers expect it');
     await wal.close();
     t.ok((await disk.list('')).includes('wal.damaged-1'), 'the old files stay');
   }
 });
 
-t.test('a member of a larger cluster is never repaired, but replaced (R66)', async (t) => {
+t.test('a member of a larger cluster gives up nothing that its peers may have (R66)', async (t) => {
   const { root, disk } = await memberDirectory(t);
   await damageEntry(root, disk, 6);
   const others = ['00000000000000a2', '00000000000000a3'] as MemberId[];
-  const options = { ...walOptions(disk), applied: meta(10, [MEMBER, ...others]) };
+  const options = { ...walOptions(disk), applied: meta(3, [MEMBER, ...others]) };
   await t.rejects(repairLog(options), {
-    message: /keelson member remove, then keelson member add/,
+    message: /Start the member/,
   });
   t.same(
     (await disk.list('')).filter((name) => name !== 'lock'),
@@ -151,14 +155,11 @@ t.test('a member of a larger cluster is never repaired, but replaced (R66)', asy
 t.test('the command asks for consent, a member, damage and a store that knows it', async (t) => {
   const { root, disk } = await memberDirectory(t);
   const repair = (): Promise<string> => run(() => runWalRepair(root, { acceptLoss: true }));
-  t.match(await run(() => runWalRepair(root, {})), /requires --accept-loss/);
   t.match(await repair(), /no readable member.json/);
   writeFileSync(
     join(root, 'member.json'),
     JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER }),
   );
-  t.match(await repair(), /No corruption found/);
-  await damageEntry(root, disk, 6);
   t.match(await repair(), /state\/ is missing/);
   const home = new LevelHome({ disk, root });
   const engine = await home.open();
@@ -167,12 +168,61 @@ t.test('the command asks for consent, a member, damage and a store that knows it
   await state.apply(entries as never, simpleConfState([MEMBER]));
   await state.close();
   await home.close();
+  t.match(await repair(), /No corruption found/);
+  await damageEntry(root, disk, 6);
+  t.match(await run(() => runWalRepair(root, {})), /loses index 6 to 10.*pass --accept-loss/);
   const lock = await disk.lock('');
   t.match(await repair(), /locked by a running replica/);
   if ('release' in lock) await lock.release();
-  await repair();
-  // As after a power cut between its two renames.
-  await disk.rename('wal', 'wal.new');
+  // As after a power cut in a repair by 0.5.0.
+  await disk.rename('wal', 'wal.damaged-1');
+  await disk.makeDirectory('wal.new');
   t.match(await repair(), /last index is 5.*At least 5 entries are lost/s);
   t.match(await run(() => runWalInspect(root)), /no corruption/);
+});
+
+/** Erases an entry from the log in a member's directory. */
+function punch(root: string, index: number): void {
+  for (const name of readdirSync(join(root, 'wal')).filter((each) => each.endsWith('.wal'))) {
+    const bytes = readFileSync(join(root, 'wal', name));
+    punchHoles(bytes, [index], 'next');
+    writeFileSync(join(root, 'wal', name), bytes);
+  }
+}
+
+t.test('a single member of startRaftNode goes on by the command in its error', async (t) => {
+  const directory = t.testdir();
+  const members = { a: await reserveAddress() };
+  let count = 0;
+  const start = () =>
+    startRaftNode({
+      ...{ id: 'a', members, directory, logger: nullLogger },
+      apply: () => ++count,
+      snapshot: () => count,
+      restore: (saved) => (count = saved),
+    });
+  const first = await start();
+  for (let i = 0; i < 20; i++) await first.propose('x');
+  await first.stop();
+  punch(directory, 10);
+  const message = await start().then(String, String);
+  const [, last = '', named = ''] =
+    /loses index 10 to (\d+).*--accept-loss (.*)`/.exec(message) ?? [];
+  t.match(await run(() => runWalRepair(named, { acceptLoss: true })), `lost: 10 to ${last}.`);
+  const second = await start();
+  t.equal(await second.propose('x'), 20 - (Number(last) - 9) + 1);
+  await second.stop();
+});
+
+t.test('a store that has applied the entries of a hole starts with all its keys', async (t) => {
+  const directory = t.testdir();
+  const first = await openStore({ directory });
+  for (let i = 0; i < 20; i++) await first.put(`/${i}`, 'x');
+  const before = await first.list({ prefix: '/' });
+  await first.close();
+  punch(directory, 10);
+  const second = await openStore({ directory, logger: nullLogger });
+  t.same(await second.list({ prefix: '/' }), before);
+  await second.close();
+  t.ok(readdirSync(directory).includes('wal.damaged-1'));
 });

@@ -6,14 +6,14 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { installNativeCrc32, RealDisk } from '../../../base/node';
-import { inspectLog, type LogReport, type SegmentReport } from '../../../raft';
-import { withStoppedMember } from '../../../runtime/admin/offline-member';
-import { repairWal } from '../../../store/backup/repair-wal';
+import { inspectLog, type LogReport, type RepairResult, type SegmentReport } from '../../../raft';
+import { repairMemberWal } from '../../../runtime/admin/repair-wal';
 import { warningLogger } from '../../output/warning-logger';
 
 /** The flags of `keelson wal repair`. */
 export interface WalRepairFlags {
   readonly acceptLoss?: boolean;
+  readonly from?: readonly string[];
 }
 
 /** Prints what a log holds; the exit code is 1 if it is damaged. */
@@ -34,20 +34,27 @@ export async function runWalInspect(directory: string): Promise<void> {
 /** Replaces a damaged log by what is left of it. */
 export async function runWalRepair(directory: string, flags: WalRepairFlags): Promise<void> {
   const root = resolve(directory);
-  if (flags.acceptLoss !== true) {
-    throw new CommandError(
-      'Repair requires --accept-loss, because acknowledged entries may be lost. Use `keelson ' +
-        'wal inspect` for a read-only report.',
-    );
-  }
-  const result = await withStoppedMember(root, 'repair', repairWal, warningLogger(root));
+  const from = (flags.from ?? []).map((other) => resolve(other));
+  const options = { from, isLossAccepted: flags.acceptLoss === true };
+  const result = await repairMemberWal(root, options, warningLogger(root));
   process.stdout.write(
     `Repaired the WAL: its last index is ${result.lastIndex}. The old files are in ` +
-      `${join(root, result.keptAt)}.\n` +
-      (result.lostEntries === 0
-        ? 'No lost entries detected: the store has applied every readable entry.\n'
-        : `At least ${result.lostEntries} entries are lost and their revisions will be reused. ` +
-          'Restart all clients, including API servers, to clear their caches.\n'),
+      `${join(root, result.keptAt)}.\n${describeOutcome(result)}\n`,
+  );
+}
+
+function describeOutcome({ isComplete, hasPeers, lastIndex, lostEntries }: RepairResult): string {
+  if (isComplete) return 'No entry is lost.';
+  if (lostEntries === 0) {
+    return `No lost entries detected, but the WAL may have had entries after ${lastIndex}.`;
+  }
+  const order =
+    ' Repair the other waiting members too. Then start the one with the highest last index ' +
+    'and just enough others for a quorum, and the rest once there is a leader.';
+  return (
+    `At least ${lostEntries} entries are lost: ${lastIndex + 1} to ${lastIndex + lostEntries}. ` +
+    "A store's revisions will be reused, so restart all clients, including API servers." +
+    (hasPeers ? order : '')
   );
 }
 
@@ -71,8 +78,7 @@ function describeLog({ segments, damage, log, hardState, highest }: LogReport): 
       `CORRUPT: ${damage.name}, byte ${damage.at}: ${damage.what}`,
       `highest entry found, including past the corruption: index ${highest.index}, term ` +
         `${highest.term}`,
-      'to recover: keelson member remove, then keelson member add; in a single-member cluster, ' +
-        'keelson wal repair --accept-loss',
+      'to recover: start the member; if that would lose entries, it says which and how to go on',
     );
   }
   return `${lines.join('\n')}\n`;

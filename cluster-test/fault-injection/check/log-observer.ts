@@ -49,6 +49,8 @@ class DiskLog {
   commitIndex = 0;
   /** Fingerprint of the changes in the last batch. */
   lastContent = '';
+  /** The member has cut its log at a hole. `entries` stays what it must vote by (R65). */
+  cut: 'no' | 'announced' | 'refilling' = 'no';
 
   get lastIndex(): number {
     return this.base + this.entries.length;
@@ -90,13 +92,26 @@ export class LogObserver {
     // Opening the log copies the last batch into a new segment. That batch may have overwritten its
     // own first entries, which then do not fit the resulting log, so the copy is skipped.
     const isCopy = isAtBegin && content === disk.lastContent;
-    for (const record of isCopy ? [] : changes) {
+    const isCut = disk.cut === 'announced';
+    if (isCut) disk.cut = 'refilling';
+    for (const record of isCopy || isCut ? [] : changes) {
       if (record.type === ENTRY) this.#entry(id, disk, record);
       else if (record.type === TRUNCATE) disk.cutFrom(record.index);
       else this.#installed(id, disk, record);
     }
     disk.lastContent = content;
     for (const record of records) if (record.type === SEAL) this.#sealed(id, disk, record);
+  }
+
+  /** Checks that a member cuts only a damaged log, and remembers the whole of it as `end`. */
+  cut(id: string, end: { index: number; term: number }, isDamaged: boolean): void {
+    const disk = this.#disk(id);
+    const { lastIndex } = disk;
+    const term = disk.at(lastIndex)?.term ?? this.#committed.get(lastIndex)?.term ?? 0;
+    if (!isDamaged || end.term < term || (end.term === term && end.index < lastIndex)) {
+      this.#complaints.add('durable state never regresses', { id, end, lastIndex, term });
+    }
+    disk.cut = 'announced';
   }
 
   /** Checks that the state which an outgoing message implies is already durable. */
@@ -234,7 +249,8 @@ export class LogObserver {
   #sealed(id: string, disk: DiskLog, record: SeenRecord): void {
     const seal = readSeal(record);
     const { lastIndex, term, vote } = disk;
-    if (seal.lastIndex < lastIndex) {
+    if (seal.lastIndex >= lastIndex) disk.cut = 'no';
+    else if (disk.cut === 'no') {
       this.#complaints.add('durable state never regresses', { id, seal, lastIndex });
     }
     if (seal.term < term) this.#complaints.add('term never falls', { id, seal, term });

@@ -116,6 +116,15 @@ const illegal: readonly (readonly [name: string, number: number, wanted: RegExp,
       },
     ],
     [
+      'a cut at a hole that forgets the end of the log',
+      5,
+      /durable state never regresses/,
+      (logs) => {
+        logs.synced(A, batch(1, [1, 1], { term: 1 }));
+        logs.cut(A, { index: 1, term: 1 }, true);
+      },
+    ],
+    [
       'the same entry after different ones',
       2,
       /logs match/,

@@ -170,10 +170,12 @@ export class ObservedCluster implements TapSink {
       },
       clock: process.clock,
       random: simulator.random.fork(`${member.name} life ${member.lives}`),
-      disk: observeLog(member.disk.of(process), (batch) => {
+      disk: observeLog(
+        member.disk.of(process),
         // A wiped member's earlier log still counts toward the quorums that it was part of.
-        if (!member.injuries.isWiped) this.logs.synced(member.memberId, batch);
-      }),
+        (batch) => member.injuries.isWiped || this.logs.synced(member.memberId, batch),
+        (index, term) => this.logs.cut(member.memberId, { index, term }, member.injuries.isDamaged),
+      ),
       network: network.of(process),
       engines: member.engines,
       logger: observeRebuilds((damage) => {

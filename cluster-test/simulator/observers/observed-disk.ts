@@ -4,9 +4,22 @@ import type { Disk, DiskFile } from '../../../base/ports/disk';
 /** Segments begin with a header of this size; batches follow it. */
 const HEADER_BYTES = 4096;
 
-/** Calls `synced` with each batch written under `wal/`, as soon as its sync has returned. */
-export function observeLog(disk: Disk, synced: (batch: Uint8Array) => void): Disk {
+/**
+ * Calls `synced` with each batch written under `wal/`, as soon as its sync has returned, and `cut`
+ * with the end that the member has recorded before it cuts its log at a hole.
+ */
+export function observeLog(
+  disk: Disk,
+  synced: (batch: Uint8Array) => void,
+  cut: (index: number, term: number) => void,
+): Disk {
   return wrapped(disk, {
+    replaceFile: async (path: string, bytes: Uint8Array) => {
+      await disk.replaceFile(path, bytes);
+      if (path !== 'wal/lost-end') return;
+      const [index = 0, term = 0] = Buffer.from(bytes).toString().split(' ').map(Number);
+      cut(index, term);
+    },
     open: async (path: string, options: { readonly create: boolean }) => {
       const file = await disk.open(path, options);
       return path.startsWith('wal/') ? observeFile(file, synced) : file;

@@ -1,4 +1,5 @@
 /** Opens a replica's state, or rebuilds it from a peer if it is corrupt (S7). */
+import { hasCode } from '../../../base/error';
 import { nullLogger } from '../../../base/ports/logger';
 import { OverlayHome, type KvEngine } from '../../engine';
 import { corrupt, META_KEYS } from '../../mvcc';
@@ -91,7 +92,12 @@ async function checkReplay(
   { location }: KvEngine,
   hasFounders: boolean,
 ): Promise<void> {
-  const log = await logOf(options);
+  const log = await logOf(options).catch((error: unknown) => {
+    // Opening the log gets past a hole, or says what is lost.
+    const isLeftToOpen = hasFounders || options.config.peers.length === 1;
+    if (isLeftToOpen && hasCode(error, 'RAFT_LOG_DAMAGED')) return undefined;
+    throw error;
+  });
   if (log === undefined || options.config.peers.length === 1) return;
   if (log.firstIndex > 1) {
     throw corrupt(location, `it is empty, but the log begins at index ${log.firstIndex}`);

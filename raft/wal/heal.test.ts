@@ -1,0 +1,169 @@
+/** A log with holes: what its member keeps by itself, and what it says otherwise (R65). */
+import t from 'tap';
+import { nullLogger } from '../../base/ports/logger';
+import { simpleConfState, type Entry, type Index, type MemberId, type Term } from '../core';
+import { HOLE_SHAPES, punchHoles } from '../test-support/holes';
+import { entry, hardState, LOG_CLUSTER, LOG_MEMBER, LogMachine } from '../test-support/log-machine';
+import { openOrHealWal } from './heal';
+import { bestRun, endOf, type Run } from './runs';
+import { contents, refusal } from './test-support';
+import type { Wal } from './wal';
+
+const PEER = '00000000000000a2';
+const SOLE = [LOG_MEMBER];
+const TWO = [LOG_MEMBER, PEER];
+
+/** Entries 1 to 30 of term 1 in several segments, a batch each, and then a vote in term 2. */
+async function filled(seed: string): Promise<{ machine: LogMachine; wal: Wal }> {
+  const machine = new LogMachine(seed);
+  const wal = await machine.open();
+  for (let i = 1; i <= 30; i++) await machine.save(wal, [entry(i, 1, 600)], hardState(1, i - 1));
+  await machine.save(wal, [], hardState(2, 29, PEER));
+  await machine.simulator.runUntilSettled(wal.close());
+  return { machine, wal };
+}
+
+function punch(machine: LogMachine, ...what: [number[], (typeof HOLE_SHAPES)[number]?]): void {
+  const files = machine.disk.snapshot();
+  for (const [path, bytes] of files) if (/^wal\/.*\.wal$/.test(path)) punchHoles(bytes, ...what);
+  machine.disk.restore(files);
+}
+
+function open(machine: LogMachine, index: number, voters: readonly string[]): Promise<Wal> {
+  const { simulator } = machine;
+  machine.process.kill();
+  const process = (machine.process = simulator.process('a'));
+  const options = {
+    ...{ disk: machine.disk.of(process), directory: 'wal', clock: process.clock },
+    ...{ clusterId: LOG_CLUSTER, memberId: LOG_MEMBER, logger: nullLogger },
+    ...{ random: simulator.random.fork(`${simulator.eventCount}`), segmentBytes: 16 * 1024 },
+  };
+  const confState = simpleConfState(voters as MemberId[]);
+  const applied = { index: index as Index, term: Math.min(index, 1) as Term, confState };
+  return simulator.runUntilSettled(openOrHealWal(options, { location: '/a b', applied }));
+}
+
+t.test('holes that the state covers lose no entry, vote or identity', async (t) => {
+  for (const shape of HOLE_SHAPES) {
+    // Entry 10 begins a segment.
+    for (const hole of [3, 9, 10, 30]) {
+      const { machine, wal: before } = await filled('covered');
+      punch(machine, [1, hole], shape);
+      const damaged = machine.disk.snapshot();
+      const wal = await open(machine, hole, SOLE);
+      const found = {
+        entries: contents(wal).filter((each) => Number.parseInt(each) > hole),
+        hardState: wal.log.initialState().hardState,
+        identity: wal.identity,
+        lostEnd: wal.lostEnd,
+        isKept: before.segmentNames().every((name) => {
+          const copy = machine.disk.snapshot().get(`wal.damaged-1/${name}`) ?? new Uint8Array();
+          return Buffer.compare(copy, damaged.get(`wal/${name}`)!) === 0;
+        }),
+      };
+      const wanted = {
+        entries: contents(before).slice(hole),
+        hardState: hardState(2, Math.max(29, hole), PEER),
+        identity: { ...before.identity, incarnation: 2 },
+        lostEnd: undefined,
+        isKept: true,
+      };
+      t.strictSame(found, wanted, `${shape} at ${hole}`);
+    }
+  }
+});
+
+t.test('a hole without entries needs no state', async (t) => {
+  const machine = new LogMachine('vote');
+  const before = await machine.open();
+  await machine.save(before, [entry(1)], hardState(1, 0));
+  await machine.save(before, [], hardState(2, 0, PEER));
+  await machine.save(before, [entry(2, 2)], hardState(2, 1, PEER));
+  await machine.save(before, [entry(3, 2)], hardState(2, 1, PEER));
+  const bytes = machine.disk.inode(machine.path(before)).current;
+  machine.disk.flip(machine.path(before), Buffer.from(bytes).indexOf(PEER, 4096, 'hex'), 1);
+  await refusal(machine.open());
+  const wal = await open(machine, 0, SOLE);
+  t.same(contents(wal), contents(before));
+  t.same(wal.log.initialState().hardState, hardState(2, 1, PEER));
+});
+
+t.test('a single member is told what is lost, and nothing changes', async (t) => {
+  const { machine } = await filled('sole');
+  punch(machine, [3, 9, 10, 20]);
+  const files = machine.disk.snapshot();
+  const { message } = await refusal(open(machine, 5, SOLE));
+  t.match(message, 'not applied: index 9 to 10, 20. Going on from index 8 loses index 9 to 30.');
+  t.match(message, "`keelson wal repair --accept-loss '/a b'`");
+  t.same(machine.disk.snapshot(), files);
+});
+
+t.test('with peers the log is cut, and its end is remembered until it is reached', async (t) => {
+  const { machine, wal: before } = await filled('peers');
+  punch(machine, [9, 20]);
+  let wal = await open(machine, 5, TWO);
+  t.same(contents(wal), contents(before).slice(0, 8));
+  t.same(wal.log.initialState().hardState, hardState(3, 7), 'a new term, so that leaders resend');
+  for (let i = 9; i <= 29; i++) await machine.save(wal, [entry(i)], hardState(3, 7));
+  t.match((await open(machine, 5, TWO)).lostEnd, { index: 30, term: 1 });
+  punch(machine, [20]);
+  wal = await open(machine, 5, TWO);
+  t.match(wal.lostEnd, { index: 30, term: 1 }, 'a second cut does not lower it');
+  await machine.save(wal, [entry(wal.log.lastIndex() + 1, 4)], hardState(4, 7));
+  t.equal((await open(machine, 5, TWO)).lostEnd, undefined);
+  t.equal(machine.disk.find('wal/lost-end'), undefined);
+});
+
+t.test('an end that may hide a vote is never passed', async (t) => {
+  const { machine, wal } = await filled('end');
+  const intact = machine.disk.snapshot();
+  t.match((await refusal(open(machine, 31, TWO))).message, /ends at index 30.*member remove/);
+  t.match((await refusal(open(machine, 31, SOLE))).message, /after index 31.*--accept-loss/);
+  machine.disk.restore(intact);
+  punch(machine, [9]);
+  const bytes = machine.disk.inode(machine.path(wal)).current;
+  machine.disk.flip(machine.path(wal), Buffer.from(bytes).lastIndexOf(PEER, -1, 'hex'), 1);
+  t.match((await refusal(open(machine, 30, TWO))).message, /held a vote.*member remove/);
+  t.match((await refusal(open(machine, 5, SOLE))).message, /9 to 30 and any later ones/);
+});
+
+t.test('a power cut at any step of the rewrite changes nothing', async (t) => {
+  for (const applied of [5, 12]) {
+    let isCut = true;
+    let at = 0;
+    const { machine, wal: before } = await filled('cut');
+    punch(machine, [9]);
+    const files = machine.disk.snapshot();
+    for (; isCut; at++) {
+      machine.disk.restore(files);
+      let left = at;
+      machine.disk.beforeChange = () => left-- === 0 && machine.process.kill();
+      await open(machine, applied, TWO).catch((error: unknown) => t.match(error, /not within/));
+      isCut = left < 0;
+      machine.disk.beforeChange = () => undefined;
+      machine.powerCut();
+      const wal = await open(machine, applied, TWO);
+      const wanted =
+        applied === 5 ? [contents(before).slice(0, 8), 30] : [contents(before).slice(9), 0];
+      t.same([contents(wal), wal.lostEnd?.index ?? 0], wanted, `step ${at}`);
+    }
+    t.ok(at > 20);
+  }
+});
+
+t.test('a hole is filled only with entries that are certain to be its own', async (t) => {
+  const run = (base: number, terms: number[], commitIndex: number): Run => ({
+    base: base as Index,
+    baseTerm: base === 0 ? (0 as Term) : undefined,
+    entries: terms.map((term, i): Entry => entry(base + i + 1, term)),
+    commitIndex,
+  });
+  const own = [run(0, [1], 1), run(3, [3, 3], 4)];
+  const start = { index: 0 as Index, term: 0 as Term };
+  const lastWith = (other: Run): number => endOf(bestRun(own, [other], start)).index;
+  t.equal(lastWith(run(0, [1, 2, 2, 3], 0)), 5, 'both have the next entry');
+  t.equal(lastWith(run(0, [1, 2, 3], 0)), 5, 'the same leader created both');
+  t.equal(lastWith(run(0, [1, 2, 2], 3)), 5, 'it is committed');
+  t.equal(lastWith(run(0, [1, 2, 2], 2)), 1, 'it may have been replaced');
+  t.equal(lastWith(run(0, [1, 2, 2, 2], 2)), 1);
+});

@@ -1,0 +1,77 @@
+/**
+ * Opens a member's log, and gets past holes in it wherever that loses nothing (R65):
+ *
+ *   the state covers the holes ............. keep the log after them
+ *   the end is intact, and it has peers .... keep the log before them; a leader resends the rest
+ *   otherwise .............................. change nothing, and say what a repair would lose
+ */
+import { hasCode } from '../../base/error';
+import type { SnapshotMeta } from '../core';
+import { raftError, type RaftError } from '../errors';
+import { assessLog, describeLoss, hardStateOf, type Assessment } from './assess';
+import { writeLostEnd } from './lost-end';
+import { acceptLossRemedy, REPLACE_MEMBER, waitingRemedy } from './remedy';
+import { copyPath, keepCopy, rewriteLog } from './rewrite';
+import { endOf } from './runs';
+import { openWal, type Wal, type WalOptions } from './wal';
+
+/** The member whose log it is. */
+export interface LogOwner {
+  /** Its directory, for the commands in messages. */
+  readonly location: string;
+  /** Its state machine's position and configuration. */
+  readonly applied: SnapshotMeta;
+  /** Makes the state durable up to `applied`, if it is not yet. */
+  readonly flush?: () => Promise<unknown>;
+}
+
+/** Logged at each start until the member has received the entries again. */
+const WAITING_WARNING = 'the WAL had a hole: waiting for a leader to resend entries';
+
+/** Like `openWal`. The damaged segments are kept beside the log. */
+export async function openOrHealWal(options: WalOptions, owner: LogOwner): Promise<Wal> {
+  const wal = await openWal(options).catch(async (error: unknown) => {
+    if (!hasCode(error, 'RAFT_LOG_DAMAGED')) throw error;
+    await heal(options, owner, error as RaftError);
+    return openWal(options);
+  });
+  const lastIndex = wal.log.lastIndex();
+  if (owner.applied.index > lastIndex) {
+    await wal.close();
+    const what = `The WAL ends at index ${lastIndex}, but index ${owner.applied.index} is applied. `;
+    throw refusal(what, await assessLog({ ...options, ...owner }), owner);
+  }
+  if (wal.lostEnd !== undefined) {
+    const indexes = { from: lastIndex + 1, to: wal.lostEnd.index };
+    options.logger.warn(WAITING_WARNING, { ...indexes, hint: waitingRemedy(owner.location) });
+  }
+  return wal;
+}
+
+async function heal(options: WalOptions, owner: LogOwner, error: RaftError): Promise<void> {
+  const { disk, directory, logger, clusterId, memberId } = options;
+  const found = await assessLog({ disk, directory, applied: owner.applied });
+  if (found?.header.clusterId !== clusterId || found.header.memberId !== memberId) throw error;
+  const damage = error.message.replace(REPLACE_MEMBER, '');
+  // A damaged end may hide a vote or an acknowledgement.
+  const isSafe = found.isComplete || (found.isEndIntact && found.hasPeers);
+  if (!isSafe) throw refusal(damage, found, owner);
+  await owner.flush?.();
+  const copy = await keepCopy(options);
+  if (!found.isComplete)
+    await writeLostEnd(disk, directory, found.lostEnd ?? { ...found.end, copy });
+  await rewriteLog(options, { ...found, hardState: hardStateOf(found, owner.applied) });
+  logger.warn('rewrote a corrupt WAL, and kept a copy', {
+    damage: damage.replace(/\. It may hold .*/s, ''),
+    lastIndex: endOf(found.run).index,
+    copy: copyPath(directory, copy),
+  });
+}
+
+function refusal(damage: string, found: Assessment | undefined, owner: LogOwner): RaftError {
+  const remedy =
+    found === undefined || found.hasPeers
+      ? `Its end is unreadable, and may have held a vote. ${REPLACE_MEMBER}`
+      : `${describeLoss(found)}. ${acceptLossRemedy(owner.location)}`;
+  return raftError('RAFT_LOG_DAMAGED', damage + remedy);
+}

@@ -1,0 +1,57 @@
+/** Repairs the WAL of a stopped member of a store, or of `startRaftNode`. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { CommandError } from '../../base/failure';
+import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
+import type { Logger } from '../../base/ports/logger';
+import type { RepairResult } from '../../raft';
+import { decodeSnapshotFile, SNAPSHOT_FILE } from '../../raft/embedded/snapshot-file';
+import { repairWal, storeApplied, type RepairChoices } from '../../store/backup/repair-wal';
+import { lockMemberDirectory } from '../data-dir/member-file';
+import { withStoppedMember } from './offline-member';
+
+/** `from` has the directories of other members. They are only read. */
+export async function repairMemberWal(
+  root: string,
+  options: { readonly from: readonly string[]; readonly isLossAccepted: boolean },
+  logger: Logger,
+): Promise<RepairResult> {
+  const from = options.from.map((location) => ({ location, disk: new RealDisk(location) }));
+  const choices = { ...options, from };
+  const isEmbedded =
+    existsSync(join(root, SNAPSHOT_FILE)) && !existsSync(join(root, 'member.json'));
+  if (isEmbedded) return repairEmbedded(root, choices);
+  return withStoppedMember(
+    root,
+    'repair',
+    (member) => repairWal(member, () => storeApplied(member), choices),
+    logger,
+  );
+}
+
+async function repairEmbedded(root: string, choices: RepairChoices): Promise<RepairResult> {
+  installNativeCrc32();
+  const disk = new RealDisk(root);
+  const lock = await lockMemberDirectory(disk, root, 'repair');
+  try {
+    const snapshot = decodeSnapshotFile((await disk.readFile(SNAPSHOT_FILE)) ?? new Uint8Array());
+    if (snapshot === undefined) {
+      throw new CommandError(`Cannot repair ${root}: its snapshot is corrupt too.`);
+    }
+    const { clusterId, meta } = snapshot;
+    const { random } = systemRandom();
+    // The repaired log keeps the member ID of the old one.
+    const member = {
+      disk,
+      location: root,
+      clusterId,
+      memberId: '',
+      clock: new RealClock(),
+      random,
+    };
+    return await repairWal(member, () => Promise.resolve(meta), choices);
+  } finally {
+    await disk.close();
+    await lock.release();
+  }
+}
