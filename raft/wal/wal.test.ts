@@ -235,3 +235,14 @@ t.test('opening many times neither grows the log nor loses it', async (t) => {
   }
   t.equal(wal.identity.incarnation, 11);
 });
+
+t.test('close waits for the segments that are being released', async (t) => {
+  const machine = new Machine('close');
+  const wal = await machine.open();
+  for (let i = 1; i <= 40; i++) await machine.save(wal, [entry(i, 1, 2_000)], hardState(1, i));
+  await machine.simulator.runFor(100);
+  const released = wal.releaseUpTo(40 as Index);
+  await machine.simulator.runUntilSettled(wal.close());
+  t.equal(machine.disk.paths().filter((path) => path.endsWith('.wal')).length, 1);
+  await released;
+});

@@ -261,6 +261,8 @@ export class Wal {
     await this.#reserve.close();
     await this.#commit.idle();
     await this.#reserve.close();
+    // The next owner of the directory must not see segments vanish. Their caller gets any failure.
+    await Promise.allSettled([this.#releases.idle()]);
     await this.#writer.close();
   }
 
