@@ -12,6 +12,7 @@ import {
   renameSync,
   statSync,
 } from 'node:fs';
+import { setImmediate } from 'node:timers';
 import type { BackupStatus } from '../backups/status';
 import {
   REMOVED_EXIT_CODE,
@@ -102,7 +103,9 @@ export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
   child.on('error', (error) => end(`failed: ${error.message}`));
   child.on('exit', (code, signal) => {
     const how = signal === null ? `exit code ${code ?? 0}` : `killed by ${signal}`;
-    end(how, code === REMOVED_EXIT_CODE);
+    // Node may report an exit before it has read the last messages, so poll for input once more.
+    // 'close' would wait for them too, but never comes after `abandon`.
+    setImmediate(() => setImmediate(end, how, code === REMOVED_EXIT_CODE));
   });
   const tell = (message: SupervisorMessage): void => {
     // A child that is ending closes its side first; its exit then follows.
