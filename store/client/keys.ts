@@ -54,7 +54,8 @@ function isByte(value: unknown): boolean {
 export function toBytes(caller: string, name: string, value: unknown): Uint8Array {
   checkArgument(caller, name, value, BYTES);
   if (Array.isArray(value)) return Uint8Array.from(value as number[]);
-  return typeof value === 'string' ? utf8(value) : (value as Uint8Array);
+  // A copy: a request is encoded only once it has a connection, and again for each retry.
+  return typeof value === 'string' ? utf8(value) : Buffer.from(value as Uint8Array);
 }
 
 /** Checks and converts a {@link Target}. It may have fields of its own, except `unsupported`. */

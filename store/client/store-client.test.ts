@@ -330,3 +330,12 @@ withStore(
     t.same((await store.leaseList()).leaseIds, []);
   },
 );
+
+withStore('a caller may reuse its buffers as soon as a call has returned', async (t, store) => {
+  const [key, value] = [Buffer.from('a'), Buffer.from('1')];
+  const first = store.put(key, value);
+  key.write('b');
+  value.write('2');
+  await Promise.all([first, store.put(key, value)]);
+  t.same(shown((await store.list({ prefix: '' })).keyValues), ['a=1', 'b=2']);
+});
