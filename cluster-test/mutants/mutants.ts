@@ -17,6 +17,7 @@ import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
 import { SWEEP_MUTANTS } from './sweep-mutants';
+import { THREAD_MUTANTS } from './thread-mutants';
 import { TLS_MUTANTS } from './tls-mutants';
 
 /** What `npm run mutants` runs, unless `--only` narrows it. */
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PACING_MUTANTS,
   ...READ_MUTANTS,
   ...LOG_MUTANTS,
+  ...THREAD_MUTANTS,
   ...STORE_MUTANTS,
   ...SWEEP_MUTANTS,
   ...OVERLAY_MUTANTS,

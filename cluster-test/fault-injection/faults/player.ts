@@ -22,6 +22,8 @@ export interface PlayerOptions {
 
 /** How long a cluster without faults may take to become healthy. */
 const RECOVERY_MS = 120_000;
+/** Longer than any command's timeout. A step may wait for a replica that never starts again. */
+const STEP_MS_MAX = 10 * 60_000;
 const LOOK_MS = 100;
 
 /** Plays one schedule, and collects its fault spans and problems. */
@@ -84,10 +86,10 @@ export class Player {
     const startMs = performance.now();
     try {
       const random = new SeededRandom(`${seed}/fault-${number}`);
-      const ongoing = await fault.begin({ cluster, observer, workloads, random });
+      const ongoing = await inTime(fault.begin({ cluster, observer, workloads, random }));
       const note = this.#note({ name, group, ...told(ongoing), startMs, endMs: Infinity });
       await this.#pause(forMs);
-      await ongoing.heal();
+      await inTime(ongoing.heal());
       note(performance.now());
     } catch (error) {
       this.problems.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
@@ -130,6 +132,15 @@ export class Player {
       signal.addEventListener('abort', done);
     });
   }
+}
+
+async function inTime<T>(step: T | Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    const error = new Error(`not injected or healed within ${STEP_MS_MAX / 60_000} minutes`);
+    timer = setTimeout(() => reject(error), STEP_MS_MAX);
+  });
+  return Promise.race([step, late]).finally(() => clearTimeout(timer));
 }
 
 function told({ what, targets }: Ongoing): Pick<FaultSpan, 'what' | 'targets'> {

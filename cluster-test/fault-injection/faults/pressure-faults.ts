@@ -72,7 +72,7 @@ function exhaustSpace(scene: Scene): Ongoing {
 export const PRESSURE_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'preempt', group, lastsMs: [10_000, 30_000], usesNativePauses: true },
-    summary: 'every thread and process pauses for up to 60 ms at random points',
+    summary: 'every thread and process pauses for up to 80 ms at random points',
     begin: preempt,
   },
   {

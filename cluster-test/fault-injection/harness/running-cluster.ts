@@ -34,6 +34,8 @@ export interface RunningCluster {
   /** All API servers, including any that are currently down. */
   readonly apiServers: readonly ApiServerPlace[];
   readonly admin: AdminIdentity;
+  /** Whether a fault is pausing all processes at random, which slows them down severalfold. */
+  readonly isPreempted: boolean;
   /**
    * Creates a store client that connects to any replica and fails over, or only to `replica` if
    * that is given. The caller must close it.

@@ -84,6 +84,7 @@ export class TestCluster implements RunningCluster {
   readonly stoppedCleanly = new Set<string>();
   /** Called when a replica joins them, before it can start again. */
   onCleanStop: ((replica: string) => void) | undefined;
+  isPreempted = false;
   readonly #nativePauses: NativePauses | undefined;
   readonly #openFilesMax: number | undefined;
   readonly #cluster: Cluster;
@@ -208,6 +209,7 @@ export class TestCluster implements RunningCluster {
 
   /** Starts random pauses in all threads of all processes, or ends them with the seed 0. */
   preempt(pauseSeed: number): void {
+    this.isPreempted = pauseSeed !== 0;
     this.#nativePauses?.setSeed(pauseSeed);
     for (const name of this.names) this.afflict(name, { pauseSeed });
   }

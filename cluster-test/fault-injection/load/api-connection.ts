@@ -28,6 +28,8 @@ export interface Followed {
 /** The servers' 8 s limit, plus two seconds for a loaded machine. */
 const DEADLINE_MS = 10_000;
 const TICK_MS = 250;
+/** The share of the time that counts while the harness itself keeps pausing the server. */
+const PREEMPTED_SPEED = 1 / 3;
 
 /** An HTTPS client that fails over between the API servers. */
 export class ApiConnection {
@@ -76,9 +78,10 @@ export class ApiConnection {
     const headers = { 'content-type': 'application/json' };
     const stop = new AbortController();
     // Count ticks, so that the server is not charged for the time in which this process stalled.
-    let ticks = 0;
+    let waitedMs = 0;
     const late = setInterval(() => {
-      if (++ticks * TICK_MS >= DEADLINE_MS) setImmediate(() => stop.abort(failure(SILENCE)));
+      waitedMs += this.#cluster.isPreempted ? TICK_MS * PREEMPTED_SPEED : TICK_MS;
+      if (waitedMs >= DEADLINE_MS) setImmediate(() => stop.abort(failure(SILENCE)));
     }, TICK_MS);
     try {
       const request = { url: this.#url + path, method, headers, body, signal: stop.signal };

@@ -1,19 +1,20 @@
 /**
  * Pauses a JavaScript thread at random, before and after everything by which it can reach another
- * thread or process. A scheduler may do the same, but rarely does.
+ * thread, a process or a disk. A scheduler may do the same, but rarely does.
  *
  * After a pause, the same function rests for a multiple of its length. So frequent calls cannot
  * stall the thread, and a rare call gets as much delay as they do.
  */
+import fs from 'node:fs';
 import { MessagePort, threadId, Worker } from 'node:worker_threads';
 import { SeededRandom } from '../../../../base/ports/random';
 
 /** One in this many points pauses, unless its function rests. */
-const ODDS = 3;
+const ODDS = 2;
 /** The lengths of pauses are log-uniform between these. */
-const SHORTEST_MS = 0.5;
-const LONGEST_MS = 40;
-const REST_FACTOR = 4;
+const SHORTEST_MS = 1;
+const LONGEST_MS = 80;
+const REST_FACTOR = 2;
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -45,6 +46,7 @@ export function installPauses(seedNow: () => number): void {
     [MessagePort.prototype, ['postMessage', 'close']],
     [Worker.prototype, ['postMessage', 'terminate']],
     [process, ['send', 'kill']],
+    [fs, ['writeSync', 'writevSync', 'fsyncSync', 'fdatasyncSync']],
   ];
   for (const [owner, names] of primitives) {
     for (const name of names) {
