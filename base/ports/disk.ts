@@ -31,8 +31,14 @@ export interface DirectoryLock {
 
 /** A directory tree on some disk. Missing things give `undefined` where the type says so. */
 export interface Disk {
-  /** Opens a file. `create` makes it if it is missing; without it a missing file is an error. */
-  open(path: string, options: { readonly create: boolean }): Promise<DiskFile>;
+  /**
+   * Opens a file. `create` makes it if it is missing; without it a missing file is an error. With
+   * `neverWaits`, so is a lack of descriptors, for a caller that can give some up.
+   */
+  open(
+    path: string,
+    options: { readonly create: boolean; readonly neverWaits?: boolean },
+  ): Promise<DiskFile>;
   /** The whole file, or undefined if it does not exist. */
   readFile(path: string): Promise<Uint8Array | undefined>;
   /** Replaces a file atomically and durably: write aside, sync, rename, sync directory. */

@@ -221,6 +221,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   async #close(): Promise<void> {
     const { node, machine, proposals, reads, changes, peers, gate, comparison } = this.#parts;
     for (const part of [peers, changes, proposals, reads, gate, comparison]) part.stop();
+    machine.snapshots.stop();
     this.#abort.abort();
     try {
       await node.close();

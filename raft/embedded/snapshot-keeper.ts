@@ -10,10 +10,12 @@ import { Serial } from '../../base/async/serial';
 import { concatBytes } from '../../base/encoding/bytes';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
+import { delay } from '../../base/ports/clock';
 import { describeThrown } from '../../base/thrown';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import type { SnapshotSink, StateSnapshot } from '../transport';
+import { isNoSpace } from '../wal';
 import type { StoredTable } from './member-table';
 import type { EmbeddedOptions } from './options';
 import type { Outcomes } from './outcomes';
@@ -31,6 +33,8 @@ import { decodeValue, encodeJson } from './value-codec';
  * outweigh the state, or a growing state would cost quadratic time.
  */
 const SNAPSHOT_EVERY_BYTES = 16 * 1024 * 1024;
+
+const NO_SPACE_RETRY_MS = 1_000;
 
 /** The header of a transfer. 0.3.0 sends only the table, and ignores the rest. */
 type TransferHeader = StoredTable & { readonly outcomes?: Outcomes | undefined };
@@ -60,6 +64,7 @@ export class SnapshotKeeper {
   readonly #options: EmbeddedOptions;
   readonly #owner: SnapshotOwner;
   readonly #file = new Serial();
+  readonly #stopping = new AbortController();
   #durable: DurableSnapshot;
   /** The index of the last snapshot from a leader, whose mark the WAL may still lack (R44). */
   #installedIndex: Index | undefined;
@@ -184,11 +189,28 @@ export class SnapshotKeeper {
     return snapshot;
   }
 
-  /** Makes a received snapshot the file. */
-  install(snapshot: StoredSnapshot): Promise<void> {
+  /** Makes a received snapshot the file. Raft has accepted it, so this waits for disk space. */
+  async install(snapshot: StoredSnapshot): Promise<void> {
+    const { clock, logger } = this.#options;
+    const { signal } = this.#stopping;
     this.#sinceAttempt = { entries: 0, bytes: 0 };
     this.#installedIndex = snapshot.meta.index;
-    return this.#write(snapshot);
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await this.#write(snapshot);
+      } catch (cause) {
+        if (!isNoSpace(cause) || signal.aborted) throw cause;
+        this.#failure = describeThrown(cause);
+        if (isFirst)
+          logger.error('waiting for disk space to install a snapshot', { error: this.#failure });
+        await delay(clock, NO_SPACE_RETRY_MS, signal);
+      }
+    }
+  }
+
+  /** Ends the wait for disk space. */
+  stop(): void {
+    this.#stopping.abort();
   }
 
   /** Waits for a snapshot that is being written. */

@@ -146,3 +146,26 @@ t.test('a state with a getter is saved as its JSON, with one warning', async (t)
   t.strictSame([restored, warnings.length], [[{ size: 0 }], 1]);
   t.match(warnings[0], { reason: /\.size is a getter/ });
 });
+
+for (const ending of ['space', 'stop']) {
+  t.test(`a snapshot that does not fit the disk waits, until a ${ending}`, async (t) => {
+    const cluster = await Cluster.start('full');
+    await cluster.run(cluster.at('a').transferLeadership('a'));
+    cluster.powerCut('c');
+    await cluster.fill(60);
+    const disk = cluster.disks.get('c')!;
+    cluster.network.partition(['c'], ['a', 'b']);
+    const life = await cluster.start('c');
+    await cluster.simulator.runFor(1_000);
+    disk.conditions.capacityBytes = 0;
+    cluster.network.heal();
+    await cluster.simulator.runFor(10_000);
+    t.match(life.member.status().snapshotError, /ENOSPC/);
+    if (ending === 'stop') await cluster.run(life.member.stop());
+    disk.conditions.capacityBytes = Infinity;
+    if (ending === 'stop') await cluster.start('c');
+    await cluster.simulator.runFor(20_000);
+    t.equal(life.failure, undefined);
+    t.strictSame(await cluster.items('c'), await cluster.items('a'));
+  });
+}

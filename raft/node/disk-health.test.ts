@@ -278,7 +278,7 @@ t.test('without space appends with data are dropped, and other messages pass (R6
   for (const kind of ['heartbeat', 'requestVote', 'preVote', 'timeoutNow', 'readIndex']) {
     t.ok(health.admits({ kind } as never), kind);
   }
-  t.equal(health.refusal(false), undefined, 'a follower passes proposals on');
+  t.equal(health.refusal(false)?.code, 'RAFT_NO_SPACE', 'a follower could not apply it');
   t.equal(health.refusal(true)?.code, 'RAFT_NO_SPACE');
   let attempts = 0;
   for (let tick = 0; tick < 10_000; tick++) if (health.tick(true)) attempts += 1;

@@ -1,7 +1,7 @@
 /**
  * Detects a disk that cannot keep up. The member does what it still can, and gives up leadership:
  *
- *   no space (R67) ... appends with data are dropped; a leader rejects proposals and transfers
+ *   no space (R67) ... appends with data are dropped, and proposals rejected; a leader transfers
  *                      leadership; votes and a leader's empty entries use reserved space
  *   stuck (R68) ...... a sync takes longer than an election timeout: a leader must not renew leases
  *                      meanwhile. If it also exceeds a second, and another voter has synced more
@@ -66,12 +66,13 @@ export class DiskHealth {
     return message.entries.every((entry) => entry.data.length === 0);
   }
 
-  /** The error with which a leader on a full disk rejects proposals. */
+  /** The error for proposals on a full disk. A follower could not apply one that it forwards. */
   refusal(isLeader: boolean): RaftError | undefined {
-    if (!isLeader || this.#options.wal.reserve === 'ok') return undefined;
+    if (this.#options.wal.reserve === 'ok') return undefined;
+    const whose = isLeader ? "the leader's" : "this member's";
     return raftError(
       'RAFT_NO_SPACE',
-      "Proposal rejected: no space left on the leader's WAL disk; free some space",
+      `Proposal rejected: no space left on ${whose} WAL disk; free some space`,
     );
   }
 

@@ -3,11 +3,13 @@
  * spare, while it fills. Once there is no space for a spare, the rest of the active segment is kept
  * for votes: appends stop, voting continues. Allocation is retried with exponential backoff.
  *
+ * A state machine that runs out of space first stops the appends too, and gets the spare's space.
+ *
  *        ┌── no space for a spare ──┐
  *       ok                       noSpace
  *        └──── spare is created ────┘
  */
-import { delay, type Clock } from '../../base/ports/clock';
+import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { isNoSpace, type SegmentFiles } from './segment-files';
@@ -17,6 +19,7 @@ export type ReserveState = 'ok' | 'noSpace';
 
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 16_000;
+const WRITER_POLL_MS = 2;
 
 export interface ReserveOptions {
   readonly files: SegmentFiles;
@@ -34,6 +37,7 @@ export class Reserve {
   readonly #closing = new AbortController();
   #state: ReserveState = 'ok';
   #hasSpare = false;
+  #yields = 0;
   #building: Promise<void> | undefined;
 
   constructor(options: ReserveOptions) {
@@ -78,8 +82,18 @@ export class Reserve {
     this.#options.logger.error('no space left for a WAL segment: rejecting writes, still voting', {
       directory: this.#options.directory,
     });
-    this.#become('noSpace');
-    void this.#retry();
+    this.#enterNoSpace();
+  }
+
+  /**
+   * Enters `noSpace` until it is cancelled, and removes the spare. `writer` tells whether a write
+   * may be about to use it, or whether votes need it because the active segment is full.
+   */
+  yieldSpace(writer: () => 'busy' | 'full' | 'idle'): Cancel {
+    this.#yields += 1;
+    this.#enterNoSpace();
+    this.#removeSpare(writer).catch((error: unknown) => this.#options.onFailure(error));
+    return () => void (this.#yields -= 1);
   }
 
   /** Stops retrying, and waits for a spare that is being built. */
@@ -88,8 +102,26 @@ export class Reserve {
     await this.#building?.catch(() => undefined);
   }
 
+  #enterNoSpace(): void {
+    if (this.#state === 'noSpace') return;
+    this.#become('noSpace');
+    void this.#retry();
+  }
+
+  async #removeSpare(writer: () => 'busy' | 'full' | 'idle'): Promise<void> {
+    const { clock, files } = this.#options;
+    const { signal } = this.#closing;
+    const isWanted = (): boolean => this.#yields > 0 && !signal.aborted;
+    while (isWanted() && (this.#building !== undefined || writer() === 'busy')) {
+      await delay(clock, WRITER_POLL_MS, signal);
+    }
+    if (!isWanted() || !this.#hasSpare || writer() === 'full') return;
+    this.#hasSpare = false;
+    await (this.#building = files.remove('spare').finally(() => (this.#building = undefined)));
+  }
+
   #build(): Promise<void> {
-    if (this.#hasSpare) return Promise.resolve();
+    if (this.#hasSpare || this.#yields > 0) return Promise.resolve();
     this.#building ??= this.#buildSpare().finally(() => (this.#building = undefined));
     return this.#building;
   }
@@ -111,7 +143,9 @@ export class Reserve {
       await delay(clock, ms, signal);
       if (signal.aborted) return;
       await this.#build().catch(onFailure);
-      if (this.#hasSpare) break;
+      // The state machine watches the disk meanwhile, and this is to follow it soon.
+      if (this.#yields > 0) ms = RETRY_MIN_MS / 4;
+      else if (this.#hasSpare) break;
     }
     mark('no space left behind');
     logger.info('WAL disk space is available again', { directory });

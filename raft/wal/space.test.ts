@@ -226,3 +226,24 @@ t.test('closing does not wait for space', async (t) => {
   await machine.simulator.runUntilSettled(wal.close());
   t.ok((await machine.open()).log.lastIndex() > (60 as Index));
 });
+
+t.test(
+  'the spare goes to a state machine that lacks space, and voting goes on (S66)',
+  async (t) => {
+    const machine = new Machine('yields', OPTIONS);
+    const wal = await machine.open();
+    await machine.simulator.runFor(100);
+    const usedBytes = machine.disk.usedBytes();
+    const ends = [wal.yieldSpace(), wal.yieldSpace()];
+    const saver = new Saver(wal);
+    saver.vote('vote', hardState(2, 0));
+    for (const end of ends) {
+      await machine.simulator.runFor(60_000);
+      t.same([wal.reserve, saver.durable], ['noSpace', ['vote']]);
+      t.equal(machine.disk.usedBytes(), usedBytes - SEGMENT_BYTES);
+      end();
+    }
+    await machine.simulator.runFor(1_000);
+    t.same([wal.reserve, machine.disk.usedBytes()], ['ok', usedBytes]);
+  },
+);

@@ -8,7 +8,7 @@
  * end the process (R61). On a full disk, entries wait and voting continues (R67, `reserve.ts`).
  */
 import { assert } from '../../base/assert';
-import type { Clock } from '../../base/ports/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import { randomHexId } from '../../base/encoding/hex-id';
@@ -59,6 +59,9 @@ export interface WalOptions {
   /** Called with `walBeforeWrite`, `walAfterSync`, `walBeforeRename`. */
   readonly faultPoint?: FaultPoint;
 }
+
+/** The spare is given up only while the active segment has this much left for votes. */
+const VOTE_BYTES_MIN = 64 * 1024;
 
 const NO_HARD_STATE: HardState = { term: 0 as Term, vote: undefined, commitIndex: 0 as Index };
 
@@ -165,6 +168,14 @@ export class Wal {
   /** Whether there is space for entries; votes have some of their own (R67). */
   get reserve(): ReserveState {
     return this.#reserve.state;
+  }
+
+  /** Takes no entries, and leaves the spare's space to the state machine, until it is cancelled. */
+  yieldSpace(): Cancel {
+    return this.#reserve.yieldSpace(() => {
+      if (this.isSyncing) return 'busy';
+      return this.#writer.hasRoom(VOTE_BYTES_MIN, true) ? 'idle' : 'full';
+    });
   }
 
   /** Subscribes to changes of {@link reserve}; returns an unsubscribe function. */

@@ -5,12 +5,22 @@
  *
  *   open() ── in use ──(create, write, flush)── beside it ──switchTo── in use ──dropOthers── alone
  */
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { KvEngine } from './engine';
 
 /** How far the active engine is trusted. */
 export interface OpenOptions {
   /** First find out whether reading it crashes a process. If so, fail with `STORE_CORRUPT`. */
   readonly isSuspect?: boolean;
+}
+
+/** The owner of an engine that lacks disk space or descriptors (S66). */
+export interface ShortageHandler {
+  readonly clock: Clock;
+  /** Makes writes that wait, and later ones that would, fail. */
+  readonly signal: AbortSignal;
+  /** The owner is to take no new writes until the returned function is called. Calls may overlap. */
+  begin(cause: string): Cancel;
 }
 
 /** The storage of a replica's state. It closes every engine that it has opened. */
@@ -43,6 +53,8 @@ export interface EngineHome {
    * files for inspection. Only the most recent corrupt engine is kept.
    */
   putAside(): Promise<void>;
+  /** From now on, the active engine's writes wait while they lack space or descriptors. */
+  waitOnShortage?(handler: ShortageHandler): void;
   /** Closes every engine. May be called twice. */
   close(): Promise<void>;
 }

@@ -1,5 +1,5 @@
 /**
- * LevelDB as an engine, and the only module that loads `level`.
+ * LevelDB as an engine. Only it and `level-prepare.ts` load `level`.
  *
  * A flush is one synced write and then a compaction of an empty range, which moves the memory table
  * into a synced table file (S4). The owner flushes while `unflushedBytes` is at most half of
@@ -11,9 +11,8 @@
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
+import { descriptorShares, isOutOfDescriptors } from '../../base/descriptor-shares';
 import { delay, type Clock } from '../../base/ports/clock';
-import { nullLogger, type Logger } from '../../base/ports/logger';
-import { damagedState } from '../errors';
 import type {
   EngineBatch,
   EngineEntry,
@@ -26,13 +25,12 @@ import type {
 } from './engine';
 import { LevelCursor } from './level-cursor';
 import { noNewLog, openError, readError } from './level-errors';
-import { codeOf, type LevelFiles } from './level-files';
-import { LevelGuard, isOutOfDescriptors } from './level-guard';
+import { LevelGuard } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
-import { splitAtTables } from './level-manifest';
-import { recoverLevelFiles } from './level-recovery';
+import { LevelManifest, splitAtTables } from './level-manifest';
+import { prepareLevelFiles, type PrepareOptions } from './level-prepare';
 import { LevelSnapshots } from './level-snapshots';
-import { repairSplitKeys, splitKeys } from './level-split-keys';
+import { repairSplitKeys } from './level-split-keys';
 import { showsMergeBacklog } from './level-stats';
 import { NativeGarbage } from './native-garbage';
 import { tableBytesFor } from './table-size';
@@ -62,8 +60,7 @@ const POLL_INTERVAL_MS = 25;
 const COMPACTIONS_MAX = 3;
 
 /** The directory and tuning of a LevelDB engine. */
-export interface LevelEngineOptions {
-  readonly directory: string;
+export interface LevelEngineOptions extends PrepareOptions {
   /** Memory for what is not flushed yet; at least twice the owner's flush interval. */
   readonly writeBufferBytes?: number;
   /** How large the database may become. */
@@ -71,45 +68,39 @@ export interface LevelEngineOptions {
   /** Memory for blocks that were read. */
   readonly cacheBytes?: number;
   /**
-   * Direct access to the same directory, for recovery and table checks. With it, a flush lets
-   * writes resume once LevelDB has started a new log.
-   */
-  readonly files?: LevelFiles;
-  /**
    * With it and `files`, a flush that overlaps writes finishes when the old log is deleted.
    * Otherwise it waits for LevelDB's callback, which comes only after any running merge.
    */
   readonly clock?: Clock;
-  /** The process's limit on file descriptors, of which `checkUsedFiles` holds a share. */
+  /** The process's limit on file descriptors, of which the engine holds a share. */
   readonly openFilesLimit?: number;
   /** Called when a batch write starts. The returned function is called when it ends. */
   readonly onWrite?: () => () => void;
-  readonly logger?: Logger;
-  /** Reads the recovered directory in another process, and returns how LevelDB failed. */
-  readonly probe?: ((directory: string) => Promise<string | undefined>) | undefined;
+}
+
+/** An engine, with what it takes to open its files again. */
+export interface OpenedLevel extends KvEngine {
+  /** The sequence number of the last change, or 0 if a flush has synced it. */
+  readonly loggedSequence: number;
+  /** About how much of the logs may not be in tables yet. */
+  readonly loggedBytes: number;
 }
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
-export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEngine> {
+export async function openLevelEngine(options: LevelEngineOptions): Promise<OpenedLevel> {
   const {
     directory,
     writeBufferBytes = WRITE_BUFFER_BYTES,
     cacheBytes = 8 * 1024 * 1024,
   } = options;
-  if (options.files) {
-    await options.files.makeDirectory();
-    await rejectLocked(directory);
-    await recoverLevelFiles(options.files, options.logger ?? nullLogger);
-  }
-  const split = splitKeys((await options.files?.tables())?.values() ?? []);
-  const signal = await options.probe?.(directory);
-  if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
+  const split = await prepareLevelFiles(options);
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
     writeBufferSize: writeBufferBytes,
     cacheSize: cacheBytes,
     blockSize: BLOCK_BYTES,
+    maxOpenFiles: descriptorShares(options.openFilesLimit ?? Infinity).cachedTables,
     maxFileSize: tableBytesFor(options.quotaBytes ?? 0),
   }) as Database;
   try {
@@ -119,6 +110,9 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
   }
   const engine = new LevelEngine(database, options);
   try {
+    const manifest = new LevelManifest();
+    await options.files?.tables(manifest);
+    engine.sequence = manifest.lastSequence;
     if (split.length > 0) await repairSplitKeys(engine, new LevelCursor(database, {}), split);
   } catch (error) {
     await engine.close();
@@ -127,16 +121,10 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<KvEn
   return engine;
 }
 
-/** Recovery must not cut files that are in use. This open takes LevelDB's lock, and then fails. */
-async function rejectLocked(directory: string): Promise<void> {
-  try {
-    await new Level(directory, { createIfMissing: false, errorIfExists: true }).open();
-  } catch (error) {
-    if (codeOf((error as Error).cause) === 'LEVEL_LOCKED') throw openError(directory, error);
-  }
-}
-
-class LevelEngine implements KvEngine {
+class LevelEngine implements OpenedLevel {
+  /** The sequence number of the last change that was written. */
+  sequence = 0;
+  loggedSequence = 0;
   flushBlocker: Promise<void> | undefined;
   readonly #database: Database;
   readonly #options: LevelEngineOptions;
@@ -166,6 +154,10 @@ class LevelEngine implements KvEngine {
 
   get unflushedBytes(): number {
     return this.#unflushedBytes;
+  }
+
+  get loggedBytes(): number {
+    return this.#unflushedBytes + this.#flushingBytes;
   }
 
   getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
@@ -244,10 +236,12 @@ class LevelEngine implements KvEngine {
         const isSynced = sync || this.#unsyncedBytes >= UNSYNCED_BYTES_MAX;
         if (isSynced) this.#unsyncedBytes = 0;
         this.#writesInFlight += 1;
+        const { length } = batch;
         const done = this.#options.onWrite?.();
         try {
           const write = (): Promise<void> => batch.write({ sync: isSynced } as object);
           await this.#snapshots.write(write, this.#maySwitchLogs);
+          if (length > 0) this.loggedSequence = this.sequence += length;
           if (sync) await this.#syncSwitchedLogs();
         } finally {
           done?.();
@@ -303,6 +297,8 @@ class LevelEngine implements KvEngine {
     const { files, directory } = this.#options;
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
+    this.sequence += 1;
+    this.loggedSequence = 0;
     // Listed only now: if the buffer was full, that write has started a log of its own.
     const before = (await files?.logs()) ?? [];
     const compacted = this.#database
@@ -368,7 +364,7 @@ class LevelEngine implements KvEngine {
       return this.#database.approximateSize(range.start, range.end ?? END_KEY);
     }
     // Read first: a flush that ends meanwhile must count twice rather than not at all.
-    const inMemory = this.#unflushedBytes + this.#flushingBytes;
+    const inMemory = this.loggedBytes;
     const tables = await this.#database.approximateSize(new Uint8Array(0), END_KEY);
     // Of more than its two buffers hold, LevelDB has made tables by itself.
     return tables + Math.min(inMemory, 2 * (this.#options.writeBufferBytes ?? WRITE_BUFFER_BYTES));

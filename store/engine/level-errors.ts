@@ -1,5 +1,21 @@
 /** Translates LevelDB's errors into the store's. */
+import { describeWithCauses } from '../../base/thrown';
 import { damagedState, storeError, type StoreError } from '../errors';
+
+/** LevelDB reports only the system's text, which differs between C libraries. */
+const SHORTAGES = {
+  space: /\bENOSPC\b|: (No space left on device|(Dis[ck] q|Q)uota exceeded)/,
+  descriptors: /\bE[MN]FILE\b|: (Too many open files|No file descriptors available)/,
+} as const;
+const NO_NEW_LOG = 'LEVEL_NO_NEW_LOG';
+
+/** Whether an operation failed for want of disk space or descriptors, or of the one named. */
+export function isShortage(error: unknown, of?: keyof typeof SHORTAGES): boolean {
+  const text = describeWithCauses(error);
+  if (of !== undefined) return SHORTAGES[of].test(text);
+  const isUnexplained = error instanceof Error && 'code' in error && error.code === NO_NEW_LOG;
+  return isUnexplained || SHORTAGES.space.test(text) || SHORTAGES.descriptors.test(text);
+}
 
 /** Why a directory did not open, with the remedy. */
 export function openError(directory: string, error: unknown): StoreError {
@@ -27,9 +43,8 @@ export function openError(directory: string, error: unknown): StoreError {
 
 /** A flush did not begin. LevelDB does not say why. */
 export function noNewLog(directory: string): Error {
-  return new Error(
-    `LevelDB cannot create a log in ${directory}: check the free space and the limit on open files`,
-  );
+  const message = `LevelDB cannot create a log in ${directory}: check the free space and the limit on open files`;
+  return Object.assign(new Error(message), { code: NO_NEW_LOG });
 }
 
 /** Corruption that LevelDB found itself. */
@@ -46,6 +61,9 @@ export function readError(directory: string, error: unknown): unknown {
   const code = 'code' in error ? error.code : undefined;
   if (code === 'LEVEL_ITERATOR_NOT_OPEN' || code === 'LEVEL_DATABASE_NOT_OPEN') {
     return storeError('STORE_STOPPED', 'Read failed: the store is closed', { cause: error });
+  }
+  if (isShortage(error, 'descriptors')) {
+    return storeError('STORE_OVERLOADED', `Read failed: ${error.message}`, { cause: error });
   }
   // Errors from getSync have LevelDB's message but no code.
   const isDamage =

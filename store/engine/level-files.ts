@@ -60,7 +60,7 @@ export class LevelFiles {
 
   /** Opens a table, which keeps it readable after LevelDB deletes it. */
   openTable(table: LevelTable): Promise<DiskFile> {
-    return this.#open(nameOf(table));
+    return this.#options.disk.open(this.#path(nameOf(table)), { create: false, neverWaits: true });
   }
 
   /** Checks one table. Resolves with the checksum of its file, or undefined if that is gone. */

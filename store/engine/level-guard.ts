@@ -6,14 +6,12 @@
  * - by a merge, which copies corrupt data into a table with valid checksums and deletes the
  *   original. Tables are kept open, so that the original can still be verified afterwards.
  */
+import { descriptorShares, isOutOfDescriptors } from '../../base/descriptor-shares';
 import type { DiskFile } from '../../base/ports/disk';
 import { codeOf, fileName, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { ReadKeys } from './read-keys';
-import { TABLES_AT_QUOTA } from './table-size';
 
-/** The share of the process's descriptors. The WAL and LevelDB fail if they cannot get one. */
-const DESCRIPTOR_SHARE = 0.25;
 /** A pass over a large store takes minutes, and returns to the merged tables this often. */
 const MERGED_INTERVAL_BYTES = 64 * 1024 * 1024;
 
@@ -35,7 +33,7 @@ export class LevelGuard {
   #reads = new ReadKeys();
 
   constructor(files: LevelFiles, openFilesLimit = Infinity) {
-    this.#openMax = Math.min(2 * TABLES_AT_QUOTA, Math.floor(openFilesLimit * DESCRIPTOR_SHARE));
+    this.#openMax = descriptorShares(openFilesLimit).working;
     this.#files = files;
   }
 
@@ -142,9 +140,4 @@ export class LevelGuard {
       }
     }
   }
-}
-
-/** Whether the process or the system has reached its limit on open files. */
-export function isOutOfDescriptors(error: unknown): boolean {
-  return codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE';
 }

@@ -9,22 +9,28 @@
  * the new directory and its name are synced. It is written before the very first directory is made,
  * so that directories without a pointer are never mistaken for leftovers of a crash.
  */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { assert } from '../../base/assert';
+import { Serial } from '../../base/async/serial';
 import { bytesId, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
+import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import type { KvEngine } from './engine';
-import type { EngineHome, OpenOptions } from './engine-home';
-import { openLevelEngine, type LevelEngineOptions } from './level-engine';
+import type { EngineHome, OpenOptions, ShortageHandler } from './engine-home';
+import { openLevelEngine, type LevelEngineOptions, type OpenedLevel } from './level-engine';
+import { isShortage } from './level-errors';
 import { LevelFiles } from './level-files';
+import { linkLevelFiles } from './level-link';
+import { PatientEngine } from './level-patient';
 
 /** The name of the pointer file. */
 export const POINTER_FILE = 'CURRENT-STATE';
 
 const FIRST_GENERATION = 1;
 const DAMAGED = 'damaged';
+const POINTER_RETRY_MS = 250;
 
 /** The location of a home, and the options of its engines. */
 export interface LevelHomeOptions extends Omit<LevelEngineOptions, 'directory' | 'files'> {
@@ -42,7 +48,11 @@ export class LevelHome implements EngineHome {
   readonly #options: LevelHomeOptions;
   readonly #disk: Disk;
   readonly #directory: string;
-  readonly #engines = new Map<number, KvEngine>();
+  readonly #engines = new Map<number, PatientEngine>();
+  /** For a generation that an engine has moved to (S66), the one in which it was opened. */
+  readonly #origins = new Map<number, number>();
+  readonly #pointerChanges = new Serial();
+  #handler: ShortageHandler | undefined;
   #pointer = 0;
   /** The newest generation that this process created. */
   #newest = 0;
@@ -83,8 +93,7 @@ export class LevelHome implements EngineHome {
 
   async create(): Promise<KvEngine> {
     assert(this.#pointer > 0, 'a home is open before something is created in it');
-    this.#newest = Math.max(this.#pointer, this.#newest) + 1;
-    return this.#open(this.#newest);
+    return this.#open(this.#nextGeneration());
   }
 
   async discard(engine: KvEngine): Promise<void> {
@@ -95,16 +104,21 @@ export class LevelHome implements EngineHome {
 
   async switchTo(engine: KvEngine): Promise<void> {
     const generation = this.#generationOf(engine);
-    assert(generation > this.#pointer, 'only what was received later takes over');
-    await this.#disk.syncDirectory(this.#path(generation));
-    await this.#disk.syncDirectory(this.#directory);
-    await this.#writePointer(generation);
-    this.#pointer = generation;
+    assert(generation > this.#originOf(this.#pointer), 'only what was received later takes over');
+    await this.#pointerChanges.run(() => this.#activate(generation));
+    if (this.#handler) this.waitOnShortage(this.#handler);
+  }
+
+  /** An engine that receives a snapshot fails instead, which frees its space. */
+  waitOnShortage(handler: ShortageHandler): void {
+    this.#handler = handler;
+    this.#engines.get(this.#pointer)?.waitOnShortage(handler);
   }
 
   async dropOthers(): Promise<void> {
     for (const generation of await this.#generations()) {
-      if (generation < this.#pointer) await this.#remove(generation);
+      const isReplaced = this.#originOf(generation) < this.#originOf(this.#pointer);
+      if (isReplaced) await this.#remove(generation);
     }
   }
 
@@ -124,12 +138,79 @@ export class LevelHome implements EngineHome {
   }
 
   async #open(generation: number, probe?: LevelEngineOptions['probe']): Promise<KvEngine> {
+    const engine = new PatientEngine(await this.#openLevel(generation, { probe }), {
+      freeBytes: () => this.#disk.freeBytes(this.#directory),
+      reopen: (failed) => this.#reopen(failed),
+      discard: async (failed) => {
+        await failed.close();
+        await this.#remove(generationAt(failed));
+      },
+    });
+    this.#engines.set(generation, engine);
+    return engine;
+  }
+
+  /** Moves an engine to a new generation with the same files. A crash leaves either one, whole. */
+  async #reopen(failed: OpenedLevel): Promise<OpenedLevel> {
+    const [from, to] = [generationAt(failed), this.#nextGeneration()];
+    const engine = this.#engines.get(from);
+    assert(engine !== undefined, 'an engine that is written to is open');
+    this.#origins.set(to, this.#originOf(from));
+    const { loggedSequence } = failed;
+    const opened = await linkLevelFiles(this.#options, this.#path(from), this.#path(to))
+      .then(() => this.#openLevel(to, { probe: undefined, loggedSequence }))
+      .catch(async (error: unknown) => {
+        await this.#remove(to);
+        throw error;
+      });
+    try {
+      // A snapshot may have replaced the engine meanwhile.
+      await this.#pointerChanges.run(() =>
+        from === this.#pointer ? this.#activate(to) : undefined,
+      );
+    } catch (error) {
+      await opened.close();
+      throw error;
+    }
+    this.#engines.delete(from);
+    this.#engines.set(to, engine);
+    this.#options.logger?.info('reopened the state', { directory: opened.location });
+    return opened;
+  }
+
+  /** Once this has begun, the pointer may name the generation even if it fails. */
+  async #activate(generation: number): Promise<void> {
+    for (;;) {
+      try {
+        await this.#disk.syncDirectory(this.#path(generation));
+        await this.#disk.syncDirectory(this.#directory);
+        await this.#writePointer(generation);
+        this.#pointer = generation;
+        return;
+      } catch (error) {
+        const handler = this.#handler;
+        if (handler === undefined || handler.signal.aborted || !isShortage(error)) throw error;
+        await delay(handler.clock, POINTER_RETRY_MS, handler.signal);
+      }
+    }
+  }
+
+  #nextGeneration(): number {
+    return (this.#newest = Math.max(this.#pointer, this.#newest) + 1);
+  }
+
+  #originOf(generation: number): number {
+    return this.#origins.get(generation) ?? generation;
+  }
+
+  #openLevel(
+    generation: number,
+    checks: Pick<LevelEngineOptions, 'probe' | 'loggedSequence'>,
+  ): Promise<OpenedLevel> {
     const location = join(this.location, String(generation));
     const directory = this.#path(generation);
     const files = new LevelFiles({ disk: this.#disk, directory, location });
-    const engine = await openLevelEngine({ ...this.#options, directory: location, files, probe });
-    this.#engines.set(generation, engine);
-    return engine;
+    return openLevelEngine({ ...this.#options, directory: location, files, ...checks });
   }
 
   async #remove(generation: number): Promise<void> {
@@ -189,6 +270,10 @@ export class LevelHome implements EngineHome {
   #path(generation: number): string {
     return `${this.#directory}/${generation}`;
   }
+}
+
+function generationAt({ location }: KvEngine): number {
+  return Number(basename(location));
 }
 
 function pointerText(generation: number): string {

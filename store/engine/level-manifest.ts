@@ -8,7 +8,14 @@ import { VarintReader } from '../../base/encoding/varint';
 import type { EngineRange } from './engine';
 import { LevelRecordReader } from './level-records';
 
-const TAG = { comparator: 1, logNumber: 2, compactPointer: 5, deletedFile: 6, newFile: 7 } as const;
+const TAG = {
+  comparator: 1,
+  logNumber: 2,
+  lastSequence: 4,
+  compactPointer: 5,
+  deletedFile: 6,
+  newFile: 7,
+} as const;
 /** LevelDB appends a sequence number and a type to each key. */
 const KEY_SUFFIX_BYTES = 8;
 
@@ -50,6 +57,8 @@ export class LevelManifest {
   readonly reader = new LevelRecordReader();
   /** The oldest log whose batches are not in the tables. No log has the number 0. */
   logNumber = 0;
+  /** LevelDB numbers each put and delete. This is the last at the time of the last change. */
+  lastSequence = 0;
 
   /** Applies the next change. */
   apply(record: Uint8Array): void {
@@ -73,6 +82,7 @@ export class LevelManifest {
       // The level, for a file or a compact pointer; the value, for any other tag.
       const value = change.next();
       if (tag === TAG.logNumber) this.logNumber = value;
+      if (tag === TAG.lastSequence) this.lastSequence = value;
       if (tag === TAG.compactPointer) skipBytes();
       if (tag === TAG.deletedFile) this.tables.delete(change.next());
       if (tag !== TAG.newFile) continue;

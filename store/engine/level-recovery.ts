@@ -31,8 +31,11 @@ interface Version {
   readonly end: number;
 }
 
-/** Recovers and verifies a directory that no process has open. Throws `STORE_CORRUPT`. */
-export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Promise<void> {
+/**
+ * Recovers and verifies a directory that no process has open. Throws `STORE_CORRUPT`. Resolves with
+ * the sequence number of the last change in its logs, or 0 if they are empty.
+ */
+export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Promise<number> {
   const current = await files.current();
   const newer = numbered(await files.names(), /^MANIFEST-\d+$/).filter(
     (name) => current !== undefined && numberOf(name) > numberOf(current),
@@ -50,7 +53,7 @@ export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Prom
   await files.remove(
     tables.filter((name) => version?.manifest.tables.has(numberOf(name)) === false),
   );
-  await cutLogs(files, version?.manifest.logNumber ?? 0, logger);
+  return cutLogs(files, version?.manifest.logNumber ?? 0, logger);
 }
 
 /** What an earlier open wrote completely, although CURRENT does not name it. */
@@ -139,7 +142,7 @@ async function verified(files: LevelFiles, version: Version): Promise<Version> {
  * Keeps the batches that follow the start of the log `first` without a gap. Only their sequence
  * numbers reveal a missing log, or one that lost its end between two records.
  */
-async function cutLogs(files: LevelFiles, first: number, logger: Logger): Promise<void> {
+async function cutLogs(files: LevelFiles, first: number, logger: Logger): Promise<number> {
   const logs = numbered(await files.names(), /^\d+\.log$/).filter(
     (name) => numberOf(name) >= first,
   );
@@ -156,6 +159,7 @@ async function cutLogs(files: LevelFiles, first: number, logger: Logger): Promis
     });
     await cutFile(files, name, keptBytes, logger);
   }
+  return next === undefined ? 0 : Number(next - 1n);
 }
 
 async function cutFile(

@@ -5,7 +5,7 @@
  */
 
 /** How many tables a full store has. */
-export const TABLES_AT_QUOTA = 2048;
+const TABLES_AT_QUOTA = 2048;
 
 const MIB = 1024 * 1024;
 /** LevelDB's first level holds 10 MiB. */

@@ -110,13 +110,14 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/node/apply-whole-log.ts',
   'raft/service/member-table.ts',
   'store/engine/level-engine.ts',
+  'store/engine/level-errors.ts',
   'store/engine/level-home.ts',
 ];
 
 /** For each restricted external module, the files that may import it. */
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^ws$/, /^base\/node\/ws-(network|link|messages)\.ts$/],
-  [/^level$|^classic-level$/, /^store\/engine\/level-(engine|snapshots|cursor)\.ts$/],
+  [/^level$|^classic-level$/, /^store\/engine\/level-(engine|prepare|snapshots|cursor)\.ts$/],
   [/^@node-rs\/crc32$/, /^store\/engine\/level-checksum\.ts$/],
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/node\/ciphers\.ts$/],

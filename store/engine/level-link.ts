@@ -1,0 +1,37 @@
+/** Gives a failed database's files a second directory, where LevelDB can open them again (S66). */
+import { join } from 'node:path';
+import { linkOrCopy } from '../../base/files/durable';
+import type { Disk } from '../../base/ports/disk';
+import { codeOf } from './level-files';
+
+/** LevelDB never changes a table, and a failed database appends to no log. */
+const LINKED = /^\d+\.(ldb|log)$/;
+const COPIED = /^(CURRENT|MANIFEST-\d+)$/;
+
+/** `from` and `to` are directories on `disk`, whose real path is `root`. */
+export async function linkLevelFiles(
+  { disk, root }: { readonly disk: Disk; readonly root: string },
+  from: string,
+  to: string,
+): Promise<void> {
+  const read = async (name: string): Promise<Uint8Array> =>
+    (await disk.readFile(`${from}/${name}`)) ?? new Uint8Array(0);
+  // A merge may still be running. It deletes files only after it has changed the manifest.
+  for (let isSettled = false; !isSettled;) {
+    await disk.remove(to);
+    await disk.makeDirectory(to);
+    const copies = new Map<string, Uint8Array>();
+    for (const name of await disk.list(from))
+      if (COPIED.test(name)) copies.set(name, await read(name));
+    for (const name of (await disk.list(from)).filter((each) => LINKED.test(each))) {
+      await linkOrCopy(join(root, from, name), join(root, to, name)).catch((error: unknown) => {
+        if (codeOf(error) !== 'ENOENT') throw error;
+      });
+    }
+    isSettled = true;
+    for (const [name, bytes] of copies) {
+      await disk.replaceFile(`${to}/${name}`, bytes);
+      isSettled &&= (await read(name)).length === bytes.length;
+    }
+  }
+}

@@ -1,0 +1,328 @@
+/**
+ * An engine whose writes wait while the disk is full or descriptors are lacking (S66).
+ *
+ * `level-headroom.ts` holds writes back in time, but another program can fill the disk during a
+ * merge. LevelDB then still reads, but fails every write, and after a failed append its log would
+ * hide later batches. So writes go one at a time, and the first that fails makes the home reopen
+ * the files in another directory, as after a crash. The write is repeated there. The failed
+ * database serves reads until then, and its snapshots and iterators until they close.
+ */
+import { isAborted } from '../../base/async/is-aborted';
+import { Serial } from '../../base/async/serial';
+import { assert } from '../../base/assert';
+import { delay } from '../../base/ports/clock';
+import { describeWithCauses } from '../../base/thrown';
+import type {
+  EngineBatch,
+  EngineIterateOptions,
+  EngineIterator,
+  EngineRange,
+  EngineReadOptions,
+  EngineSnapshot,
+  KvEngine,
+} from './engine';
+import type { ShortageHandler } from './engine-home';
+import type { OpenedLevel } from './level-engine';
+import { isShortage } from './level-errors';
+import { Headroom } from './level-headroom';
+import { addChange, type Change } from './overlay/layer';
+
+const CHANGE_OVERHEAD_BYTES = 48;
+/** Opening verifies every table, and the merge that failed may fail again. */
+const REOPEN_MS = { first: 100, max: 8_000 } as const;
+
+/** What a {@link PatientEngine} needs of its home. */
+export interface PatientOptions {
+  readonly freeBytes: () => Promise<number>;
+  /** Opens another database with all that the failed one has written. */
+  readonly reopen: (failed: OpenedLevel) => Promise<OpenedLevel>;
+  /** Closes and removes the failed one, which nothing reads any more. */
+  readonly discard: (failed: OpenedLevel) => Promise<void>;
+}
+
+interface Database {
+  readonly engine: OpenedLevel;
+  /** Snapshots, iterators and running calls. */
+  users: number;
+}
+
+interface Patience {
+  readonly handler: ShortageHandler;
+  readonly headroom: Headroom;
+}
+
+class HeldSnapshot implements EngineSnapshot {
+  readonly database: Database;
+  readonly inner: EngineSnapshot;
+  readonly #release: () => void;
+
+  constructor(database: Database, inner: EngineSnapshot, release: () => void) {
+    this.database = database;
+    this.inner = inner;
+    this.#release = release;
+  }
+
+  get isAged(): boolean {
+    return this.inner.isAged;
+  }
+
+  close(): void {
+    this.inner.close();
+    this.#release();
+  }
+}
+
+/** Until {@link PatientEngine.waitOnShortage}, it only passes calls on. */
+export class PatientEngine implements KvEngine {
+  readonly #options: PatientOptions;
+  readonly #writes = new Serial();
+  /** The replaced databases, each with its removal once that has begun. */
+  readonly #failed = new Map<Database, Promise<void> | undefined>();
+  #current: Database;
+  #patience: Patience | undefined;
+  #postponed: Promise<void> | undefined;
+
+  constructor(engine: OpenedLevel, options: PatientOptions) {
+    this.#current = { engine, users: 0 };
+    this.#options = options;
+  }
+
+  waitOnShortage(handler: ShortageHandler): void {
+    const { freeBytes } = this.#options;
+    const unflushedBytes = (): number => this.unflushedBytes;
+    this.#patience = { handler, headroom: new Headroom({ handler, freeBytes, unflushedBytes }) };
+  }
+
+  get location(): string {
+    return this.#current.engine.location;
+  }
+
+  get unflushedBytes(): number {
+    return this.#current.engine.unflushedBytes;
+  }
+
+  get flushBlocker(): Promise<void> | undefined {
+    return this.#postponed ?? this.#current.engine.flushBlocker;
+  }
+
+  hasMergeBacklog(): boolean {
+    return this.#current.engine.hasMergeBacklog();
+  }
+
+  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
+    const held = heldOf(options);
+    if (held === undefined) return this.#current.engine.getSync(key);
+    return held.database.engine.getSync(key, { snapshot: held.inner });
+  }
+
+  getMany(
+    keys: readonly Uint8Array[],
+    options?: EngineReadOptions,
+  ): ReturnType<KvEngine['getMany']> {
+    const held = heldOf(options);
+    return this.#use((engine) => engine.getMany(keys, { snapshot: held?.inner }), held?.database);
+  }
+
+  iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator {
+    const held = heldOf(options);
+    const database = held?.database ?? this.#current;
+    const iterator = database.engine.iterate(range, { ...options, snapshot: held?.inner });
+    const release = this.#hold(database);
+    return {
+      next: (count) => iterator.next(count),
+      close: () => iterator.close().finally(release),
+    };
+  }
+
+  snapshot(): EngineSnapshot {
+    const database = this.#current;
+    return new HeldSnapshot(database, database.engine.snapshot(), this.#hold(database));
+  }
+
+  batch(): EngineBatch {
+    const [database, patience] = [this.#current, this.#patience];
+    const first = database.engine.batch();
+    if (patience === undefined) return first;
+    const changes: Change[] = [];
+    let bytes = 0;
+    const add = (change: Change): void => {
+      changes.push(change);
+      bytes += change.key.length + (change.value?.length ?? 0) + CHANGE_OVERHEAD_BYTES;
+      if (database === this.#current) addChange(first, change);
+    };
+    const batchOf = (engine: KvEngine): EngineBatch => {
+      if (engine === database.engine) return first;
+      const again = engine.batch();
+      for (const change of changes) addChange(again, change);
+      return again;
+    };
+    return {
+      get length() {
+        return changes.length;
+      },
+      put: (key, value) => add({ key, value }),
+      delete: (key) => add({ key, value: undefined }),
+      write: (options) =>
+        this.#writes.run(() =>
+          this.#repeat(patience, async (engine) => {
+            await patience.headroom.waitUntil(() => patience.headroom.fitsWrite(bytes));
+            await batchOf(engine).write(options);
+          }),
+        ),
+    };
+  }
+
+  flush(onRoom?: () => void): Promise<void> {
+    if (this.#patience === undefined) return this.#current.engine.flush(onRoom);
+    return this.#flush(this.#patience, (engine, resume) => engine.flush(resume), onRoom);
+  }
+
+  async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {
+    const patience = this.#patience;
+    if (patience === undefined) return this.#current.engine.reclaim(range, onRoom, onFlushed);
+    const { headroom, handler } = patience;
+    // A merge needs space before it frees any.
+    while (!((await headroom.fitsFlush()) && headroom.low === undefined)) {
+      await this.flush(onRoom);
+      if (handler.signal.aborted) return;
+      await this.#postpone(headroom.low);
+    }
+    return this.#flush(
+      patience,
+      (engine, resume) => engine.reclaim(range, resume, onFlushed),
+      onRoom,
+    );
+  }
+
+  split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]> {
+    return this.#use((engine) => engine.split(range, bytes));
+  }
+
+  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.#use((engine) => engine.checkFiles(pause));
+  }
+
+  checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.#use((engine) => engine.checkUsedFiles(pause));
+  }
+
+  sizeBytes(range?: EngineRange): Promise<number> {
+    return this.#use((engine) => engine.sizeBytes(range));
+  }
+
+  async close(): Promise<void> {
+    this.#patience?.headroom.close();
+    await Promise.allSettled([this.#writes.idle()]);
+    await Promise.all([...this.#failed.keys()].map((database) => this.#discard(database)));
+    await this.#current.engine.close();
+  }
+
+  /** A flush that does not fit lets writes pass while it waits. */
+  async #flush(
+    patience: Patience,
+    flush: (engine: KvEngine, resume: () => void) => Promise<void>,
+    onRoom?: () => void,
+  ): Promise<void> {
+    const { headroom } = patience;
+    if (!(await headroom.fitsFlush())) {
+      onRoom?.();
+      await this.#postpone(headroom.waitUntil(() => headroom.fitsFlush()));
+    }
+    let flushing = Promise.resolve();
+    let flushed = this.#current;
+    const begin = (engine: KvEngine): Promise<void> =>
+      new Promise((resolve, reject) => {
+        flushed = this.#current;
+        flushing = this.#use(() => flush(engine, resolve));
+        flushing.then(resolve, reject);
+      });
+    await this.#writes.run(() => this.#repeat(patience, begin));
+    onRoom?.();
+    try {
+      await flushing;
+    } catch (error) {
+      if (!isShortage(error)) throw error;
+      // Opening moves all writes into tables.
+      await this.#writes.run(async () => {
+        if (flushed === this.#current) await this.#reopen(patience, error, REOPEN_MS.first);
+      });
+    }
+  }
+
+  async #postpone(until: Promise<void> | undefined): Promise<void> {
+    const unblock = (): void => (this.#postponed = undefined);
+    this.#postponed = until?.then(unblock, unblock);
+    await until;
+  }
+
+  async #repeat(patience: Patience, write: (engine: KvEngine) => Promise<void>): Promise<void> {
+    for (let pauseMs: number = REOPEN_MS.first; ; pauseMs = longer(pauseMs)) {
+      try {
+        return await write(this.#current.engine);
+      } catch (error) {
+        await this.#reopen(patience, error, pauseMs);
+      }
+    }
+  }
+
+  /** Rethrows the failure unless it is a shortage, and the handler still waits. */
+  async #reopen({ handler, headroom }: Patience, failure: unknown, firstMs: number): Promise<void> {
+    if (!isShortage(failure) || handler.signal.aborted) throw failure;
+    const end = handler.begin(describeWithCauses(failure));
+    const failed = this.#current;
+    try {
+      for (let pauseMs = firstMs; failed === this.#current; pauseMs = longer(pauseMs)) {
+        await delay(handler.clock, pauseMs, handler.signal);
+        await headroom.waitUntil(() => headroom.fitsWrite(failed.engine.loggedBytes));
+        try {
+          this.#current = { engine: await this.#options.reopen(failed.engine), users: 0 };
+        } catch (error) {
+          if (!isShortage(error) || isAborted(handler.signal)) throw error;
+        }
+      }
+    } finally {
+      end();
+    }
+    this.#failed.set(failed, undefined);
+    this.#hold(failed)();
+  }
+
+  async #use<T>(call: (engine: KvEngine) => Promise<T>, database = this.#current): Promise<T> {
+    const release = this.#hold(database);
+    try {
+      return await call(database.engine);
+    } finally {
+      release();
+    }
+  }
+
+  /** Returns the release, which may be called twice. */
+  #hold(database: Database): () => void {
+    let isHeld = true;
+    database.users += 1;
+    return () => {
+      if (isHeld) database.users -= 1;
+      isHeld = false;
+      if (database.users === 0 && this.#failed.has(database)) void this.#discard(database);
+    };
+  }
+
+  /** If it fails, the next start removes the directory. */
+  #discard(database: Database): Promise<void> {
+    const forget = (): void => void this.#failed.delete(database);
+    const removal =
+      this.#failed.get(database) ?? this.#options.discard(database.engine).then(forget, forget);
+    this.#failed.set(database, removal);
+    return removal;
+  }
+}
+
+function heldOf({ snapshot }: EngineReadOptions = {}): HeldSnapshot | undefined {
+  const isOwn = snapshot === undefined || snapshot instanceof HeldSnapshot;
+  assert(isOwn, 'a snapshot is used on the engine it came from');
+  return snapshot;
+}
+
+function longer(pauseMs: number): number {
+  return Math.min(2 * pauseMs, REOPEN_MS.max);
+}
