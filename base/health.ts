@@ -38,6 +38,11 @@ export function healthQuestion(path: string, query: URLSearchParams): HealthQues
   return { path: root, name, excluded, isVerbose: query.has('verbose') };
 }
 
+/** Whether a URL is that of a health check or of the metrics, on a member or an API server. */
+export function isProbePath(url: string): boolean {
+  return /^\/(health|healthz|livez|readyz|metrics)([/?]|$)/.test(url);
+}
+
 /** Formats the results of the requested checks; undefined if a named check does not exist. */
 export function healthAnswer(
   question: HealthQuestion,

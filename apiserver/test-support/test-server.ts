@@ -7,7 +7,7 @@ import {
   type CertifiedKey,
 } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
-import { ApiHttpServer } from '../http';
+import { ApiHttpServer, type ApiHttpServerOptions } from '../http';
 import { errorResponse } from '../http/encoding/respond';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from '../limits';
 import type { ApiHandler, ApiRequest } from '../machinery/api-handler';
@@ -57,9 +57,11 @@ export async function startServer(
   t: { teardown(fn: () => unknown): void },
   handle: ApiHandler,
   limits: Partial<ApiServerLimits> = {},
+  options: Pick<ApiHttpServerOptions, 'connections'> = {},
 ): Promise<StartedServer> {
   const pki = await testPki();
   const server = new ApiHttpServer({
+    ...options,
     handle,
     acceptWebSocket,
     clock: new RealClock(),

@@ -60,8 +60,11 @@ function lockHolderFile(path: string): DirectoryLock | undefined {
     ftruncateSync(fd);
     writeFileSync(fd, `${describeSelf()}\n`);
   } catch (error) {
-    closeSync(fd);
-    throw error;
+    // The text only names the holder in an error, and a full disk must not prevent a start (R67).
+    if (systemCode(error) !== 'ENOSPC') {
+      closeSync(fd);
+      throw error;
+    }
   }
   let releasing: Promise<void> | undefined;
   return { release: () => (releasing ??= rm(path, { force: true }).finally(() => closeSync(fd))) };

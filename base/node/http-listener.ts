@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { formatAddress, listenError, parseAddress } from './address';
+import type { ConnectionLimit } from './connection-limit';
 import { nodeError } from './errors';
 import { createTlsServer, replaceServerTls, type ServerTls } from './https-server';
 
@@ -57,7 +58,12 @@ const UPGRADE_REQUIRED: Pick<WebHandler, 'onRequest'> = {
 };
 
 /** Creates the HTTP server for WebSocket upgrades; plaintext without `tls`. */
-export function createUpgradeServer(tls: ServerTls | undefined, web?: WebHandler): Server {
+export function createUpgradeServer(
+  tls: ServerTls | undefined,
+  given?: WebHandler,
+  limit?: ConnectionLimit,
+): Server {
+  const web = given && limit ? withinLimit(given, limit) : given;
   const answer = (request: IncomingMessage, response: ServerResponse): void =>
     (web ?? UPGRADE_REQUIRED).onRequest(request, response);
   if (tls === undefined) {
@@ -72,6 +78,29 @@ export function createUpgradeServer(tls: ServerTls | undefined, web?: WebHandler
     ALPNProtocols,
     route: (server) => web && separateHttp2(server, 'secureConnection', web),
   });
+}
+
+function withinLimit(web: WebHandler, limit: ConnectionLimit): WebHandler {
+  return {
+    onHttp2: (socket) => (limit.admitsLink(socket, false) ? web.onHttp2(socket) : socket.destroy()),
+    onRequest: (request, response) => {
+      if (admits(limit, request, response)) web.onRequest(request, response);
+    },
+  };
+}
+
+/** Responds with 503 if not. A connection beyond the limit gets one response either way. */
+function admits(
+  limit: ConnectionLimit | undefined,
+  { socket, method, url }: IncomingMessage,
+  response: ServerResponse,
+): boolean {
+  if (limit?.isBeyond(socket) !== true) return true;
+  response.setHeader('connection', 'close');
+  if (limit.admitsRequest(socket, method, url)) return true;
+  response.writeHead(503, { 'content-type': 'text/plain', 'retry-after': '1' });
+  response.end('too many connections\n');
+  return false;
 }
 
 /**
@@ -145,7 +174,11 @@ export function closerOf(server: Server): () => Promise<void> {
 }
 
 /** Listens on `host:port`; resolves with the address really bound. */
-export function listenOn(server: Server, address: string): Promise<string> {
+export function listenOn(
+  server: Server,
+  address: string,
+  limit?: ConnectionLimit,
+): Promise<string> {
   const wanted = parseAddress(address);
   if (wanted === undefined) {
     const message = `Invalid listen address ${JSON.stringify(address)}: expected host:port`;
@@ -156,6 +189,7 @@ export function listenOn(server: Server, address: string): Promise<string> {
     server.listen(wanted.port, wanted.host, () => {
       server.removeAllListeners('error');
       server.on('error', () => undefined);
+      limit?.guard(server);
       const bound = server.address() as AddressInfo;
       resolve(formatAddress({ host: wanted.host, port: bound.port }));
     });
@@ -167,8 +201,10 @@ export async function startHttpListener(
   address: string,
   answer: (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined>,
   tls?: ServerTls,
+  limit?: ConnectionLimit,
 ): Promise<HttpListener> {
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
+    if (!admits(limit, request, response)) return;
     const [path = '/', query] = (request.url ?? '/').split('?', 2);
     const isGet = request.method === 'GET';
     const found = isGet ? answer(path, new URLSearchParams(query)) : Promise.resolve(undefined);
@@ -186,7 +222,7 @@ export async function startHttpListener(
       : createTlsServer(tls, serve, { handshakeTimeout: HANDSHAKE_MS });
   const close = closerOf(server);
   return {
-    address: await listenOn(server, address),
+    address: await listenOn(server, address, limit),
     replaceIdentity: (identity) => replaceServerTls(server, identity),
     close,
   };

@@ -16,6 +16,7 @@ export {
   type CertifiedKey,
 } from './certificates';
 export { ciphers } from './ciphers';
+export { ConnectionLimit } from './connection-limit';
 export { systemCode } from './errors';
 export {
   startHttpListener,

@@ -1,12 +1,34 @@
 /** The process's limit on file descriptors, for which Node.js has no cheap API. */
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 
 /** The usual soft limit. */
 const FALLBACK = 1024;
 
-/** Asks a shell, which inherits the limit. */
-export function openFilesLimit(): number {
-  const { status, stdout } = spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' });
-  if (status !== 0) return FALLBACK;
-  return stdout.trim() === 'unlimited' ? Infinity : Number(stdout) || FALLBACK;
+/** The limit, or `fallback` if the system does not tell. */
+export function openFilesLimit(fallback = FALLBACK): number {
+  return currentOpenFilesLimit() ?? limitOfShell() ?? fallback;
+}
+
+/** Cheap enough to repeat, since `prlimit` can change the limit. Only Linux tells. */
+export function currentOpenFilesLimit(): number | undefined {
+  try {
+    return parse(/^Max open files +(\S+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1]);
+  } catch {
+    return undefined;
+  }
+}
+
+/** A shell inherits the limit. */
+function limitOfShell(): number | undefined {
+  try {
+    return parse(spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).stdout.trim());
+  } catch {
+    // There is no shell, or the process may not start one.
+    return undefined;
+  }
+}
+
+function parse(text: string | undefined): number | undefined {
+  return text === 'unlimited' ? Infinity : Number(text) || undefined;
 }

@@ -11,7 +11,9 @@ import { promisify } from 'node:util';
 import { assert } from '../assert';
 import { compareBytes, utf8 } from '../encoding/bytes';
 import { makeDirectory, replaceFile, syncDirectory } from '../files/durable';
+import type { Cancel } from '../ports/clock';
 import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
+import { withDescriptors, type DescriptorWait } from './descriptor-wait';
 import { lockDirectory } from './directory-lock';
 import { DiskWorker } from './disk-worker';
 import { systemCode } from './errors';
@@ -41,6 +43,7 @@ export class RealDisk implements Disk {
   readonly #root: string;
   readonly #onLogSync: RealDiskOptions['onLogSync'];
   #worker: DiskWorker | undefined;
+  #wait: DescriptorWait | undefined;
 
   /** `root` need not exist yet: `makeDirectory('')` makes it. */
   constructor(root: string, { onLogSync }: RealDiskOptions = {}) {
@@ -48,9 +51,17 @@ export class RealDisk implements Disk {
     this.#onLogSync = onLogSync;
   }
 
-  async open(path: string, options: { readonly create: boolean }): Promise<DiskFile> {
+  /** Until it is cancelled, an operation that gets no descriptor waits for one. */
+  waitForDescriptors({ clock, logger }: Omit<DescriptorWait, 'signal'>): Cancel {
+    const stop = new AbortController();
+    this.#wait = { clock, logger, signal: stop.signal };
+    return () => stop.abort();
+  }
+
+  async open(path: string, options: Parameters<Disk['open']>[1]): Promise<DiskFile> {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    const fd = await openAsync(this.#resolve(path), flags, FILE_MODE);
+    const wait = options.neverWaits === true ? undefined : this.#wait;
+    const fd = await withDescriptors(wait, () => openAsync(this.#resolve(path), flags, FILE_MODE));
     const worker = (): DiskWorker => (this.#worker ??= new DiskWorker(this.#onLogSync));
     return new RealFile(fd, worker);
   }
@@ -58,7 +69,7 @@ export class RealDisk implements Disk {
   async readFile(path: string): Promise<Uint8Array | undefined> {
     let handle: FileHandle;
     try {
-      handle = await open(this.#resolve(path), 'r');
+      handle = await withDescriptors(this.#wait, () => open(this.#resolve(path), 'r'));
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return undefined;
       throw error;
@@ -72,12 +83,14 @@ export class RealDisk implements Disk {
 
   async replaceFile(path: string, bytes: Uint8Array): Promise<void> {
     const target = this.#resolve(path);
-    await replaceFile(target, target + ASIDE, (file) => file.writeFile(bytes));
+    await withDescriptors(this.#wait, () =>
+      replaceFile(target, target + ASIDE, (file) => file.writeFile(bytes)),
+    );
   }
 
   async list(path: string): Promise<readonly string[]> {
     try {
-      const names = await readdir(this.#resolve(path));
+      const names = await withDescriptors(this.#wait, () => readdir(this.#resolve(path)));
       return names.sort((a, b) => compareBytes(utf8(a), utf8(b)));
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return [];
@@ -86,7 +99,7 @@ export class RealDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    await makeDirectory(this.#resolve(path));
+    await withDescriptors(this.#wait, () => makeDirectory(this.#resolve(path)));
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -94,11 +107,13 @@ export class RealDisk implements Disk {
   }
 
   async remove(path: string): Promise<void> {
-    await rm(this.#resolve(path), { recursive: true, force: true });
+    await withDescriptors(this.#wait, () =>
+      rm(this.#resolve(path), { recursive: true, force: true }),
+    );
   }
 
   async syncDirectory(path: string): Promise<void> {
-    await syncDirectory(this.#resolve(path));
+    await withDescriptors(this.#wait, () => syncDirectory(this.#resolve(path)));
   }
 
   async freeBytes(path: string): Promise<number> {

@@ -30,6 +30,7 @@ import type {
 } from '../ports/network';
 import { chainOf, trustAnchors } from '../tls';
 import { plainIp } from './address';
+import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
 import { onDialFailure } from './handshake-failure';
 import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
@@ -55,7 +56,14 @@ export interface WsNetworkOptions {
   readonly listenAddress?: string | undefined;
   /** Serves other protocols on the same port. */
   readonly web?: WebHandler;
+  /** Given for a member's network. Its port keeps descriptors for peers, and it dials as one. */
+  readonly connections?: ConnectionLimit | undefined;
+  /** Who uses the port, if peers and clients do not share it. */
+  readonly side?: 'peer' | 'client';
 }
+
+/** Marks a member's link in the clients' protocol, by which it forwards calls to the leader. */
+const PEER_HEADER = 'keelson-peer';
 
 const SUBPROTOCOLS: Readonly<Record<Protocol, string>> = {
   raft: 'keelson-raft.v1',
@@ -73,6 +81,8 @@ export class WsNetwork implements Network {
   readonly #checkDial: WsNetworkOptions['checkDial'];
   readonly #listenAddress: string | undefined;
   readonly #web: WebHandler | undefined;
+  readonly #connections: ConnectionLimit | undefined;
+  readonly #side: WsNetworkOptions['side'];
   #secureContext: SecureContext | undefined;
   readonly #limits: WsNetworkLimits;
   readonly #links = new Set<WsLink>();
@@ -84,6 +94,8 @@ export class WsNetwork implements Network {
   constructor(options: WsNetworkOptions) {
     this.#security = options.security;
     this.#web = options.web;
+    this.#connections = options.connections;
+    this.#side = options.side;
     this.#redirects = options.redirects;
     this.#checkDial = options.checkDial;
     this.#listenAddress = options.listenAddress;
@@ -96,7 +108,7 @@ export class WsNetwork implements Network {
   }
 
   async listen(address: string, accept: Acceptor): Promise<Listener> {
-    const server = createUpgradeServer(this.#tls(), this.#web);
+    const server = createUpgradeServer(this.#tls(), this.#web, this.#connections);
     const sockets = new WebSocketServer({
       noServer: true,
       perMessageDeflate: false,
@@ -107,14 +119,14 @@ export class WsNetwork implements Network {
     const links = new Set<WsLink>();
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       sockets.handleUpgrade(request, socket, head, (webSocket) => {
-        const link = this.#accept(webSocket, socket, accept);
+        const link = this.#accept(webSocket, request, accept);
         if (link === undefined) return;
         links.add(link);
         webSocket.once('close', () => links.delete(link));
       });
     });
     const closeServer = closerOf(server);
-    const bound = await listenOn(server, this.#listenAddress ?? address);
+    const bound = await listenOn(server, this.#listenAddress ?? address, this.#connections);
     this.#servers.add(server);
     return {
       address: bound,
@@ -174,6 +186,7 @@ export class WsNetwork implements Network {
         request.end();
       },
       followRedirects: false,
+      ...(this.#connections && { headers: { [PEER_HEADER]: '1' } }),
       // The types of ws misdescribe `checkServerIdentity`, which it passes on to Node.
       ...(this.#clientTls() as Omit<ConnectionOptions, 'checkServerIdentity'>),
     });
@@ -220,20 +233,31 @@ export class WsNetwork implements Network {
     });
   }
 
-  #accept(webSocket: WebSocket, socket: Socket, accept: Acceptor): WsLink | undefined {
+  #accept(webSocket: WebSocket, request: IncomingMessage, accept: Acceptor): WsLink | undefined {
+    const { socket } = request;
     const protocol = PROTOCOLS.get(webSocket.protocol);
     const address = `${plainIp(socket.remoteAddress)}:${socket.remotePort ?? 0}`;
     const link = this.#link(webSocket, address, protocol ?? 'kv');
     link.open(socket, undefined);
-    const handler = protocol === undefined ? undefined : accept(link, protocol);
+    const isPeer = this.#isPeer(link, protocol !== 'kv' || PEER_HEADER in request.headers);
+    const isAdmitted = this.#connections?.admitsLink(socket, isPeer) ?? true;
+    const handler = protocol === undefined || !isAdmitted ? undefined : accept(link, protocol);
     if (handler === undefined) {
       webSocket.on('error', () => undefined);
-      link.close(CLOSE.refused, 'refused');
+      link.close(CLOSE.refused, isAdmitted ? 'refused' : 'too many connections');
       return undefined;
     }
     link.handle(handler);
     this.#watch(link, webSocket, handler);
     return link;
+  }
+
+  /** For the share of descriptors only. Without TLS, whoever claims to be a peer is one. */
+  #isPeer({ peerNames }: WsLink, claimsSo: boolean): boolean {
+    if (this.#side !== undefined) return this.#side === 'peer';
+    const peerName = this.#security.kind === 'tls' ? this.#security.peerName : undefined;
+    if (peerName === undefined) return claimsSo;
+    return peerNames.some((name) => name.toLowerCase() === peerName);
   }
 
   /** Ties the end of the socket to the handler, and pings while any link lives. */

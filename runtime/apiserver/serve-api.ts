@@ -27,6 +27,7 @@ import { UndecodableObjectsError } from '../../apiserver/undecodable';
 import { offeredBy, valuesOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import {
+  ConnectionLimit,
   formatAddress,
   isCertificate,
   listenError,
@@ -139,7 +140,9 @@ export async function serveApi(
   const store = { ...context, kv, keyPrefix, signal: closed.signal };
   const durable = backend.isInMemory ? undefined : store;
   const versioned = new VersionedApi(create, options, durable, backend.lastVersion);
+  const connections = new ConnectionLimit(context);
   const http = new ApiHttpServer({
+    connections,
     handle: versioned.handle,
     limits: versioned.server.limits,
     acceptWebSocket,
@@ -156,6 +159,7 @@ export async function serveApi(
   await backend.checkAccess?.();
   await versioned.settle();
   const api = versioned.server;
+  connections.countIn(api.metrics);
   await api.start(advertised).catch(explainStartFailure);
   return { api, http, address, processes: shared.workloads?.processes };
 }

@@ -1,7 +1,7 @@
 /** The front port before real servers that come and go. */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import t from 'tap';
-import { parseAddress, type HostPort } from '../../base/node';
+import { ConnectionLimit, parseAddress, RealClock, type HostPort } from '../../base/node';
 import { openFrontPort } from './front-port';
 
 /** A server that greets with its name and echoes. */
@@ -56,4 +56,20 @@ t.test('the front port hands connections to those that live', async (t) => {
     code: 'NETWORK_ADDRESS_IN_USE',
   });
   front.close();
+});
+
+t.test("the front port refuses connections beyond the clients' descriptors", async (t) => {
+  const { server, at } = await greeter('one');
+  t.teardown(() => server.close());
+  const warnings: string[] = [];
+  const logger = { warn: (message: string) => warnings.push(message) };
+  const front = await openFrontPort({
+    listen: { host: '127.0.0.1', port: 0 },
+    backends: () => [at],
+    connections: new ConnectionLimit({ clock: new RealClock(), logger, openFilesLimit: 8 }),
+  });
+  t.teardown(() => front.close());
+  for (const text of ['first', 'second'])
+    t.equal(await ask(parseAddress(front.address) as HostPort, text), '');
+  t.equal(warnings.length, 1);
 });

@@ -5,7 +5,7 @@
  * to another.
  */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { formatAddress, listenError, type HostPort } from '../../base/node';
+import { formatAddress, listenError, type ConnectionLimit, type HostPort } from '../../base/node';
 
 export interface FrontPortOptions {
   readonly listen: HostPort;
@@ -13,6 +13,7 @@ export interface FrontPortOptions {
   readonly backends: () => readonly HostPort[];
   readonly connectTimeoutMs?: number;
   readonly connectionsMax?: number;
+  readonly connections?: ConnectionLimit;
 }
 
 /** A front port that is listening. */
@@ -41,6 +42,7 @@ export function openFrontPort(options: FrontPortOptions): Promise<FrontPort> {
       server.removeAllListeners('error');
       // Accepting may fail for want of descriptors: that connection is lost, the port is not.
       server.on('error', () => undefined);
+      options.connections?.guard(server, { isOpaque: true });
       const { port } = server.address() as AddressInfo;
       resolve({
         address: formatAddress({ host: options.listen.host, port }),

@@ -5,7 +5,7 @@
  */
 import { resolve } from 'node:path';
 import { assert } from '../../base/assert';
-import { RealClock } from '../../base/node';
+import { ConnectionLimit, RealClock } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
@@ -331,7 +331,9 @@ class SupervisedCluster implements Cluster {
 
   async #openFront(): Promise<void> {
     if (this.#options.apiservers < 2) return;
+    const logger = { warn: (message: string) => this.#log(`front port: ${message}`) };
     this.#front = await openFrontPort({
+      connections: new ConnectionLimit({ clock: this.#clock, logger }),
       listen: frontAddress(this.#options),
       backends: () =>
         this.#apiServers()

@@ -1,6 +1,7 @@
 /** A member's network, and its default form: one port for peers and clients. */
 import {
   WsNetwork,
+  type ConnectionLimit,
   type HttpListener,
   type ServerTls,
   type TlsIdentity,
@@ -40,6 +41,7 @@ export interface SharedPort {
   readonly listenAddress: string | undefined;
   readonly isCertificateOptional: boolean | undefined;
   readonly web: WebHandler;
+  readonly connections: ConnectionLimit;
 }
 
 /** With TLS, only a certificate with the cluster's peer name may act as a peer. */

@@ -11,6 +11,7 @@ import {
 } from '../../base/health';
 import {
   startHttpListener,
+  type ConnectionLimit,
   type HttpAnswer,
   type HttpListener,
   type ServerTls,
@@ -54,8 +55,9 @@ export function startReplicaListener(
   address: string,
   replica: ShownReplica,
   tls?: ServerTls,
+  connections?: ConnectionLimit,
 ): Promise<HttpListener> {
-  return startHttpListener(address, replicaPages(replica), tls);
+  return startHttpListener(address, replicaPages(replica), tls, connections);
 }
 
 /** The page at a path; undefined if there is none. */

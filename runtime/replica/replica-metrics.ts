@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../base/ports/clock';
 import { MetricsRegistry, type HistogramSeries } from '../../base/metrics';
-import type { Traffic } from '../../base/node';
+import type { ConnectionLimit, Traffic } from '../../base/node';
 import type { AlarmKind } from '../../store';
 import type { Replica, ReplicaFigures } from '../../store/replica';
 import { EtcdCallMetrics } from './etcd-call-metrics';
@@ -16,6 +16,7 @@ export interface MeteredReplica {
   readonly replica: Pick<Replica, 'figures' | 'status' | 'peers'>;
   readonly traffic: () => readonly Traffic[];
   readonly residentBytes: () => number;
+  readonly connections?: ConnectionLimit;
 }
 
 /** From 1 ms to 8 s, each bound twice the one before, as etcd has them. */
@@ -149,6 +150,7 @@ export class ReplicaMetrics {
       name: 'process_resident_memory_bytes',
       help: 'Resident memory of this process.',
     });
+    metered.connections?.countIn(registry);
     const publishNetwork = networkMetrics(registry);
     return async () => {
       const figures = replica.figures();

@@ -1,7 +1,14 @@
 /** Listens on separate ports for peers, clients and metrics, each side with its own TLS. */
 import { hasCode } from '../../base/error';
 import { CommandError, describeFailure } from '../../base/failure';
-import { WsNetwork, type TlsRules, type Traffic, type WebHandler } from '../../base/node';
+import {
+  WsNetwork,
+  type ConnectionLimit,
+  type TlsRules,
+  type Traffic,
+  type WebHandler,
+  type WsNetworkOptions,
+} from '../../base/node';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
 import { certificatesIn } from '../../base/tls';
 import type { CertificateRule, LinkOrigin } from '../../store/wire';
@@ -19,9 +26,12 @@ interface Port extends PortUrl {
   readonly network: WsNetwork;
 }
 
+type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side'>;
+
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
-  /** Both are absent before a member's first start. */
+  /** These are absent before a member's first start. */
+  readonly connections?: ConnectionLimit;
   readonly web?: WebHandler;
   readonly clusterId?: string;
 }
@@ -58,11 +68,13 @@ export class SeparatePorts implements MemberNetwork {
         `${intruder} can act as a member: set --peer-cert-allowed-cn or --peer-cert-allowed-hostname`,
       );
     }
-    const peerPorts = peers.map((url) => portOf('peer', url, peerTls));
+    const { connections, web } = parts;
+    const peerPorts = peers.map((url) => portOf('peer', url, peerTls, { connections }));
     if (peers.length === 0 || clients.length === 0) {
       throw new CommandError('A member needs at least one peer URL and one client URL.');
     }
-    const clientPorts = clients.map((url) => portOf('client', url, this.#clientTls, parts.web));
+    const forClients = { connections, ...(web && { web }) };
+    const clientPorts = clients.map((url) => portOf('client', url, this.#clientTls, forClients));
     this.#ports = [...clientPorts, ...peerPorts];
     this.#dialler = networkOf(peerTls, 'dialIdentity');
     this.scheme = peerTls ? 'https' : 'http';
@@ -155,19 +167,20 @@ function portOf(
   side: Port['side'],
   url: PortUrl,
   tls: ReloadedTls | undefined,
-  web?: WebHandler,
+  served: Served,
 ): Port {
-  const network = networkOf(url.scheme === 'https' ? tls : undefined, 'identity', web);
+  const secure = url.scheme === 'https' ? tls : undefined;
+  const network = networkOf(secure, 'identity', { ...served, side });
   return { ...url, side, network };
 }
 
 function networkOf(
   tls: ReloadedTls | undefined,
   use: 'identity' | 'dialIdentity',
-  web?: WebHandler,
+  served?: Served,
 ): WsNetwork {
   const network = new WsNetwork({
-    ...(web && { web }),
+    ...served,
     security: tls ? { kind: 'tls', identity: tls[use], rules: tls.rules } : { kind: 'plaintext' },
   });
   tls?.onReload(() => network.replaceIdentity(tls[use]));

@@ -4,6 +4,7 @@ import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import {
+  ConnectionLimit,
   openFilesLimit,
   realCredentials,
   RealDisk,
@@ -14,7 +15,7 @@ import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
 import { LevelHome } from '../../store/engine/level-home';
-import { Replica, type ReplicaConfig } from '../../store/replica';
+import type { Replica, ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
 import {
   dataPaths,
@@ -36,6 +37,7 @@ import { EtcdFace, type LoginOptions } from './etcd-api';
 import { historyOf } from './history';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { observeCluster } from './observe-cluster';
+import { openOnFullDisk } from './open-on-full-disk';
 import type { ReplicaPorts } from './ports';
 import { probeLevel } from './probe-level';
 import { replicaPages, startReplicaListener, type ShownReplica } from './replica-listener';
@@ -112,8 +114,9 @@ async function assemble(
   const backups = new BackupReport();
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
-  const { clusterId } = config;
-  const ports = openPorts(options, membership, { ...context, certificates, web, clusterId });
+  const connections = new ConnectionLimit(context);
+  const forPorts = { ...context, certificates, web, connections, clusterId: config.clusterId };
+  const ports = openPorts(options, membership, forPorts);
   const { network, originOf, clientUrls, scheme, holderOf, traffic } = ports;
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
@@ -133,21 +136,24 @@ async function assemble(
     ...{ directory, network, originOf, clientUrls },
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
-    engines: new LevelHome({ disk, root: directory, clock, logger, quotaBytes, ...level }),
+    createHome: () => new LevelHome({ disk, root: directory, clock, logger, quotaBytes, ...level }),
+    waitsForSpace: true,
     logger,
   });
   defer(() => replica.close());
+  defer(disk.waitForDescriptors(context));
   defer(() => etcd.close());
   defer(await followCluster(replica, membership, context));
   const scrape = metrics.attach({
     replica,
     traffic,
+    connections,
     residentBytes: () => process.memoryUsage.rss(),
   });
   const shown = { replica, scrape: backups.extendScrape(scrape) };
   const pages = replicaPages(shown);
   etcd.begin({ replica, config, scheme, holderOf, login, pages, disk, ...context });
-  const metricsAddress = await serveMetrics(options, ports, shown, defer);
+  const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
   return {
     replica,
     addresses: [replica.address],
@@ -181,7 +187,8 @@ function openPorts(
 ): MemberNetwork {
   if (options.ports !== undefined) return new SeparatePorts(options.ports, parts);
   const { listen: listenAddress, clientCertOptional: isCertificateOptional } = options;
-  const port = { config, tls, redirects, listenAddress, isCertificateOptional, web: parts.web };
+  const { web, connections } = parts;
+  const port = { config, tls, redirects, listenAddress, isCertificateOptional, web, connections };
   return sharedPort(port, parts.certificates);
 }
 
@@ -189,11 +196,11 @@ function openPorts(
 async function serveMetrics(
   { metricsListen }: StartReplicaOptions,
   ports: MemberNetwork,
-  shown: ShownReplica,
+  shown: ShownReplica & { readonly connections: ConnectionLimit },
   defer: Defer,
 ): Promise<string | undefined> {
   const start = async (address: string, tls?: ServerTls): Promise<HttpListener> => {
-    const listener = await startReplicaListener(address, shown, tls);
+    const listener = await startReplicaListener(address, shown, tls, shown.connections);
     defer(() => listener.close());
     return listener;
   };
@@ -214,9 +221,9 @@ function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
   };
 }
 
-async function openReplica(options: Parameters<typeof Replica.open>[0]): Promise<Replica> {
+async function openReplica(options: Parameters<typeof openOnFullDisk>[0]): Promise<Replica> {
   try {
-    return await Replica.open(options);
+    return await openOnFullDisk(options);
   } catch (error) {
     if (hasCode(error, 'NETWORK_ADDRESS_UNUSABLE')) {
       throw new CommandError(`${error.message}. Behind NAT, set --listen to a local address.`);

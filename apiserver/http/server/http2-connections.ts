@@ -41,9 +41,14 @@ export class Http2Connections {
     this.#tokenRequests = tokenRequests;
   }
 
-  /** Takes over a connection whose client has chosen HTTP/2. */
-  accept(socket: Socket & CertifiedSocket, resetConnection: () => void): void {
-    const { clock, limits, handle, unread } = this.#options;
+  /** Takes over an HTTP/2 connection. With a `limited` handler, its first request ends it. */
+  accept(
+    socket: Socket & CertifiedSocket,
+    resetConnection: () => void,
+    limited?: ApiHandler,
+  ): void {
+    const { clock, limits, unread } = this.#options;
+    const handle = limited ?? this.#options.handle;
     const budget = new ResponseBudget();
     const shared = { handle, unread, budget, resetConnection };
     const peerAt = peerOf(socket);
@@ -56,6 +61,7 @@ export class Http2Connections {
       separator: (name) => (name.startsWith('impersonate-') ? '\n' : ', '),
       onStream: (stream, headers) => {
         if (!budget.admitsRequest()) stream.reset('refusedStream');
+        if (limited !== undefined) clock.after(0, () => connection.close());
         return this.#serve(connection, stream, headers, peerAt(clock.wallMs()), shared);
       },
       onQueued: (bytes) => budget.addQueued(bytes),

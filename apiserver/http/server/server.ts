@@ -17,6 +17,7 @@ import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
 import { unauthorized } from '../../machinery/status';
 import { hasOnlyInvalidCertificate, peerOf, type CertifiedSocket } from './client-certificate';
+import { withinLimit, type ConnectionGuard } from './connection-guard';
 import { ConnectionResets } from './connection-reset';
 import { Http1Exchange } from './http1-exchange';
 import { Http1Request } from './http1-request';
@@ -40,6 +41,7 @@ export interface ApiHttpServerOptions extends WebSocketOptions {
   readonly certificate: string;
   readonly key: string;
   readonly clientCa: string;
+  readonly connections?: ConnectionGuard;
 }
 
 /** Where to listen. */
@@ -104,6 +106,7 @@ export class ApiHttpServer {
       this.#server.once('error', reject);
       this.#server.listen(port, host, () => {
         this.#server.off('error', reject);
+        this.#options.connections?.guard(this.#server);
         resolve((this.#server.address() as AddressInfo).port);
       });
     });
@@ -162,12 +165,18 @@ export class ApiHttpServer {
         this.#http1Sockets.delete(socket);
       });
       if (socket.alpnProtocol === 'h2') {
-        this.#http2.accept(socket, () => this.#resets.reset(socket));
+        this.#http2.accept(socket, () => this.#resets.reset(socket), this.#handlerOf(socket));
         return;
       }
       this.#http1Sockets.add(socket);
       serveHttp1?.call(this.#server, socket);
     });
+  }
+
+  /** The handler of a connection beyond the limit, which serves only health checks. */
+  #handlerOf(socket: Socket): ApiHandler | undefined {
+    const { connections, handle } = this.#options;
+    return connections?.isBeyond(socket) ? withinLimit(handle, connections, socket) : undefined;
   }
 
   /** Closes keep-alive HTTP/1.1 connections once no HTTP/1.1 request is in flight. */
@@ -196,7 +205,9 @@ export class ApiHttpServer {
     response: ServerResponse,
     upgrade?: UpgradeRequest,
   ): Promise<void> {
-    const { handle, logger, clock } = this.#options;
+    const { logger, clock } = this.#options;
+    const limited = this.#handlerOf(request.socket);
+    const handle = limited ?? this.#options.handle;
     const exchange = new Http1Exchange(request, response, this.#unread);
     this.#busy.add(exchange);
     const disconnect = (): void => void request.socket.destroy();
@@ -213,7 +224,7 @@ export class ApiHttpServer {
         upgrade.socket.once('close', exchange.close);
         response.detachSocket(upgrade.socket);
         await switchProtocols(upgrade, answer, this.#options);
-      } else await exchange.write(answer, this.#isStopping);
+      } else await exchange.write(answer, this.#isStopping || limited !== undefined);
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
       logger.error('failed to write a response', { path: request.url, cause });

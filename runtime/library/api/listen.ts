@@ -1,7 +1,7 @@
 /** Puts an embedded API server on a TLS port, with generated certificates. */
 import { ApiHttpServer, type ApiServer, type ApiServerOptions } from '../../../apiserver';
 import { checkFields, PORT, STRING } from '../../../base/arguments/check-fields';
-import { formatAddress, listenError, acceptWebSocket } from '../../../base/node';
+import { ConnectionLimit, formatAddress, listenError, acceptWebSocket } from '../../../base/node';
 import { renderKubeconfig } from '../../data-dir/kubeconfig-text';
 import { createMemoryPki } from '../../memory/credentials';
 
@@ -34,7 +34,9 @@ export async function listen(
   const ca = pki.ca.certificate;
   const { handle, limits } = api;
   const tls = { ...pki.serving, clientCa: ca };
-  const http = new ApiHttpServer({ handle, limits, acceptWebSocket, clock, logger, ...tls });
+  const connections = new ConnectionLimit({ clock, logger });
+  const parts = { handle, limits, acceptWebSocket, clock, logger, connections };
+  const http = new ApiHttpServer({ ...parts, ...tls });
   const bound = await http.listen({ host, port }).catch((error: unknown) => {
     throw listenError(formatAddress({ host, port }), error);
   });

@@ -7,7 +7,13 @@ import {
   STRING,
   type Rule,
 } from '../../../base/arguments/check-fields';
-import { isLoopback, parseAddress, WsNetwork, type TlsIdentity } from '../../../base/node';
+import {
+  isLoopback,
+  parseAddress,
+  WsNetwork,
+  type ConnectionLimit,
+  type TlsIdentity,
+} from '../../../base/node';
 import type { Network } from '../../../base/ports/network';
 
 /** For mutual TLS. Each is PEM text, not a path. */
@@ -65,6 +71,7 @@ export function openNetwork(
   caller: string,
   options: NetworkOptions,
   names: readonly string[],
+  connections?: ConnectionLimit,
 ): Network {
   const { tls, cluster: peerName = DEFAULT_CLUSTER, listen: listenAddress } = options;
   if (tls !== undefined) {
@@ -72,11 +79,16 @@ export function openNetwork(
       throw new TypeError(`${caller}: pass either "tls" or "insecurePlaintext", not both`);
     }
     const identity = identityOf(caller, tls, [...names, peerName]);
-    return new WsNetwork({ security: { kind: 'tls', identity, peerName }, listenAddress });
+    return new WsNetwork({
+      security: { kind: 'tls', identity, peerName },
+      listenAddress,
+      connections,
+    });
   }
   const network = new WsNetwork({
     security: { kind: 'plaintext' },
     listenAddress,
+    connections,
     checkDial: (address) => plaintextFault(options, address),
   });
   return {

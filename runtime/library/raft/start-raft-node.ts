@@ -8,7 +8,13 @@ import {
   isRecord,
   SIGNAL,
 } from '../../../base/arguments/check-fields';
-import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
+import {
+  ConnectionLimit,
+  installNativeCrc32,
+  RealClock,
+  RealDisk,
+  systemRandom,
+} from '../../../base/node';
 import { libraryLogger } from '../../../base/node/library-logger';
 import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../../raft';
 import {
@@ -43,15 +49,17 @@ export async function startRaftNode<Command, Result, State>(
   const options = given as StartRaftNodeOptions;
   checkOptions(options);
   installNativeCrc32();
-  const network = new WatchedNetwork(openNetwork('startRaftNode', options, [options.id]));
+  const settings = settingsOf(options);
+  const peers = openNetwork('startRaftNode', options, [options.id], new ConnectionLimit(settings));
+  const network = new WatchedNetwork(peers);
   const directory = resolve(options.directory);
   const disk = new RealDisk(directory);
   const release = await takeDirectory(disk, directory);
   try {
-    const settings = settingsOf(options);
     warnOfDefaultBootstrap(options, settings.logger);
     const member = await openMember({ ...settings, directory, disk, network }, network);
-    return checkedMember(member, options, release) as RaftMember<Command, Result>;
+    const stopWaiting = disk.waitForDescriptors(settings);
+    return checkedMember(member, options, { release, stopWaiting }) as RaftMember<Command, Result>;
   } catch (error) {
     await release();
     throw error;
@@ -135,10 +143,11 @@ function signalOf(extra: unknown): AbortSignal | undefined {
 function checkedMember(
   member: EmbeddedMember,
   options: StartRaftNodeOptions,
-  release: () => Promise<void>,
+  { release, stopWaiting }: { release: () => Promise<void>; stopWaiting: () => void },
 ): RaftMember {
   const released = member.ended.finally(release);
   const stop = async (): Promise<void> => {
+    stopWaiting();
     await Promise.allSettled([member.stop(), released]);
   };
   return {

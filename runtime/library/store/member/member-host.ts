@@ -3,6 +3,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { KeelsonError } from '../../../../base/error';
 import { CommandError } from '../../../../base/failure';
 import {
+  ConnectionLimit,
   openFilesLimit,
   RealClock,
   realCredentials,
@@ -14,13 +15,14 @@ import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
 import { LevelHome } from '../../../../store/engine/level-home';
-import { Replica } from '../../../../store/replica';
+import type { Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
 import {
   checkMemberFile,
   lockMemberDirectory,
   checkMemberDirectory,
 } from '../../../data-dir/member-file';
+import { openOnFullDisk } from '../../../replica/open-on-full-disk';
 import { probeLevel } from '../../../replica/probe-level';
 import { ClusterLog } from '../../../replica/cluster-log';
 import { observeCluster } from '../../../replica/observe-cluster';
@@ -83,21 +85,25 @@ export class MemberHost {
     const { directory: root, config } = plan;
     const [clock, logger] = [this.#clock, this.#logger];
     const disk = await takeDirectory(plan, defer);
-    const network = (this.#network = new MemberNetwork(plan));
-    const engines = new LevelHome({
-      clock,
-      disk,
-      root,
-      quotaBytes: config.quotaBytes,
-      openFilesLimit: openFilesLimit(),
-      probe: probeLevel,
-      logger,
-    });
+    const connections = new ConnectionLimit({ clock, logger });
+    const network = (this.#network = new MemberNetwork(plan, connections));
+    const createHome = (): LevelHome =>
+      new LevelHome({
+        clock,
+        disk,
+        root,
+        quotaBytes: config.quotaBytes,
+        openFilesLimit: openFilesLimit(),
+        probe: probeLevel,
+        logger,
+      });
     const { random } = systemRandom();
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
-    const replica = await Replica.open({ config, clock, random, disk, engines, logger, ...access });
+    const parts = { config, clock, random, disk, logger };
+    const replica = await openOnFullDisk({ ...parts, ...access, createHome, waitsForSpace: false });
     network.rejectsClients = true;
     defer(() => replica.close());
+    defer(disk.waitForDescriptors({ clock, logger }));
     this.#password = replica.keys?.sign(MEMBER_LOGIN) ?? '';
     await this.#checkMembers(plan, replica);
     const log = new ClusterLog(logger, config.peers);

@@ -3,6 +3,7 @@
  * program.
  */
 import type { MessagePort } from 'node:worker_threads';
+import type { ConnectionLimit } from '../../../../base/node';
 import { acceptPort } from '../../../../base/node/port-link';
 import type {
   Acceptor,
@@ -26,8 +27,8 @@ export class MemberNetwork implements Network {
   readonly #ownLinks = new WeakSet<Link>();
   #accept: Acceptor | undefined;
 
-  constructor({ network }: MemberPlan) {
-    this.peers = new WatchedNetwork(peerNetworkOf(network));
+  constructor({ network }: MemberPlan, connections: ConnectionLimit) {
+    this.peers = new WatchedNetwork(peerNetworkOf(network, connections));
     this.#peerName = network?.tls && network.cluster;
   }
 

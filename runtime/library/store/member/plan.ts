@@ -8,6 +8,7 @@ import {
   STRING,
   type Rule,
 } from '../../../../base/arguments/check-fields';
+import type { ConnectionLimit } from '../../../../base/node';
 import { unusableLink } from '../../../../base/node/unusable-link';
 import type { Network } from '../../../../base/ports/network';
 import { RAFT_PROFILES, raftError, type RaftSettings } from '../../../../raft';
@@ -114,8 +115,11 @@ export function peerOptionsOf(options: DurableOptions): PeerOptions | undefined 
 }
 
 /** The way to the other members. Throws a `TypeError` for unfit certificates. */
-export function peerNetworkOf(options: PeerOptions | undefined): Network {
-  if (options !== undefined) return openNetwork(CALLER, options, [options.id]);
+export function peerNetworkOf(
+  options: PeerOptions | undefined,
+  connections?: ConnectionLimit,
+): Network {
+  if (options !== undefined) return openNetwork(CALLER, options, [options.id], connections);
   return {
     listen: (address) => Promise.resolve({ address, close: () => Promise.resolve() }),
     dial: (address, _protocol, handler) =>

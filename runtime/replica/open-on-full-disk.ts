@@ -1,0 +1,41 @@
+/** Opens a replica whose disk may be full. LevelDB needs some space to open, even for reads. */
+import { delay } from '../../base/ports/clock';
+import { describeWithCauses } from '../../base/thrown';
+import type { EngineHome } from '../../store/engine';
+import { isShortage } from '../../store/engine/level-errors';
+import { Replica } from '../../store/replica';
+
+const RETRY_MS = { first: 500, max: 8_000 } as const;
+/** A member that has none builds it again when there is space. */
+const SPARE_SEGMENT = 'wal/spare';
+
+type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {
+  readonly createHome: () => EngineHome;
+  /** Whether to wait for space, if the WAL's spare segment does not free enough. */
+  readonly waitsForSpace: boolean;
+};
+
+/** Like `Replica.open`. Each attempt has a home of its own. */
+export async function openOnFullDisk(given: Options): Promise<Replica> {
+  const { createHome, waitsForSpace, ...options } = given;
+  for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(RETRY_MS.first, 2 * pauseMs), RETRY_MS.max)) {
+    const engines = createHome();
+    try {
+      return await Replica.open({ ...options, engines });
+    } catch (error) {
+      if (!isShortage(error, 'space')) throw error;
+      await engines.close();
+      if (pauseMs === 0) {
+        await options.disk.remove(SPARE_SEGMENT);
+        continue;
+      }
+      if (!waitsForSpace) throw error;
+      if (pauseMs === RETRY_MS.first) {
+        options.logger?.error('waiting for disk space to start', {
+          cause: describeWithCauses(error),
+        });
+      }
+      await delay(options.clock, pauseMs);
+    }
+  }
+}
