@@ -9,6 +9,7 @@ import { benchKind } from './kind/kind';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchMaintenance } from './maintenance/maintenance';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
+import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
 import { WORK_PARTS } from './meter/subjects';
@@ -17,6 +18,7 @@ import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
        npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--node PATH]...
+       npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
                                     [--node PATH]...
@@ -33,6 +35,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           in the part native, keelson over its own protocol; the last part needs kube-apiserver
           and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
+  overload  acknowledged puts against the offered load, up to ten times the capacity, beside
+          etcd (from PATH); parts: ${Object.keys(OVERLOAD_PARTS).join(', ')}
   work    calls, promises, heap bytes and, with Linux's perf, system calls and instructions
           of one request in each process; parts: ${Object.keys(WORK_PARTS).join(', ')}
   maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
@@ -55,7 +59,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --beside BUILD  also count a release from 0.4.0 on, or the folder of a built checkout
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else
-  --seconds N   how long each load is measured (default 5)
+  --seconds N   how long each load is measured (default 5, and 15 for overload)
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for maintenance)
@@ -66,6 +70,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
 const BENCHMARKS = [
   'store',
   'etcd',
+  'overload',
   'work',
   'maintenance',
   'kubernetes',
@@ -91,7 +96,7 @@ const FLAGS = {
   json: { type: 'boolean', default: false },
   only: { type: 'string' },
   node: { type: 'string', multiple: true },
-  seconds: { type: 'string', default: '5' },
+  seconds: { type: 'string' },
   versions: { type: 'string', default: '1000000' },
   tries: { type: 'string', default: '20' },
   gib: { type: 'string', default: '8' },
@@ -111,6 +116,7 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
+  values.seconds ??= name === 'overload' ? '15' : '5';
   values.members ??= name === 'maintenance' ? '1' : '3';
   for (const flag of NUMBERS) {
     if (Number(values[flag]) > 0) continue;
@@ -131,6 +137,10 @@ async function main(): Promise<number> {
     const parts = partsOf(ETCD_PARTS, only);
     const size = { seconds, members: number('members') };
     return parts === undefined ? 2 : benchEtcd(parts, size, runtimes);
+  } else if (name === 'overload') {
+    const parts = partsOf(OVERLOAD_PARTS, only);
+    const size = { seconds, members: number('members') };
+    return parts === undefined ? 2 : benchOverload(parts, size, runtimes);
   } else if (name === 'work') {
     const parts = partsOf(WORK_PARTS, only);
     const { beside = [], functions: listsFunctions } = values;

@@ -9,7 +9,15 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
-import { KV, Maintenance, Watch, type Given, type Method } from '../../store/etcd/proto';
+import {
+  KV,
+  Lease,
+  Maintenance,
+  Watch,
+  type Given,
+  type Method,
+  type MethodKind,
+} from '../../store/etcd/proto';
 import { WatchCounts } from './generated/etcd-counts';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
 import type { Pair } from '../harness/peer';
@@ -54,6 +62,21 @@ export class EtcdClient {
     await this.#call(KV.compact, { revision: kvs[0]?.modRevision, physical });
   }
 
+  /** The present revision, by a linearizable read. */
+  async revision(): Promise<number> {
+    const response = await this.#call(KV.range, { key: Uint8Array.of(0) });
+    return KV.range.response.decode(response).header?.revision ?? 0;
+  }
+
+  /** Grants a lease, and returns a function that renews it. */
+  async grantLease(ttl: number): Promise<() => Promise<void>> {
+    const { leaseId } = Lease.grant.response.decode(await this.#call(Lease.grant, { ttl }));
+    return async () => {
+      const response = await this.#call(Lease.keepAlive, { leaseId });
+      if (Lease.keepAlive.response.decode(response).ttl <= 0) throw new Error('Lease expired');
+    };
+  }
+
   async defragment(): Promise<void> {
     await this.#call(Maintenance.defragment, {});
   }
@@ -96,7 +119,7 @@ export class EtcdClient {
   }
 
   #call<T extends object>(
-    method: Method<'unary', T, object>,
+    method: Method<MethodKind, T, object>,
     message: Given<T>,
   ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {

@@ -10,11 +10,23 @@ import { grpcFrame } from '../clients/grpc-frames';
 /** Gets the size of the response with its gRPC prefix. */
 type OnResponse = (bytes: number) => void;
 
+/** A call until its response. */
+interface Call {
+  readonly onResponse: OnResponse;
+  /** What is left to send of the request. */
+  readonly body: Buffer[];
+  id: number;
+  sendWindow: number;
+  responseBytes: number;
+}
+
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const HEAD_BYTES = 9;
 const FRAME = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, window: 8 };
 const FLAG = { endStream: 1, ack: 1, endHeaders: 4 };
-const INITIAL_WINDOW_SETTING = 4;
+const SETTING = { streamsMax: 3, initialWindow: 4 };
+const FRAME_BYTES_MAX = 16_384;
+const CANCEL = 8;
 const DEFAULT_WINDOW_BYTES = 65_535;
 /** The largest window of Go's gRPC client. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
@@ -25,22 +37,27 @@ const NEWEST_FIELD = 62;
 export class LoadConnection {
   readonly #socket: Socket;
   readonly #onError: (error: Error) => void;
-  readonly #calls = new Map<number, { readonly onResponse: OnResponse; bytes: number }>();
-  /** Requests that wait for the server's connection window. */
-  readonly #waiting: { readonly body: Buffer; readonly onResponse: OnResponse }[] = [];
+  readonly #calls = new Map<number, Call>();
+  /** Calls beyond the server's limit on streams. */
+  readonly #unopened: Call[] = [];
+  /** Calls whose request waits for the server's windows. */
+  readonly #sending = new Set<Call>();
   readonly #indexedHeaders: Buffer;
   #headers: Buffer;
   #output: Buffer[] = [];
   #input: Buffer = Buffer.alloc(0);
   #nextStreamId = 1;
   #sendWindow = DEFAULT_WINDOW_BYTES;
+  #streamWindow = DEFAULT_WINDOW_BYTES;
+  #streamsMax = Infinity;
   #receivedBytes = 0;
 
-  constructor(url: string, path: string, onError: (error: Error) => void) {
+  constructor(url: string, path: string, onError: (error: Error) => void, timeout?: string) {
     const { host, hostname, port } = new URL(url);
     const fields = Object.entries({
       ...{ ':method': 'POST', ':scheme': 'http', ':path': path, ':authority': host },
       ...{ 'content-type': 'application/grpc', 'user-agent': 'keelson-bench', te: 'trailers' },
+      ...(timeout !== undefined && { 'grpc-timeout': timeout }),
     });
     // As Go does: the first request adds its fields to the table, and later ones refer to them.
     this.#headers = Buffer.concat(fields.map(([name, value]) => literalField(name, value)));
@@ -51,34 +68,59 @@ export class LoadConnection {
     this.#socket.on('error', onError);
     this.#socket.on('end', () => onError(new Error(`${url} closed the connection`)));
     this.#socket.write(PREFACE);
-    const setting = Buffer.concat([Buffer.of(0, INITIAL_WINDOW_SETTING), u32(WINDOW_BYTES)]);
+    const setting = Buffer.concat([Buffer.of(0, SETTING.initialWindow), u32(WINDOW_BYTES)]);
     this.#send(FRAME.settings, 0, 0, setting);
     this.#send(FRAME.window, 0, 0, u32(WINDOW_BYTES));
   }
 
-  /** Sends a request, which must fit into one frame of 16 KiB. */
-  call(message: Uint8Array, onResponse: OnResponse): void {
-    this.#waiting.push({ body: grpcFrame(message), onResponse });
-    this.#sendWaiting();
+  /** Sends a request. `shared` is the rest of its message, which many requests may use. */
+  call(message: Uint8Array, onResponse: OnResponse, shared?: Buffer): void {
+    const head = grpcFrame(message);
+    if (shared !== undefined) head.writeUInt32BE(message.length + shared.length, 1);
+    const body = shared === undefined ? [head] : [head, shared];
+    const call: Call = { onResponse, body, id: 0, sendWindow: 0, responseBytes: 0 };
+    if (this.#calls.size < this.#streamsMax) this.#open(call);
+    else this.#unopened.push(call);
   }
 
   close(): void {
     this.#socket.destroy();
   }
 
+  /** As in Go, the headers do not wait for earlier bodies. */
+  #open(call: Call): void {
+    call.id = this.#nextStreamId;
+    call.sendWindow = this.#streamWindow;
+    this.#nextStreamId += 2;
+    this.#calls.set(call.id, call);
+    this.#send(FRAME.headers, FLAG.endHeaders, call.id, this.#headers);
+    this.#headers = this.#indexedHeaders;
+    if (!this.#sendBody(call)) this.#sending.add(call);
+  }
+
   #sendWaiting(): void {
-    for (;;) {
-      const next = this.#waiting[0];
-      if (next === undefined || next.body.length > this.#sendWindow) return;
-      this.#waiting.shift();
-      const id = this.#nextStreamId;
-      this.#nextStreamId += 2;
-      this.#calls.set(id, { onResponse: next.onResponse, bytes: 0 });
-      this.#send(FRAME.headers, FLAG.endHeaders, id, this.#headers);
-      this.#send(FRAME.data, FLAG.endStream, id, next.body);
-      this.#headers = this.#indexedHeaders;
-      this.#sendWindow -= next.body.length;
+    for (const call of this.#sending) {
+      if (this.#sendWindow <= 0) break;
+      if (this.#sendBody(call)) this.#sending.delete(call);
     }
+    const free = this.#streamsMax - this.#calls.size;
+    if (this.#unopened.length > 0)
+      for (const call of this.#unopened.splice(0, free)) this.#open(call);
+  }
+
+  /** Sends what the windows allow; returns whether that was all. */
+  #sendBody(call: Call): boolean {
+    for (let piece = call.body[0]; piece !== undefined; piece = call.body[0]) {
+      const bytes = Math.min(piece.length, FRAME_BYTES_MAX, call.sendWindow, this.#sendWindow);
+      if (bytes <= 0) return false;
+      if (bytes === piece.length) call.body.shift();
+      else call.body[0] = piece.subarray(bytes);
+      const flags = call.body.length === 0 ? FLAG.endStream : 0;
+      this.#send(FRAME.data, flags, call.id, piece.subarray(0, bytes));
+      call.sendWindow -= bytes;
+      this.#sendWindow -= bytes;
+    }
+    return true;
   }
 
   /** The frames of one tick share a write. */
@@ -104,6 +146,7 @@ export class LoadConnection {
       at = end;
     }
     this.#input = bytes.subarray(at);
+    this.#sendWaiting();
     if (this.#receivedBytes < WINDOW_BYTES / 4) return;
     this.#send(FRAME.window, 0, 0, u32(this.#receivedBytes));
     this.#receivedBytes = 0;
@@ -115,18 +158,37 @@ export class LoadConnection {
     const streamId = frame.readUInt32BE(5);
     const call = this.#calls.get(streamId);
     if (type === FRAME.data && call !== undefined) {
-      call.bytes += frame.length - HEAD_BYTES;
+      call.responseBytes += frame.length - HEAD_BYTES;
       this.#receivedBytes += frame.length - HEAD_BYTES;
     } else if (type === FRAME.headers && (flags & FLAG.endStream) !== 0) {
-      this.#calls.delete(streamId);
-      call?.onResponse(call.bytes);
-    } else if (type === FRAME.window && streamId === 0) {
-      this.#sendWindow += frame.readUInt32BE(HEAD_BYTES);
-      this.#sendWaiting();
+      if (call !== undefined) this.#end(call, call.responseBytes);
+    } else if (type === FRAME.reset && call !== undefined) {
+      this.#sending.delete(call);
+      this.#end(call, 0);
+    } else if (type === FRAME.window) {
+      if (streamId === 0) this.#sendWindow += frame.readUInt32BE(HEAD_BYTES);
+      else if (call !== undefined) call.sendWindow += frame.readUInt32BE(HEAD_BYTES);
     } else if ((type === FRAME.settings || type === FRAME.ping) && (flags & FLAG.ack) === 0) {
+      if (type === FRAME.settings) this.#onSettings(frame.subarray(HEAD_BYTES));
       this.#send(type, FLAG.ack, 0, frame.subarray(type === FRAME.ping ? HEAD_BYTES : Infinity));
-    } else if (type === FRAME.goAway || (type === FRAME.reset && call !== undefined)) {
-      this.#onError(new Error(`The server aborted a call or connection: ${frame.toString('hex')}`));
+    } else if (type === FRAME.goAway) {
+      this.#onError(new Error(`The server closed the connection: ${frame.toString('hex')}`));
+    }
+  }
+
+  #end(call: Call, responseBytes: number): void {
+    this.#calls.delete(call.id);
+    if (this.#sending.delete(call)) this.#send(FRAME.reset, 0, call.id, u32(CANCEL));
+    call.onResponse(responseBytes);
+  }
+
+  #onSettings(settings: Buffer): void {
+    for (let at = 0; at < settings.length; at += 6) {
+      const [id, value] = [settings.readUInt16BE(at), settings.readUInt32BE(at + 2)];
+      if (id === SETTING.streamsMax) this.#streamsMax = value;
+      if (id !== SETTING.initialWindow) continue;
+      for (const call of this.#sending) call.sendWindow += value - this.#streamWindow;
+      this.#streamWindow = value;
     }
   }
 }

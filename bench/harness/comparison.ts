@@ -66,10 +66,15 @@ export function compareRates(title: string, samples: readonly Sample[]): Compari
   return { title, unit: '/s', better: 'higher', results };
 }
 
-/** Prints the machine, and the head of a table. */
-export function printHead(peer: string, runtimes: readonly Runtime[]): void {
+/** Prints the processors and the versions of Node.js. */
+export function printMachine(runtimes: readonly Runtime[]): void {
   const versions = runtimes.map(({ version }) => version).join(' and ');
   console.log(`${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}, Node.js ${versions}\n`);
+}
+
+/** Prints the machine, and the head of a table. */
+export function printHead(peer: string, runtimes: readonly Runtime[]): void {
+  printMachine(runtimes);
   const ours = runtimes.flatMap(({ version }) => [
     `keelson, Node.js ${version.replace(/\..*/, '')}`,
     'ratio',
