@@ -7,7 +7,7 @@ export const RAFT_ERRORS = {
   RAFT_NO_LEADER: { retriable: true, outcome: 'none' },
   /** Another member leads and forwarding is off. */
   RAFT_NOT_LEADER: { retriable: true, outcome: 'none' },
-  /** Dropped before it reached a log: too many uncommitted bytes (R30), or a transfer. */
+  /** Dropped before it reached a log: an overload (R30, R110), or a transfer. */
   RAFT_PROPOSAL_DROPPED: { retriable: true, outcome: 'none' },
   /** The leader's disk is full: nothing was appended. Writes resume once there is space (R67). */
   RAFT_NO_SPACE: { retriable: true, outcome: 'none' },

@@ -21,8 +21,8 @@ export const STORE_LIMITS = {
   /** Bytes queued for a slow watcher before it has to catch up from the engine. */
   watchQueueBytesMax: 8 * 1024 * 1024,
   watchQueueBatchesMax: 128,
-  /** New requests are rejected while this many entries wait for apply. */
-  commitApplyGapMax: 5_000,
+  /** A write is rejected if more than this waits for admission ahead of it. */
+  queuedWriteBytesMax: 256 * 1024 * 1024,
 } as const;
 
 /** The limits that a member may set: etcd's `--max-request-bytes` and `--max-txn-ops`. */

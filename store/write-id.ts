@@ -22,4 +22,8 @@ export interface WriteAttempt {
   readonly writeId?: WriteId | undefined;
   /** An earlier attempt may have been applied, so only the log can reject this one. */
   readonly isRepeat?: boolean | undefined;
+  /** How long the client still waits. A member rejects a write that would take longer (R110). */
+  readonly timeoutMs?: number | undefined;
+  /** Identifies a client that has no session, so that it gets its share under overload. */
+  readonly connection?: symbol | undefined;
 }

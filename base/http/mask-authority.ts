@@ -8,6 +8,7 @@
  * Anything unexpected passes unchanged, and nghttp2 still validates all of it.
  */
 import type { Duplex } from 'node:stream';
+import type { ReadGate } from './read-pacer';
 import { wrapSocket } from './wrap-socket';
 
 const PREFACE_BYTES = 24;
@@ -25,9 +26,9 @@ const MASK = Buffer.from('\x01-');
 const NO_BYTES = Buffer.alloc(0);
 
 /** Wraps a client's socket, for a server that does not use `:authority`. */
-export function withMaskedAuthority(socket: Duplex): Duplex {
+export function withMaskedAuthority(socket: Duplex, gate?: ReadGate): Duplex {
   const masker = new AuthorityMasker();
-  return wrapSocket(socket, (chunk) => masker.push(chunk));
+  return wrapSocket(socket, { transform: (chunk) => masker.push(chunk), gate });
 }
 
 /** Finds the HEADERS frames in a client's bytes. Holds back at most one incomplete frame. */

@@ -67,7 +67,7 @@ function recordingSocket(): Duplex {
 t.test('a held write leaves even if no trailers follow', async (t) => {
   for (const finish of ['wait', 'end', 'destroy'] as const) {
     const socket = recordingSocket();
-    const relay = new SocketRelay(socket, (chunk) => chunk);
+    const relay = new SocketRelay(socket);
     const written = once(socket, 'written');
     relay.expectTrailers();
     relay.write(Buffer.from('data'));

@@ -8,6 +8,7 @@
  */
 /* eslint-disable no-restricted-globals -- counts turns of the event loop, as Node's writes do */
 import { Duplex } from 'node:stream';
+import type { ReadGate } from './read-pacer';
 
 /** Chunks that are smaller on average are cheaper to copy into one than to write one by one. */
 const SMALL_CHUNK_BYTES = 2 * 1024;
@@ -23,6 +24,14 @@ const PROBE_ACK = Buffer.from('00000806010000000002041010090e0707', 'hex');
 const PROBE_DELAY_MS = 20;
 
 type Done = (error?: Error | null) => void;
+
+/** What a relay does with incoming bytes. */
+export interface RelayOptions {
+  /** May rewrite them. */
+  readonly transform?: (chunk: Buffer) => Buffer;
+  /** May postpone them. */
+  readonly gate?: ReadGate | undefined;
+}
 
 /**
  * Relays a socket and closes with it. The socket has buffers for both directions, so this replaces
@@ -40,11 +49,12 @@ export class SocketRelay extends Duplex {
   #holdTimer: NodeJS.Immediate | undefined;
   #probeTimer: NodeJS.Timeout | undefined;
 
-  constructor(socket: Duplex, transform?: (chunk: Buffer) => Buffer) {
+  constructor(socket: Duplex, { transform, gate }: RelayOptions = {}) {
     super();
     this.#socket = socket;
+    const retry = (): void => void socket.resume();
     socket.on('data', (chunk: Buffer) => {
-      if (this.#isPaused) socket.pause().unshift(chunk);
+      if (this.#isPaused || gate?.mayRead(retry) === false) socket.pause().unshift(chunk);
       else this.emit('data', transform?.(chunk) ?? chunk);
     });
     socket.on('drain', () => this.#acknowledge());
@@ -147,7 +157,7 @@ export class SocketRelay extends Duplex {
   }
 }
 
-/** Wraps `socket`. `transform` may rewrite incoming bytes. */
-export function wrapSocket(socket: Duplex, transform?: (chunk: Buffer) => Buffer): Duplex {
-  return new SocketRelay(socket, transform);
+/** Wraps `socket` in a {@link SocketRelay}. */
+export function wrapSocket(socket: Duplex, options?: RelayOptions): Duplex {
+  return new SocketRelay(socket, options);
 }

@@ -1,4 +1,5 @@
 /** The list of all mutants. */
+import { ADMISSION_MUTANTS } from './admission-mutants';
 import { AUTH_MUTANTS } from './auth-mutants';
 import { BACKUP_MUTANTS } from './backup-mutants';
 import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
@@ -24,6 +25,7 @@ import { TLS_MUTANTS } from './tls-mutants';
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...PACING_MUTANTS,
+  ...ADMISSION_MUTANTS,
   ...READ_MUTANTS,
   ...LOG_MUTANTS,
   ...THREAD_MUTANTS,

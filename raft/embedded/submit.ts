@@ -1,7 +1,10 @@
 /** Proposes one entry, until it is applied or its caller gives up. */
 import { raftError } from '../errors';
-import type { ProposalTracker } from '../service';
+import type { Demand, ProposalTracker } from '../service';
 import { encodeEntry, type ProposalEntry } from './entry-codec';
+
+/** A member's commands are applied in the order of the program's calls. */
+const PROGRAM: Demand = { flow: 'program' };
 
 /**
  * Resolves with the result of applying the entry. If `signal` aborts, it rejects with the signal's
@@ -13,10 +16,11 @@ export function submit(
   signal?: AbortSignal,
 ): Promise<unknown> {
   let request = 0;
-  const result = proposals.track((fence, counter) => {
+  const encode = (fence: number, counter: number): Uint8Array => {
     request = counter;
     return encodeEntry({ fence, memberId, incarnation, counter, kind, value });
-  });
+  };
+  const result = proposals.track(encode, { demand: kind === 'command' ? PROGRAM : undefined });
   if (signal === undefined) return result;
   return new Promise((resolve, reject) => {
     const abort = (): void => {

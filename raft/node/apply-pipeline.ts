@@ -27,6 +27,9 @@ import type { AnyStateMachine } from './state-machine';
  */
 const CALL_LIMITS = { entries: 256, bytes: 128 * 1024 } as const;
 
+/** Apply counts as behind while more than this many calls' worth of entries wait. */
+const BEHIND_CALLS = 4;
+
 /** The state machine and callbacks of an {@link ApplyPipeline}. */
 export interface ApplyPipelineOptions {
   readonly stateMachine: AnyStateMachine;
@@ -53,6 +56,7 @@ export class ApplyPipeline {
   readonly #options: ApplyPipelineOptions;
   #confState: ConfState;
   #waiting: Entry[] = [];
+  #waitingBytes = 0;
   #lastIndex: number;
   /** What was applied since the event loop is last known to have run. */
   readonly #slice = { entries: 0, bytes: 0 };
@@ -75,6 +79,12 @@ export class ApplyPipeline {
     return this.#confState;
   }
 
+  /** Whether entries are committed faster than they are applied. */
+  get isBehind(): boolean {
+    if (this.#waiting.length > BEHIND_CALLS * CALL_LIMITS.entries) return true;
+    return this.#waitingBytes > BEHIND_CALLS * CALL_LIMITS.bytes;
+  }
+
   /** Queues the committed entries of a Ready. */
   push(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
@@ -87,6 +97,7 @@ export class ApplyPipeline {
       });
       this.#lastIndex = entry.index;
       this.#waiting.push(entry);
+      this.#waitingBytes += entry.data.length;
     }
   }
 
@@ -127,6 +138,7 @@ export class ApplyPipeline {
     this.#isHeld = true;
     await this.#run;
     this.#waiting = [];
+    this.#waitingBytes = 0;
   }
 
   /** Resumes after the snapshot that the state machine has installed. */
@@ -184,6 +196,7 @@ export class ApplyPipeline {
       if (kind === 'confChange') break;
     }
     this.#pauseIfDue(count, bytes);
+    this.#waitingBytes -= bytes;
     return this.#waiting.splice(0, count);
   }
 

@@ -30,8 +30,8 @@ import { ApplyPipeline } from './apply-pipeline';
 import { leaderRefusal, PendingConfChanges } from './conf-changes';
 import { createCore } from './create-core';
 import { DiskHealth, syncFailure, type DiskState } from './disk-health';
+import { Inbox } from './inbox';
 import { LeadershipWatch, type Leadership } from './leadership';
-import { MemberFilter } from './member-filter';
 import type { RaftNodeOptions, RaftNodeStatus } from './options';
 import { forwardingError, PendingProposals, stopped } from './proposals';
 import { PendingReads, type LeaseUse } from './reads';
@@ -53,7 +53,7 @@ export class RaftNode {
   readonly #reads: PendingReads;
   readonly #transfers: PendingTransfers;
   readonly #confChanges = new PendingConfChanges();
-  readonly #members = new MemberFilter();
+  readonly #inbox: Inbox;
   readonly #snapshots: SnapshotTransfer;
   readonly #leadership: Readonly<LeadershipWatch>;
   readonly #disk: DiskHealth;
@@ -106,6 +106,8 @@ export class RaftNode {
     this.#transfers = new PendingTransfers(memberId, 3 * settings.electionTimeoutTicks);
     this.#leadership = new LeadershipWatch(wal.log.initialState().hardState?.term ?? 0);
     this.#disk = new DiskHealth({ wal, ...settings, logger, core: this.#core });
+    const parts = { core: this.#core, disk: this.#disk, apply: this.#apply, log: wal.log };
+    this.#inbox = new Inbox({ ...parts, holdTicksMax: 2 * settings.electionTimeoutTicks });
     this.#failed = new Promise((_resolve, reject) => {
       this.#fail = (error) => {
         this.#state = 'closed';
@@ -130,7 +132,7 @@ export class RaftNode {
       if (this.#state !== 'created' || signal.aborted) return;
       this.#state = 'running';
       await transport.start({
-        receive: (messages) => this.#feed(() => this.#receive(messages)),
+        receive: (messages) => this.#feed(() => this.#inbox.receive(messages)),
         reportUnreachable: (id) => this.#feed(() => this.#core.reportUnreachable(id)),
         reportDisconnected: (id) => this.#feed(() => this.#core.reportDisconnected(id)),
         snapshots: this.#snapshots.receiver,
@@ -351,18 +353,12 @@ export class RaftNode {
     }
   }
 
-  #receive(messages: readonly Message[]): void {
-    for (const message of messages) {
-      if (!this.#disk.admits(message)) continue;
-      if (this.#members.admits(message, this.#apply.confState)) this.#core.step(message);
-    }
-  }
-
   #tick(): void {
     try {
       this.#core.tick();
       // A stuck disk must not keep proposals from the other members (R28).
       if (!this.#proposals.isEmpty) this.#flushProposals();
+      this.#inbox.tick();
       this.#reads.tick();
       this.#transfers.tick();
       this.#apply.flush();
@@ -375,6 +371,7 @@ export class RaftNode {
 
   #onApplied(index: Index): void {
     this.#core.storageApplied(index);
+    if (this.#state === 'running') this.#inbox.applied(index);
     this.#afterApply();
   }
 

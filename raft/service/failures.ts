@@ -2,7 +2,8 @@
 import type { KeelsonError } from '../../base/error';
 
 /** Why a request failed. Only after `unknownOutcome` may a write have taken effect. */
-export type FailureKind = 'noLeader' | 'termEnded' | 'stopped' | 'readTimeout' | 'unknownOutcome';
+export type FailureKind =
+  'noLeader' | 'termEnded' | 'stopped' | 'overloaded' | 'readTimeout' | 'unknownOutcome';
 
 /** Creates the service's error for a failure. */
 export type CreateError = (kind: FailureKind, message: string) => KeelsonError;

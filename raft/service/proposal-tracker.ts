@@ -2,6 +2,7 @@
  * Tracks this member's commands until they are applied, keyed by their request counter. Each
  * settles exactly once (S26):
  *
+ *   a client's command --`admission/`--> proposed, or rejected with the outcome none
  *   proposed --applied--> its result
  *   proposed --rejected, or fenced out by a later term--> certainly not applied: proposed again
  *   proposed --a snapshot of its term or a later one is installed--> outcome unknown
@@ -16,6 +17,7 @@ import { assert } from '../../base/assert';
 import { KeelsonError } from '../../base/error';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
+import { Admission, type Demand, type Ticket } from './admission/admission';
 import type { CreateError } from './failures';
 import { withFence } from './fenced-proposal';
 import type { Proposer } from './proposer';
@@ -30,6 +32,8 @@ export interface ProposalTrackerOptions {
   readonly createError: CreateError;
   /** The timeout of a request, including retries. */
   readonly deadlineMs: number;
+  /** Bounds the commands that wait for admission. By default only their timeout does. */
+  readonly queuedBytesMax?: number;
 }
 
 /** Options for one tracked proposal. */
@@ -38,6 +42,8 @@ export interface TrackOptions {
   readonly onlyInTerm?: number | undefined;
   /** Its client can safely send it again, and would rather do so than wait for the deadline. */
   readonly isRepeatable?: boolean;
+  /** Of a client's command. The member's own have none, and never wait for admission. */
+  readonly demand?: Demand | undefined;
 }
 
 interface Pending<Result> {
@@ -56,6 +62,7 @@ interface Pending<Result> {
   term: number;
   /** Why its last attempt was rejected. */
   refusal: KeelsonError | undefined;
+  ticket: Ticket<Pending<Result>> | undefined;
 }
 
 interface Attempt<Result> {
@@ -63,6 +70,7 @@ interface Attempt<Result> {
   readonly term: number;
 }
 
+const NO_LEADER = 'Proposal rejected: no leader';
 const NOT_OFFERED = -1;
 /** Later than any term, so that nothing offers it again. */
 const APPLIED = Infinity;
@@ -74,6 +82,9 @@ export class ProposalTracker<Result> {
   readonly #pending = new Map<number, Pending<Result>>();
   readonly #waiting = new Set<Pending<Result>>();
   readonly #maybeLost = new Set<Pending<Result>>();
+  readonly #admission: Admission<Pending<Result>>;
+  /** The rejections between two sweeps share it, since a stack trace is costly. */
+  #overloaded: KeelsonError | undefined;
   #lastCounter = 0;
   #failed = 0;
   #appliedTerm = 0;
@@ -85,6 +96,13 @@ export class ProposalTracker<Result> {
 
   constructor(options: ProposalTrackerOptions) {
     this.#options = options;
+    this.#admission = new Admission({
+      clock: options.clock,
+      timeoutMs: options.deadlineMs,
+      queuedBytesMax: options.queuedBytesMax ?? Infinity,
+      propose: (pending) => this.#offer(pending),
+      reject: (pending) => this.#giveUp(pending, this.#notAdmitted()),
+    });
     this.#stopListening = options.proposer.onLeadershipChange(() => this.#offerWaiting());
   }
 
@@ -101,7 +119,7 @@ export class ProposalTracker<Result> {
   /** Replicates the data that `encode` returns, and resolves with the result of applying it. */
   track(
     encode: (fence: number, counter: number) => Uint8Array,
-    { onlyInTerm, isRepeatable = false }: TrackOptions = {},
+    { onlyInTerm, isRepeatable = false, demand }: TrackOptions = {},
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#stopped !== undefined) {
@@ -111,11 +129,12 @@ export class ProposalTracker<Result> {
       const { clock, deadlineMs } = this.#options;
       const counter = ++this.#lastCounter;
       const fence = this.#fence();
+      const nowMs = clock.monotonicMs();
       const pending: Pending<Result> = {
         counter,
         data: encode(fence, counter),
         fence,
-        deadlineMs: clock.monotonicMs() + deadlineMs,
+        deadlineMs: nowMs + deadlineMs,
         onlyInTerm,
         isRepeatable,
         lostAtMs: Infinity,
@@ -123,27 +142,30 @@ export class ProposalTracker<Result> {
         reject,
         term: NOT_OFFERED,
         refusal: undefined,
+        ticket: undefined,
       };
       this.#pending.set(counter, pending);
-      this.#offer(pending);
+      if (demand === undefined) this.#offer(pending);
+      else pending.ticket = this.#admission.offer(pending, pending.data.length, demand, nowMs);
       this.#sweepLater();
     });
   }
 
   /** An entry with request `counter` of this member was applied. */
   resolve(counter: number, result: Result): void {
-    this.#take(counter)?.resolve(result);
+    this.#takeApplied(counter)?.resolve(result);
   }
 
   /** The same, if the state machine rejected the command. */
   reject(counter: number, error: KeelsonError): void {
-    this.#take(counter)?.reject(error);
+    this.#takeApplied(counter)?.reject(error);
   }
 
   /** Request `counter` was applied, but is settled later. Its deadline still holds. */
   withhold(counter: number): void {
     const pending = this.#pending.get(counter);
     if (pending !== undefined) pending.term = APPLIED;
+    if (pending?.ticket !== undefined) this.#admission.applied(pending.ticket);
   }
 
   /** Stops retrying request `counter`, and never settles it. Returns whether it may take effect. */
@@ -161,6 +183,7 @@ export class ProposalTracker<Result> {
   termApplied(term: number): void {
     if (term <= this.#appliedTerm) return;
     this.#appliedTerm = term;
+    this.#admission.restart();
     for (const pending of [...this.#pending.values()]) {
       if (pending.term !== NOT_OFFERED && pending.term < term) this.#offer(pending);
     }
@@ -200,12 +223,11 @@ export class ProposalTracker<Result> {
     this.#stopListening();
     this.#cancelSweep?.();
     for (const pending of this.#pending.values()) {
+      this.#remove(pending);
       pending.reject(
         pending.term === NOT_OFFERED ? this.#stopped : this.#unknown('the member is shutting down'),
       );
     }
-    this.#pending.clear();
-    this.#waiting.clear();
   }
 
   #offer(pending: Pending<Result>): void {
@@ -219,7 +241,7 @@ export class ProposalTracker<Result> {
       return;
     }
     if (leadership.leaderId === undefined) {
-      this.#wait(pending, this.#options.createError('noLeader', 'Proposal rejected: no leader'));
+      this.#wait(pending, this.#options.createError('noLeader', NO_LEADER));
       return;
     }
     const term = this.#fence();
@@ -275,8 +297,11 @@ export class ProposalTracker<Result> {
     if (this.#cancelSweep !== undefined || this.#pending.size === 0) return;
     this.#cancelSweep = this.#options.clock.after(SWEEP_INTERVAL_MS, () => {
       this.#cancelSweep = undefined;
-      this.#expire(this.#options.clock.monotonicMs());
+      const nowMs = this.#options.clock.monotonicMs();
+      this.#overloaded = undefined;
+      this.#expire(nowMs);
       this.#offerWaiting();
+      this.#admission.tick(nowMs);
       this.#sweepLater();
     });
   }
@@ -288,11 +313,22 @@ export class ProposalTracker<Result> {
     }
     for (const pending of this.#pending.values()) {
       if (pending.deadlineMs > nowMs) break;
-      this.#giveUp(
-        pending,
-        pending.refusal ?? this.#unknown('timed out waiting for it to be applied'),
-      );
+      if (pending.term === NOT_OFFERED)
+        this.#giveUp(pending, pending.refusal ?? this.#notAdmitted());
+      else this.#giveUp(pending, this.#unknown('timed out waiting for it to be applied'));
     }
+  }
+
+  /**
+   * If earlier commands cannot be proposed, for lack of a leader or of space, that is the cause.
+   */
+  #notAdmitted(): KeelsonError {
+    const { proposer, createError } = this.#options;
+    const [blocked] = this.#waiting;
+    if (blocked?.refusal !== undefined) return blocked.refusal;
+    if (proposer.leadership().leaderId === undefined) return createError('noLeader', NO_LEADER);
+    const message = 'Write rejected: too many requests are waiting, so it would not finish in time';
+    return (this.#overloaded ??= createError('overloaded', message));
   }
 
   #giveUp(pending: Pending<Result>, reason: KeelsonError): void {
@@ -308,6 +344,12 @@ export class ProposalTracker<Result> {
     return pending;
   }
 
+  #takeApplied(counter: number): Pending<Result> | undefined {
+    const pending = this.#take(counter);
+    if (pending?.ticket !== undefined) this.#admission.applied(pending.ticket);
+    return pending;
+  }
+
   #unknown(condition: string): KeelsonError {
     return this.#options.createError('unknownOutcome', `Write outcome unknown: ${condition}`);
   }
@@ -316,5 +358,6 @@ export class ProposalTracker<Result> {
     this.#pending.delete(pending.counter);
     this.#waiting.delete(pending);
     this.#maybeLost.delete(pending);
+    if (pending.ticket !== undefined) this.#admission.withdraw(pending.ticket);
   }
 }

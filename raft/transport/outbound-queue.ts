@@ -1,6 +1,7 @@
 /**
- * The send queue of a slow link (N5). On overflow, appends are dropped first, newest first: they
- * will be resent, and the member needs the older ones next. Heartbeats and votes are dropped last.
+ * The send queue of a slow link (N5). Heartbeats, votes and responses go ahead of all appends and
+ * proposals. On overflow, those are dropped first, newest first: they will be resent, and the
+ * member needs the older ones next.
  */
 import { mark } from '../../base/mark';
 import type { Message } from '../core';
@@ -25,6 +26,7 @@ export function isBulk(message: Message): boolean {
 /** The queue of one peer. */
 export class OutboundQueue {
   readonly #limits: OutboundLimits;
+  /** Invariant: no other message follows a bulk one. */
   #waiting: Waiting[] = [];
   #bytes = 0;
 
@@ -43,7 +45,10 @@ export class OutboundQueue {
   /** Queues a message; returns how many were dropped to make room, possibly including it. */
   push(message: Message): number {
     const bytes = messageBytes(message);
-    this.#waiting.push({ message, bytes });
+    const firstBulk = isBulk(message)
+      ? -1
+      : this.#waiting.findIndex((each) => isBulk(each.message));
+    this.#waiting.splice(firstBulk < 0 ? this.length : firstBulk, 0, { message, bytes });
     this.#bytes += bytes;
     let dropped = 0;
     while (this.#isOver()) {
@@ -81,10 +86,10 @@ export class OutboundQueue {
   }
 
   #dropOne(): void {
-    let at = this.#waiting.findLastIndex(({ message }) => isBulk(message));
-    mark(at >= 0 ? 'newest append dropped from queue' : 'control message dropped from queue');
-    if (at < 0) at = this.#waiting.length - 1;
-    const [dropped] = this.#waiting.splice(at, 1);
-    this.#bytes -= dropped?.bytes ?? 0;
+    const { message, bytes } = this.#waiting.pop() as Waiting;
+    mark(
+      isBulk(message) ? 'newest append dropped from queue' : 'control message dropped from queue',
+    );
+    this.#bytes -= bytes;
   }
 }

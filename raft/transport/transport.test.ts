@@ -43,7 +43,7 @@ t.test('a full queue drops appends first, the newest first, heartbeats last (N5)
   t.same(dropped, [0, 0, 0, 0, 1], 'at the limit nothing, one beyond an append');
   t.same(
     queue.take(Infinity, 10).map((m) => (m.kind === 'appendEntries' ? m.prevIndex : m.kind)),
-    [1, 2, 3, 'heartbeat'],
+    ['heartbeat', 1, 2, 3],
   );
   for (let i = 0; i < 5; i++) t.equal(queue.push(heartbeat), 0);
   t.equal(queue.push(append(9)), 1, 'the append that came last goes');
@@ -250,9 +250,9 @@ t.test(
     t.ok(status!.droppedMessages > 5);
     t.ok(a.unreachable.includes(B));
     net.network.heal();
-    await net.simulator.runUntil('the heartbeat arrives', () =>
-      b.received.some((m) => m.kind === 'heartbeat'),
-    );
+    await net.simulator.runUntil('the queue drains', () => b.received.length > 10);
+    const overtaken = b.received.findIndex((m) => m.kind === 'heartbeat');
+    t.ok(overtaken === 1 || overtaken === 2, 'the heartbeat waits only for what the link has');
     const indexes = b.received.flatMap((m) => (m.kind === 'appendEntries' ? [m.prevIndex] : []));
     t.same(
       indexes,

@@ -3,6 +3,7 @@
  * requests go to the replica's own store like those of any other client.
  */
 import type { Socket } from 'node:net';
+import { hasCode } from '../../base/error';
 import { STORE_LIMITS } from '../limits';
 import { Access } from './access';
 import { authCalls } from './services/auth-calls';
@@ -58,6 +59,7 @@ export class EtcdServer {
       clock,
       implementations,
       toGrpcError,
+      isOverload: (error) => hasCode(error, 'STORE_OVERLOADED'),
       messageBytesMax,
       memory,
       meterCall,

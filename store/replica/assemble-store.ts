@@ -10,7 +10,6 @@ import type { MemberStatus, TransferResult } from '../kv';
 import type { RequestLimits } from '../limits';
 import type { Membership } from '../membership';
 import { SESSIONS_MAX } from '../mvcc';
-import type { ApplyBacklog } from './apply-backlog';
 import type { Applier } from './applier';
 import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
@@ -58,8 +57,6 @@ export interface AssemblyOptions {
   readonly limits?: Partial<RequestLimits> | undefined;
   /** Where the log ended at the start; absent without a log. */
   readonly logEnd?: LogPosition;
-  /** A store without Raft has none. */
-  readonly backlog?: ApplyBacklog | undefined;
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
@@ -135,7 +132,6 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     leases,
     random: options.random.fork('leases'),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionTimeoutMs) / 1_000),
-    backlog: options.backlog,
     onDamage: (error) => options.onDamage?.(error),
     askLeader: (ask) => options.askLeader(ask),
     status: () => options.status(),

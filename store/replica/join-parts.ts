@@ -15,7 +15,6 @@ import { MemberPeers, peersOf } from '../../raft/service';
 import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type Elections, type MemberKeys } from '../wire';
 import { Applier } from './applier';
-import { ApplyBacklog } from './apply-backlog';
 import {
   assembleStore,
   requestDeadlineMs,
@@ -120,7 +119,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     ...storeSettingsOf(config),
     formatGate: formatGate({ config, state, transport }),
     logEnd: logEndOf(wal),
-    backlog: makeBacklog(node, clock, electionTimeoutMs),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
     transfer: (targetId) => transferLeadership(node, targetId),
@@ -377,9 +375,4 @@ function makeNode(parts: {
     ...(config.retention !== undefined && { retention: config.retention }),
     ...(faults !== undefined && { faultPoint: faults }),
   });
-}
-
-function makeBacklog(node: RaftNode, clock: Clock, electionTimeoutMs: number): ApplyBacklog {
-  const deadlineMs = requestDeadlineMs(electionTimeoutMs);
-  return new ApplyBacklog({ status: () => node.status(), clock, deadlineMs });
 }

@@ -10,8 +10,8 @@ import { storeError } from '../errors';
 import { STORE_LIMITS } from '../limits';
 import { checkTxn } from '../mvcc';
 import type { WatchSink, WatchSource } from '../wire';
-import { ApplyBacklog } from './apply-backlog';
 import { openLocalStore } from './local/local-store';
+import { PendingProposals } from './proposals/pending-proposals';
 import { ReplicatedStore, type ReplicatedStoreOptions } from './replicated-store';
 import { requestLimitsOf } from './proposals/request-limits';
 import { requireBoundedTxn } from './proposals/txn-size';
@@ -95,9 +95,9 @@ const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
     use: (_kv, count) => Promise.resolve(offer(Array.from({ length: count }, () => batchOf(100)))),
     refusal: /^batch 129 of 129$/,
   },
-  commitApplyGapMax: {
-    use: (_kv, gap) => said(busyStore(gap).get(KEY, { serializable: true })),
-    refusal: /5001 entries are waiting to be applied$/,
+  queuedWriteBytesMax: {
+    use: (_kv, bytes) => writeBehind(bytes),
+    refusal: /too many requests are waiting/,
   },
 };
 
@@ -250,18 +250,18 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
   return new ReplicatedStore(options as unknown as ReplicatedStoreOptions);
 }
 
-/** An empty store with `gap` entries committed but not applied. */
-function busyStore(gap: number): ReplicatedStore {
-  const options: Partial<ReplicatedStoreOptions> = {
-    backlog: new ApplyBacklog({
-      status: () => ({ commitIndex: gap, appliedIndex: 0 }),
-      clock: new Simulator('busy').process('store').clock,
-      deadlineMs: 1_000,
-    }),
-    restart: { pending: undefined } as unknown as ReplicatedStoreOptions['restart'],
-    state: {
-      ranges: { get: () => Promise.resolve({ revision: NONE, keyValue: undefined }) },
-    } as unknown as ReplicatedStoreOptions['state'],
+/** Offers a write behind a full window and a queue of `bytes`, where each counts 2 KiB more. */
+async function writeBehind(bytes: number): Promise<string> {
+  const proposer = {
+    propose: () => Promise.resolve(),
+    leadership: () => ({ term: 1, isLeader: true, leaderId: 'a' }),
+    onLeadershipChange: () => () => undefined,
   };
-  return new ReplicatedStore(options as ReplicatedStoreOptions);
+  const { clock } = new Simulator('busy').process('store');
+  const proposals = new PendingProposals({ proposer, clock, deadlineMs: 1_000 } as never);
+  const write = (length: number) =>
+    said(proposals.track(() => ({ length }) as Uint8Array, { demand: { flow: 1 } }));
+  const last = [8 * MIB, bytes - 2_048, 1].map(write)[2]!;
+  proposals.stop();
+  return (await last).replace(/.*shutting down$/, '');
 }

@@ -56,7 +56,6 @@ import type {
   WatchHandle,
 } from '../wire';
 import type { Session, WriteAttempt } from '../write-id';
-import type { ApplyBacklog } from './apply-backlog';
 import type { FormatGate } from './format-gate';
 import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
@@ -83,8 +82,6 @@ export interface ReplicatedStoreOptions {
   readonly random: Random;
   /** The minimum TTL, which must outlast an election (S41). */
   readonly leaseTtlSecondsMin: number;
-  /** A store without Raft has none. */
-  readonly backlog?: ApplyBacklog | undefined;
   /** Called when a read finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
   /** Forwards the calls that only the leader can serve. */
@@ -117,7 +114,6 @@ export class ReplicatedStore implements ServedStore {
       proposals,
       caller,
       formatGate,
-      overload: (rejectsIfLate) => options.backlog?.overload(rejectsIfLate),
       catchUp: () => reads.confirm(),
       checked: (read) => this.#checked(read),
     });
@@ -349,7 +345,6 @@ export class ReplicatedStore implements ServedStore {
     read: (state: ServedState) => Promise<T>,
   ): Promise<T> {
     const { state, restart, reads } = this.#options;
-    refuse(this.#options.backlog?.overload());
     if (serializable === true && restart.pending !== undefined)
       await abortable(restart.pending, signal);
     if (serializable !== true && hasAlarm(state.alarms(), 'corrupt')) throw disagreement('read');

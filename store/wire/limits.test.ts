@@ -100,7 +100,9 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
         ...{ kind: 'optimisticPut', key: KEY, value },
         ...{ expectedModRevision: NONE, leaseId: NO_ID },
       });
-      const value = valueFor(bytes, (writer, each) => writeClientMessage(writer, 1, put(each)));
+      const value = valueFor(bytes, (writer, each) =>
+        writeClientMessage(writer, 1, put(each), { timeoutMs: 10_000 }),
+      );
       return said(world.run(world.client(['a']).optimisticPut(KEY, value, NONE)));
     },
     above: /^Store request optimisticPut is too large: it exceeds 4194304 bytes$/,

@@ -12,6 +12,10 @@ export interface Call<Response> {
   readonly metadata: Readonly<Record<string, string | readonly string[] | undefined>>;
   /** Of its connection. As in etcd, the gateway ignores certificates. */
   readonly certificate?: CertifiedNames;
+  /** The same for all calls of a gRPC connection. */
+  readonly connection?: symbol;
+  /** The time until its deadline, if a gRPC client has set one. */
+  readonly timeoutMs?: number | undefined;
   /** Aborts when the caller disconnects or its deadline passes. */
   readonly signal: AbortSignal;
   /** Too much is buffered for the caller. A producer that can should wait for `drained`. */

@@ -7,6 +7,7 @@ import type { HeldBytes } from './held-bytes';
 import type { Call, CallMeter, Implementation, MeterCall } from './implementation';
 import { framePieces } from './message-frames';
 import { trailersOf, type GrpcError } from './status';
+import { parseTimeoutMs } from './timeout';
 
 export interface ServerCallOptions {
   readonly clock: Clock;
@@ -15,6 +16,7 @@ export interface ServerCallOptions {
   /** Converts an implementation's error to the status for the caller. */
   readonly toGrpcError: (error: unknown) => GrpcError;
   readonly certificate: CertifiedNames;
+  readonly connection: symbol;
 }
 
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
@@ -29,6 +31,7 @@ export class ServerCall implements Call<object> {
   /** Undefined if there is no such method. */
   readonly #method: Implementation['method'] | undefined;
   readonly #options: ServerCallOptions;
+  readonly #startMs: number;
   #signal: CallSignal | undefined;
   #hasEnded = false;
 
@@ -43,10 +46,21 @@ export class ServerCall implements Call<object> {
     this.#stream = stream;
     this.#method = method;
     this.#options = options;
+    this.#startMs = options.clock.monotonicMs();
   }
 
   get certificate(): CertifiedNames {
     return this.#options.certificate;
+  }
+
+  get connection(): symbol {
+    return this.#options.connection;
+  }
+
+  get timeoutMs(): number | undefined {
+    const timeoutMs = parseTimeoutMs(this.metadata['grpc-timeout'] ?? '');
+    if (timeoutMs === undefined) return undefined;
+    return Math.max(1, this.#startMs + timeoutMs - this.#options.clock.monotonicMs());
   }
 
   get signal(): AbortSignal {

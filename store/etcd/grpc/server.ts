@@ -7,6 +7,7 @@ import { delay, type Clock } from '../../../base/ports/clock';
 import { certifiedNamesOf } from '../../../base/tls';
 import {
   Http2Connection,
+  ReadPacer,
   withMaskedAuthority,
   type Http2Headers,
   type Http2Stream,
@@ -24,6 +25,8 @@ export interface GrpcServerOptions {
   readonly clock: Clock;
   readonly implementations: readonly Implementation[];
   readonly toGrpcError: ServerCallOptions['toGrpcError'];
+  /** Whether an implementation's error is a rejection for overload, which slows its connection. */
+  readonly isOverload: (error: unknown) => boolean;
   /** A larger request is rejected from its prefix, before its body arrives. */
   readonly messageBytesMax: number;
   readonly memory: HeldBytes;
@@ -44,7 +47,8 @@ const DISCARDING_READER: StreamReader = {
 /** Serves calls on the sockets that it is given. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #callOptions: Omit<ServerCallOptions, 'certificate'>;
+  readonly #callOptions: Omit<ServerCallOptions, 'certificate' | 'connection' | 'toGrpcError'>;
+  readonly #pacer: ReadPacer;
   readonly #implementations: ReadonlyMap<string, Implementation>;
   /** Each connection, with the callback for its close. */
   readonly #connections = new Map<Http2Connection, () => void>();
@@ -52,9 +56,10 @@ export class GrpcServer {
   #isStopping = false;
 
   constructor(options: GrpcServerOptions) {
-    const { clock, toGrpcError, implementations, memory, meterCall } = options;
+    const { clock, implementations, memory, meterCall } = options;
     this.#options = options;
-    this.#callOptions = { clock, toGrpcError, memory, meterCall };
+    this.#callOptions = { clock, memory, meterCall };
+    this.#pacer = new ReadPacer(clock);
     this.#implementations = new Map(implementations.map((each) => [each.method.path, each]));
   }
 
@@ -65,8 +70,17 @@ export class GrpcServer {
       return;
     }
     socket.setNoDelay(true);
-    const callOptions = { ...this.#callOptions, certificate: certifiedNamesOf(socket) };
-    const connection = new Http2Connection(withMaskedAuthority(socket), {
+    const gate = this.#pacer.gate();
+    const callOptions: ServerCallOptions = {
+      ...this.#callOptions,
+      certificate: certifiedNamesOf(socket),
+      connection: Symbol(),
+      toGrpcError: (error) => {
+        if (this.#options.isOverload(error)) gate.mark();
+        return this.#options.toGrpcError(error);
+      },
+    };
+    const connection = new Http2Connection(withMaskedAuthority(socket, gate), {
       clock: this.#options.clock,
       onStream: (stream, headers) => this.#serve(stream, headers, callOptions),
       onQueued: (bytes) => this.#options.memory.hold(bytes),

@@ -2,7 +2,6 @@
 import { assertNever } from '../../../base/assert';
 import { pairBytes } from '../../answer-size';
 import type { Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
-import type { TxnAttempt } from '../../wire';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
@@ -52,9 +51,10 @@ export function kvCalls(
     call: Call<never>,
     txn: Txn,
     respond: (result: TxnResult) => T,
-    attempt?: TxnAttempt,
+    { serializable = false } = {},
   ): Promise<T> => {
-    const applied = access.storeOf(call).txn(txn, attempt);
+    const { connection, timeoutMs } = call;
+    const applied = access.storeOf(call).txn(txn, { serializable, connection, timeoutMs });
     return applied.then((result) => {
       checkTxnAnswer(result, memory);
       return respond(result);

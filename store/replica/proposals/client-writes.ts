@@ -8,7 +8,6 @@ import {
   type CommandBody,
   type CommandResult,
 } from '../../command';
-import type { StoreError } from '../../errors';
 import type { OptimisticPutOptions, Txn } from '../../kv';
 import { LATEST_SCHEMA_VERSION } from '../../mvcc';
 import type { WriteAttempt } from '../../write-id';
@@ -24,8 +23,6 @@ export interface ClientWritesOptions {
   /** Whose permissions apply; absent for a trusted client. */
   readonly caller?: Caller | undefined;
   readonly formatGate: FormatGate;
-  /** The rejection while too many entries wait to be applied. */
-  readonly overload: (rejectsIfLate: boolean) => StoreError | undefined;
   /** Resolves when the state includes all that was committed before the call. */
   readonly catchUp: () => Promise<unknown>;
   /** Reports corruption that a read meets. */
@@ -42,19 +39,19 @@ export class ClientWrites {
 
   /** Resolves with the command's result. One that has a write id is applied at most once (S54). */
   submit(body: CommandBody, attempt: WriteAttempt = {}): Promise<CommandResult> {
-    const { state, proposals, caller, overload, checked } = this.#options;
-    const { writeId, isRepeat } = attempt;
+    const { state, proposals, caller, checked } = this.#options;
+    const { writeId, isRepeat, timeoutMs } = attempt;
     // An old member would exit on a write id, so none gets into the log before the first session.
     if (writeId !== undefined && state.sessionCount() === 0)
       return this.#submitLater(body, attempt);
-    // A client with write ids moves to another member when this one is late.
-    const busy = overload(body.kind === 'txn' && writeId === undefined);
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
-    const refusal = busy ?? refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body);
+    const refusal = refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body);
     if (refusal !== undefined) return Promise.reject(refusal);
-    if (writeId === undefined) return proposals.submit(body, caller && { caller });
+    // For unknown clients the kind is the flow, so that a grant or a compaction passes their puts.
+    const demand = { flow: attempt.connection ?? writeId?.sessionId ?? body.kind, timeoutMs };
+    if (writeId === undefined) return proposals.submit(body, caller && { caller }, demand);
     return proposals
-      .submit(body, { writeId, ...(caller && { caller }) })
+      .submit(body, { writeId, ...(caller && { caller }) }, demand)
       .then((result) =>
         result.kind === 'repeat' ? checked(originalResult(body, result.outcome, state)) : result,
       );

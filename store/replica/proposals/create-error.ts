@@ -6,6 +6,7 @@ const CODES: Readonly<Record<FailureKind, StoreErrorCode>> = {
   noLeader: 'RAFT_NO_LEADER',
   termEnded: 'RAFT_NOT_LEADER',
   stopped: 'STORE_STOPPED',
+  overloaded: 'STORE_OVERLOADED',
   readTimeout: 'STORE_TIMEOUT',
   unknownOutcome: 'STORE_TIMEOUT',
 };

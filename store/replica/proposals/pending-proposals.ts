@@ -1,6 +1,7 @@
 /** Tracks the store's commands from proposal to result (S26). */
-import { ProposalTracker, type ProposalTrackerOptions } from '../../../raft/service';
+import { ProposalTracker, type Demand, type ProposalTrackerOptions } from '../../../raft/service';
 import type { CommandBody, CommandOrigin, CommandResult } from '../../command';
+import { STORE_LIMITS } from '../../limits';
 import { createError } from './create-error';
 import { encodeFencedCommand } from './fenced-command';
 
@@ -21,17 +22,20 @@ export class PendingProposals extends ProposalTracker<CommandResult> {
   readonly #options: PendingProposalsOptions;
 
   constructor(options: PendingProposalsOptions) {
-    super({ ...options, createError });
+    super({ ...options, createError, queuedBytesMax: STORE_LIMITS.queuedWriteBytesMax });
     this.#options = options;
   }
 
-  /** Replicates a command. Resolves with its result, or rejects if apply rejected it. */
-  submit(body: CommandBody, options: SubmitOptions = {}): Promise<CommandResult> {
+  /**
+   * Replicates a command. Resolves with its result, or rejects if apply rejected it. A client's
+   * command has a `demand`, and waits for admission (R110).
+   */
+  submit(body: CommandBody, options: SubmitOptions = {}, demand?: Demand): Promise<CommandResult> {
     const { memberId, incarnation } = this.#options;
     const encode = (fence: number, counter: number): Uint8Array =>
       encodeFencedCommand(fence, { memberId, incarnation, counter }, body, options);
     const { onlyInTerm, writeId } = options;
-    return this.track(encode, { onlyInTerm, isRepeatable: writeId !== undefined });
+    return this.track(encode, { onlyInTerm, demand, isRepeatable: writeId !== undefined });
   }
 
   /** An entry with request `counter` of this member was applied. */

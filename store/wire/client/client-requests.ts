@@ -211,7 +211,7 @@ export class ClientRequests {
     pending.connection = connection;
     pending.isSent = false;
     this.#sent.set(id, pending);
-    const refusal = write(connection, id, pending);
+    const refusal = write(connection, id, pending, this.#host.clock);
     if (refusal === undefined) return;
     this.#sent.delete(id);
     pending.giveUp(refusal);
@@ -293,10 +293,11 @@ function write(
   connection: ClientConnection,
   id: number,
   pending: PendingRequest,
+  clock: Clock,
 ): StoreError | undefined {
   const { body } = pending.start;
   try {
-    if (connection.write(id, body, pending, pending.attempt())) return undefined;
+    if (connection.write(id, body, pending, pending.attempt(clock))) return undefined;
     const message = `Store request ${body.kind} is too large: it exceeds ${WIRE_LIMITS.requestBytesMax} bytes`;
     return storeError('STORE_TOO_LARGE', message);
   } catch (error) {

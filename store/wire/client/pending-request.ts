@@ -3,6 +3,7 @@
  * been applied is *in doubt*. It is repeated only under its write id, and if it then fails for
  * any reason but its own recorded result, its outcome is unknown.
  */
+import type { Clock } from '../../../base/ports/clock';
 import { storeError, type StoreError, type StoreErrorCode } from '../../errors';
 import type { WriteAttempt } from '../../write-id';
 import type { ClientBody, ServerBody } from '../messages';
@@ -44,6 +45,9 @@ const MEMBER_CHANGES: ReadonlySet<ClientBody['kind']> = new Set([
 
 /** A table so busy that it evicts each new session before its first write must not block writes. */
 const SESSIONS_PER_WRITE_MAX = 2;
+
+/** The most that the wire's field holds. */
+const TIMEOUT_MS_MAX = 2 ** 32 - 1;
 
 /** Whether a replica that fails with `code` should be left. */
 export function isReplicaUnusable(code: StoreErrorCode): boolean {
@@ -122,9 +126,12 @@ export class PendingRequest {
   }
 
   /** What the next attempt carries besides the body. */
-  attempt(): WriteAttempt | undefined {
+  attempt(clock: Clock): WriteAttempt | undefined {
+    if (this.start.kind !== 'write') return undefined;
     const writeId = this.#session?.writeId(this.#sequence);
-    return writeId && (this.#isInDoubt ? { writeId, isRepeat: true } : { writeId });
+    const leftMs = Math.ceil(this.start.deadlineMs - clock.monotonicMs());
+    const timeoutMs = Math.max(1, Math.min(leftMs, TIMEOUT_MS_MAX));
+    return { writeId, isRepeat: writeId !== undefined && this.#isInDoubt, timeoutMs };
   }
 
   /** Its current attempt will get no response. `mayTakeEffect` unless it never left. */

@@ -27,9 +27,9 @@ export function writeClientMessage(
   body: ClientBody,
   attempt?: WriteAttempt,
 ): void {
-  const { writeId, isRepeat } = attempt ?? {};
+  const { writeId, isRepeat, timeoutMs } = attempt ?? {};
   proto.ClientFrame.write(frame, {
-    messages: [{ id, body: bodyToProto(body), writeId, isRepeat }],
+    messages: [{ id, body: bodyToProto(body), writeId, isRepeat, timeoutMs }],
   });
 }
 

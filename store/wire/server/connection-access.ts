@@ -98,9 +98,9 @@ export class ConnectionAccess {
 
   /** Turns the session token that a client sends into the stored one. */
   unmasked(attempt: WriteAttempt): WriteAttempt {
-    const { writeId, isRepeat } = attempt;
+    const { writeId, isRepeat, timeoutMs } = attempt;
     if (writeId === undefined || this.#name === undefined) return attempt;
-    return { writeId: { ...writeId, token: this.#masked(writeId.token) }, isRepeat };
+    return { writeId: { ...writeId, token: this.#masked(writeId.token) }, isRepeat, timeoutMs };
   }
 
   /** The response as this client gets it. */

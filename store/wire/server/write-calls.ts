@@ -20,11 +20,11 @@ export function callWrite(
   body: WriteBody,
   attempt: WriteAttempt,
 ): Promise<ServerBody> {
-  const { writeId, isRepeat } = attempt;
+  const { writeId, isRepeat, timeoutMs } = attempt;
   switch (body.kind) {
     case 'optimisticPut': {
       const { key, value, expectedModRevision, leaseId, quotaExemption } = body;
-      const options = { leaseId, quotaExemption, writeId, isRepeat };
+      const options = { leaseId, quotaExemption, writeId, isRepeat, timeoutMs };
       return store.optimisticPut(key, value, expectedModRevision, options).then(optimisticResponse);
     }
     case 'optimisticDelete':
@@ -39,7 +39,7 @@ export function callWrite(
         .then(({ revision }) => ({ kind: 'revision', revision }));
     case 'grantLease':
       return store
-        .grantLease(body.ttlSeconds, { leaseId: body.leaseId, writeId, isRepeat })
+        .grantLease(body.ttlSeconds, { leaseId: body.leaseId, writeId, isRepeat, timeoutMs })
         .then((grant) => ({ kind: 'lease', ...grant }));
     case 'revokeLease':
       return store

@@ -1,0 +1,58 @@
+/** Bugs in the admission of writes, and in the members' backpressure. */
+import { test, type Killer, type Mutant, type Patch } from './mutant';
+
+const MODEL = test('raft/service/admission/admission');
+const ADMISSION = 'raft/service/admission/admission.ts';
+const WINDOW = 'raft/service/admission/proposal-window.ts';
+
+function overload(name: string, patch: Patch, killer: Killer = MODEL, rule = 'R110'): Mutant {
+  return { name: `overload: ${name}`, rule, patches: [patch], killers: [killer] };
+}
+
+/** `--only=overload` selects them. */
+export const ADMISSION_MUTANTS: readonly Mutant[] = [
+  overload('a rejected write is proposed too', {
+    file: ADMISSION,
+    old: `      else this.#propose(ticket, nowMs);`,
+    new: `      this.#propose(ticket, nowMs);`,
+  }),
+  overload('a withdrawn write stays queued', {
+    file: ADMISSION,
+    old: `if (place !== undefined) this.#queue.remove(place);`,
+    new: ``,
+  }),
+  overload('a write that cannot finish is queued', {
+    file: ADMISSION,
+    old: `this.#bytesPerMs * waitMs`,
+    new: `Infinity`,
+  }),
+  overload('the window ignores the delay', {
+    file: WINDOW,
+    old: `Math.min(ratio, this.#wasFull ? 2 : 1)`,
+    new: `2`,
+  }),
+  overload('a lost window is never probed', {
+    file: WINDOW,
+    old: `nowMs - this.#lastSentMs >= PROBE_INTERVAL_MS`,
+    new: `false`,
+  }),
+  overload(
+    "a native client's timeout is ignored",
+    {
+      file: 'store/replica/proposals/client-writes.ts',
+      old: `body.kind, timeoutMs }`,
+      new: `body.kind }`,
+    },
+    test('store/replica/overload'),
+  ),
+  overload(
+    'followers outrun the apply of their leader',
+    {
+      file: 'raft/node/apply-pipeline.ts',
+      old: `this.#waitingBytes += entry.data.length;`,
+      new: ``,
+    },
+    test('raft/node/inbox'),
+    'R111',
+  ),
+];

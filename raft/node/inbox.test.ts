@@ -1,0 +1,80 @@
+/** Goal: no member's apply is outrun without bound (R111). Method: an inbox on a scripted core. */
+import t from 'tap';
+import { simpleConfState, type MemberId } from '../core';
+import { RaftCluster } from '../test-support/raft-cluster';
+import { Inbox } from './inbox';
+
+const MIB = 1024 * 1024;
+const from = 'b' as MemberId;
+
+function scripted() {
+  const stepped: string[] = [];
+  const status = { commitIndex: 10, appliedIndex: 0 };
+  const apply = { isBehind: true, confState: simpleConfState([from]) };
+  const log = { dataBytes: 0, firstIndex: () => 1, lastIndex: () => 20 };
+  const core = { status: () => status, step: ({ name }: { name: string }) => stepped.push(name) };
+  const disk = { admits: () => true };
+  const inbox = new Inbox({ core, log, apply, disk, holdTicksMax: 2 } as never);
+  const send = (name: string, kind: string, length = 1) => {
+    const items = [{ data: { length } }];
+    inbox.receive([{ name, kind, from, proposals: items, entries: items } as never]);
+  };
+  return { inbox, stepped, status, apply, log, send };
+}
+
+t.test('forwarded proposals wait for earlier commits, in order, and nothing else waits', (t) => {
+  const { inbox, stepped, status, apply, send } = scripted();
+  send('first', 'propose');
+  apply.isBehind = false;
+  status.commitIndex = 12;
+  send('second', 'propose');
+  send('beat', 'heartbeatResponse');
+  inbox.applied(9);
+  t.strictSame(stepped, ['beat']);
+  inbox.applied(10);
+  t.strictSame(stepped, ['beat', 'first']);
+  inbox.applied(12);
+  send('third', 'propose');
+  t.strictSame(stepped, ['beat', 'first', 'second', 'third']);
+  t.end();
+});
+
+t.test('their wait is bounded in time and in bytes (R111)', (t) => {
+  const { inbox, stepped, send } = scripted();
+  send('first', 'propose', 10 * MIB);
+  send('second', 'propose', 10 * MIB);
+  inbox.tick();
+  t.strictSame(stepped, ['first']);
+  inbox.tick();
+  t.strictSame(stepped, ['first', 'second']);
+  t.end();
+});
+
+t.test('a follower drops data only while too much is committed and not applied', (t) => {
+  const { stepped, status, log, send } = scripted();
+  log.dataBytes = 200 * MIB;
+  send('dropped', 'appendEntries');
+  send('empty', 'appendEntries', 0);
+  send('beat', 'heartbeat');
+  status.appliedIndex = 5;
+  send('taken', 'appendEntries');
+  t.strictSame(stepped, ['empty', 'beat', 'taken']);
+  t.end();
+});
+
+t.test("a leader with a slow apply slows a follower's writer, and loses nothing", async (t) => {
+  const cluster = new RaftCluster('slow leader', 3);
+  await cluster.startAll();
+  const leader = await cluster.untilLeader();
+  await cluster.untilEqual();
+  const follower = [...cluster.lives.values()].find((life) => life !== leader)!;
+  leader.machine.workMs = 30;
+  let lagMax = 0;
+  for (let i = 0; i < 40; i++) {
+    t.ok(await cluster.put(follower, `${i}`.padEnd(100_000)));
+    const { commitIndex, appliedIndex } = leader.node.status();
+    lagMax = Math.max(lagMax, commitIndex - appliedIndex);
+  }
+  t.ok(lagMax <= 8, `the leader was ${lagMax} entries behind`);
+  t.equal((await cluster.untilEqual()).length, 40);
+});

@@ -1,0 +1,44 @@
+/**
+ * Goal: admission knows a gRPC call's deadline and connection (R110). Method: a store that rejects.
+ */
+import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import { RealClock } from '../../base/node';
+import { SeededRandom } from '../../base/ports/random';
+import { MemoryEngine } from '../engine';
+import { storeError } from '../errors';
+import { openLocalStore } from '../replica';
+import { EtcdCaller, withEtcd } from '../test-support/etcd-member';
+import type { TxnAttempt } from '../wire';
+import { KV } from './proto';
+
+t.test(
+  "a write carries its connection and time left, and a rejection has etcd's text",
+  async (t) => {
+    const random = new SeededRandom('overload');
+    const local = await openLocalStore({
+      engine: new MemoryEngine(),
+      clock: new RealClock(),
+      random,
+    });
+    t.teardown(() => local.close());
+    const attempts: TxnAttempt[] = [];
+    local.kv.as = () => local.kv;
+    local.kv.txn = (_txn, attempt = {}) => {
+      attempts.push(attempt);
+      return Promise.reject(storeError('STORE_OVERLOADED', 'busy'));
+    };
+    const { caller, address } = await withEtcd(t, { store: local.kv });
+    const second = new EtcdCaller(address.replace('127.0.0.1', 'ipv4:127.0.0.1'));
+    t.teardown(() => second.close());
+    const put = { key: utf8('k') };
+    const rejection = { code: 8, details: 'etcdserver: too many requests' };
+    await t.rejects(caller.ask(KV.put, put), rejection);
+    await t.rejects(caller.ask(KV.put, put, { 'grpc-timeout': '100S' }), rejection);
+    await t.rejects(second.ask(KV.put, put), rejection);
+    const [plain, timed, other] = attempts;
+    t.equal(plain!.timeoutMs, undefined);
+    t.ok(timed!.timeoutMs! > 50_000 && timed!.timeoutMs! <= 100_000);
+    t.ok(plain!.connection === timed!.connection && plain!.connection !== other!.connection);
+  },
+);

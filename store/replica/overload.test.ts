@@ -1,0 +1,62 @@
+/**
+ * Goal: an overloaded cluster keeps serving (R110, R111). Method: three simulated replicas whose
+ * disks have slow syncs, and more writers than they can serve in time.
+ */
+import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import { delay } from '../../base/ports/clock';
+import { isStoreError } from '../errors';
+import type { Revision } from '../kv';
+import { SimReplicas } from '../test-support/sim-replicas';
+import { createKvClient } from '../wire';
+
+const VALUE = new Uint8Array(20_000);
+const NONE = 0 as Revision;
+
+t.test(
+  'writes through a follower are acknowledged or have no effect, and others pass',
+  async (t) => {
+    const cluster = new SimReplicas('overload', 3);
+    const { simulator } = cluster;
+    await cluster.startAll();
+    const leader = await cluster.leader();
+    const follower = cluster.members.find((member) => member !== leader)!;
+    const [before] = await cluster.statuses();
+    const process = simulator.process('flood');
+    const flood = createKvClient({
+      network: cluster.network.of(process),
+      clock: process.clock,
+      random: simulator.random.fork('flood'),
+      endpoints: [follower.address],
+      requestTimeoutMs: 2_000,
+    });
+    const other = cluster.client([follower.address]).kv;
+    const { leaseId } = await simulator.runUntilSettled(other.grantLease(2));
+    follower.faults = (step) => (step === 'walBeforeWrite' ? delay(process.clock, 80) : undefined);
+    const ends = new Map<string, number>();
+    const writes = Array.from({ length: 1_500 }, async (_, i) => {
+      const end = await flood.optimisticPut(utf8(`flood/${i}`), VALUE, NONE).then(
+        () => 'ok',
+        (error: unknown) =>
+          isStoreError(error) ? `${error.code} ${error.outcome} ${error.retriable}` : String(error),
+      );
+      ends.set(end, (ends.get(end) ?? 0) + 1);
+    });
+    for (let i = 0; i < 4; i++) {
+      const startMs = simulator.nowMs;
+      const calls = [other.keepAliveLease(leaseId), other.optimisticPut(utf8(`${i}`), VALUE, NONE)];
+      t.match(await simulator.runUntilSettled(Promise.all(calls)), [
+        { ttlSeconds: 2 },
+        { succeeded: true },
+      ]);
+      t.ok(simulator.nowMs - startMs < 700, `${simulator.nowMs - startMs} virtual ms`);
+    }
+    await simulator.runUntilSettled(Promise.all(writes));
+    await simulator.runFor(10_000);
+    t.strictSame([...ends.keys()].sort(), ['STORE_OVERLOADED none true', 'ok']);
+    const range = { start: utf8('flood/'), end: utf8('flood0') };
+    t.equal((await simulator.runUntilSettled(other.count(range))).count, ends.get('ok'));
+    t.match((await cluster.statuses())[0], { term: before!.term, leaderId: leader.memberId });
+    t.strictSame(cluster.failures, []);
+  },
+);
