@@ -46,17 +46,23 @@ static int64_t now_ns(void) {
   return now.tv_sec * 1000000000ll + now.tv_nsec;
 }
 
-/* Returns the length of the pause. */
+/* Returns how long it took, which on busy cores is much longer than planned. */
 static int64_t pause_thread(void) {
   int saved = errno;
+  int64_t start = now_ns();
   int64_t least = SHORTEST_NS << draw() % DOUBLINGS, length = least + draw() % least;
   nanosleep(&(struct timespec){ 0, length }, NULL);
   errno = saved;
-  return length;
+  return now_ns() - start;
+}
+
+static void pause_unless_resting(int64_t *rests_until) {
+  if (now_ns() >= *rests_until) *rests_until = pause_thread() * REST_FACTOR + now_ns();
 }
 
 static void on_timer(int signal) {
-  if (*seed != 0) pause_thread();
+  LOCAL int64_t rests_until;
+  if (*seed != 0) pause_unless_resting(&rests_until);
 }
 
 /* The timer runs only while its thread does, so it rarely interrupts a waiting system call. */
@@ -74,8 +80,7 @@ static void enrol_thread(void) {
 static void maybe_pause(int64_t *rests_until) {
   if (!seed || *seed == 0) return;
   if (state == 0) enrol_thread();
-  if (draw() % ODDS != 0 || now_ns() < *rests_until) return;
-  *rests_until = pause_thread() * REST_FACTOR + now_ns();
+  if (draw() % ODDS == 0) pause_unless_resting(rests_until);
 }
 
 __attribute__((constructor)) static void attach(void) {

@@ -6,7 +6,7 @@
  * stall the thread, and a rare call gets as much delay as they do.
  */
 import fs from 'node:fs';
-import { MessagePort, threadId, Worker } from 'node:worker_threads';
+import { isMainThread, MessagePort, threadId, Worker } from 'node:worker_threads';
 import { SeededRandom } from '../../../../base/ports/random';
 
 /** One in this many points pauses, unless its function rests. */
@@ -14,7 +14,8 @@ const ODDS = 2;
 /** The lengths of pauses are log-uniform between these. */
 const SHORTEST_MS = 1;
 const LONGEST_MS = 80;
-const REST_FACTOR = 2;
+/** The main thread sends the heartbeats. If it paused as much, a cluster would do little but vote. */
+const REST_FACTOR = isMainThread ? 6 : 2;
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -31,8 +32,10 @@ export function installPauses(seedNow: () => number): void {
       if (seed !== stream.seed) stream = { seed, random: new SeededRandom(`${seed}/${threadId}`) };
       if (stream.random.below(ODDS) !== 0) return;
       const pauseMs = SHORTEST_MS * (LONGEST_MS / SHORTEST_MS) ** stream.random.unit();
+      const startMs = performance.now();
       wait(neverNotified, 0, 0, pauseMs);
-      restsUntilMs = performance.now() + pauseMs * REST_FACTOR;
+      // On busy cores, a pause takes much longer than planned.
+      restsUntilMs = startMs + (performance.now() - startMs) * (1 + REST_FACTOR);
     };
     return function (...args) {
       maybePause();
