@@ -10,6 +10,7 @@ import {
   smallDiskObstacle,
 } from '../harness/small-disk';
 import type { SyncTrouble } from '../harness/disk/control-file';
+import { waitFor } from '../harness/processes';
 import type { TestCluster } from '../harness/test-cluster';
 import type { Fault, Ongoing, Scene } from './fault';
 import { replace } from './member-faults';
@@ -100,7 +101,7 @@ function troubleState(
 }
 
 async function fillDisk(scene: Scene): Promise<Ongoing> {
-  const { cluster } = scene;
+  const { cluster, observer } = scene;
   const [name = ''] = someOf(scene, 1);
   const victim = cluster.process(name);
   const directory = cluster.directoryOf(name);
@@ -112,8 +113,13 @@ async function fillDisk(scene: Scene): Promise<Ongoing> {
   await victim.ready();
   fill(directory);
   const heal = async (): Promise<void> => {
+    const fullAt = Math.max(...observer.now.members.map(({ commitIndex }) => commitIndex));
     empty(directory);
-    await victim.ready();
+    await waitFor(`${name} resumes by itself`, () => {
+      const member = observer.now.members.find((each) => each.name === name);
+      const hasResumed = member !== undefined && member.appliedIndex > fullAt;
+      return hasResumed ? Promise.resolve() : Promise.reject(new Error('it applies nothing'));
+    });
     await victim.stop();
     moveFromSmallDisk(directory);
     cluster.disks?.attach(name);
@@ -176,7 +182,7 @@ const STATE_FAULTS: readonly Fault[] = [
 const LOSSES: readonly Fault[] = [
   {
     ...{ name: 'full-disk', group, lastsMs: [3_000, 15_000], isAlone: true },
-    summary: 'the disk of a replica is full',
+    summary: 'the disk of a replica is full: it must keep running, and resume by itself',
     obstacle: smallDiskObstacle,
     begin: fillDisk,
   },

@@ -203,6 +203,8 @@ t.test('an exit is explained only by a disk fault of the same process', (t) => {
     unexplainedEnds(ends, [{ ...fault, group }]).map(({ what }) => what);
   t.same(told('disks'), ['r1 exited: too early', 'r2 exited: another']);
   t.equal(unexplainedEnds(ends, [{ ...fault, group: 'links' }]).length, 3);
+  t.equal(unexplainedEnds(ends, [{ ...fault, group: 'pressure' }]).length, 3);
+  t.equal(unexplainedEnds(ends, [{ ...fault, name: 'full-disk', group: 'disks' }]).length, 3);
   t.end();
 });
 

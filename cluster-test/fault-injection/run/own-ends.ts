@@ -6,14 +6,15 @@ import type { FaultSpan } from '../harness/time-line';
 /** A process may exit this long after a disk fault has ended. */
 const AFTERMATH_MS = 30_000;
 
-/** Reports each exit that neither a disk fault nor the member's removal explains. */
+/** Reports each exit that neither a failing or damaged disk nor the member's removal explains. */
 export function unexplainedEnds(
   ends: readonly OwnEnd[],
   faults: readonly FaultSpan[],
 ): readonly Breach[] {
   const isExplained = ({ name, atMs }: OwnEnd): boolean =>
     faults.some(
-      ({ group, targets, startMs, endMs }) =>
+      ({ name: fault, group, targets, startMs, endMs }) =>
+        fault !== 'full-disk' &&
         (group === 'disks' || group === 'members') &&
         targets.includes(name) &&
         startMs <= atMs &&
