@@ -128,6 +128,21 @@ t.test('a failed write rejects with its code, and the thread keeps running (R61)
   await t.rejects(worker.writeAndSync(9999, 0, utf8('x')), /the disk was closed/);
 });
 
+t.test('a write that is pending at close never reaches the next file', async (t) => {
+  const { disk, root } = newDisk(t);
+  const file = await disk.open('log', { create: true });
+  // The writer thread has yet to start, so it is late for this write.
+  const written = file.writeAndSync(0, utf8('entry'));
+  await file.close();
+  const next = await disk.open('next', { create: true });
+  await written;
+  await next.close();
+  t.same(
+    ['log', 'next'].map((name) => readFileSync(join(root, name), 'utf8')),
+    ['entry', ''],
+  );
+});
+
 async function newWriter(t: Test) {
   const fd = openSync(join(temporaryDirectory(t), 'log'), 'w');
   const started = once(process, 'worker');

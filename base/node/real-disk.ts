@@ -165,70 +165,79 @@ async function readSparsely(handle: FileHandle): Promise<Uint8Array> {
 class RealFile implements DiskFile {
   readonly #fd: number;
   readonly #worker: () => DiskWorker;
-  #isClosed = false;
+  #users = 0;
+  /** Set by `close`. */
+  #onUnused: (() => void) | undefined;
 
   constructor(fd: number, worker: () => DiskWorker) {
     this.#fd = fd;
     this.#worker = worker;
   }
 
-  async readAt(offset: number, length: number, spare?: Uint8Array): Promise<Uint8Array> {
-    this.#assertOpen();
-    // Memory of its own: a slice of Node's pool would pin 8 KiB for each kept record (R94).
-    const bytes =
-      spare !== undefined && spare.length >= length ? spare : Buffer.allocUnsafeSlow(length);
-    let done = 0;
-    while (done < length) {
-      const { bytesRead } = await readAsync(this.#fd, bytes, done, length - done, offset + done);
-      if (bytesRead === 0) break;
-      done += bytesRead;
-    }
-    return done === bytes.length ? bytes : bytes.subarray(0, done);
+  readAt(offset: number, length: number, spare?: Uint8Array): Promise<Uint8Array> {
+    return this.#use(async (fd) => {
+      // Memory of its own: a slice of Node's pool would pin 8 KiB for each kept record (R94).
+      const bytes =
+        spare !== undefined && spare.length >= length ? spare : Buffer.allocUnsafeSlow(length);
+      let done = 0;
+      while (done < length) {
+        const { bytesRead } = await readAsync(fd, bytes, done, length - done, offset + done);
+        if (bytesRead === 0) break;
+        done += bytesRead;
+      }
+      return done === bytes.length ? bytes : bytes.subarray(0, done);
+    });
   }
 
-  async writeAt(offset: number, bytes: Uint8Array): Promise<void> {
-    this.#assertOpen();
-    let done = 0;
-    while (done < bytes.length) {
-      const { bytesWritten } = await writeAsync(
-        this.#fd,
-        bytes,
-        done,
-        bytes.length - done,
-        offset + done,
-      );
-      done += bytesWritten;
-    }
+  writeAt(offset: number, bytes: Uint8Array): Promise<void> {
+    return this.#use(async (fd) => {
+      let done = 0;
+      while (done < bytes.length) {
+        const rest = bytes.length - done;
+        done += (await writeAsync(fd, bytes, done, rest, offset + done)).bytesWritten;
+      }
+    });
   }
 
   writeAndSync(offset: number, bytes: Uint8Array): Promise<void> {
     this.#assertOpen();
-    return this.#worker().writeAndSync(this.#fd, offset, bytes);
+    return this.#use((fd) => this.#worker().writeAndSync(fd, offset, bytes));
   }
 
-  async sync(): Promise<void> {
-    this.#assertOpen();
-    await fdatasyncAsync(this.#fd);
+  sync(): Promise<void> {
+    return this.#use(fdatasyncAsync);
   }
 
-  async truncate(length: number): Promise<void> {
-    this.#assertOpen();
-    await ftruncateAsync(this.#fd, length);
+  truncate(length: number): Promise<void> {
+    return this.#use((fd) => ftruncateAsync(fd, length));
   }
 
-  async size(): Promise<number> {
-    this.#assertOpen();
-    return (await fstatAsync(this.#fd)).size;
+  size(): Promise<number> {
+    return this.#use(async (fd) => (await fstatAsync(fd)).size);
   }
 
+  /** Waits for pending calls: another thread may not have begun their system call yet. */
   async close(): Promise<void> {
     this.#assertOpen();
-    this.#isClosed = true;
+    await new Promise<void>((resolve) => {
+      this.#onUnused = resolve;
+      if (this.#users === 0) resolve();
+    });
     await closeAsync(this.#fd);
+  }
+
+  async #use<T>(call: (fd: number) => Promise<T>): Promise<T> {
+    this.#assertOpen();
+    this.#users += 1;
+    try {
+      return await call(this.#fd);
+    } finally {
+      if (--this.#users === 0) this.#onUnused?.();
+    }
   }
 
   /** Descriptor numbers are reused, so a use after close would hit another file. */
   #assertOpen(): void {
-    assert(!this.#isClosed, 'a file is used before it is closed', { fd: this.#fd });
+    assert(this.#onUnused === undefined, 'a file is used before it is closed', { fd: this.#fd });
   }
 }
