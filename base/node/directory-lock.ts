@@ -9,7 +9,7 @@
  * replaced, which two processes starting in the same millisecond could both do.
  */
 import { randomBytes } from 'node:crypto';
-import { closeSync, ftruncateSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, ftruncateSync, writeFileSync } from 'node:fs';
 import { readFile, rename, rm, stat } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -25,14 +25,15 @@ export type LockGuard = 'abstract' | 'file';
 export const DEFAULT_LOCK_GUARD: LockGuard = process.platform === 'linux' ? 'abstract' : 'file';
 
 const HOLDER_FILE = 'lock';
+/** A holder that is just taking or releasing the lock has no file. */
+export const UNKNOWN_HOLDER = 'unknown process';
 
 /** Locks an existing directory, or reports which process holds the lock. */
 export async function lockDirectory(
   directory: string,
   guard: LockGuard = DEFAULT_LOCK_GUARD,
 ): Promise<DirectoryLock | { readonly heldBy: string | undefined }> {
-  const { dev, ino } = await stat(directory);
-  const socket = await lockName(`keelson-${dev}-${ino}`, guard);
+  const socket = await lockName(await nameOf(directory), guard);
   let file: DirectoryLock | undefined;
   try {
     file = socket && lockHolderFile(join(directory, HOLDER_FILE));
@@ -43,13 +44,40 @@ export async function lockDirectory(
   return { release: () => file.release().finally(() => socket.release()) };
 }
 
+/**
+ * Describes the process that has locked a directory, if any. Taking the lock to find out would
+ * reject a process that starts meanwhile, and make this one look like the holder to others. That
+ * is needed only if a holder has crashed, or is in another network namespace.
+ */
+export async function holderOf(
+  directory: string,
+  guard: LockGuard = DEFAULT_LOCK_GUARD,
+): Promise<string | undefined> {
+  if (await answers(socketPath(await nameOf(directory), guard))) {
+    return (await readHolder(directory)) ?? UNKNOWN_HOLDER;
+  }
+  if (!existsSync(join(directory, HOLDER_FILE))) return undefined;
+  const lock = await lockDirectory(directory, guard);
+  if ('heldBy' in lock) return lock.heldBy ?? UNKNOWN_HOLDER;
+  await lock.release();
+  return undefined;
+}
+
+async function nameOf(directory: string): Promise<string> {
+  const { dev, ino } = await stat(directory);
+  return `keelson-${dev}-${ino}`;
+}
+
+function socketPath(name: string, guard: LockGuard): string {
+  return guard === 'abstract' ? `\0${name}` : join(tmpdir(), `${name}.sock`);
+}
+
 /** Locks a name among the processes of this network namespace; undefined if it is taken. */
 export async function lockName(
   name: string,
   guard: LockGuard = DEFAULT_LOCK_GUARD,
 ): Promise<DirectoryLock | undefined> {
-  const server =
-    guard === 'abstract' ? await bind(`\0${name}`) : await bindFile(join(tmpdir(), `${name}.sock`));
+  const server = await (guard === 'abstract' ? bind : bindFile)(socketPath(name, guard));
   return server && { release: () => new Promise((resolve) => server.close(() => resolve())) };
 }
 

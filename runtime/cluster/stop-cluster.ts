@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
-import { lockDirectory, RealClock } from '../../base/node';
+import { RealClock, systemCode } from '../../base/node';
+import { holderOf, UNKNOWN_HOLDER } from '../../base/node/directory-lock';
 import { delay } from '../../base/ports/clock';
 import {
   dataPaths,
@@ -14,6 +15,7 @@ import {
 /** Longer than the supervisor's grace periods together. */
 const TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
+const SETTLE_MS = 500;
 
 /** Sends SIGTERM to the supervisor and waits for it. Returns false if none was running. */
 export async function stopCluster(dataDir: string, killAfterMs = Infinity): Promise<boolean> {
@@ -25,23 +27,27 @@ export async function stopCluster(dataDir: string, killAfterMs = Infinity): Prom
     rejectOtherMachines(paths);
     return false;
   }
+  const clock = new RealClock();
   const pid = Number(/^process (\d+)/.exec(holder)?.[1] ?? 0);
   if (pid === 0 || !mayHaveOpen(pid, join(paths.root, 'lock'))) {
+    // It may be just starting or stopping.
+    await delay(clock, SETTLE_MS);
+    if ((await holderOf(paths.root)) !== holder) return stopCluster(dataDir, killAfterMs);
     throw new CommandError(
       `Cannot stop the cluster in ${paths.root} (${holder}): it belongs to another container, ` +
         'another user or keelson 0.1.0. Send it SIGTERM where it runs.',
     );
   }
-  process.kill(pid, 'SIGTERM');
-  const clock = new RealClock();
+  signal(pid, 'SIGTERM');
   const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
   let killAtMs = clock.monotonicMs() + killAfterMs;
-  while ((await holderOf(paths.root)) !== undefined) {
+  // A service manager may start the next supervisor at once.
+  while ([holder, UNKNOWN_HOLDER].includes((await holderOf(paths.root)) ?? '')) {
     if (clock.monotonicMs() > deadlineMs) {
       throw new CommandError(`Process ${pid} did not stop within ${TIMEOUT_MS / 1000} s.`);
     }
     if (clock.monotonicMs() > killAtMs) {
-      process.kill(pid, 'SIGKILL');
+      signal(pid, 'SIGKILL');
       killAtMs = Infinity;
     }
     await delay(clock, POLL_MS);
@@ -59,12 +65,13 @@ function rejectOtherMachines(paths: DataPaths): void {
   );
 }
 
-/** Describes the process that has locked a data directory, if any. */
-export async function holderOf(directory: string): Promise<string | undefined> {
-  const lock = await lockDirectory(directory);
-  if ('heldBy' in lock) return lock.heldBy ?? 'unknown process';
-  await lock.release();
-  return undefined;
+/** The holder's process may have ended since it was seen. */
+function signal(pid: number, name: NodeJS.Signals): void {
+  try {
+    process.kill(pid, name);
+  } catch (error) {
+    if (systemCode(error) !== 'ESRCH') throw error;
+  }
 }
 
 /** On Linux, a PID from another PID namespace can name an unrelated process in this one. */

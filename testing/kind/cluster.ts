@@ -14,7 +14,8 @@ import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
 import { tryLockFile } from '../../base/node/file-lock';
 import { delay } from '../../base/ports/clock';
-import { holderOf, stopCluster } from '../../runtime/cluster/stop-cluster';
+import { holderOf } from '../../base/node/directory-lock';
+import { stopCluster } from '../../runtime/cluster/stop-cluster';
 import { dataPaths, readOptionalFile, type DataPaths } from '../../runtime/data-dir/data-directory';
 import { KIND_CONTEXT, kindRoot } from '../../runtime/data-dir/kind-folders';
 import type { ImageOptions } from '../../runtime/options';
@@ -68,7 +69,7 @@ export class KindCluster {
   /** Not before its creation is complete: a suite that finds it trusts the current context. */
   async isRunning(): Promise<boolean> {
     if (!existsSync(this.#createdFile)) return false;
-    // Testing the server's lock takes it for a moment, which another test must not see.
+    // Testing the server's lock may take it for a moment, which another test must not see.
     return this.#alone(
       'testing',
       async () => existsSync(this.#createdFile) && (await holderOf(this.paths.root)) !== undefined,
