@@ -1,5 +1,5 @@
 /** `keelson wal` on the files of members that do not run (R63, R66). */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -225,4 +225,23 @@ t.test('a store that has applied the entries of a hole starts with all its keys'
   t.same(await second.list({ prefix: '/' }), before);
   await second.close();
   t.ok(readdirSync(directory).includes('wal.damaged-1'));
+});
+
+t.test('a store that is behind a hole goes on by the command in its error', async (t) => {
+  const root = t.testdir();
+  const directory = join(root, 'member');
+  await (await openStore({ directory })).close();
+  cpSync(join(directory, 'state'), join(root, 'early'), { recursive: true });
+  const first = await openStore({ directory });
+  for (let i = 0; i < 20; i++) await first.put(`/${i}`, 'x');
+  await first.close();
+  rmSync(join(directory, 'state'), { recursive: true });
+  cpSync(join(root, 'early'), join(directory, 'state'), { recursive: true });
+  punch(directory, 15);
+  const message = await openStore({ directory }).then(String, String);
+  const [, last, named = ''] = /loses index 15 to (\d+).*--accept-loss (.*)`/.exec(message) ?? [];
+  t.match(await run(() => runWalRepair(named, { acceptLoss: true })), `lost: 15 to ${last}.`);
+  const second = await openStore({ directory });
+  t.equal((await second.list({ prefix: '/' })).keyValues.length, 20 - (Number(last) - 14));
+  await second.close();
 });

@@ -99,7 +99,7 @@ export class MemberHost {
       });
     const { random } = systemRandom();
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
-    const parts = { config, clock, random, disk, logger };
+    const parts = { config, clock, random, disk, directory: root, logger };
     const replica = await openOnFullDisk({ ...parts, ...access, createHome, waitsForSpace: false });
     network.rejectsClients = true;
     defer(() => replica.close());
