@@ -23,6 +23,7 @@ import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
 import { ANY_ORIGIN, MemberKeys, type LeaderHealth, type ServedStore } from '../wire';
+import { DiskShortage } from './disk-shortage';
 import { joinParts, type Parts } from './join-parts';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
@@ -51,6 +52,7 @@ export class Replica {
   readonly #parts: Parts;
   readonly #listener: Listener;
   readonly #disk: Disk;
+  readonly #shortage: DiskShortage;
   readonly #holdsFormat: boolean;
   readonly #mayServe: () => boolean;
   readonly #ended: Promise<void>;
@@ -81,7 +83,8 @@ export class Replica {
         if (protocol === 'kv') return mayServe() ? parts.server.accept(link, origin) : undefined;
         return origin.mayBePeer ? parts.transport.accept(link, protocol) : undefined;
       });
-      return new Replica(parts, options, { listener, mayServe });
+      const shortage = new DiskShortage(options, wal);
+      return new Replica(parts, options, { listener, mayServe, shortage });
     } catch (error) {
       opened.parts?.upkeep.stop();
       if (opened.parts !== undefined) stopServing(opened.parts);
@@ -94,11 +97,16 @@ export class Replica {
   private constructor(
     parts: Parts,
     { disk, config }: ReplicaOptions,
-    { listener, mayServe }: { readonly listener: Listener; readonly mayServe: () => boolean },
+    {
+      listener,
+      mayServe,
+      shortage,
+    }: { listener: Listener; mayServe: () => boolean; shortage: DiskShortage },
   ) {
     this.#parts = parts;
     this.#listener = listener;
     this.#disk = disk;
+    this.#shortage = shortage;
     this.#holdsFormat = config.holdFormat === true;
     this.#mayServe = mayServe;
     this.kv = parts.assembled.store;
@@ -158,7 +166,7 @@ export class Replica {
 
   /** Ends with the replica: resolves after `close`, rejects on what must end the process (R95). */
   async run(): Promise<void> {
-    await this.#ended;
+    await this.#ended.catch(this.#shortage.tolerate);
     await this.#closing;
   }
 
@@ -178,12 +186,13 @@ export class Replica {
     await this.#drain();
     stopServing(this.#parts);
     this.#stop.abort();
+    this.#shortage.stop();
     await node.close();
     await this.#listener.close();
     await this.#parts.clientUrls.saved();
     // An older release can open the state only without sweeps.
     if (this.#holdsFormat) await state.sweeper.finish();
-    await state.close();
+    await this.#shortage.close(state);
     await forgetStarts(this.#disk);
   }
 
