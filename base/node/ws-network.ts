@@ -252,7 +252,7 @@ export class WsNetwork implements Network {
     return link;
   }
 
-  /** For the share of descriptors only. Without TLS, whoever claims to be a peer is one. */
+  /** For the share of descriptors only. Without TLS, a link's own claim decides. */
   #isPeer({ peerNames }: WsLink, claimsSo: boolean): boolean {
     if (this.#side !== undefined) return this.#side === 'peer';
     const peerName = this.#security.kind === 'tls' ? this.#security.peerName : undefined;

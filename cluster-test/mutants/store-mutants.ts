@@ -252,7 +252,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/engine/level-home.ts',
-        old: `    await this.#writePointer(generation);\n    this.#pointer = generation;`,
+        old: `    await this.#writePointer(generation);\n        this.#pointer = generation;`,
         new: `    this.#pointer = generation;`,
       },
     ],

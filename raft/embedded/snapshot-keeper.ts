@@ -11,7 +11,7 @@ import { concatBytes } from '../../base/encoding/bytes';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
-import { describeThrown } from '../../base/thrown';
+import { describeThrown, describeWithCauses } from '../../base/thrown';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import type { SnapshotSink, StateSnapshot } from '../transport';
@@ -200,7 +200,7 @@ export class SnapshotKeeper {
         return await this.#write(snapshot);
       } catch (cause) {
         if (!isNoSpace(cause) || signal.aborted) throw cause;
-        this.#failure = describeThrown(cause);
+        this.#failure = describeWithCauses(cause);
         if (isFirst)
           logger.error('waiting for disk space to install a snapshot', { error: this.#failure });
         await delay(clock, NO_SPACE_RETRY_MS, signal);

@@ -19,7 +19,7 @@ export interface ShortageHandler {
   readonly clock: Clock;
   /** Makes writes that wait, and later ones that would, fail. */
   readonly signal: AbortSignal;
-  /** The owner is to take no new writes until the returned function is called. Calls may overlap. */
+  /** The owner takes no new writes until the returned function is called. Calls may overlap. */
   begin(cause: string): Cancel;
 }
 

@@ -63,7 +63,7 @@ async function openHome(t: Test) {
 }
 
 for (const step of ['append', 'flush']) {
-  t.test(`after a failed ${step}, reads go on and no write is lost`, { skip }, async (t) => {
+  t.test(`after a failed ${step}, reads go on and no write is lost (S66)`, { skip }, async (t) => {
     const { root, engine, failure, restart } = await openHome(t);
     const before = engine.snapshot();
     await put(engine, 'b');

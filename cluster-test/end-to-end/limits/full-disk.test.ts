@@ -67,6 +67,17 @@ async function resume(members: readonly LimitedMember[]): Promise<void> {
   for (const { client, program } of members) await program.ready(() => client.put('again', '1'));
 }
 
+/** One full disk: the others go on, so that member's state is out of date. */
+async function checkLaggard(t: Test, members: readonly LimitedMember[]): Promise<void> {
+  const [full, other] = members as [LimitedMember, LimitedMember];
+  fill(full.directory);
+  await full.program.ready(async () => equal((await page(full, '/readyz/disk')).status, 500));
+  await other.program.ready(() => other.client.put('missed', VALUE));
+  await t.rejects(full.client.get('missed'), { retriable: true });
+  await resume(members);
+  await checkKeys(t, [full], ['missed']);
+}
+
 for (const count of [1, 3]) {
   t.test(`${count} on full disks: reads work, and writes resume`, { skip }, async (t) => {
     const members = await startLimited(t, { count, hasSmallDisks: true });
@@ -81,6 +92,7 @@ for (const count of [1, 3]) {
     await resume(members);
     await checkKeys(t, members, keys);
     for (const key of rejected) t.equal((await members[0]!.client.get(key)).keyValue, undefined);
+    if (count === 3) await checkLaggard(t, members);
     t.same(
       members.flatMap(({ exits }) => exits),
       [],
