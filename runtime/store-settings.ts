@@ -80,6 +80,11 @@ export const STORE_CLIENT_SETTINGS = {
 /** The cluster, directory and credentials of a replica that runs without a data directory. */
 export const MEMBER_SETTINGS = {
   join: { kind: 'switch', help: 'join a running cluster after `keelson member add`' },
+  joinUser: {
+    kind: 'text',
+    placeholder: '<name:password>',
+    help: 'user with the root role, to join without certificates if authentication is enabled',
+  },
   clusterId: {
     kind: 'text',
     placeholder: '<id>',

@@ -15,7 +15,10 @@ export interface MemberInfo {
   /** Of a member with separate client ports. Empty until it has announced them. */
   readonly clientUrls?: readonly string[];
   readonly role: MemberRole;
-  /** The ID of its log at first contact (R66); undefined before that. */
+  /**
+   * The ID of its log at first contact (R66); undefined before that. With authentication on, users
+   * other than root get a placeholder.
+   */
   readonly logId: string | undefined;
   /** The last index known to be replicated to it; undefined unless the leader responds. */
   readonly matchIndex: number | undefined;

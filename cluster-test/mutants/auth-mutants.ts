@@ -130,6 +130,24 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     killers: [EVERY_CALL],
   },
   {
+    name: 'a first contact needs no proof',
+    rule: 'S51',
+    patches: [{ file: 'raft/transport/hello.ts', old: `verdict === 'unproven'`, new: `false` }],
+    killers: [test('runtime/replica/joining')],
+  },
+  {
+    name: 'any caller gets a ticket',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/server/connection-access.ts',
+        old: `await this.user?.confirmRoot();`,
+        new: ``,
+      },
+    ],
+    killers: [test('runtime/replica/joining')],
+  },
+  {
     name: 'a removed member is still one',
     rule: 'S51',
     patches: [

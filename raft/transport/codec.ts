@@ -35,6 +35,8 @@ export interface Hello {
   readonly publicKeys?: readonly string[];
   /** The name under which the sender wants to be listed. */
   readonly announcedName?: string;
+  /** Why the sender may be a member. Releases up to 0.5.0 send none. */
+  readonly proof?: string;
 }
 
 /** Messages of one sender to one receiver. */

@@ -26,7 +26,7 @@ export const CLOSE_CODES = {
   otherLog: 4006,
   /** The member's incarnation went down: it runs on an old copy of its log (R66). */
   oldIncarnation: 4007,
-  /** The certificate does not name the member. */
+  /** The certificate does not name the member, or a member without one lacks a proof. */
   certificate: 4008,
   /** The store schema versions differ. */
   storeSchema: 4009,
@@ -85,6 +85,18 @@ interface KeyExchange {
   learn(id: MemberId, publicKeys: readonly string[], incarnation: number): void;
 }
 
+/** Decides on first contacts, where a log id cannot identify the peer yet. */
+interface PeerAdmission {
+  /** For this member's hellos. */
+  proof(): string;
+  /** `undialled`: the peer counts once this member has reached it at its address. */
+  judge(hello: Hello, isDialled: boolean): 'admitted' | 'undialled' | 'unproven';
+  /** Called for each accepted hello. */
+  onAccepted(hello: Hello): void;
+  /** The peer at `address` has rejected this member's proof. True if it will get another. */
+  onUnproven(address: string): boolean;
+}
+
 /** This member's side of a hello. */
 export interface OwnSide extends ClientUrlExchange {
   readonly identity: WalIdentity;
@@ -92,6 +104,8 @@ export interface OwnSide extends ClientUrlExchange {
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly keys?: KeyExchange | undefined;
+  /** Without it, any first contact is admitted. */
+  readonly admission?: PeerAdmission | undefined;
   readonly isMutuallyAuthenticated: boolean;
   /** This member's advertised address; may be empty. */
   readonly address: string;
@@ -114,6 +128,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
+    ...(own.admission && { proof: own.admission.proof() }),
   };
 }
 
@@ -134,6 +149,7 @@ export function checkHello(
   peer: KnownPeer | undefined,
   own: OwnSide,
   peerNames: readonly string[],
+  isDialled = false,
 ): Refusal | undefined {
   const refuse = (code: number, condition: string, received: string): Refusal => {
     const name = REFUSAL_MARKS.get(code);
@@ -149,6 +165,13 @@ export function checkHello(
   }
   if (hello.clusterId !== own.identity.clusterId) {
     return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
+  }
+  const verdict = peer?.logId === undefined ? own.admission?.judge(hello, isDialled) : undefined;
+  if (verdict === 'unproven') {
+    return refuse(CLOSE_CODES.certificate, 'a new member needs a credential', hello.memberId);
+  }
+  if (verdict === 'undialled') {
+    return refuse(CLOSE_CODES.unknownMember, 'not reached at its address yet', hello.memberId);
   }
   if (peer?.id !== hello.memberId) {
     return refuse(CLOSE_CODES.unknownMember, 'member ID mismatch', hello.memberId);
@@ -166,8 +189,8 @@ export function checkHello(
     return refuse(CLOSE_CODES.storeSchema, 'store version mismatch', received);
   }
   if (peer.logId !== undefined && peer.logId !== hello.logId) {
-    const condition = `log ID mismatch (data wiped?): expected ${peer.logId}`;
-    return refuse(CLOSE_CODES.otherLog, condition, hello.logId);
+    // The expected id is not named: with it, the sender would pass for the member.
+    return refuse(CLOSE_CODES.otherLog, 'log ID mismatch (data wiped?)', hello.logId);
   }
   if (hello.incarnation < peer.incarnation) {
     const condition = `stale incarnation: the member has already started ${String(peer.incarnation)} times`;
@@ -177,6 +200,7 @@ export function checkHello(
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
   peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
+  own.admission?.onAccepted(hello);
   own.formerClusters?.learn(hello.formerClusterIds ?? []);
   own.onClientUrls?.(peer.id, hello.clientUrls ?? [], hello.announcedName);
   own.keys?.learn(peer.id, hello.publicKeys ?? [], hello.incarnation);

@@ -31,7 +31,7 @@ import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './tr
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
 export interface PeerTransportOptions
-  extends ClientUrlExchange, Pick<OwnSide, 'keys' | 'formerClusters'> {
+  extends ClientUrlExchange, Pick<OwnSide, 'keys' | 'formerClusters' | 'admission'> {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;
@@ -278,7 +278,8 @@ export class PeerTransport implements Transport {
       }
       code = refusal?.code ?? CLOSE_CODES.unknownMember;
       message = refusal?.message ?? 'unknown member';
-      if (code === CLOSE_CODES.unknownMember && this.#wasRemoved(hello.memberId as MemberId)) {
+      const isUnknown = code === CLOSE_CODES.unknownMember || code === CLOSE_CODES.certificate;
+      if (isUnknown && this.#wasRemoved(hello.memberId as MemberId)) {
         code = CLOSE_CODES.removedMember;
         message = `member ${hello.memberId} was removed from the cluster`;
       }

@@ -309,7 +309,7 @@ export class Peer {
 
   #onHello(link: Link, frame: Uint8Array): void {
     const { own } = this.#context;
-    const refusal = checkHello(decodeHello(frame), this.known, own, link.peerNames);
+    const refusal = checkHello(decodeHello(frame), this.known, own, link.peerNames, true);
     if (refusal !== undefined) {
       this.logRefusal(refusal.message);
       link.close(refusal.code, refusal.message);
@@ -332,9 +332,11 @@ export class Peer {
     this.#isReceiving = false;
     if (this.#outbound === undefined) this.#reason = describeClose(reason);
     if (this.#isClosed) return;
-    if (reason.code > CLOSE_CODES.frameInvalid && reason.code <= CLOSE_CODES.storeSchema) {
-      this.logRefusal(reason.message);
-    }
+    const isRefusal =
+      reason.code > CLOSE_CODES.frameInvalid && reason.code <= CLOSE_CODES.storeSchema;
+    const isUnproven = reason.code === CLOSE_CODES.certificate && link.isClosedHere !== true;
+    const isHandled = isUnproven && this.#context.own.admission?.onUnproven(this.address) === true;
+    if (isRefusal && !isHandled) this.logRefusal(reason.message);
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
     // A peer that updates its table of members is alive.
     if (reason.code === CLOSE_CODES.removed) this.#isSuspected = false;

@@ -115,6 +115,8 @@ t.test('the program of a member changes members without a password', async (t) =
     id: second.name,
     members: { [first.name]: first.address, [second.name]: second.address },
     join: true,
+    joinUser: ROOT.name,
+    joinPassword: ROOT.password,
     logger: nullLogger,
   });
   const memberId = '00000000000000ff';

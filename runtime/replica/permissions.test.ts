@@ -320,10 +320,11 @@ for (const hasTls of [true, false]) {
 
     const read = (name: keyof typeof files) => readFileSync(files[name]);
     const tls = hasTls ? { ca: read('ca'), cert: read('cert'), key: read('key') } : undefined;
-    const common = { members, cluster, tls, logger: nullLogger };
+    const common = { members, cluster, tls, bootstrap: false, logger: nullLogger };
     await using first = await openStore({ ...common, directory: join(dataDir, 'm0'), id: 'm0' });
     const joining = { ...common, directory: join(dataDir, 'm1'), id: 'm1', join: true };
-    await using second = await openStore(joining);
+    const login = hasTls ? {} : { joinUser: 'root', joinPassword: 'root' };
+    await using second = await openStore({ ...joining, ...login });
     await first.put(secret, '');
     await second.keepAliveLease((await second.lock('lock')).leaseId);
 

@@ -58,3 +58,9 @@ export interface ReplicaPorts {
   /** For health and metrics. As in etcd, `https` uses the client side's files and checks. */
   readonly metricsUrls?: readonly string[] | undefined;
 }
+
+/** Whether no program reaches a peer port without a certificate. */
+export function hasCertifiedPeers({ peer: { listenUrls, tls } }: ReplicaPorts): boolean {
+  const demandsCertificate = tls?.ca !== undefined || tls?.clientCertAuth === true;
+  return demandsCertificate && listenUrls.every((url) => /^\s*https:/i.test(url));
+}

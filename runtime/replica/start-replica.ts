@@ -35,10 +35,11 @@ import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace, type LoginOptions } from './etcd-api';
 import { historyOf } from './history';
+import { joinLoginOf } from './join-login';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { observeCluster } from './observe-cluster';
 import { openOnFullDisk } from './open-on-full-disk';
-import type { ReplicaPorts } from './ports';
+import { hasCertifiedPeers, type ReplicaPorts } from './ports';
 import { probeLevel } from './probe-level';
 import { replicaPages, startReplicaListener, type ShownReplica } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
@@ -125,6 +126,8 @@ async function assemble(
     config: {
       ...config,
       isMutuallyAuthenticated: tls !== undefined,
+      hasCertifiedPeers: options.ports !== undefined && hasCertifiedPeers(options.ports),
+      joinLogin: joinLoginOf(options.joinUser),
       // Its votes were in the log, even if state and log are gone together (R66).
       isLogCreationAllowed: options.existing !== true,
       ...keptBy(options),

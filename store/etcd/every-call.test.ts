@@ -255,8 +255,7 @@ t.test('a watch that began without a leader survives a later change of password'
 });
 
 const DISCOVERY = ['currentRevision', 'memberList', 'ping', 'status'];
-const JOINING = [...DISCOVERY, 'memberAdd', 'memberPromote'];
-const CHANGES = [...JOINING, 'memberMove', 'memberRemove'];
+const CHANGES = [...DISCOVERY, 'memberAdd', 'memberPromote', 'memberMove', 'memberRemove'];
 const PEER_CALLS = [...CHANGES, 'keepAliveLease', 'leaseList', 'leaseTimeToLive', 'openSnapshot'];
 
 /** The calls of a client, of a program that says it is a member, and of a member. */
@@ -268,7 +267,7 @@ const PORTS: Record<string, readonly [LinkOrigin, string[], string[], string[]]>
     DISCOVERY,
     PEER_CALLS,
   ],
-  'a shared port': [ANY_ORIGIN, ['ping'], JOINING, PEER_CALLS],
+  'a shared port': [ANY_ORIGIN, ['ping'], DISCOVERY, PEER_CALLS],
   'a client port': [{ ...ANY_ORIGIN, mayBePeer: false }, ['ping'], ['ping'], ['ping']],
 };
 

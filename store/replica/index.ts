@@ -1,4 +1,5 @@
 /** One replica of the store: the only folder that joins raft and store. */
+export { joinDenied } from './membership/peer-admission';
 export { Applier } from './applier';
 export { openLocalStore, type LocalStore } from './local/local-store';
 export { requestLimitsOf } from './proposals/request-limits';

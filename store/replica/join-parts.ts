@@ -28,6 +28,7 @@ import { RaftProposer } from './proposals/raft-proposer';
 import type { ClientUrls } from './membership/client-urls';
 import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
+import { MemberAdmission } from './membership/peer-admission';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
@@ -91,7 +92,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     options,
     opened,
     settings,
-    leave,
+    ...{ leave, fail },
     onApplication,
     onUnreachable,
   });
@@ -307,12 +308,13 @@ function makeTransport(parts: {
   readonly opened: Opened;
   readonly settings: RaftSettings;
   readonly leave: () => void;
+  readonly fail: Parts['fail'];
   readonly onApplication: NonNullable<PeerTransportOptions['onApplication']>;
   readonly onUnreachable: (id: MemberId) => void;
 }): PeerTransport {
   const { config, network, clock, random, logger = nullLogger } = parts.options;
   const { state, wal, keys } = parts.opened;
-  const { settings, leave, onApplication, onUnreachable } = parts;
+  const { options, settings, leave, fail, onApplication, onUnreachable } = parts;
   const transport = new PeerTransport({
     network,
     // The replica listens, since it takes clients' links too.
@@ -323,6 +325,7 @@ function makeTransport(parts: {
     announcedName: config.announcedName,
     formerClusters: config.formerClusters,
     keys,
+    admission: keys && new MemberAdmission({ options, state, keys, fail }),
     identity: wal.identity,
     peers: peersOf(state.members(), config.peers),
     isRemovedMember: (id) => state.members().removed.has(id),

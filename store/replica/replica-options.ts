@@ -46,6 +46,10 @@ export interface ReplicaConfig {
   readonly isJoining?: boolean;
   /** Whether peers prove their names by certificates (N1). Default false: a plain network. */
   readonly isMutuallyAuthenticated?: boolean;
+  /** Whether the peer ports demand a certificate, though it need not name the member. */
+  readonly hasCertifiedPeers?: boolean;
+  /** A user with the root role, to join without a certificate if authentication is enabled. */
+  readonly joinLogin?: { readonly user: string; readonly password: string } | undefined;
   /** Default `RAFT_DEFAULTS`. */
   readonly raft?: RaftSettings;
   /** How much history the compactor keeps; 0 turns it off. Default 5 min. */

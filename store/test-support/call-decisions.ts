@@ -130,7 +130,10 @@ const NATIVE: {
   leaseList: bothWays({}),
   watch: [['member', { range, startRevision: revision, filter, fragments: false }]],
   status: [['member', {}]],
-  memberList: [['member', {}]],
+  memberList: [
+    ['member', {}],
+    ['cluster', { ticketFor: memberId }],
+  ],
   memberAdd: [['cluster', { memberId, name: 'added', address: '127.0.0.1:1' }]],
   memberPromote: [['cluster', { memberId }]],
   memberRemove: [['cluster', { memberId }]],

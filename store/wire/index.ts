@@ -15,7 +15,7 @@ export {
   type KvClient,
   type KvClientOptions,
 } from './client/kv-client';
-export { askEndpoint, askMembers, type EndpointStatus } from './client/endpoint-status';
+export { askEndpoint, askMembers, askTicket, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';
 export type { KnownMembers } from './server/peer-access';

@@ -108,7 +108,8 @@ export type ClientBody =
   | { readonly kind: 'progress'; readonly watchIds: readonly number[] }
   /** Leader only. Without a target, the leader chooses one. */
   | { readonly kind: 'transferLeadership'; readonly targetId: string | undefined }
-  | { readonly kind: 'memberList' }
+  /** Only root may ask for the ticket that admits a new member (S51). */
+  | { readonly kind: 'memberList'; readonly ticketFor?: string }
   | ({ readonly kind: 'memberAdd' } & MemberAddress)
   | { readonly kind: 'memberPromote'; readonly memberId: string }
   | { readonly kind: 'memberRemove'; readonly memberId: string }
@@ -210,7 +211,7 @@ export type ServerBody =
   | { readonly kind: 'watchEnded'; readonly failure: WireFailure | undefined }
   | { readonly kind: 'transfer'; readonly result: TransferResult }
   /** Also sent unprompted, with id 0, when the members change. */
-  | { readonly kind: 'members'; readonly list: MemberList }
+  | { readonly kind: 'members'; readonly list: MemberList; readonly ticket?: string }
   /** Its header, then piece after piece; an empty one is the end. */
   | { readonly kind: 'snapshot'; readonly revision: Revision; readonly bytes: Uint8Array }
   /** The replica is stopping. New requests go elsewhere, and pending responses still arrive. */

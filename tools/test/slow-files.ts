@@ -45,6 +45,7 @@ export const SLOW: readonly string[] = [
   'store/etcd/every-call.test.ts',
   'workloads/batch/batch.test.ts',
   'runtime/replica/member-keys.test.ts',
+  'runtime/replica/joining.test.ts',
   'apiserver/bad-input.test.ts',
   'store/migrate/migration.test.ts',
   'apiserver/cel/cel.test.ts',

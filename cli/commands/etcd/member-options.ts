@@ -59,6 +59,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
       walDir: flags.text('wal-dir'),
     },
     ports,
+    joinUser: flags.text('join-user') ?? '',
     tuning: { raft: raftOf(flags), limits, login: auth.login },
     ...retentionOf(flags),
   };

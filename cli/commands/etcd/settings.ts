@@ -50,6 +50,8 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'initial-cluster': honoured('string'),
   'initial-cluster-state': honoured('string', 'new'),
   'initial-cluster-token': honoured('string'),
+  // The only setting that etcd lacks.
+  'join-user': honoured('string'),
   'key-file': honoured('string'),
   'listen-client-http-urls': honoured('string'),
   'listen-client-urls': honoured('string', 'http://localhost:2379'),

@@ -27,6 +27,7 @@ export function* joinInstructions(
   args.push('--cluster-id', clusterId, '--member-dir', name);
   if (flags.insecurePlaintext === true || flags.ca === undefined) {
     args.push('--insecure-plaintext');
+    if (flags.user !== undefined) yield 'Set KEELSON_JOIN_USER=NAME:PASSWORD for its first start.';
   } else {
     yield `On ${host} it needs ${flags.ca}, and from that CA ${name}.crt and ${name}.key, for ` +
       `server and client use with the DNS names ${name} and ${peerNameOf(clusterId)}.`;

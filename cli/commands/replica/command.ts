@@ -34,5 +34,7 @@ export function registerReplica(program: Command): void {
       await runReplica(flags);
     });
   const tables = [MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS, LOG_SETTINGS];
-  for (const option of tables.flatMap(flagsOf)) command.addOption(option);
+  for (const option of tables.flatMap(flagsOf)) {
+    command.addOption(option.long === '--join-user' ? option.env('KEELSON_JOIN_USER') : option);
+  }
 }

@@ -125,6 +125,7 @@ export class UserCluster {
       ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
       `--initial-cluster=${all.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
       `--initial-cluster-state=${this.founders.includes(member) ? 'new' : 'existing'}`,
+      '--join-user=root:root',
     ]);
     this.programs.push(program);
     return program;

@@ -17,6 +17,8 @@ export interface EtcdMemberOptions extends RetentionOptions {
   readonly bootstrap: Bootstrap;
   readonly ports: ReplicaPorts;
   readonly tuning: ReplicaTuning;
+  /** `NAME:PASSWORD`, or empty. */
+  readonly joinUser?: string;
 }
 
 /** Resolves once it is listening. As in etcd, systemd is notified only when it has a quorum. */

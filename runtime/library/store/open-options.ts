@@ -27,6 +27,13 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   /** Adds this member to the running cluster of the other `members`, and waits until it votes. */
   readonly join?: boolean | undefined;
   /**
+   * A user with the root role. `join` needs one if the cluster has authentication enabled, unless
+   * it has `tls`. Later starts do not.
+   */
+  readonly joinUser?: string | undefined;
+  /** The password of `joinUser`. It is not stored. */
+  readonly joinPassword?: string | undefined;
+  /**
    * Whether an empty directory may found a cluster; default true. Pass false after the first
    * start, so that a lost directory is an error and not a second, empty cluster. With `members`
    * and without `join`, leaving it out logs a warning.

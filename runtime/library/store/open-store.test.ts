@@ -282,12 +282,12 @@ t.test('a join outlasts a leader that has not heard from the learner lately', as
   const reasons = ['notCaughtUp', 'quorumUnreachable', 'tooManyVoters'];
   const store = {
     memberList: () => ({ members: [] }),
-    memberAdd: () => undefined,
     ready: () => undefined,
     memberPromote: () => {
       throw storeError('STORE_MEMBER_REFUSED', 'no', { details: { reason: reasons.shift() } });
     },
   };
-  const joined = joinCluster(store as never, {} as never, new RealClock(), undefined);
+  const member = { memberId: 'a', add: () => Promise.resolve() };
+  const joined = joinCluster(store as never, member, new RealClock(), undefined);
   await t.rejects(joined, { code: 'STORE_MEMBER_REFUSED', details: { reason: 'tooManyVoters' } });
 });

@@ -9,6 +9,7 @@
  *   signature   the first characters of the public key · the signature proper
  */
 import type { Credentials, Signer } from '../../../base/ports/credentials';
+import type { AuthTable } from '../../auth';
 
 /** Per member: tokens stay valid through three of its restarts. */
 const KEYS_KEPT = 4;
@@ -96,6 +97,15 @@ export class MemberKeys {
   isCurrent(signature: string): boolean {
     const keyId = signature.slice(0, KEY_ID_LENGTH);
     return this.#memberIds().some((id) => this.#newest(id)?.slice(0, KEY_ID_LENGTH) === keyId);
+  }
+
+  /** What admits a member at its first contact; undefined while authentication is off. */
+  ticket(memberId: string, { isEnabled, tokenSecret }: AuthTable): string | undefined {
+    return isEnabled ? this.#credentials.sign(`ticket ${memberId}`, tokenSecret) : undefined;
+  }
+
+  isTicket(ticket: string, memberId: string, { tokenSecret }: AuthTable): boolean {
+    return this.#credentials.isSigned(`ticket ${memberId}`, tokenSecret, ticket);
   }
 
   #memberIds(): readonly string[] {

@@ -251,6 +251,11 @@ export class UserStore {
     return this.#refusedTo(anyUser) === undefined;
   }
 
+  /** Whether the caller has full access, as far as this member knows. */
+  isRoot(): boolean {
+    return this.#refusedTo(rootAlone) === undefined;
+  }
+
   /** Whether the caller may read a range, as far as this member knows. */
   mayRead(range: KeyRange): boolean {
     return this.#refusedTo(reading(range)) === undefined;

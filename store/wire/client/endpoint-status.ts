@@ -42,6 +42,24 @@ export async function askMembers(
   return body?.kind === 'members' ? body.list : undefined;
 }
 
+/** The ticket that admits the member `memberId`, or why it is denied. Neither: ask again. */
+export async function askTicket(
+  edges: AskEdges,
+  address: string,
+  memberId: string,
+  timeoutMs: number,
+): Promise<{ readonly ticket?: string | undefined; readonly denial?: string }> {
+  const { body } = await ask(
+    edges,
+    address,
+    { kind: 'memberList', ticketFor: memberId },
+    timeoutMs,
+  );
+  if (body?.kind === 'members') return { ticket: body.ticket };
+  const isDenied = body?.kind === 'failure' && body.failure.code === 'STORE_AUTH_REFUSED';
+  return isDenied ? { denial: body.failure.message } : {};
+}
+
 /** The I/O dependencies of a one-off request. */
 interface AskEdges {
   readonly network: Network;

@@ -59,7 +59,7 @@ function bodyToProto(body: ServerBody): Given<ProtoBody> {
     case 'transfer':
       return { ...body.result, kind };
     case 'members':
-      return { ...memberListToProto(body.list), kind };
+      return { ...memberListToProto(body.list), kind, ticket: body.ticket };
     default:
       return body;
   }
@@ -88,8 +88,8 @@ function bodyFromProto(body: ProtoBody): ServerBody {
     case 'transfer':
       return { kind: body.kind, result: transferFromProto(body) };
     case 'members': {
-      const { kind, ...list } = body;
-      return { kind, list: memberListFromProto(list) };
+      const { kind, ticket, ...list } = body;
+      return { kind, list: memberListFromProto(list), ...(ticket !== undefined && { ticket }) };
     }
     default:
       return body;

@@ -6,6 +6,7 @@
 import type { Credentials } from '../../../base/ports/credentials';
 import { authRefused } from '../../auth';
 import { storeError, type StoreError } from '../../errors';
+import type { MemberList } from '../../membership';
 import type { WriteAttempt } from '../../write-id';
 import { byCertificate, type CertificateRule, type Identified } from '../access/identity';
 import { PasswordLogin } from '../access/password-login';
@@ -25,6 +26,9 @@ export type RequestStore = Pick<
   | ('grantLease' | 'revokeLease' | 'keepAliveLease' | 'leaseTimeToLive' | 'leaseList')
   | ('transferLeadership' | 'membership' | 'atLeader')
 >;
+
+/** Tells only that the member has started. */
+const HIDDEN_LOG_ID = 'ffffffffffffffff';
 
 /** What a server needs to authenticate its clients. */
 export interface Authentication {
@@ -88,6 +92,19 @@ export class ConnectionAccess {
       openSnapshot: async (request) =>
         ((await this.#peer.isRebuilder(body)) ? this.#store : store).openSnapshot(request),
     };
+  }
+
+  /** What admits the new member `memberId` to Raft. Only root gets it. */
+  async ticket(memberId: string): Promise<string | undefined> {
+    await this.user?.confirmRoot();
+    return this.#authentication?.members?.keys.ticket(memberId, this.#store.auth());
+  }
+
+  /** Hides the log IDs from all but root, since peers recognize a member by its own. */
+  shownMembers(list: MemberList): MemberList {
+    if (this.user?.isRoot() !== false) return list;
+    const members = list.members.map((each) => ({ ...each, logId: each.logId && HIDDEN_LOG_ID }));
+    return { ...list, members };
   }
 
   /** Makes a member retry that cannot be recognized yet. A denial would reach its client. */

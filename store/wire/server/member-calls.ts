@@ -5,11 +5,12 @@ import type { ClientBody } from '../messages';
 /** A request that lists or changes the members. */
 export type MemberBody = Extract<ClientBody, { readonly kind: keyof Membership }>;
 
-/** Serves one of them. */
-export function callMembership(membership: Membership, body: MemberBody): Promise<MemberList> {
+/** Serves a change. */
+export function callMembership(
+  membership: Membership,
+  body: Exclude<MemberBody, { readonly kind: 'memberList' }>,
+): Promise<MemberList> {
   switch (body.kind) {
-    case 'memberList':
-      return membership.memberList();
     case 'memberAdd':
       return membership.memberAdd(body);
     case 'memberPromote':

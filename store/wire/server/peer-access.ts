@@ -21,7 +21,6 @@ export interface KnownMembers {
 
 /** What a member without data asks. etcd's peer port lists the members for any caller too. */
 const DISCOVERY: readonly ClientBody['kind'][] = ['status', 'memberList', 'currentRevision'];
-const JOINING: readonly ClientBody['kind'][] = [...DISCOVERY, 'memberAdd', 'memberPromote'];
 
 /** What one connection may do as a member. */
 export class PeerAccess {
@@ -46,9 +45,7 @@ export class PeerAccess {
     // The rebuild of an older release may not ask for the sessions.
     if (!isPeerCall(body) && body.kind !== 'openSnapshot') return false;
     if (this.#isMember()) return true;
-    if (!mayBeClient) return DISCOVERY.includes(body.kind);
-    // A member of `openStore` adds itself, and has no password.
-    return this.#login?.isMember === true && JOINING.includes(body.kind);
+    return (!mayBeClient || this.#login?.isMember === true) && DISCOVERY.includes(body.kind);
   }
 
   /** Whether a request may be a member's whose handshake is still to come, as after a restart. */

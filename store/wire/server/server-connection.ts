@@ -16,7 +16,7 @@ import { FrameCork } from '../frame-cork';
 import { callLease, type LeaseBody } from '../lease-calls';
 import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
 import { writeServerMessage } from '../codec/server-codec';
-import type { ConnectionAccess } from './connection-access';
+import type { ConnectionAccess, RequestStore } from './connection-access';
 import { forScheme, isPeerCall, type LinkOrigin } from './link-origin';
 import { callMembership, type MemberBody } from './member-calls';
 import { ServedSnapshot } from './served-snapshot';
@@ -262,6 +262,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'readSnapshot':
         return this.#snapshot.read();
       case 'memberList':
+        return this.#listMembers(store, body.ticketFor);
       case 'memberAdd':
       case 'memberPromote':
       case 'memberRemove':
@@ -276,8 +277,16 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     }
   }
 
-  #members(list: MemberList): ServerBody {
-    return { kind: 'members', list: forScheme(list, this.#context.origin) };
+  async #listMembers(store: RequestStore, ticketFor: string | undefined): Promise<ServerBody> {
+    const ticket =
+      ticketFor === undefined ? undefined : await this.#context.access.ticket(ticketFor);
+    return this.#members(await store.membership.memberList(), ticket);
+  }
+
+  #members(all: MemberList, ticket?: string): ServerBody {
+    const { access, origin } = this.#context;
+    const list = forScheme(access.shownMembers(all), origin);
+    return { kind: 'members', list, ...(ticket !== undefined && { ticket }) };
   }
 
   #readOptions(read: WireRead): ReadOptions {

@@ -1,8 +1,13 @@
 /** Joins a running cluster. Each step can be repeated, so the next start continues a join. */
 import { delay, type Clock } from '../../../../base/ports/clock';
 import { isStoreError } from '../../../../store';
-import type { ReplicaConfig } from '../../../../store/replica';
-import { createKvClient, type KvClientOptions } from '../../../../store/wire';
+import { joinDenied, type ReplicaConfig } from '../../../../store/replica';
+import {
+  createKvClient,
+  withLogin,
+  type AbortableKvClient,
+  type KvClientOptions,
+} from '../../../../store/wire';
 import type { RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import type { OpenedStore } from '../opened-store';
@@ -37,7 +42,7 @@ export async function askClusterId(
 /** Adds the member as a learner, and promotes it once it has caught up. */
 export async function join(
   store: OpenedStore,
-  { memberId, name, address }: ReplicaConfig,
+  { memberId, add }: { readonly memberId: string; readonly add: () => Promise<void> },
   clock: Clock,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -46,7 +51,7 @@ export async function join(
   if (members.some((each) => each.memberId === memberId && each.role === 'voter')) return;
   for (;;) {
     try {
-      await store.memberAdd({ memberId, name, address }, options);
+      await add();
       await store.ready(options);
       await store.memberPromote(memberId, options);
       return;
@@ -56,5 +61,33 @@ export async function join(
       if (!error.retriable && !PASSING.includes(error.details['reason'])) throw error;
     }
     await delay(clock, RETRY_MS);
+  }
+}
+
+/** Until it is added the member is an ordinary client, whose user must have the root role. */
+export async function addMember(
+  { memberId, name, address, peers, joinLogin }: ReplicaConfig,
+  client: Omit<KvClientOptions, 'endpoints'>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const endpoints = peers.flatMap((peer) => (peer.memberId === memberId ? [] : [peer.address]));
+  const connect = (login: Parameters<typeof withLogin>[1]): AbortableKvClient =>
+    createKvClient({
+      ...client,
+      network: withLogin(client.network, login),
+      endpoints,
+      followsMembers: true,
+    });
+  const [asMember, asUser] = [connect({ isMember: true }), connect(joinLogin ?? {})];
+  try {
+    const { members } = await asMember.withSignal(signal).memberList();
+    if (members.some((each) => each.memberId === memberId && each.address === address)) return;
+    await asUser.withSignal(signal).memberAdd({ memberId, name, address });
+  } catch (error) {
+    const isDenied = isStoreError(error) && error.code === 'STORE_AUTH_REFUSED';
+    throw isDenied && !error.retriable ? joinDenied(joinLogin?.user, error.message) : error;
+  } finally {
+    asMember.close();
+    asUser.close();
   }
 }

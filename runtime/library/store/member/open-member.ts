@@ -16,7 +16,7 @@ import { adaptLogger } from '../../raft/adapt-logger';
 import { warnOfDefaultBootstrap, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
-import { askClusterId, join } from './join';
+import { addMember, askClusterId, join } from './join';
 import type { Failure, MemberHost } from './member-host';
 import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 
@@ -78,7 +78,8 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   try {
     // Not earlier: to the next start, a thread that was ended midway would look like a crash.
     signal?.throwIfAborted();
-    if (config.isJoining === true) await join(store, config, clock, signal);
+    const add = (): Promise<void> => addMember(config, { ...common, network: peers }, signal);
+    if (config.isJoining === true) await join(store, { ...config, add }, clock, signal);
     return store;
   } catch (error) {
     await store.close();

@@ -4,6 +4,7 @@ import {
   BOOLEAN,
   checkArgument,
   checkFields,
+  isOptions,
   SIGNAL,
   STRING,
   type Rule,
@@ -47,6 +48,8 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   id: NAME,
   members: { ...MEMBER_RULES.members, isRequired: false },
   join: BOOLEAN,
+  joinUser: STRING,
+  joinPassword: STRING,
   bootstrap: BOOLEAN,
   ...NETWORK_RULES,
   ...COMMON_RULES,
@@ -66,6 +69,7 @@ export async function planMember(
   askClusterId: () => Promise<string>,
 ): Promise<MemberPlan> {
   const { cluster = DEFAULT_CLUSTER, members, quotaBytes, join = false } = options;
+  const { joinUser: user, joinPassword: password = '' } = options;
   const directory = resolve(options.directory);
   const found = readMemberFile(directory);
   const mustExist = options.bootstrap === false && !join;
@@ -97,6 +101,7 @@ export async function planMember(
       isJoining: join,
       isLogCreationAllowed: !mustExist,
       isMutuallyAuthenticated: options.tls !== undefined,
+      joinLogin: user === undefined ? undefined : { user, password },
       raft: RAFT_PROFILES[options.profile ?? 'default'],
       historyKeptMs: historyKeptMsOf(options),
       // Progress keeps an idle watch within the history.
@@ -129,7 +134,14 @@ export function peerNetworkOf(
 
 /** Throws a `TypeError` that names the first wrong option. */
 export function checkOptions(options: DurableOptions): void {
+  // First, because the other messages show the value.
+  if (isOptions(options) && !['string', 'undefined'].includes(typeof options.joinPassword)) {
+    throw new TypeError(`${CALLER}: "joinPassword" must be a string`);
+  }
   checkFields(CALLER, options, RULES);
+  if ((options.joinUser === undefined) !== (options.joinPassword === undefined)) {
+    throw new TypeError(`${CALLER}: "joinUser" and "joinPassword" go together`);
+  }
   for (const [name, result] of Object.entries(IF_LEFT_OUT)) {
     if (!(name in options) || Reflect.get(options, name) !== undefined) continue;
     throw new TypeError(
@@ -147,7 +159,15 @@ export function checkOptions(options: DurableOptions): void {
     checkMembers(CALLER, { ...options, id: id ?? '', members });
     return;
   }
-  const names = ['join', 'tls', 'insecurePlaintext', 'listen', 'cluster', 'id'] as const;
+  const names = [
+    'join',
+    'joinUser',
+    'tls',
+    'insecurePlaintext',
+    'listen',
+    'cluster',
+    'id',
+  ] as const;
   const stray = names.find((name) => options[name] !== undefined);
   if (stray !== undefined) throw new TypeError(`${CALLER}: "${stray}" requires "members"`);
 }

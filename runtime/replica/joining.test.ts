@@ -1,0 +1,186 @@
+/** Real members with authentication and no peer certificates: who may join, and who is a peer. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import { WsNetwork } from '../../base/node';
+import type { Protocol } from '../../base/ports/network';
+import { encodeHello, type Hello } from '../../raft/transport/codec';
+import { CLOSE_CODES } from '../../raft/transport/hello';
+import { SCHEMA_VERSION } from '../../store/mvcc';
+import { Auth, KV } from '../../store/etcd/proto';
+import { memberOptions } from '../library/store/test-support';
+import type { NamedMember } from '../options';
+import { connectStore, openStore } from '../store-entry';
+import type { ReplicaPorts } from './ports';
+import type { RunningReplica, StartReplicaOptions } from './start-replica';
+import {
+  CLUSTER_ID,
+  etcdCaller,
+  newAuthority,
+  planMembers,
+  startMember,
+} from './test-support/real-members';
+
+const directory = t.testdir();
+const NEW_ID = '00000000000000ee';
+const denied = (message: RegExp) => ({ code: 'STORE_AUTH_REFUSED', message });
+const NO_USER = denied(/Cannot join the cluster: authentication is enabled.*--join-user.*joinUser/);
+
+/** Root has the password `ro:ot`, and eve no role. */
+async function enable(t: Test, { clientUrls, replica }: RunningReplica): Promise<void> {
+  const caller = etcdCaller(t, clientUrls ? new URL(clientUrls[0]!).host : replica.address);
+  await caller.ask(KV.put, { key: utf8('secret'), value: utf8('42') });
+  await caller.ask(Auth.userAdd, { name: 'root', password: 'ro:ot' });
+  await caller.ask(Auth.userAdd, { name: 'eve', password: 'eve' });
+  await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
+  await caller.ask(Auth.authEnable, {});
+}
+
+function starter(t: Test, folder: string, portsOf?: (address: string) => ReplicaPorts) {
+  return (
+    members: readonly NamedMember[],
+    index: number,
+    extra: Partial<StartReplicaOptions> = {},
+  ) => {
+    const { name, address } = members[index]!;
+    const network = portsOf ? { ports: portsOf(address) } : { insecurePlaintext: true };
+    return startMember(t, {
+      name,
+      dataDir: join(directory, folder),
+      members,
+      ...network,
+      ...extra,
+    });
+  };
+}
+
+async function secretAt({ replica }: RunningReplica): Promise<string> {
+  for (;;) {
+    const read = await replica.kv.get(utf8('secret')).catch((error: unknown) => {
+      if ((error as { retriable?: boolean }).retriable !== true) throw error;
+    });
+    if (read !== undefined) return Buffer.from(read.keyValue!.value).toString();
+  }
+}
+
+/** Adds `member` with the ID `NEW_ID`, and returns the list that it starts with. */
+async function add({ replica }: RunningReplica, member: NamedMember): Promise<NamedMember[]> {
+  const { members } = await replica.membership.memberAdd({ ...member, memberId: NEW_ID });
+  return members
+    .map(({ name, memberId, address }) => ({ name, memberId, address }))
+    .sort((a, b) => a.name.localeCompare(b.name));
+}
+
+t.test('openStore joins only as root, and needs no password afterwards', async (t) => {
+  const planned = await planMembers(2);
+  const first = await starter(t, 'library')(planned.slice(0, 1), 0);
+  await enable(t, first);
+  const members = Object.fromEntries(planned.map(({ name, address }) => [name, address]));
+  const options = { ...memberOptions(join(directory, 'library'), 'm1', members), join: true };
+  const as = (joinUser: string, joinPassword: string) =>
+    openStore({ ...options, joinUser, joinPassword });
+  await t.rejects(openStore(options), NO_USER);
+  await t.rejects(as('root', 'wrong'), denied(/Cannot join the cluster as root: .*password/));
+  await t.rejects(as('eve', 'eve'), denied(/as eve: .*permission denied/));
+  await t.rejects(openStore({ ...options, joinUser: 'root' }), /go together/);
+  await t.rejects(as('root', 1234 as never), /"joinPassword" must be a string$/);
+  t.equal((await first.replica.membership.memberList()).members.length, 1);
+
+  await (await as('root', 'ro:ot')).close();
+  await using again = await openStore(options);
+  await again.ready();
+  t.equal(String((await again.get('secret')).keyValue?.value), '42');
+  for (const file of readdirSync(options.directory, { recursive: true, withFileTypes: true })) {
+    if (!file.name.endsWith('.json')) continue;
+    t.notMatch(readFileSync(join(file.parentPath, file.name), 'utf8'), 'ro:ot');
+  }
+});
+
+const client = { listenUrls: ['http://127.0.0.1:0'] };
+
+for (const kind of ['shared', 'http', 'https', 'certified'] as const) {
+  t.test(`an added member starts on a peer port that is ${kind}`, async (t) => {
+    const { ca, ...pair } = await (await newAuthority(directory, kind))('peer');
+    const tls = { ...pair, ...(kind === 'certified' ? { ca } : { selfSignedDays: 365 }) };
+    const portsOf = (address: string): ReplicaPorts =>
+      kind === 'http'
+        ? { client, peer: { listenUrls: [`http://${address}`] } }
+        : { client, peer: { listenUrls: [`https://${address}`], tls } };
+    const start = starter(t, kind, kind === 'shared' ? undefined : portsOf);
+    const planned = await planMembers(2);
+    const first = await start(planned.slice(0, 1), 0);
+    await enable(t, first);
+    const members = await add(first, planned[1]!);
+    if (kind !== 'certified') {
+      const anonymous = await start(members, 1, { join: true });
+      await t.rejects(anonymous.ended!, NO_USER);
+      t.equal(anonymous.replica.kv.localRevision(), 1, 'it has received nothing');
+      await anonymous.close();
+    }
+    const joinUser = kind === 'certified' ? '' : 'root:ro:ot';
+    t.equal(await secretAt(await start(members, 1, { join: true, joinUser })), '42');
+  });
+}
+
+/** Sends one hello, and resolves with `accepted` or the reason for closing. */
+function greet(address: string, protocol: Protocol, hello: Hello) {
+  return new Promise((resolve) => {
+    const link = new WsNetwork({ security: { kind: 'plaintext' } }).dial(address, protocol, {
+      onOpen: () => link.send(encodeHello(hello)),
+      onFrame: () => {
+        resolve('accepted');
+        link.close(1000, 'done');
+      },
+      onClose: resolve,
+    });
+  });
+}
+
+t.test('a hello needs the log ID of a member, which only root is shown', async (t) => {
+  const planned = await planMembers(4);
+  const start = starter(t, 'hello');
+  const founders = planned.slice(0, 3);
+  const [first, second] = await Promise.all([start(founders, 0), start(founders, 1)]);
+  await enable(t, first);
+  await first.replica.kv.currentRevision();
+  const { address } = first.replica;
+  const listAs = async (user: string, password: string) => {
+    await using store = connectStore({
+      endpoints: [address],
+      insecurePlaintext: true,
+      user,
+      password,
+    });
+    return (await store.memberList()).members.toSorted((a, b) => a.name.localeCompare(b.name));
+  };
+  const [own, started, unstarted] = await listAs('root', 'ro:ot');
+  const shown = (await listAs('eve', 'eve'))[1]!.logId!;
+  const common = {
+    versionMin: 1,
+    versionMax: 1,
+    clusterId: CLUSTER_ID,
+    expectedPeerId: own!.memberId,
+  };
+  const hello = {
+    ...common,
+    logId: shown,
+    incarnation: 1,
+    storeSchema: SCHEMA_VERSION,
+    address: planned[3]!.address,
+  };
+  for (const protocol of ['raft', 'snapshot'] as const) {
+    for (const extra of [{}, { proof: ' ' }, { proof: 'made up' }]) {
+      const as = (memberId: string) => greet(address, protocol, { ...hello, ...extra, memberId });
+      t.match(await as(NEW_ID), { code: CLOSE_CODES.certificate }, 'a stranger');
+      t.match(await as(unstarted!.memberId), { code: CLOSE_CODES.unknownMember }, 'a late founder');
+      const refusal = await as(started!.memberId);
+      t.match(refusal, { code: CLOSE_CODES.otherLog }, 'a running member');
+      t.notMatch(JSON.stringify(refusal), started!.logId!);
+    }
+  }
+  t.equal(await secretAt(await start(founders, 2)), '42', 'the late founder, at its address');
+  await second.close();
+  const real = { ...hello, memberId: started!.memberId, logId: started!.logId! };
+  t.equal(await greet(address, 'raft', real), 'accepted', 'the control');
+});

@@ -1,0 +1,128 @@
+/**
+ * Keeps programs without a credential out of Raft, where authentication is enabled and peers have
+ * no certificates (S51).
+ *
+ * A member that has started before is recognized by its log ID, which every release sends and no
+ * client is shown. At its first contact a member needs a proof instead:
+ *
+ *   proof       ticket · space · signature
+ *   ticket      derived from the secret of the auth table. A new member asks for it, as root.
+ *   signature   by the sender's key, which another peer may have passed on. It admits a new leader
+ *               to a member that has missed a change of the secret.
+ */
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { PeerTransportOptions } from '../../../raft';
+import { peersOf } from '../../../raft/service';
+import { storeError } from '../../errors';
+import { askTicket, withLogin, type MemberKeys } from '../../wire';
+import type { ReplicaOptions } from '../replica-options';
+import type { ReplicaState } from '../replica-state';
+
+type PeerAdmission = NonNullable<PeerTransportOptions['admission']>;
+type Hello = Parameters<PeerAdmission['judge']>[0];
+
+/** A login costs a bcrypt hash, and the response needs a leader. */
+const TICKET_TIMEOUT_MS = 10_000;
+
+/** Of peers that were removed, or that this member does not list yet. */
+const UNLISTED_KEPT = 16;
+
+/** What an admission reads, and how it stops its member. */
+interface AdmissionParts {
+  readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock'>;
+  readonly state: Pick<ReplicaState, 'auth' | 'members' | 'applied'>;
+  readonly keys: MemberKeys;
+  readonly fail: (error: unknown) => void;
+}
+
+/** Both sides of a first contact: it checks the proofs of others, and gets this member's. */
+export class MemberAdmission implements PeerAdmission {
+  readonly #parts: AdmissionParts;
+  readonly #signature: string;
+  /** The last accepted hello of each peer. The transport forgets it if the table changes. */
+  readonly #accepted = new Map<string, { readonly logId: string; readonly isOld: boolean }>();
+  #granted: string | undefined;
+  #isAsking = false;
+
+  constructor(parts: AdmissionParts) {
+    this.#parts = parts;
+    this.#signature = parts.keys.sign(helloText(parts.options.config.memberId));
+  }
+
+  proof(): string {
+    const { options, state, keys } = this.#parts;
+    const { memberId } = options.config;
+    // While a new member replays the log, its own secret may be a former one.
+    const isRecorded = (state.members().members.get(memberId)?.logId ?? NO_ID) !== NO_ID;
+    const granted = isRecorded ? undefined : this.#granted;
+    return `${granted ?? keys.ticket(memberId, state.auth()) ?? ''} ${this.#signature}`;
+  }
+
+  judge(hello: Hello, isDialled: boolean): ReturnType<PeerAdmission['judge']> {
+    const { options, state, keys } = this.#parts;
+    const { memberId, logId, proof = '' } = hello;
+    const { isMutuallyAuthenticated = false, hasCertifiedPeers = false } = options.config;
+    if (isMutuallyAuthenticated || hasCertifiedPeers || !state.auth().isEnabled) return 'admitted';
+    if (this.#accepted.get(memberId)?.logId === logId || this.#hasOldPeer()) return 'admitted';
+    const [ticket = '', signature = ''] = proof.split(' ');
+    if (keys.isTicket(ticket, memberId, state.auth())) return 'admitted';
+    if (keys.isSigned(helloText(memberId), signature)) return 'admitted';
+    // Only a founder votes before its first contact. It was listed before there were users.
+    if (!state.applied().confState.voters.includes(memberId)) return 'unproven';
+    return isDialled ? 'admitted' : 'undialled';
+  }
+
+  onAccepted({ memberId, logId, proof }: Hello): void {
+    this.#accepted.set(memberId, { logId, isOld: proof === undefined });
+    const listed = this.#peerIds();
+    const unlisted = [...this.#accepted.keys()].filter((id) => !listed.includes(id));
+    for (const id of unlisted.slice(0, -UNLISTED_KEPT)) this.#accepted.delete(id);
+  }
+
+  onUnproven(address: string): boolean {
+    const { options, state, fail } = this.#parts;
+    // There, the rejection concerns the certificate.
+    if (options.config.isMutuallyAuthenticated === true) return false;
+    const isNew = state.applied().index === 0;
+    if (!isNew && options.config.joinLogin === undefined) return false;
+    if (!this.#isAsking) this.#ask(address).catch(fail);
+    return true;
+  }
+
+  /** Also without a login: the response tells a denial from a peer that lags. */
+  async #ask(address: string): Promise<void> {
+    this.#isAsking = true;
+    const { config, network, clock } = this.#parts.options;
+    const edges = { network: withLogin(network, config.joinLogin ?? {}), clock };
+    const { ticket, denial } = await askTicket(edges, address, config.memberId, TICKET_TIMEOUT_MS);
+    this.#isAsking = false;
+    this.#granted = ticket ?? this.#granted;
+    if (denial !== undefined && this.#parts.state.applied().index === 0) {
+      throw joinDenied(config.joinLogin?.user, denial);
+    }
+  }
+
+  /** Releases up to 0.5.0 have no proof, and admit any program themselves. */
+  #hasOldPeer(): boolean {
+    return this.#peerIds().some((id) => this.#accepted.get(id)?.isOld === true);
+  }
+
+  #peerIds(): readonly string[] {
+    const { options, state } = this.#parts;
+    return peersOf(state.members(), options.config.peers).map(({ id }) => id);
+  }
+}
+
+/** The error of a member that may not join, because of `denial`. */
+export function joinDenied(user: string | undefined, denial: string): Error {
+  const cause = user === undefined ? 'authentication is enabled' : denial;
+  return storeError(
+    'STORE_AUTH_REFUSED',
+    `Cannot join the cluster${user === undefined ? '' : ` as ${user}`}: ${cause}. Name a user with ` +
+      'the root role: pass --join-user NAME:PASSWORD, or "joinUser" and "joinPassword" to openStore.',
+  );
+}
+
+function helloText(memberId: string): string {
+  return `hello ${memberId}`;
+}
