@@ -37,7 +37,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
         new: `    if (found === undefined) {`,
       },
     ],
-    killers: [test('store/replica/maintenance/upkeep')],
+    killers: [test('store/replica/maintenance/member-jobs')],
   },
   {
     name: 'LevelDB opens tables that nobody has checked',

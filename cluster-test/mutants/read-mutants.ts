@@ -122,7 +122,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
         file: 'store/replica/replicated-store.ts',
         old: `    return this.#read(options, ({ ranges }) => ranges.get(key, options.revision));`,
         new:
-          `    const { ranges } = this.#options.state;\n` +
+          `    const { ranges } = this.#options.state.current;\n` +
           `    return this.#read(options, () => ranges.get(key, options.revision));`,
       },
     ],

@@ -36,7 +36,7 @@ const OF_STATE: readonly Row[] = [
   [
     'the provisional fold stays in meta.flushed',
     'store/state/sweep/sweeper.ts',
-    `    if (refolded !== undefined) await flush();`,
+    `    if (refolded !== undefined) await flusher.request();`,
     ``,
   ],
   ['an export numbers a begun range from its start', VIEW, `isBegun ? sweeps`, `!isBegun ? sweeps`],
@@ -49,7 +49,6 @@ const OF_STATE: readonly Row[] = [
     ``,
   ],
   ['results do not end a batch', 'store/state/apply/evaluate.ts', `state.readBytes += `, `void `],
-  ['every scrub is aborted', 'store/state/reclaimer.ts', `this.scrub?.isRetry === true`, `false`],
 ];
 
 const LAG = 'store/state/apply/engine-lag.ts';
@@ -108,6 +107,13 @@ const OF_COMPARISON: Row = [
   `const OLDEST_KEPT = 0;`,
 ];
 
+const SCHEDULE = 'store/replica/maintenance/schedule.ts';
+
+const OF_JOBS: readonly Row[] = [
+  ['every scrub is aborted', SCHEDULE, `, hurriesRetry: true }`, ` }`],
+  ['reclaiming falls behind', SCHEDULE, `, waitsFor: ['sweepReclaim']`, ``],
+];
+
 const OF_CONTINUOUS: readonly Row[] = [
   [
     'space is reclaimed only without sweeps',
@@ -160,6 +166,7 @@ export const SWEEP_MUTANTS: readonly Mutant[] = [
   ...OF_STATE.map((row) => mutantOf(row, SWEEP)),
   ...OF_BATCHES.map((row) => mutantOf(row, test('store/state/apply/engine-lag'))),
   mutantOf(OF_COMPARISON, test('store/replica/maintenance/state-comparison')),
+  ...OF_JOBS.map((row) => mutantOf(row, test('store/replica/maintenance/state-jobs'))),
   ...OF_CLUSTER.map((row) => mutantOf(row, CLUSTER)),
   ...OF_CONTINUOUS.map((row) => mutantOf(row, test('store/replica/continuous-deletes'))),
   {

@@ -65,9 +65,7 @@ async function applyLog(copy: OfflineMember, state: StateStore): Promise<void> {
         `${location}/wal away.`,
     );
   }
-  const stateMachine = new Applier(state, () => undefined);
-  // Compaction in the background would make the snapshot depend on timing.
-  stateMachine.stop();
+  const stateMachine = new Applier({ current: state });
   await applyWholeLog({ stateMachine, wal, initialVoters: [] }).finally(() => wal.close());
 }
 

@@ -11,7 +11,6 @@ import { RealClock, RealDisk } from '../../base/node';
 import { engineConformance } from './conformance';
 import { openLevelEngine } from './level-engine';
 import { fileName, LevelFiles } from './level-files';
-import { showsMergeBacklog } from './level-stats';
 import { MemoryEngine } from './memory-engine';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-engine-'));
@@ -199,7 +198,10 @@ t.test("a reclaim's flush ends before its merges, even if nothing more is writte
     t.notOk(existsSync(join(directory, old)), 'the old log is gone');
     endMerges();
   };
-  await engine.reclaim({ start: utf8('a') }, () => undefined, onFlushed);
+  await engine.reclaim(
+    { start: utf8('a') },
+    { runFlush: (flush) => flush(() => undefined).then(onFlushed) },
+  );
   await engine.close();
 });
 
@@ -268,22 +270,12 @@ t.test('LevelDB keeps the space of what was deleted until it is reclaimed', asyn
   await engine.flush();
   const full = await engine.sizeBytes();
   t.ok(full > 4_000_000, `${full}`);
+  t.equal(await engine.pieceBytes(), full / 64, 'no merge is behind');
   const deletion = engine.batch();
   for (const key of keys) deletion.delete(key);
   await deletion.write();
   t.ok((await engine.sizeBytes()) >= full);
   await engine.reclaim({ start: utf8('k') });
   t.ok((await engine.sizeBytes()) < 100_000);
-  await engine.close();
-});
-
-t.test("a merge backlog shows in the size of LevelDB's level 1", async (t) => {
-  const stats = (...rows: string[]) =>
-    ['Level  Files Size(MB) Time(sec) Read(MB) Write(MB)', '-----', ...rows].join('\n');
-  t.ok(showsMergeBacklog(stats('  0        1       16   0 0 0', '  1       20       41   0 0 0')));
-  t.notOk(showsMergeBacklog(stats('  1       40        9   90 90 90', '  2    1    99   0 0 0')));
-  t.notOk(showsMergeBacklog(stats('  0        1       64   90 90 90')));
-  const engine = await openLevelEngine({ directory: freshDirectory() });
-  t.notOk(engine.hasMergeBacklog());
   await engine.close();
 });

@@ -64,6 +64,19 @@ export interface EngineBatch {
   tryWrite?(): boolean;
 }
 
+/** See {@link KvEngine.flush}. */
+export type Flush = (onRoom?: () => void) => Promise<void>;
+
+/** Options of {@link KvEngine.reclaim}. */
+export interface ReclaimOptions {
+  /** About how much of the range each piece covers on disk. */
+  readonly pieceBytes?: number | undefined;
+  /** Ends the work before the next piece. */
+  readonly isCanceled?: () => boolean;
+  /** Each piece begins with a flush, which this runs when the owner has no write in flight. */
+  readonly runFlush?: (flush: Flush, piece: EngineRange) => Promise<void>;
+}
+
 /** An ordered map of byte strings. It has a single writer, and reads may run concurrently. */
 export interface KvEngine {
   /** For messages: the directory, or a name. */
@@ -75,8 +88,6 @@ export interface KvEngine {
   readonly unflushedBytes: number;
   /** Set while a flush would have to wait for a merge, and resolves after that. Writes go on. */
   readonly flushBlocker?: Promise<void> | undefined;
-  /** Whether its own merges lag behind the writes. A {@link KvEngine.reclaim} would delay them. */
-  hasMergeBacklog(): boolean;
   /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined;
   /** Values in the order of the keys. */
@@ -95,20 +106,18 @@ export interface KvEngine {
    */
   flush(onRoom?: () => void): Promise<void>;
   /**
-   * A {@link KvEngine.flush} that also frees the space of deleted and overwritten data in a range,
-   * except what snapshots pin. Takes as long as rewriting the range. If the flush ends before
-   * that, it calls `onFlushed`, and other flushes may follow.
+   * Frees the space of deleted and overwritten data in a range, except what snapshots pin. Takes as
+   * long as rewriting the range. Other flushes may run between those of its pieces.
    */
-  reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void>;
-  /** Cuts a range into consecutive pieces that take about `bytes` each on disk. */
-  split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]>;
+  reclaim(range: EngineRange, options?: ReclaimOptions): Promise<void>;
+  /** The least size of a range that is worth a {@link KvEngine.reclaim} now. */
+  pieceBytes(): Promise<number>;
   /**
    * Verifies the engine's files in the background, and fails with `STORE_CORRUPT` on corruption
-   * that reads would miss. Calls `pause` after each piece, and resolves with the bytes read.
+   * that reads would miss. Calls `pause` after each piece, and resolves with the bytes read. `used`
+   * covers those that were read or merged since the last such call, which must have ended.
    */
-  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
-  /** The same for the files that were read or merged since the last call. One call at a time. */
-  checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
+  checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number>;
   /** The approximate storage size. That of a range may lack the writes since the last flush. */
   sizeBytes(range?: EngineRange): Promise<number>;
   /** May be called twice. Does not flush. */

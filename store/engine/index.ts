@@ -13,6 +13,7 @@ export {
   type EngineIterator,
   type EngineRange,
   type EngineSnapshot,
+  type Flush,
   type KvEngine,
 } from './engine';
 export type { EngineHome } from './engine-home';

@@ -22,16 +22,17 @@ import type {
   EngineReadOptions,
   EngineSnapshot,
   KvEngine,
+  ReclaimOptions,
 } from './engine';
 import { LevelCursor } from './level-cursor';
 import { noNewLog, openError, readError } from './level-errors';
 import { LevelGuard } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
-import { LevelManifest, splitAtTables } from './level-manifest';
+import { LevelManifest } from './level-manifest';
 import { prepareLevelFiles, type PrepareOptions } from './level-prepare';
+import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
 import { LevelSnapshots } from './level-snapshots';
 import { repairSplitKeys } from './level-split-keys';
-import { showsMergeBacklog } from './level-stats';
 import { NativeGarbage } from './native-garbage';
 import { tableBytesFor } from './table-size';
 
@@ -130,6 +131,7 @@ class LevelEngine implements OpenedLevel {
   readonly #options: LevelEngineOptions;
   readonly #guard: LevelGuard | undefined;
   readonly #snapshots: LevelSnapshots;
+  readonly #reclaimed: ReclaimedLevel;
   readonly #compactions = new Set<Promise<void>>();
   readonly #garbage = new NativeGarbage();
   #unflushedBytes = 0;
@@ -146,6 +148,13 @@ class LevelEngine implements OpenedLevel {
     this.#options = options;
     this.#snapshots = new LevelSnapshots(database);
     this.#guard = options.files && new LevelGuard(options.files, options.openFilesLimit);
+    this.#reclaimed = {
+      clock: options.clock,
+      stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
+      sizeBytes: () => this.sizeBytes(),
+      tables: async () => (await options.files?.tables())?.values() ?? [],
+      flush: (range, onRoom) => this.#flush(range, onRoom),
+    };
   }
 
   get location(): string {
@@ -271,18 +280,12 @@ class LevelEngine implements OpenedLevel {
     await this.#flush({ start: EMPTY_RANGE_KEY, end: EMPTY_RANGE_KEY }, onRoom);
   }
 
-  hasMergeBacklog(): boolean {
-    return showsMergeBacklog(this.#unlessClosed(() => this.#database.getProperty('leveldb.stats')));
+  reclaim(range: EngineRange, options: ReclaimOptions = {}): Promise<void> {
+    return reclaimInPieces(this.#reclaimed, range, options);
   }
 
-  async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {
-    const { compacted } = await this.#flush(range, onRoom);
-    onFlushed?.();
-    await compacted;
-  }
-
-  async split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]> {
-    return splitAtTables(range, (await this.#options.files?.tables())?.values() ?? [], bytes);
+  pieceBytes(): Promise<number> {
+    return pieceBytesOf(this.#reclaimed);
   }
 
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
@@ -351,12 +354,8 @@ class LevelEngine implements OpenedLevel {
     await Promise.race([compacted, poll()]).finally(() => stop.abort());
   }
 
-  async checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
-    return (await this.#options.files?.check(pause)) ?? 0;
-  }
-
-  async checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
-    return (await this.#guard?.check(pause)) ?? 0;
+  async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {
+    return (await (scope === 'all' ? this.#options.files : this.#guard)?.check(pause)) ?? 0;
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {

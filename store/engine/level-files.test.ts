@@ -201,7 +201,7 @@ async function withHiddenUpdate(directory: string, wasChecked: boolean): Promise
   await write(engine, [['m-key', utf8('new')]]);
   // Unlike a get, a scan leaves no block in LevelDB's cache.
   if (wasChecked) await readAll(engine, { start: utf8('m') });
-  await engine.checkUsedFiles(noPause);
+  await engine.checkFiles(noPause, 'used');
   const path = join(root, directory, (await namesIn(directory, /\.ldb$/)).at(-1)!);
   const table = await readFile(path);
   table.write('m-kex', table.indexOf('m-key'));
@@ -228,10 +228,10 @@ t.test('a table that is corrupted while open is found by the check after its use
   for (const { name, use, wasChecked } of cases) {
     const engine = await withHiddenUpdate(`used-${name}`, wasChecked);
     for (let i = 0; i < 600; i++) engine.getSync(utf8('a'));
-    t.ok((await engine.checkUsedFiles(noPause)) > 0, 'only the table that was read is checked');
-    t.equal(await engine.checkUsedFiles(noPause), 0, 'an idle engine checks nothing');
+    t.ok((await engine.checkFiles(noPause, 'used')) > 0, 'only the table that was read is checked');
+    t.equal(await engine.checkFiles(noPause, 'used'), 0, 'an idle engine checks nothing');
     await use(engine);
-    await t.rejects(engine.checkUsedFiles(noPause), { code: 'STORE_CORRUPT' }, name);
+    await t.rejects(engine.checkFiles(noPause, 'used'), { code: 'STORE_CORRUPT' }, name);
     await engine.close();
   }
 });
@@ -256,11 +256,11 @@ t.test('merged tables are checked without pauses, since they still take space', 
   const engine = await open('merged');
   for (const value of 'ab') {
     await write(engine, [['key', utf8(value)]]);
-    await engine.checkUsedFiles(noPause);
+    await engine.checkFiles(noPause, 'used');
     await engine.reclaim({ start: utf8('') });
   }
   const pause = t.captureFn(noPause);
-  t.ok((await engine.checkUsedFiles(pause)) > 0);
+  t.ok((await engine.checkFiles(pause, 'used')) > 0);
   t.same(new Set(pause.args().flat()), new Set([0]));
   await engine.close();
 });
@@ -295,21 +295,21 @@ t.test('open tables are released when descriptors run out, and at close', async 
     await write(engine, [[key, new SeededRandom(key).bytes(1_100_000)]]);
   }
   await engine.reclaim({ start: utf8('') });
-  await engine.checkUsedFiles(noPause);
+  await engine.checkFiles(noPause, 'used');
   t.equal(openFiles, 2);
 
   engine.getSync(utf8('a'));
   available = 2;
-  await t.rejects(engine.checkUsedFiles(noPause), { code: 'EMFILE' });
+  await t.rejects(engine.checkFiles(noPause, 'used'), { code: 'EMFILE' });
   t.equal(openFiles, 1, 'also when connections took the last one');
-  t.ok((await engine.checkUsedFiles(noPause)) > 0, 'the read is checked later');
+  t.ok((await engine.checkFiles(noPause, 'used')) > 0, 'the read is checked later');
   await engine.close();
   t.equal(openFiles, 0);
 
   available = 12;
   const directory = join(root, 'limited');
   const again = await openLevelEngine({ directory, files, openFilesLimit: available });
-  await again.checkUsedFiles(noPause);
+  await again.checkFiles(noPause, 'used');
   t.equal(openFiles, 3, 'a quarter of a known limit');
   await again.close();
 });

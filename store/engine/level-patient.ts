@@ -19,7 +19,9 @@ import type {
   EngineRange,
   EngineReadOptions,
   EngineSnapshot,
+  Flush,
   KvEngine,
+  ReclaimOptions,
 } from './engine';
 import type { ShortageHandler } from './engine-home';
 import type { OpenedLevel } from './level-engine';
@@ -105,10 +107,6 @@ export class PatientEngine implements KvEngine {
     return this.#postponed ?? this.#current.engine.flushBlocker;
   }
 
-  hasMergeBacklog(): boolean {
-    return this.#current.engine.hasMergeBacklog();
-  }
-
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
     const held = heldOf(options);
     if (held === undefined) return this.#current.engine.getSync(key);
@@ -177,33 +175,26 @@ export class PatientEngine implements KvEngine {
     return this.#flush(this.#patience, (engine, resume) => engine.flush(resume), onRoom);
   }
 
-  async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {
-    const patience = this.#patience;
-    if (patience === undefined) return this.#current.engine.reclaim(range, onRoom, onFlushed);
-    const { headroom, handler } = patience;
-    // A merge needs space before it frees any.
-    while (!((await headroom.fitsFlush()) && headroom.low === undefined)) {
-      await this.flush(onRoom);
-      if (handler.signal.aborted) return;
-      await this.#postpone(headroom.low);
-    }
-    return this.#flush(
-      patience,
-      (engine, resume) => engine.reclaim(range, resume, onFlushed),
-      onRoom,
+  /** Starts again if the database is replaced, so that the failed one can be removed. */
+  async reclaim(range: EngineRange, options: ReclaimOptions = {}): Promise<void> {
+    const database = this.#current;
+    const { runFlush = (flush: Flush) => flush(), isCanceled = () => false } = options;
+    await this.#use((engine) =>
+      engine.reclaim(range, {
+        ...options,
+        isCanceled: () => database !== this.#current || isCanceled(),
+        runFlush: (flush, piece) => runFlush((onRoom) => this.#merge(engine, flush, onRoom), piece),
+      }),
     );
+    if (database !== this.#current && !isCanceled()) await this.reclaim(range, options);
   }
 
-  split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]> {
-    return this.#use((engine) => engine.split(range, bytes));
+  pieceBytes(): Promise<number> {
+    return this.#use((engine) => engine.pieceBytes());
   }
 
-  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
-    return this.#use((engine) => engine.checkFiles(pause));
-  }
-
-  checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
-    return this.#use((engine) => engine.checkUsedFiles(pause));
+  checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number> {
+    return this.#use((engine) => engine.checkFiles(pause, scope));
   }
 
   sizeBytes(range?: EngineRange): Promise<number> {
@@ -215,6 +206,23 @@ export class PatientEngine implements KvEngine {
     await Promise.allSettled([this.#writes.idle()]);
     await Promise.all([...this.#failed.keys()].map((database) => this.#discard(database)));
     await this.#current.engine.close();
+  }
+
+  /** Runs the flush that begins a piece of `owner`. A merge needs space before it frees any. */
+  async #merge(owner: KvEngine, flush: Flush, onRoom?: () => void): Promise<void> {
+    const patience = this.#patience;
+    if (patience === undefined) return flush(onRoom);
+    const { headroom, handler } = patience;
+    while (!((await headroom.fitsFlush()) && headroom.low === undefined)) {
+      await this.flush(onRoom);
+      if (handler.signal.aborted) return;
+      await this.#postpone(headroom.low);
+    }
+    return this.#flush(
+      patience,
+      (engine, resume) => (engine === owner ? flush(resume) : engine.flush(resume)),
+      onRoom,
+    );
   }
 
   /** A flush that does not fit lets writes pass while it waits. */

@@ -15,6 +15,7 @@ import type {
   EngineReadOptions,
   EngineSnapshot,
   KvEngine,
+  ReclaimOptions,
 } from './engine';
 
 type Pairs = OrderedMap<Uint8Array, Uint8Array>;
@@ -227,25 +228,17 @@ export class MemoryEngine implements KvEngine {
     await this.#wait('flush');
   }
 
-  hasMergeBacklog(): boolean {
-    return false;
-  }
-
   /** Only flushes: deleted data takes no memory. */
-  reclaim(_range: EngineRange, onRoom?: () => void): Promise<void> {
-    return this.flush(onRoom);
+  reclaim(range: EngineRange, { runFlush }: ReclaimOptions = {}): Promise<void> {
+    return runFlush?.((onRoom) => this.flush(onRoom), range) ?? this.flush();
   }
 
-  split(range: EngineRange): Promise<readonly EngineRange[]> {
-    return Promise.resolve([range]);
+  pieceBytes(): Promise<number> {
+    return Promise.resolve(0);
   }
 
   /** A no-op: there are no files. */
   checkFiles(): Promise<number> {
-    return Promise.resolve(0);
-  }
-
-  checkUsedFiles(): Promise<number> {
     return Promise.resolve(0);
   }
 

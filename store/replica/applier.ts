@@ -19,9 +19,8 @@ import { mark } from '../../base/mark';
 import { decodeFencedProposal } from '../../raft/service';
 import { decodeCommand, type Command } from '../command';
 import { storeError } from '../errors';
-import type { Revision } from '../kv';
 import type { BatchResult, StateEntry } from '../state';
-import type { ServedState, StateSnapshots } from './replica-state';
+import { ReplicaState, type ServedState } from './replica-state';
 
 /** Is notified of each applied batch, in the turn in which reads begin to see it. */
 export interface ApplyListener {
@@ -42,34 +41,17 @@ export interface ApplyListener {
   onInstalled(index: number, term: number): void;
 }
 
-/**
- * The changes removed between two applies, at 10 µs each: twice as many as were applied meanwhile.
- * Removal therefore outpaces the backlog, and small applies do not wait for large slices.
- */
-const COMPACT_SLICE = { changesMin: 100, changesMax: 500, perChangeApplied: 2 } as const;
-
 /** Applies what Raft commits. */
 export class Applier implements AnyStateMachine {
   readonly #state: ServedState;
-  readonly #snapshots: StateSnapshots | undefined;
+  /** A store without peers has none, and takes no snapshots. */
+  readonly #replica: ReplicaState | undefined;
   #listener: ApplyListener | undefined;
-  readonly #fail: (error: unknown) => void;
-  #compacted: Revision;
-  /** Earlier compactions may have left records to remove. */
-  #isCompactionDue = false;
-  #isCompacting = false;
-  #changesSinceSlice = 0;
   readonly #stop = new AbortController();
 
-  /**
-   * `fail` receives fatal errors that occur outside `apply` (R95). A store without peers has no
-   * `snapshots`.
-   */
-  constructor(state: ServedState, fail: (error: unknown) => void, snapshots?: StateSnapshots) {
+  constructor(state: ServedState) {
     this.#state = state;
-    this.#snapshots = snapshots;
-    this.#fail = fail;
-    this.#compacted = state.compactRevision();
+    this.#replica = state instanceof ReplicaState ? state : undefined;
   }
 
   /** Sets the listener, which can only be constructed after the applier. */
@@ -79,15 +61,15 @@ export class Applier implements AnyStateMachine {
 
   applied(): AppliedState {
     // The state stores the same values, without Raft's branded types.
-    return this.#state.applied() as unknown as AppliedState;
+    return this.#state.current.applied() as unknown as AppliedState;
   }
 
   durableAppliedIndex(): Index {
-    return this.#state.durableAppliedIndex() as Index;
+    return this.#state.current.durableAppliedIndex() as Index;
   }
 
   apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined {
-    const outcome = this.#state.apply(entries.map(decode), confState);
+    const outcome = (this.#replica ?? this.#state.current).apply(entries.map(decode), confState);
     return outcome instanceof Promise ? outcome.then(() => undefined) : undefined;
   }
 
@@ -97,7 +79,6 @@ export class Applier implements AnyStateMachine {
     const listener = this.#listener;
     assert(listener !== undefined, 'a member that applies has a listener');
     listener.onOutcome(outcome);
-    for (const { events } of outcome.changes) this.#changesSinceSlice += events.length;
     for (let i = 0; i < entries.length; i++) {
       const { command, fencedOut } = entries[i] as StateEntry;
       const result = results[i];
@@ -109,7 +90,6 @@ export class Applier implements AnyStateMachine {
     // After the results, so that an earlier term's command in this batch is not taken as lost.
     listener.onTerm((entries.at(-1) as StateEntry).term);
     listener.onApplied(outcome.appliedIndex);
-    this.#compactLater();
   }
 
   /** Fails after a stop, so that reading a large delete does not delay the shutdown. */
@@ -122,64 +102,21 @@ export class Applier implements AnyStateMachine {
   }
 
   install(meta: SnapshotMeta): Promise<void> {
-    return this.#source().install(meta, () => {
-      this.#listener?.onInstalled(meta.index, meta.term);
-      this.#isCompactionDue = true;
-      this.#compactLater();
-    });
+    return this.#source().install(meta, () => this.#listener?.onInstalled(meta.index, meta.term));
   }
 
   installed(): Promise<void> {
     return this.#source().installed();
   }
 
-  /** Resumes a physical compaction that a restart interrupted. */
-  start(): void {
-    this.#isCompactionDue = true;
-    this.#compactLater();
-  }
-
-  /** Stops physical compaction. Applies still work. */
+  /** Ends the snapshots that are being taken. Applies still work. */
   stop(): void {
     this.#stop.abort();
   }
 
-  #source(): StateSnapshots {
-    assert(this.#snapshots !== undefined, 'snapshots are for members that have peers');
-    return this.#snapshots;
-  }
-
-  /** Sweeps, and removes what compaction allows, in slices so that no apply waits for long. */
-  #compactLater(): void {
-    const target = this.#state.compactRevision();
-    if (this.#isCompacting || this.#stop.signal.aborted) return;
-    const isDue = this.#isCompactionDue || this.#state.sweeper.isDue;
-    if (!isDue && target <= this.#compacted) return;
-    this.#isCompactionDue = false;
-    this.#isCompacting = true;
-    this.#compact().then(
-      () => {
-        this.#isCompacting = false;
-        this.#compacted = target;
-        this.#compactLater();
-      },
-      (error: unknown) => this.#fail(error),
-    );
-  }
-
-  async #compact(): Promise<void> {
-    let isMore = true;
-    while (isMore && !this.#stop.signal.aborted) {
-      // Slices share the state's queue, so an apply that arrives meanwhile runs before the next.
-      isMore = await this.#state.compactSlice(this.#nextSlice());
-    }
-  }
-
-  #nextSlice(): number {
-    const { changesMin, changesMax, perChangeApplied } = COMPACT_SLICE;
-    const wanted = perChangeApplied * this.#changesSinceSlice;
-    this.#changesSinceSlice = 0;
-    return Math.min(Math.max(wanted, changesMin), changesMax);
+  #source(): ReplicaState {
+    assert(this.#replica !== undefined, 'snapshots are for members that have peers');
+    return this.#replica;
   }
 }
 

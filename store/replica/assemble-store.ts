@@ -13,13 +13,14 @@ import { SESSIONS_MAX } from '../mvcc';
 import type { Applier } from './applier';
 import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
-import { CountKeeper } from './maintenance/count-keeper';
+import { Scheduler } from './maintenance/scheduler';
+import { stateJobs } from './maintenance/state-jobs';
 import { LeaseKeeper } from './leases/lease-keeper';
 import { createError } from './proposals/create-error';
 import { PendingProposals } from './proposals/pending-proposals';
 import { requestLimitsOf } from './proposals/request-limits';
 import { RestartCatchUp, type LogPosition } from './recovery/restart-catch-up';
-import type { ServedState } from './replica-state';
+import { following, type ServedState } from './replica-state';
 import { ReplicatedStore, type AskLeader } from './replicated-store';
 import { SnapshotReadings } from './snapshots/snapshot-readings';
 
@@ -83,6 +84,8 @@ export interface StoreLoad {
 /** A store with the controls that only its owner uses. */
 export interface AssembledStore {
   readonly store: ReplicatedStore;
+  /** Runs the store's maintenance. The owner may add jobs. */
+  readonly scheduler: Scheduler;
   /** Replicates a command that this member itself issues. */
   submit(body: CommandBody): Promise<CommandResult>;
   /** Messages to this member were dropped. */
@@ -102,24 +105,28 @@ export function requestDeadlineMs(electionTimeoutMs: number): number {
 
 /** Creates and connects the store's parts, and starts its background work. */
 export function assembleStore(options: AssemblyOptions): AssembledStore {
-  const { state, applier, proposer, clock, memberId, incarnation, electionTimeoutMs } = options;
+  const { state, proposer, clock, memberId, incarnation, electionTimeoutMs } = options;
   const { fail } = options;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
   const requests = { proposer, clock, deadlineMs };
   const proposals = new PendingProposals({ ...requests, memberId, incarnation });
   const reads = new LinearizableRead({
     ...requests,
-    appliedIndex: () => state.applied().index,
+    appliedIndex: () => state.current.applied().index,
     roundTimeoutMs: electionTimeoutMs,
     createError,
   });
-  const restart = new RestartCatchUp(clock, state.applied(), options.logEnd ?? state.applied());
+  const restart = new RestartCatchUp(
+    clock,
+    state.current.applied(),
+    options.logEnd ?? state.current.applied(),
+  );
   const feed = makeFeed(options);
   const leases = makeLeases(options, { reads, proposals, deadlineMs });
   const membership = options.membership((body) => proposals.submit(body));
   const readings = new SnapshotReadings({
     clock,
-    exportState: (content) => state.export(content),
+    exportState: (content) => state.current.export(content),
     onDamage: (error) => options.onDamage?.(error),
   });
   const store = new ReplicatedStore({
@@ -141,12 +148,13 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
     limits: requestLimitsOf(options.limits),
   });
-  const counts = new CountKeeper({ clock, counter: () => state.counter, fail });
-  attach(options, { proposals, reads, restart, feed, leases, counts });
+  const scheduler = new Scheduler({ clock, random: options.random.fork('maintenance'), fail });
+  attach(options, { proposals, reads, restart, feed, leases, scheduler });
   const compactor = compactorOf(options, store);
-  applier.start();
+  scheduler.add(stateJobs(state));
   return {
     store,
+    scheduler,
     submit: (body) => proposals.submit(body),
     messagesLost: (id) => proposals.messagesLost(id),
     load: () => loadOf(proposals, feed),
@@ -156,7 +164,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     },
     stop: () => {
       compactor?.stop();
-      counts.stop();
+      scheduler.stop();
       leases.stop();
       proposals.stop();
       reads.stop();
@@ -169,7 +177,13 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
 
 function makeFeed({ state, clock, random, watchProgressMs, fail }: AssemblyOptions): WatchFeed {
   const progressMs = watchProgressMs ?? WATCH_PROGRESS_MS;
-  return new WatchFeed({ state, clock, random: random.fork('progress'), progressMs, fail });
+  return new WatchFeed({
+    state: following(state),
+    clock,
+    random: random.fork('progress'),
+    progressMs,
+    fail,
+  });
 }
 
 function loadOf(proposals: PendingProposals, feed: WatchFeed): StoreLoad {
@@ -198,8 +212,8 @@ function makeLeases(
     electionTimeoutMs,
     checkpointMs: options.leaseCheckpointMs ?? LEASE_CHECKPOINT_MS,
     deadlineMs,
-    leases: () => state.leases(),
-    revision: () => state.revision(),
+    leases: () => state.current.leases(),
+    revision: () => state.current.revision(),
     confirm: () => reads.confirm(),
     submit: (body, onlyInTerm) => proposals.submit(body, { onlyInTerm }),
     isDiskStuck: () => options.isDiskStuck?.() ?? false,
@@ -215,11 +229,11 @@ function attach(
     readonly restart: RestartCatchUp;
     readonly feed: WatchFeed;
     readonly leases: LeaseKeeper;
-    readonly counts: CountKeeper;
+    readonly scheduler: Scheduler;
   },
 ): void {
   const { applier, memberId, incarnation } = options;
-  const { proposals, reads, restart, feed, leases, counts } = parts;
+  const { proposals, reads, restart, feed, leases, scheduler } = parts;
   applier.attach({
     onOutcome: (outcome) => feed.publish(outcome),
     onCommand: (command, result) => {
@@ -237,9 +251,9 @@ function attach(
       leases.termApplied(term);
     },
     onApplied: (index) => {
-      if (restart.pending !== undefined) restart.applied(options.state.applied());
+      if (restart.pending !== undefined) restart.applied(options.state.current.applied());
       reads.applied(index);
-      counts.wake();
+      scheduler.wake();
       options.onApplied?.();
     },
     onInstalled: (index, term) => {
@@ -248,7 +262,7 @@ function attach(
       proposals.installed(term);
       leases.installed(term);
       reads.applied(index);
-      counts.wake();
+      scheduler.wake();
       options.onApplied?.();
     },
   });
@@ -264,8 +278,8 @@ function compactorOf(options: AssemblyOptions, store: ReplicatedStore): AutoComp
     keptRevisionsMin: options.historyKeptRevisionsMin,
     logger,
     isLeader: () => proposer.leadership().isLeader,
-    revision: () => state.revision(),
-    compactRevision: () => state.compactRevision(),
+    revision: () => state.current.revision(),
+    compactRevision: () => state.current.compactRevision(),
     compact: (revision) => store.compact(revision),
     fail,
   });

@@ -6,7 +6,8 @@ import { SeededRandom } from '../../base/ports/random';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { WatchFeed } from '../feed';
 import type { Revision } from '../kv';
-import { CountKeeper } from './maintenance/count-keeper';
+import { Scheduler } from './maintenance/scheduler';
+import { stateJobs } from './maintenance/state-jobs';
 
 type StartReader = (read: () => Promise<never>, fail: (error: unknown) => void) => { stop(): void };
 
@@ -29,10 +30,15 @@ const READERS: Record<string, StartReader> = {
   },
   'the count index': (readSlice, fail) => {
     const clock = new ManualClock();
-    const counter = () => ({ isDue: true, isWanted: false, readSlice });
-    const keeper = new CountKeeper({ clock, counter, fail });
+    const counter = { isDue: true, isWanted: false, readSlice };
+    const scheduler = new Scheduler({ clock, random: new SeededRandom('jobs'), fail });
+    scheduler.add(
+      stateJobs({
+        current: { counter, sweeper: { hasPiece: false }, isCompactionDue: false },
+      } as never),
+    );
     clock.advance(clock.nextDueMs - clock.monotonicMs());
-    return keeper;
+    return scheduler;
   },
 };
 

@@ -121,7 +121,8 @@ t.test('the space of compacted records is reclaimed (S9, S27)', async (t) => {
   const engine = leader.engines.current;
   let passes = 0;
   engine.sizeBytes = (range) => Promise.resolve(range === undefined ? 95e7 : 0);
-  engine.reclaim = (_range, onRoom) => engine.flush(onRoom).then(() => void (passes += 1));
+  const reclaim = engine.reclaim.bind(engine);
+  engine.reclaim = (range, options) => reclaim(range, options).then(() => void (passes += 1));
   await run(kv.compact(await run(kv.currentRevision())));
   await deleteUntil('a pass runs', () => passes > 0);
 });

@@ -134,9 +134,9 @@ t.test('an exempt entry moves the format even if it is fenced out (S59)', async 
   const { applier, state } = await SnapshotMember.open(new MemoryHome({ location: 'fenced' }));
   const txn = optimisticPutTxn(utf8('k'), utf8('v'), 0 as Revision);
   const [entry] = entries(0, [{ kind: 'txn', txn, isQuotaExempt: true }]);
-  const revision = state.revision();
+  const revision = state.current.revision();
   await applier.apply([{ ...entry!, term: 2 as Term }], CONF);
-  t.strictSame([state.revision(), state.schema()], [revision, 3]);
+  t.strictSame([state.current.revision(), state.current.schema()], [revision, 3]);
 });
 
 t.test('a raised limit of operations waits for members that may be older (S25)', async (t) => {

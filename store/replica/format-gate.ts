@@ -16,7 +16,7 @@ export type FormatGate = (format: number, asked?: 'all' | 'connected') => string
 /** What the gate consults. */
 export interface FormatGateParts {
   readonly config: Pick<ReplicaConfig, 'memberId' | 'holdFormat'>;
-  readonly state: Pick<ServedState, 'members' | 'schema'>;
+  readonly state: ServedState;
   readonly transport: Pick<PeerTransport, 'peers' | 'storeSchemaMaxOf'>;
 }
 
@@ -25,7 +25,7 @@ export function announcedFormat(
   { holdFormat }: FormatGateParts['config'],
   state: FormatGateParts['state'],
 ): number {
-  return holdFormat === true ? state.schema() : LATEST_SCHEMA_VERSION;
+  return holdFormat === true ? state.current.schema() : LATEST_SCHEMA_VERSION;
 }
 
 /**
@@ -34,7 +34,7 @@ export function announcedFormat(
  */
 export function formatGate({ config, state, transport }: FormatGateParts): FormatGate {
   return (format, asked = 'all') => {
-    const { members } = state.members();
+    const { members } = state.current.members();
     if (members.size === 0) return 'this member has not joined yet';
     const connected = transport.peers().flatMap(({ id, isConnected }) => (isConnected ? id : []));
     for (const [id, { name }] of members) {

@@ -35,7 +35,7 @@ import type { ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
 import { forgetStarts } from './recovery/unproven-starts';
-import { Upkeep } from './maintenance/upkeep';
+import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
 const QUOTA_BYTES = 2 * 1024 ** 3;
@@ -56,7 +56,7 @@ export interface Parts {
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
   readonly figures: () => ReplicaFigures;
-  readonly upkeep: Upkeep;
+  readonly jobs: MemberJobs;
   readonly failed: Promise<never>;
   readonly fail: (error: unknown) => void;
   /** Resolves when a peer reports that this member was removed from the cluster. */
@@ -73,7 +73,7 @@ export interface Opened {
   readonly keys: MemberKeys | undefined;
 }
 
-/** Creates and connects the Raft node, transport, store, server and upkeep. */
+/** Creates and connects the Raft node, transport, store, server and maintenance. */
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
   const { state, wal, clientUrls } = opened;
@@ -83,10 +83,11 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const failed = new Promise<never>((_resolve, reject) => (fail = reject));
   // `run` reports the failure, even one that occurs before it is called.
   failed.catch(() => undefined);
-  const applier = new Applier(state, condemning(state, fail), state);
+  const applier = new Applier(state);
   let leave: () => void = () => undefined;
   const removed = new Promise<void>((resolve) => (leave = resolve));
-  const onApplication = (from: MemberId, data: Uint8Array): void => upkeep.receive(from, data);
+  const onApplication = (from: MemberId, data: Uint8Array): void =>
+    jobs.comparison.receive(from, data);
   const onUnreachable = (id: MemberId): void => assembled.messagesLost(id);
   const transport = makeTransport({
     options,
@@ -126,21 +127,21 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     membership: (submit) => makeMembership({ options, opened, settings, node, proposer, submit }),
     onApplied: () => {
       memberPeers.update();
-      upkeep.applied();
+      jobs.comparison.applied();
     },
     isDiskStuck: () => node.diskState() === 'stuck',
     fail: condemning(state, fail),
-    onDamage: (error) => upkeep.damaged(error),
+    onDamage: (error) => jobs.damaged(error),
   });
   const onChange = (clientUrls.onChange = (): void => void server.tellMembers().catch(fail));
   const memberPeers = makeMemberPeers({ opened, transport, proposer, assembled, onChange }, config);
-  const upkeep = makeUpkeep({ options, state, proposer, transport, assembled, fail });
+  const jobs = makeJobs({ options, state, proposer, transport, assembled, fail });
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
   const served = { options, assembled, health, proposer, transport, electionTimeoutMs };
   const server = makeServer(served, opened);
   const { memberId, quotaBytes = QUOTA_BYTES } = config;
   const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
-  const ends = { figures, server, health, link, memberPeers, upkeep, failed, fail, removed };
+  const ends = { figures, server, health, link, memberPeers, jobs, failed, fail, removed };
   return { ...opened, clock, electionTimeoutMs, node, transport, applier, assembled, ...ends };
 }
 
@@ -171,7 +172,7 @@ function makeLeaderLink(
     proposer: parts.proposer,
     keys: parts.opened.keys,
     deadlineMs: requestDeadlineMs(parts.electionTimeoutMs),
-    addressOf: (memberId) => parts.opened.state.members().members.get(memberId)?.address,
+    addressOf: (memberId) => parts.opened.state.current.members().members.get(memberId)?.address,
     atLeader: () => assembled().store,
   });
 }
@@ -221,7 +222,7 @@ function makeMemberPeers(
   const { state, wal } = parts.opened;
   return new MemberPeers({
     memberId,
-    table: () => state.members(),
+    table: () => state.current.members(),
     seeds: peers,
     transport,
     proposer,
@@ -231,22 +232,21 @@ function makeMemberPeers(
   });
 }
 
-function makeUpkeep(parts: {
+function makeJobs(parts: {
   readonly options: ReplicaOptions;
   readonly state: ReplicaState;
   readonly proposer: RaftProposer;
   readonly transport: PeerTransport;
   readonly assembled: AssembledStore;
   readonly fail: (error: unknown) => void;
-}): Upkeep {
-  const { config, engines, clock, random, disk, logger = nullLogger } = parts.options;
+}): MemberJobs {
+  const { config, engines, clock, disk, logger = nullLogger } = parts.options;
   const { state, proposer, transport, assembled, fail } = parts;
-  return new Upkeep({
+  return addMemberJobs(assembled.scheduler, {
     memberId: config.memberId,
     location: engines.location,
     state,
     clock,
-    random,
     logger,
     quotaBytes: config.quotaBytes ?? QUOTA_BYTES,
     isLeader: () => proposer.leadership().isLeader,
@@ -255,7 +255,8 @@ function makeUpkeep(parts: {
     onWhole: () => forgetStarts(disk),
     // Clients move on to another member, if there is one.
     onDamage: (error) => {
-      if (config.peers.length > 1 || state.applied().confState.voters.length > 1) fail(error);
+      if (config.peers.length > 1 || state.current.applied().confState.voters.length > 1)
+        fail(error);
     },
     fail,
   });
@@ -291,10 +292,10 @@ function makeMembership(parts: {
     memberId: options.config.memberId,
     raft: node,
     proposer,
-    table: () => state.members(),
+    table: () => state.current.members(),
     clientUrlsOf: (memberId) => opened.clientUrls.of(memberId),
     announcedNameOf: (memberId) => opened.clientUrls.nameOf(memberId),
-    configuration: () => state.applied().confState,
+    configuration: () => state.current.applied().confState,
     submit,
     transfer: () => transferLeadership(node, undefined),
     isStrictReconfigOn: settings.isStrictReconfigOn,
@@ -327,8 +328,8 @@ function makeTransport(parts: {
     keys,
     admission: keys && new MemberAdmission({ options, state, keys, fail }),
     identity: wal.identity,
-    peers: peersOf(state.members(), config.peers),
-    isRemovedMember: (id) => state.members().removed.has(id),
+    peers: peersOf(state.current.members(), config.peers),
+    isRemovedMember: (id) => state.current.members().removed.has(id),
     onDismissed: leave,
     onApplication: (from, data) => {
       const announced = keysIn(data);
@@ -365,7 +366,7 @@ function makeNode(parts: {
     memberId: config.memberId as MemberId,
     initialVoters:
       config.isJoining === true ? [] : config.peers.map(({ memberId }) => memberId as MemberId),
-    isRemovedMember: (id) => state.members().removed.has(id),
+    isRemovedMember: (id) => state.current.members().removed.has(id),
     onFirstContact,
     isPassive,
     settings,

@@ -230,8 +230,9 @@ function keepCopies({ engines, process }: SimMember, copies: { bytes: number }):
   const engine = engines.current;
   const sizeBytes = engine.sizeBytes.bind(engine);
   engine.sizeBytes = async (range) => (await sizeBytes(range)) + (range ? 0 : copies.bytes);
-  engine.reclaim = async (range, onRoom) => {
-    await engine.flush(onRoom);
+  const reclaim = engine.reclaim.bind(engine);
+  engine.reclaim = async (range, options) => {
+    await reclaim(range, options);
     if (range.start[0] !== NAMESPACE.current) return;
     await new Promise<void>((resolve) => process!.clock.after(5_000, resolve));
     copies.bytes = 0;

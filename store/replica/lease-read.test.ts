@@ -58,7 +58,7 @@ t.test('a leader paused between a read and its response reads again (R84)', asyn
     return Promise.resolve(answer);
   };
   const state = { ranges: { get }, revision: () => value, alarms: () => [] };
-  const store = new ReplicatedStore({ reads, state } as never);
+  const store = new ReplicatedStore({ reads, state: { current: state } } as never);
   /** Resolves the newest ReadIndex call, by the lease or by a quorum. */
   const confirm = async ({ byLease }: { readonly byLease: boolean }): Promise<void> => {
     await simulator.runFor(1);

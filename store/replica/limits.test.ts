@@ -235,14 +235,16 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
     formatGate: () => obstacle,
     limits: requestLimitsOf(),
     state: {
-      members: () => ({ members: new Map() }),
-      ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0 },
-      ranges: {
-        count: () => Promise.resolve({ revision: NONE, count }),
-        pause: () => Promise.resolve(),
-        get: (key: Uint8Array) => Promise.resolve({ keyValue: pairs[key[0]!] }),
-        walk: (_range: unknown, _at: unknown, take: (pair: unknown) => boolean) =>
-          Promise.resolve(pairs.every(take)),
+      current: {
+        members: () => ({ members: new Map() }),
+        ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0 },
+        ranges: {
+          count: () => Promise.resolve({ revision: NONE, count }),
+          pause: () => Promise.resolve(),
+          get: (key: Uint8Array) => Promise.resolve({ keyValue: pairs[key[0]!] }),
+          walk: (_range: unknown, _at: unknown, take: (pair: unknown) => boolean) =>
+            Promise.resolve(pairs.every(take)),
+        },
       },
     },
     proposals: { submit: () => Promise.resolve(result) },

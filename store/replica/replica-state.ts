@@ -12,63 +12,36 @@ import { noFaults } from '../../base/ports/fault-point';
 import { randomHexId } from '../../base/encoding/hex-id';
 import type { Random } from '../../base/ports/random';
 import type { SnapshotMeta, SnapshotSink, StateSnapshot } from '../../raft';
-import type { Alarms } from '../alarm';
-import type { AuthTable } from '../auth';
 import type { EngineHome, KvEngine } from '../engine';
 import { isStoreError, storeError, type StoreError } from '../errors';
-import type { Revision, Txn, TxnResult } from '../kv';
-import type { Lease } from '../lease';
 import {
   StateStore,
-  type AppliedPosition,
   type BatchResult,
   type Configuration,
-  type EventReader,
-  type ExportContent,
-  type KeyCounter,
-  type MemberTable,
-  type RangeReader,
   type StateEntry,
-  type StateExport,
-  type StateHashes,
   type StateStoreOptions,
-  type StateUpkeep,
-  type Sweeper,
 } from '../state';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 
-/** What the parts of a replica use of its state. */
-export type ServedState = Pick<
-  StateStore,
-  | 'alarms'
-  | 'applied'
-  | 'apply'
-  | 'attachedKeys'
-  | 'auth'
-  | 'compactRevision'
-  | 'compactSlice'
-  | 'counter'
-  | 'durableAppliedIndex'
-  | 'events'
-  | 'export'
-  | 'leases'
-  | 'members'
-  | 'ranges'
-  | 'read'
-  | 'revision'
-  | 'schema'
-  | 'sessionCount'
-  | 'sizeBytes'
-  | 'sweeper'
->;
+/** A state that a snapshot may replace. Read `current` again after every wait. */
+export interface ServedState {
+  readonly current: StateStore;
+}
 
-/** What Raft's state machine needs for snapshots. */
-export interface StateSnapshots {
-  snapshot(signal?: AbortSignal): Promise<StateSnapshot>;
-  receive(id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink>;
-  /** `onSwitched` is called in the very turn in which the new state is in use. */
-  install(meta: SnapshotMeta, onSwitched: () => void): Promise<void>;
-  installed(): Promise<void>;
+/** For a reader that waits between its reads: each goes to the state that is current then. */
+export function following(
+  state: ServedState,
+): Pick<StateStore, 'ranges' | 'events' | 'revision' | 'compactRevision'> {
+  return {
+    get ranges() {
+      return state.current.ranges;
+    },
+    get events() {
+      return state.current.events;
+    },
+    revision: () => state.current.revision(),
+    compactRevision: () => state.current.compactRevision(),
+  };
 }
 
 /** The storage and settings of a {@link ReplicaState}. */
@@ -84,7 +57,7 @@ export interface ReplicaStateOptions {
 }
 
 /** The active state, along with snapshots being received and states being retired. */
-export class ReplicaState implements ServedState, StateSnapshots {
+export class ReplicaState implements ServedState {
   readonly #options: ReplicaStateOptions;
   #current: StateStore;
   /** Replaced, and not dropped yet. */
@@ -105,80 +78,8 @@ export class ReplicaState implements ServedState, StateSnapshots {
     current.setSyncEveryBatch(isAlone(current.applied().confState));
   }
 
-  get ranges(): RangeReader {
-    return this.#current.ranges;
-  }
-
-  get counter(): KeyCounter {
-    return this.#current.counter;
-  }
-
-  get events(): EventReader {
-    return this.#current.events;
-  }
-
-  applied(): AppliedPosition {
-    return this.#current.applied();
-  }
-
-  revision(): Revision {
-    return this.#current.revision();
-  }
-
-  compactRevision(): Revision {
-    return this.#current.compactRevision();
-  }
-
-  durableAppliedIndex(): number {
-    return this.#current.durableAppliedIndex();
-  }
-
-  leases(): Iterable<Lease> {
-    return this.#current.leases();
-  }
-
-  attachedKeys(...asked: Parameters<StateStore['attachedKeys']>): Promise<readonly Uint8Array[]> {
-    return this.#current.attachedKeys(...asked);
-  }
-
-  members(): MemberTable {
-    return this.#current.members();
-  }
-
-  alarms(): Alarms {
-    return this.#current.alarms();
-  }
-
-  auth(): AuthTable {
-    return this.#current.auth();
-  }
-
-  schema(): number {
-    return this.#current.schema();
-  }
-
-  storedSchema(): number {
-    return this.#current.storedSchema();
-  }
-
-  sessionCount(): number {
-    return this.#current.sessionCount();
-  }
-
-  get hashes(): StateHashes {
-    return this.#current.hashes;
-  }
-
-  get sweeper(): Sweeper {
-    return this.#current.sweeper;
-  }
-
-  get upkeep(): StateUpkeep {
-    return this.#current.upkeep;
-  }
-
-  sizeBytes(): Promise<number> {
-    return this.#current.sizeBytes();
+  get current(): StateStore {
+    return this.#current;
   }
 
   apply(
@@ -202,20 +103,8 @@ export class ReplicaState implements ServedState, StateSnapshots {
    */
   async condemn(error: unknown): Promise<void> {
     const isDamage = isStoreError(error) && error.code === 'STORE_CORRUPT';
-    if (!isDamage || isAlone(this.applied().confState)) return;
-    await this.#current.upkeep.condemn(error).catch(() => undefined);
-  }
-
-  read(txn: Txn): Promise<TxnResult> {
-    return this.#current.read(txn);
-  }
-
-  compactSlice(recordsMax?: number): Promise<boolean> {
-    return this.#current.compactSlice(recordsMax);
-  }
-
-  export(content?: ExportContent): StateExport {
-    return this.#current.export(content);
+    if (!isDamage || isAlone(this.#current.applied().confState)) return;
+    await this.#current.checks.condemn(error).catch(() => undefined);
   }
 
   /** The snapshot that the state was installed from, while the log may lack its mark (R44). */
@@ -268,6 +157,7 @@ export class ReplicaState implements ServedState, StateSnapshots {
     return receiver;
   }
 
+  /** `onSwitched` is called in the very turn in which the new state is in use. */
   async install(meta: SnapshotMeta, onSwitched: () => void): Promise<void> {
     const receiver = this.#received.find((each) => isOf(meta, each) && !each.isDiscarded);
     assert(receiver !== undefined, 'a snapshot is received before it is installed (R43)', {
@@ -303,11 +193,6 @@ export class ReplicaState implements ServedState, StateSnapshots {
     // Wait for readers first, because closing the engine would fail reads that could finish.
     for (const each of replaced) await each.retire();
     await home.dropOthers();
-  }
-
-  /** Makes everything applied durable. */
-  flush(): Promise<void> {
-    return this.#current.flush();
   }
 
   /** Flushes, and closes the home. */

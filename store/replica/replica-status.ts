@@ -24,9 +24,9 @@ export async function memberStatus(
   node: RaftNode,
   { state, rebuiltMs }: { readonly state: ReplicaState; readonly rebuiltMs: number },
 ): Promise<MemberStatus> {
-  const databaseBytes = await state.sizeBytes();
+  const databaseBytes = await state.current.sizeBytes();
   const { role, leaderId, term, commitIndex, appliedIndex, confState } = node.status();
-  const version = state.storedSchema();
+  const version = state.current.storedSchema();
   return {
     name,
     memberId,
@@ -37,10 +37,10 @@ export async function memberStatus(
     term,
     commitIndex,
     appliedIndex,
-    revision: state.revision(),
+    revision: state.current.revision(),
     databaseBytes,
     address,
-    alarms: state.alarms(),
+    alarms: state.current.alarms(),
     rebuiltMs,
     format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASES[version] ?? '' },
   };

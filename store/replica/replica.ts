@@ -70,7 +70,7 @@ export class Replica {
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const clientUrls = await ClientUrls.open(options);
       const peerIds = (): string[] =>
-        peersOf(state.members(), config.peers).flatMap(({ id }) =>
+        peersOf(state.current.members(), config.peers).flatMap(({ id }) =>
           id === config.memberId ? [] : id,
         );
       const keys = credentials && new MemberKeys(credentials, wal.identity, peerIds);
@@ -86,7 +86,6 @@ export class Replica {
       const shortage = new DiskShortage(options, wal);
       return new Replica(parts, options, { listener, mayServe, shortage });
     } catch (error) {
-      opened.parts?.upkeep.stop();
       if (opened.parts !== undefined) stopServing(opened.parts);
       await wal?.close();
       await state.close();
@@ -181,7 +180,7 @@ export class Replica {
 
   async #close(): Promise<void> {
     const { node, state } = this.#parts;
-    this.#parts.upkeep.stop();
+    this.#parts.assembled.scheduler.stop();
     await this.#handOver();
     await this.#drain();
     stopServing(this.#parts);
@@ -191,7 +190,7 @@ export class Replica {
     await this.#listener.close();
     await this.#parts.clientUrls.saved();
     // An older release can open the state only without sweeps.
-    if (this.#holdsFormat) await state.sweeper.finish();
+    if (this.#holdsFormat) await state.current.sweeper.finish();
     await this.#shortage.close(state);
     await forgetStarts(this.#disk);
   }
@@ -249,23 +248,23 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     random: random.fork('wal'),
     logger,
   };
-  const applied = state.applied() as SnapshotMeta;
+  const applied = state.current.applied() as SnapshotMeta;
   await createDeferredLog(log, applied);
   const walOptions = {
     ...log,
-    durableAppliedIndex: state.durableAppliedIndex() as Index,
+    durableAppliedIndex: state.current.durableAppliedIndex() as Index,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
     ...(walBatchEntriesMax !== undefined && { batchEntriesMax: walBatchEntriesMax }),
     // A member that has applied entries had a log, and must not forget its votes (R66).
-    isCreationAllowed: (isLogCreationAllowed ?? true) && state.applied().index === 0,
+    isCreationAllowed: (isLogCreationAllowed ?? true) && state.current.applied().index === 0,
     ...(faults !== undefined && { faultPoint: faults }),
   };
   // Before its first entry, a state has only its founders.
-  const founders = simpleConfState([...state.members().members.keys()] as MemberId[]);
+  const founders = simpleConfState([...state.current.members().members.keys()] as MemberId[]);
   return openOrHealWal(walOptions, {
     location: options.directory ?? 'DIR',
     applied: applied.index > 0 ? applied : { ...applied, confState: founders },
-    flush: () => state.flush(),
+    flush: () => state.current.flush(),
   });
 }

@@ -63,7 +63,7 @@ import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
 import { checkTxnLimits } from './proposals/request-limits';
 import type { RestartCatchUp } from './recovery/restart-catch-up';
-import type { ServedState } from './replica-state';
+import { following, type ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
 import { originalResult } from './proposals/original-result';
 import { isAlwaysBounded, requireBoundedTxn } from './proposals/txn-size';
@@ -119,7 +119,7 @@ export class ReplicatedStore implements ServedStore {
     });
     this.atLeader = new LeaderLeases({
       keeper: leases,
-      revision: () => state.revision(),
+      revision: () => state.current.revision(),
       store: this,
     });
   }
@@ -174,12 +174,12 @@ export class ReplicatedStore implements ServedStore {
     refuse(checkTxnLimits(txn, limits, formatGate));
     const { serializable = false } = attempt;
     if (isReadOnly(txn)) return this.#read({ serializable }, (served) => served.read(txn));
-    if (!isAlwaysBounded(txn)) await requireBoundedTxn(txn, state, formatGate, attempt);
+    if (!isAlwaysBounded(txn)) await requireBoundedTxn(txn, following(state), formatGate, attempt);
     const body = { kind: 'txn', txn } as const;
     const result = await this.#writes.submit(body, attempt);
     if (result.kind !== 'repeat') return pick(result, 'txn').result;
     // Apply leaves a result that is too large for it to the proposer.
-    return pick(await originalResult(body, result.outcome, state), 'txn').result;
+    return pick(await originalResult(body, result.outcome, following(state)), 'txn').result;
   }
 
   async grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
@@ -245,7 +245,7 @@ export class ReplicatedStore implements ServedStore {
 
   async attachedKeys(leaseId: string, wanted?: KeySelection): Promise<readonly Uint8Array[]> {
     if (checkLeaseId(leaseId) !== undefined) return [];
-    return this.#checked(this.#options.state.attachedKeys(leaseId, wanted));
+    return this.#checked(this.#options.state.current.attachedKeys(leaseId, wanted));
   }
 
   leaseList(): Promise<LeaseList> {
@@ -276,14 +276,17 @@ export class ReplicatedStore implements ServedStore {
   async currentRevision(): Promise<Revision> {
     for (;;) {
       const confirmation = await this.#options.reads.confirm();
-      const revision = this.#options.state.revision();
+      const revision = this.#options.state.current.revision();
       if (confirmation.stands()) return revision;
     }
   }
 
   async status(): Promise<MemberStatus> {
     const status = await this.#options.status();
-    return { ...status, alarms: shownAlarms(status.alarms, this.#options.state.members().members) };
+    return {
+      ...status,
+      alarms: shownAlarms(status.alarms, this.#options.state.current.members().members),
+    };
   }
 
   transferLeadership(targetId: string | undefined): Promise<TransferResult> {
@@ -291,7 +294,7 @@ export class ReplicatedStore implements ServedStore {
   }
 
   historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash> {
-    return this.#checked(this.#options.state.events.historyHash(revision, signal));
+    return this.#checked(this.#options.state.current.events.historyHash(revision, signal));
   }
 
   async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {
@@ -301,7 +304,7 @@ export class ReplicatedStore implements ServedStore {
   }
 
   auth(): AuthTable {
-    return this.#options.state.auth();
+    return this.#options.state.current.auth();
   }
 
   async changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }> {
@@ -342,17 +345,18 @@ export class ReplicatedStore implements ServedStore {
    */
   async #read<T>(
     { serializable, signal }: ReadOptions,
-    read: (state: ServedState) => Promise<T>,
+    read: (state: ServedState['current']) => Promise<T>,
   ): Promise<T> {
     const { state, restart, reads } = this.#options;
     if (serializable === true && restart.pending !== undefined)
       await abortable(restart.pending, signal);
-    if (serializable !== true && hasAlarm(state.alarms(), 'corrupt')) throw disagreement('read');
+    if (serializable !== true && hasAlarm(state.current.alarms(), 'corrupt'))
+      throw disagreement('read');
     for (;;) {
       if (signal?.aborted === true) throw signal.reason;
       const confirmation =
         serializable === true ? undefined : await abortable(reads.confirm(), signal);
-      const answer = await abortable(this.#checked(read(state)), signal);
+      const answer = await abortable(this.#checked(read(state.current)), signal);
       if (confirmation?.stands() !== false) return answer;
     }
   }

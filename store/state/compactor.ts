@@ -20,11 +20,18 @@ import {
 
 /** One removed value in this many is read. A prime, since large and small ones often alternate. */
 const SAMPLE_INTERVAL = 31;
+/**
+ * The changes removed between two applies, at 10 µs each: twice as many as were applied meanwhile.
+ * Removal therefore outpaces the backlog, and small applies do not wait for large slices.
+ */
+const SLICE = { changesMin: 100, changesMax: 500, perChangeApplied: 2 } as const;
 
 /** Removes old records. Its owner must not run it concurrently with an apply. */
 export class Compactor {
   /** An estimate of the bytes in the records that it has removed. */
   removedBytes = 0;
+  /** Its owner counts the applied ones. */
+  changesSinceSlice = 0;
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
   readonly #writer = new RecordWriter();
@@ -48,9 +55,15 @@ export class Compactor {
   }
 
   /** Removes at most `recordsMax` records; false when nothing is left below `compactRevision`. */
-  async slice(compactRevision: Revision, recordsMax: number): Promise<boolean> {
+  async slice(compactRevision: Revision, recordsMax = this.#nextSlice()): Promise<boolean> {
     if (compactRevision <= this.#compactDone) return false;
     return (await this.#remove(compactRevision, recordsMax)) || this.#finish(compactRevision);
+  }
+
+  #nextSlice(): number {
+    const wanted = SLICE.perChangeApplied * this.changesSinceSlice;
+    this.changesSinceSlice = 0;
+    return Math.min(Math.max(wanted, SLICE.changesMin), SLICE.changesMax);
   }
 
   async #remove(compactRevision: Revision, recordsMax: number): Promise<boolean> {

@@ -98,7 +98,7 @@ t.test('flushes without a pause do not starve a background flush', async (t) => 
   const write = async () => {
     while (!isDone && ++applies < 100) await bench.apply(put('a', '1'));
   };
-  await Promise.all([write(), store.upkeep.reclaim().then(() => (isDone = true))]);
+  await Promise.all([write(), store.reclaimer.pass('reclaim').then(() => (isDone = true))]);
   t.equal(pieces().length, 3);
   t.ok(applies < 100, `after ${applies} applies`);
 });

@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert';
 import type { Serial } from '../../base/async/serial';
 import type { FaultPoint } from '../../base/ports/fault-point';
-import type { KvEngine } from '../engine';
+import type { Flush, KvEngine } from '../engine';
 import {
   journalKey,
   putFlushed,
@@ -38,7 +38,7 @@ export class Flusher {
   readonly #engine: KvEngine;
   readonly #writer = new RecordWriter();
   /** Each flush serves the oldest, so that flushes without a pause cannot starve one. */
-  readonly #requests = new Set<KvEngine['flush'] | undefined>();
+  readonly #requests = new Set<Flush | undefined>();
   #flushed: FlushedRecord;
   #trimmedFrom = journalKey(0);
   #begun: Pick<AppliedRecord, 'index' | 'fold'>;
@@ -49,6 +49,11 @@ export class Flusher {
     this.#engine = options.engine;
     this.#flushed = flushed;
     this.#begun = flushed;
+  }
+
+  /** Bytes written since the last flush, which the next start would have to check. */
+  get unflushedBytes(): number {
+    return this.#engine.unflushedBytes;
   }
 
   get flushed(): FlushedRecord {
@@ -78,7 +83,7 @@ export class Flusher {
    * so that applies pass. `flush` replaces the engine's, and runs even if nothing was written.
    * Callers that wait with the same one share it.
    */
-  async request(flush?: KvEngine['flush']): Promise<void> {
+  async request(flush?: Flush): Promise<void> {
     const { serial, applied, isClosed } = this.#options;
     const isWaiting = (): boolean => this.#requests.has(flush) && !isClosed();
     for (this.#requests.add(flush); isWaiting();) {

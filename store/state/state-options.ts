@@ -20,7 +20,7 @@ export interface StateStoreOptions {
   /** Memory for records read before writes. */
   readonly cacheBytes?: number;
   readonly batchLimits?: BatchLimits;
-  /** Without it, no keys are prefetched, and reclaiming does not wait for the engine's merges. */
+  /** Without it, no keys are prefetched. */
   readonly clock?: Clock | undefined;
   /**
    * Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`,

@@ -37,9 +37,9 @@ import { RangeReader } from './read/range-reader';
 import { Reclaimer } from './reclaimer';
 import { StateExport, type ExportContent } from './snapshot/state-export';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
-import { StateUpkeep } from './state-upkeep';
 import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
+import { StateChecks } from './integrity/state-checks';
 import { StateHashes } from './integrity/state-hashes';
 import { storedSchemaOf, Sweeper, type StoredPosition } from './sweep/sweeper';
 
@@ -53,7 +53,6 @@ export class StateStore {
   readonly #pacer: Pacer;
   /** The session table's share of the visible state hash. The table itself can be a batch ahead. */
   readonly #sessionsHash = emptyHash128();
-  readonly #compactor: Compactor;
   readonly #encoders = makeEncoders();
   readonly #serial = new Serial();
   #syncEveryBatch: boolean;
@@ -62,6 +61,8 @@ export class StateStore {
   #installed: AppliedPosition | undefined;
   readonly #exports = new Set<StateExport>();
   #isClosed = false;
+  /** What earlier runs removed but did not reclaim, as estimated by the first scrub. */
+  #inheritedBytes: number | undefined;
 
   /** Gets, lists and counts. */
   readonly ranges: RangeReader;
@@ -74,8 +75,11 @@ export class StateStore {
   readonly flusher: Flusher;
   /** Finishes large deletes. */
   readonly sweeper: Sweeper;
-  /** Scrubbing and space reclamation. */
-  readonly upkeep: StateUpkeep;
+  readonly compactor: Compactor;
+  readonly reclaimer: Reclaimer;
+  readonly checks: StateChecks;
+  /** An upper bound of what puts and leases have added to the state's size since it was opened. */
+  grownBytes = 0;
 
   /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
@@ -98,39 +102,32 @@ export class StateStore {
     this.#source = new CurrentSource(opened, this.#lookups, cacheBytes, batchLimits);
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
-    this.#compactor = new Compactor({ engine, compactDone, faults });
+    this.compactor = new Compactor({ engine, compactDone, faults });
     this.#views = new ReadViews(engine, () => {
       const { revision, compactRevision } = this.#applied;
       return { revision, compactRevision, sweeps: sweeps() };
     });
-    const isClosed = (): boolean => this.#isClosed;
-    const common = { engine, serial: this.#serial, views: this.#views, isClosed };
-    const flushing = { ...common, faults, due: this.#options, applied: () => this.#applied };
-    const flusher = (this.flusher = new Flusher(flushing, opened.flushed));
-    const reclaimer = new Reclaimer({ ...common, flusher, clock, applied: () => this.#applied });
+    const [applied, isClosed] = [() => this.#applied, () => this.#isClosed];
+    const common = { engine, serial: this.#serial, views: this.#views, faults, applied, isClosed };
+    const flusher = (this.flusher = new Flusher({ ...common, due: this.#options }, opened.flushed));
+    const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
     this.sweeper = new Sweeper({
       ...common,
       flusher,
       reclaimer,
-      faults,
       limits: batchLimits,
       hashes: this.hashes,
       position: () => this.#position,
       publish: (position) => (this.#position = position),
-      flush: () => this.upkeep.flush(),
     });
     this.counter = new KeyCounter(engine, this.#serial, sweeps);
     this.ranges = new RangeReader(engine, this.#views, this.counter);
     this.#pacer = new Pacer(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);
-    this.upkeep = new StateUpkeep({
+    this.checks = new StateChecks({
       ...common,
-      compactor: this.#compactor,
-      flusher,
-      sweeper: this.sweeper,
-      reclaimer,
       export: () => this.export(),
-      applied: () => this.#applied,
+      onExcess: (bytes) => (this.#inheritedBytes ??= Math.max(0, bytes - this.removedBytes())),
     });
   }
 
@@ -230,15 +227,26 @@ export class StateStore {
     return this.#views.use(() => readTxn(txn, this));
   }
 
+  /** Whether {@link compactSlice} has something to do. */
+  get isCompactionDue(): boolean {
+    const isBehind = this.compactor.compactDone < this.compactRevision();
+    return this.sweeper.isDue || (isBehind && !this.#isClosed);
+  }
+
+  /** An estimate of the bytes that compaction has removed. It only grows. */
+  removedBytes(): number {
+    return this.compactor.removedBytes + this.sweeper.removedBytes + (this.#inheritedBytes ?? 0);
+  }
+
   /** Does one slice of the sweeps, and one of compaction. Resolves with false when none is left. */
-  async compactSlice(recordsMax = 1000): Promise<boolean> {
+  async compactSlice(recordsMax?: number): Promise<boolean> {
     if (this.sweeper.isDue) await this.sweeper.step();
     await this.flusher.room();
     return this.#serial.run(async () => {
       if (this.#isClosed) return false;
       // Sweeps and refolding need the revision log from their position on.
       const target = Math.min(this.compactRevision(), this.sweeper.nextRevision) as Revision;
-      const isMore = await this.#compactor.slice(target, recordsMax);
+      const isMore = await this.compactor.slice(target, recordsMax);
       await this.flusher.beginIfDue(this.#applied);
       return isMore || this.sweeper.isDue;
     });
@@ -279,7 +287,7 @@ export class StateStore {
     const view = this.#views.acquire();
     const each = new StateExport(this.#engine, view, layout, () => {
       this.#exports.delete(each);
-      if (view.snapshot.isAged) this.upkeep.freeUnpinned();
+      if (view.snapshot.isAged) this.reclaimer.freeUnpinned();
     });
     this.#exports.add(each);
     return each;
@@ -371,7 +379,8 @@ export class StateStore {
       this.counter.forget(sweep);
     }
     this.#sessionsHash.set(staged.sessions.hash);
-    this.upkeep.grownBytes += staged.grownBytes;
+    this.grownBytes += staged.grownBytes;
+    for (const { events } of outcome.changes) this.compactor.changesSinceSlice += events.length;
     this.sweeper.applied(outcome);
     this.#views.endWrite();
     this.#options.onApplied(outcome);

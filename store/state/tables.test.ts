@@ -125,11 +125,11 @@ t.test('LevelDB returns the space of a full store, whatever pinned it (S27)', as
   t.testdir();
   const idle = await emptied('idle');
   idle.reader.close();
-  await idle.store.upkeep.rewrite();
+  await idle.store.reclaimer.pass('rewrite');
   t.ok((await idle.store.sizeBytes()) < 10_000, 'the view kept for reads does not pin it');
 
   const read = await emptied('read');
-  await read.store.upkeep.reclaim();
+  await read.store.reclaimer.pass('reclaim');
   t.ok((await read.store.sizeBytes()) < 10_000, 'what a reader pins does not count');
   const diskBytes = (): number =>
     readdirSync(`${t.testdirName}/read`)
@@ -143,12 +143,13 @@ t.test('LevelDB returns the space of a full store, whatever pinned it (S27)', as
 t.test('applies and flushes go on during the merges of a reclaim (S27)', async (t) => {
   const bench = await seeded();
   const { engine, store }: { engine: KvEngine; store: StateStore } = bench;
+  const reclaim = engine.reclaim.bind(engine);
   await new Promise<void>((onMerging) => {
-    engine.reclaim = async (_range, onRoom, onFlushed) => {
-      await engine.flush(onRoom).then(onFlushed);
+    engine.reclaim = async (range, options) => {
+      await reclaim(range, options);
       await new Promise(() => onMerging());
     };
-    void store.upkeep.reclaim();
+    void store.reclaimer.pass('reclaim');
   });
   await bench.apply(put('a', '1'));
   await store.flush();

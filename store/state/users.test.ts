@@ -151,5 +151,5 @@ t.test('users are in the state hash and survive a restart', async (t) => {
   await again.one(auth({ kind: 'userAdd', user: 'eve', passwordHash: 'hash' }));
   await again.one(auth({ kind: 'userDelete', user: 'eve' }));
   t.not(again.store.stateHash(), hash, 'the revision of users is part of it');
-  t.ok((await again.store.upkeep.scrub(() => Promise.resolve())) > 0, 'and the scrubber agrees');
+  t.ok((await again.store.checks.scrub(() => Promise.resolve())) > 0, 'and the scrubber agrees');
 });

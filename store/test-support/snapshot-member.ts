@@ -64,7 +64,7 @@ export class SnapshotMember<Home extends EngineHome = EngineHome> {
     this.failures = failures;
     this.simulator = new Simulator(home.location);
     const fail = (error: unknown): number => failures.push(error);
-    this.applier = new Applier(state, fail, state);
+    this.applier = new Applier(state);
     this.assembled = assembleStore({
       state,
       applier: this.applier,
@@ -90,7 +90,7 @@ export class SnapshotMember<Home extends EngineHome = EngineHome> {
 
   /** Applies commands as the next entries, in one batch. */
   async apply(...bodies: readonly CommandBody[]): Promise<void> {
-    await this.applier.apply(entries(this.state.applied().index, bodies), CONF);
+    await this.applier.apply(entries(this.state.current.applied().index, bodies), CONF);
   }
 
   /** Sends what is applied here to `to`, whole; nothing is installed yet. */
@@ -167,6 +167,10 @@ export async function snapshotWorld(
 
 /** A string that is equal for members with equal state. */
 export async function hashOf(member: SnapshotMember): Promise<string> {
-  const { keyValues } = await member.state.ranges.list(ALL);
-  return JSON.stringify([member.state.applied(), member.state.revision(), keyValues]);
+  const { keyValues } = await member.state.current.ranges.list(ALL);
+  return JSON.stringify([
+    member.state.current.applied(),
+    member.state.current.revision(),
+    keyValues,
+  ]);
 }

@@ -64,6 +64,7 @@ export const SLOW: readonly string[] = [
   'runtime/replica/ports.test.ts',
   'runtime/library/api/create-api-server.test.ts',
   'store/replica/continuous-deletes.test.ts',
+  'store/replica/maintenance/state-jobs.test.ts',
   'apiserver/registry/resources/validation/changes.test.ts',
   'apiserver/conversion-webhooks.test.ts',
   'apiserver/ownership.test.ts',

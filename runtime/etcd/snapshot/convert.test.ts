@@ -55,7 +55,7 @@ async function restore(source: string, ...flags: string[]) {
 function withState<T>(directory: string, use: (state: StateStore) => T | Promise<T>): Promise<T> {
   return withStoppedMember(directory, 'read', async ({ engines, clusterId }) => {
     const state = await StateStore.open({ engine: await engines.open(), clusterId });
-    await state.upkeep.scrub(() => Promise.resolve());
+    await state.checks.scrub(() => Promise.resolve());
     return use(state);
   });
 }

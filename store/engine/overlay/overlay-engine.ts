@@ -20,7 +20,9 @@ import type {
   EngineRange,
   EngineReadOptions,
   EngineSnapshot,
+  Flush,
   KvEngine,
+  ReclaimOptions,
 } from '../engine';
 import { Layer, type Change } from './layer';
 import { MergedIterator } from './merged-iterator';
@@ -130,25 +132,21 @@ export class OverlayEngine implements KvEngine {
     await this.base.flush(onRoom);
   }
 
-  hasMergeBacklog(): boolean {
-    return this.base.hasMergeBacklog();
+  reclaim(range: EngineRange, options: ReclaimOptions = {}): Promise<void> {
+    const { runFlush = (flush: Flush) => flush() } = options;
+    return this.base.reclaim(range, {
+      ...options,
+      runFlush: (flush, piece) =>
+        runFlush((onRoom) => this.#drain().then(() => flush(onRoom)), piece),
+    });
   }
 
-  async reclaim(range: EngineRange, onRoom?: () => void, onFlushed?: () => void): Promise<void> {
-    await this.#drain();
-    await this.base.reclaim(range, onRoom, onFlushed);
+  pieceBytes(): Promise<number> {
+    return this.base.pieceBytes();
   }
 
-  split(range: EngineRange, bytes: number): Promise<readonly EngineRange[]> {
-    return this.base.split(range, bytes);
-  }
-
-  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
-    return this.base.checkFiles(pause);
-  }
-
-  checkUsedFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
-    return this.base.checkUsedFiles(pause);
+  checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number> {
+    return this.base.checkFiles(pause, scope);
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {

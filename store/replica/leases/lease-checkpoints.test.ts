@@ -83,8 +83,14 @@ t.test("an old leader's lease commands have no effect in a later term (S40)", as
   ];
   // Proposed in term 1, and appended by the leader of term 2.
   const late = entries(1, bodies).map((entry) => ({ ...entry, term: 2 as Term }));
-  await member.applier.apply(late, member.state.applied().confState as unknown as ConfState);
-  t.match([...member.state.leases()], [{ leaseId, ttlSeconds: 600, remainingSeconds: 600 }]);
+  await member.applier.apply(
+    late,
+    member.state.current.applied().confState as unknown as ConfState,
+  );
+  t.match(
+    [...member.state.current.leases()],
+    [{ leaseId, ttlSeconds: 600, remainingSeconds: 600 }],
+  );
   t.ok(marks.has('old leader revoke ignored'));
   t.same(member.failures, []);
 });

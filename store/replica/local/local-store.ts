@@ -56,10 +56,10 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     flushBytes: FLUSH_BYTES,
     onApplied: (outcome) => applier.visible(outcome),
   });
-  const applier = new Applier(state, fail);
+  const applier = new Applier({ current: state });
   const proposer = new LocalProposer(memberId, fail);
   const assembled = assembleStore({
-    state,
+    state: { current: state },
     applier,
     proposer,
     clock,
@@ -102,7 +102,6 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     kv: assembled.store,
     state,
     close: async () => {
-      applier.stop();
       assembled.stop();
       await state.close();
     },

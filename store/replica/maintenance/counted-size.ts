@@ -6,7 +6,7 @@
 
 /** One measurement of a state. */
 export interface SizeSample {
-  /** See `StateUpkeep.grownBytes`. Read it before measuring the rest. */
+  /** See `StateStore.grownBytes`. Read it before measuring the rest. */
   readonly grownBytes: number;
   readonly diskBytes: number;
   /** The part of `diskBytes` that is known to be deleted and compacted. */

@@ -3,11 +3,13 @@ import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import type { Revision } from '../../kv';
-import { StateUpkeep } from '../../state/state-upkeep';
+import { StateStore } from '../../state';
+import { Reclaimer } from '../../state/reclaimer';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import type { AlarmKeeper } from './alarm-keeper';
+import { Scheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 
 t.test('a state that only shrinks gets its space back, once', async (t) => {
@@ -17,13 +19,13 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
   const { kv } = cluster.client();
   const engine = cluster.members[0]!.engines.current;
   // Each value stands for 1,000 times its size, and the files keep their size until a pass.
-  const { prototype } = StateUpkeep;
+  const { prototype } = StateStore;
   const removedBytes = Reflect.get(prototype, 'removedBytes');
-  t.capture(prototype, 'removedBytes', function (this: StateUpkeep) {
+  t.capture(prototype, 'removedBytes', function (this: StateStore) {
     return 1_000 * removedBytes.call(this);
   });
   engine.sizeBytes = () => Promise.resolve(100 * 1_000_000);
-  const passes = t.capture(prototype, 'reclaim', () => Promise.resolve());
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
   const key = (i: number) => utf8(`k${String(i).padStart(3, '0')}`);
   const remove = async (count: number): Promise<void> => {
     const range = { start: key(0), end: key(count) };
@@ -59,36 +61,34 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
 t.test('a state that was filled since its start is rewritten only for waste', async (t) => {
   const MB = 1_000_000;
   const clock = new ManualClock();
-  let [diskBytes, removedBytes, compactDone, passes] = [0, 0, 0, 0];
-  let upkeep = {
-    grownBytes: 0,
-    removedBytes: () => removedBytes,
-    compactDone: () => compactDone as Revision,
-    reclaim: () => Promise.resolve(void (passes += 1)),
-    rewrite: () => Promise.reject(new Error('not over the quota')),
-    unpin: () => undefined,
+  let [diskBytes, removedBytes, passes] = [0, 0, 0];
+  const state = {
+    current: {
+      grownBytes: 0,
+      removedBytes: () => removedBytes,
+      revision: () => 1,
+      sizeBytes: () => Promise.resolve(diskBytes),
+      compactor: { compactDone: 0 },
+      reclaimer: {
+        pass: (mode: string) => Promise.resolve((passes += mode === 'reclaim' ? 1 : NaN)),
+      },
+      sweeper: { nextRevision: Infinity, unsweptBytes: () => Promise.resolve(0) },
+    },
   };
   const keeper = new SpaceKeeper({
     memberId: 'a',
     clock,
     quotaBytes: 10_000 * MB,
     alarms: { alarms: [], set: () => undefined } as unknown as AlarmKeeper,
-    fail: (error) => t.error(error),
-    state: {
-      get upkeep() {
-        return upkeep;
-      },
-      revision: () => 1,
-      sizeBytes: () => Promise.resolve(diskBytes),
-      sweeper: { nextRevision: Infinity, unsweptBytes: () => Promise.resolve(0) },
-    },
+    state: state as never,
   });
-  t.teardown(() => keeper.stop());
+  const random = new SeededRandom('waste');
+  new Scheduler({ clock, random, fail: (error) => t.error(error) }).add(keeper.jobs());
   const passesAfter = async ({ put = 0, removed = 0, disk = 0 }) => {
-    upkeep.grownBytes += put * MB;
+    state.current.grownBytes += put * MB;
     removedBytes += removed * MB;
     diskBytes = disk * MB;
-    compactDone += 1;
+    state.current.compactor.compactDone += 1;
     clock.advance(1_000);
     await setImmediate();
     return passes;
@@ -100,7 +100,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   await passesAfter({ disk: 1_000 });
   t.equal(await passesAfter({ removed: 600, disk: 1_400 }), 2, 'most is deleted');
   await passesAfter({ disk: 1 });
-  [upkeep, removedBytes] = [{ ...upkeep, grownBytes: 0 }, 0];
+  [state.current, removedBytes] = [{ ...state.current, grownBytes: 0 }, 0];
   t.equal(await passesAfter({ put: 9, removed: 9, disk: 5_000 }), 2, 'a snapshot is no waste');
 });
 
@@ -111,7 +111,7 @@ t.test('space that an earlier run did not reclaim is found by the first scrub', 
   const { kv } = cluster.client();
   const engine = cluster.members[0]!.engines.current;
   engine.sizeBytes = engine.checkFiles = () => Promise.resolve(100 * 1_000_000);
-  const passes = t.capture(StateUpkeep.prototype, 'reclaim', () => Promise.resolve());
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
   const [key, value] = [utf8('k'), utf8('v')];
   const success = [{ kind: 'put', key, value, leaseId: NO_ID, withPrevious: false }] as const;
   const compactAndRun = async (ms: number): Promise<void> => {

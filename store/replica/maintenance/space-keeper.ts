@@ -3,36 +3,24 @@
  * reject growth, and clears it when there is room. LevelDB frees the space of removed records only
  * when it rewrites their files, so this triggers a rewrite when it is worthwhile.
  */
-import { delay, type Clock } from '../../../base/ports/clock';
+import type { Clock } from '../../../base/ports/clock';
 import { mark } from '../../../base/mark';
 import { hasAlarm } from '../../alarm';
-import type { StateUpkeep, Sweeper } from '../../state';
+import type { ReclaimMode, StateStore } from '../../state';
+import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { CountedSize, type SizeSample } from './counted-size';
-
-/** The part of a state that quota enforcement uses. */
-export interface SizedState {
-  revision(): number;
-  sizeBytes(): Promise<number>;
-  readonly upkeep: Pick<
-    StateUpkeep,
-    'compactDone' | 'grownBytes' | 'removedBytes' | 'reclaim' | 'rewrite' | 'unpin'
-  >;
-  readonly sweeper: Pick<Sweeper, 'nextRevision' | 'unsweptBytes'>;
-}
+import type { Job, Jobs } from './scheduler';
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
 export interface SpaceKeeperOptions {
   readonly memberId: string;
-  readonly state: SizedState;
+  readonly state: ServedState;
   readonly clock: Clock;
   readonly alarms: AlarmKeeper;
   readonly quotaBytes: number;
-  /** Called with an engine error, which must end the process (R95). */
-  readonly fail: (error: unknown) => void;
 }
 
-const INTERVAL_MS = 1_000;
 /** The alarm clears below this share of the quota, so that it does not flap. */
 const ROOM = 0.9;
 /** Rewriting everything is worth it when the state has grown by half beyond its new data. */
@@ -51,15 +39,18 @@ const REWRITE_INTERVAL_MS_MAX = 60_000;
 /** A further rewrite also waits this many times as long as the last took, for large states. */
 const REST_FACTOR = 3;
 
-type Pass = 'reclaim' | 'rewrite';
+/** A pass that is due or running. */
+interface Pass {
+  readonly mode: ReclaimMode;
+  readonly isOverQuota: boolean;
+}
 
-/** Checks the state's size every second, also while a pass runs. */
+/** Checks the state's size, also while a pass runs. */
 export class SpaceKeeper {
   readonly #options: SpaceKeeperOptions;
-  readonly #stop = new AbortController();
   /** With the state that it counts, which a snapshot may replace. */
-  #counted: { readonly size: CountedSize; readonly of: SizedState['upkeep'] } | undefined;
-  #pass: 'none' | 'running' | 'ended' = 'none';
+  #counted: { readonly size: CountedSize; readonly of: StateStore } | undefined;
+  #pass: Pass | 'none' | 'ended' = 'none';
   /** The revision since which a pass is due. */
   #dueRevision = Infinity;
   /** The least size on disk since the last pass. */
@@ -75,36 +66,25 @@ export class SpaceKeeper {
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
     this.#rewriteAtMs = options.clock.monotonicMs() + REWRITE_SOON_MS;
-    this.#inBackground(this.#watch());
   }
 
-  stop(): void {
-    this.#stop.abort();
-  }
-
-  #inBackground(work: Promise<void>): void {
-    work.catch((error: unknown) => {
-      if (!this.#stop.signal.aborted) this.#options.fail(error);
+  jobs(): Jobs {
+    const passJob = (isOverQuota: boolean): Job => ({
+      isDue: () => typeof this.#pass === 'object' && this.#pass.isOverQuota === isOverQuota,
+      step: () => this.#run(this.#pass as Pass),
     });
+    const quota: Job = { step: ({ signal }) => this.#look(signal) };
+    return { quota, quotaReclaim: passJob(true), wasteReclaim: passJob(false) };
   }
 
-  async #watch(): Promise<void> {
-    const { signal } = this.#stop;
-    for (;;) {
-      await delay(this.#options.clock, INTERVAL_MS, signal);
-      if (signal.aborted) return;
-      await this.#look();
-    }
-  }
-
-  async #look(): Promise<void> {
-    const { memberId, state, alarms, quotaBytes } = this.#options;
-    const { upkeep, sweeper } = state;
+  async #look(signal: AbortSignal): Promise<void> {
+    const { memberId, alarms, quotaBytes } = this.#options;
+    const state = this.#options.state.current;
+    const { grownBytes, sweeper } = state;
     const isReclaimed = this.#pass === 'ended';
-    const { grownBytes } = upkeep;
     const diskBytes = await state.sizeBytes();
     const sample = { grownBytes, diskBytes, deadBytes: await sweeper.unsweptBytes() };
-    if (this.#stop.signal.aborted || upkeep !== state.upkeep) return;
+    if (signal.aborted || state !== this.#options.state.current) return;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
     const limit = isUp ? quotaBytes * ROOM : quotaBytes;
     const isFull = this.#sizeOf(sample, isUp).update(sample, isReclaimed) > limit;
@@ -112,14 +92,13 @@ export class SpaceKeeper {
     this.#bytesAfterReclaim = isReclaimed
       ? diskBytes
       : Math.min(this.#bytesAfterReclaim, diskBytes);
-    const pass = this.#pass === 'none' ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
+    const mode = this.#pass === 'none' ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
     this.#dueRevision =
-      pass === undefined ? Infinity : Math.min(this.#dueRevision, state.revision());
+      mode === undefined ? Infinity : Math.min(this.#dueRevision, state.revision());
     // A pass cannot free what a sweep has yet to remove. It does not wait for later deletes.
-    if (pass !== undefined && sweeper.nextRevision > this.#dueRevision) {
+    if (mode !== undefined && sweeper.nextRevision > this.#dueRevision) {
       this.#dueRevision = Infinity;
-      if (diskBytes > limit) upkeep.unpin();
-      this.#inBackground(this.#run(pass));
+      this.#pass = { mode, isOverQuota: diskBytes > limit };
       // A short pass can make the alarm unnecessary. During a long one the state must not grow.
       if (isFull && !isReclaimed) return;
     }
@@ -130,9 +109,9 @@ export class SpaceKeeper {
   /** A state that starts near the quota without an alarm may have been deleting. */
   #sizeOf(sample: SizeSample, isUp: boolean): CountedSize {
     const { state, quotaBytes } = this.#options;
-    if (this.#counted?.of !== state.upkeep) {
+    if (this.#counted?.of !== state.current) {
       const size = new CountedSize(sample, isUp ? Infinity : quotaBytes * ROOM);
-      this.#counted = { size, of: state.upkeep };
+      this.#counted = { size, of: state.current };
       this.#bytesAfterReclaim = sample.diskBytes;
       this.#removedBytes = 0;
       this.#grownBytes = 0;
@@ -140,9 +119,12 @@ export class SpaceKeeper {
     return this.#counted.size;
   }
 
-  #duePass(bytes: number, { limit, isUp }: { limit: number; isUp: boolean }): Pass | undefined {
+  #duePass(
+    bytes: number,
+    { limit, isUp }: { limit: number; isUp: boolean },
+  ): ReclaimMode | undefined {
     const { state, clock, quotaBytes } = this.#options;
-    const isCompacted = state.upkeep.compactDone() > this.#compactDone;
+    const isCompacted = state.current.compactor.compactDone > this.#compactDone;
     if (isCompacted && (bytes > quotaBytes * ROOM || this.#isWasteful(bytes))) return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
     return isUp ? 'rewrite' : 'reclaim';
@@ -150,9 +132,9 @@ export class SpaceKeeper {
 
   /** A pass keeps the disk busy for minutes, so new data must not be taken for waste. */
   #isWasteful(bytes: number): boolean {
-    const { upkeep } = this.#options.state;
-    const removedBytes = upkeep.removedBytes() - this.#removedBytes;
-    const grownBytes = upkeep.grownBytes - this.#grownBytes;
+    const { current } = this.#options.state;
+    const removedBytes = current.removedBytes() - this.#removedBytes;
+    const grownBytes = current.grownBytes - this.#grownBytes;
     const dataBytes = this.#bytesAfterReclaim + Math.max(0, grownBytes - removedBytes);
     const isBloated = bytes > GROWTH * dataBytes && removedBytes > BLOAT_SHARE * bytes;
     // Deletes raise `bytes` by copying their values to the history.
@@ -160,16 +142,15 @@ export class SpaceKeeper {
     return bytes > RECLAIM_BYTES_MIN && (isBloated || removedBytes > REMOVED_SHARE * heldBytes);
   }
 
-  async #run(pass: Pass): Promise<void> {
+  async #run({ mode }: Pass): Promise<void> {
     const { state, clock } = this.#options;
     const startMs = clock.monotonicMs();
-    const compactDone = state.upkeep.compactDone();
+    const { compactDone } = state.current.compactor;
     const isFirst = compactDone > this.#compactDone;
     this.#compactDone = compactDone;
-    this.#removedBytes = state.upkeep.removedBytes();
-    this.#grownBytes = state.upkeep.grownBytes;
-    this.#pass = 'running';
-    await state.upkeep[pass]();
+    this.#removedBytes = state.current.removedBytes();
+    this.#grownBytes = state.current.grownBytes;
+    await state.current.reclaimer.pass(mode);
     this.#pass = 'ended';
     const endMs = clock.monotonicMs();
     const doubledMs = Math.min(2 * this.#rewriteIntervalMs, REWRITE_INTERVAL_MS_MAX);

@@ -147,11 +147,13 @@ t.test('a member that is always a few hashes behind still compares one (S52)', (
   const comparison = new StateComparison({
     memberId: CONF.voters[0]!,
     state: {
-      applied: () => ({ index: applied, confState: CONF }),
-      hashes: {
-        at: (index) => (index > applied ? undefined : { index, hash: HASH }),
-        isAhead: (index) => index > applied,
-        newest: () => [],
+      current: {
+        applied: () => ({ index: applied, confState: CONF }),
+        hashes: {
+          at: (index) => (index > applied ? undefined : { index, hash: HASH }),
+          isAhead: (index) => index > applied,
+          newest: () => [],
+        },
       },
     },
     clock: new ManualClock(),

@@ -11,13 +11,14 @@
  * A leader that finds a quorum for its own hash clears the alarm. Lost frames are harmless, because
  * the exchange repeats every second.
  */
-import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { mark } from '../../../base/mark';
 import { isQuorum, type MemberId } from '../../../raft';
 import { hasAlarm } from '../../alarm';
 import type { Configuration, HashPoint, StateHashes } from '../../state';
 import type { AlarmKeeper } from './alarm-keeper';
+import type { Job } from './scheduler';
 import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
 
 export interface ComparedState {
@@ -27,7 +28,7 @@ export interface ComparedState {
 
 export interface StateComparisonOptions {
   readonly memberId: string;
-  readonly state: ComparedState;
+  readonly state: { readonly current: ComparedState };
   readonly clock: Clock;
   readonly logger: Logger;
   readonly alarms: AlarmKeeper;
@@ -38,7 +39,6 @@ export interface StateComparisonOptions {
   readonly onOutvoted: (what: string) => void;
 }
 
-const INTERVAL_MS = 1_000;
 /** How long to wait for a majority before raising the alarm. Members that are down never reply. */
 const MAJORITY_TIMEOUT_MS = 3_000;
 /** The points of one message. */
@@ -52,35 +52,30 @@ interface Dispute {
 }
 
 /** This member's side of the state comparison. */
-export class StateComparison {
+export class StateComparison implements Job {
   readonly #options: StateComparisonOptions;
-  #cancel: Cancel | undefined;
   #dispute: Dispute | undefined;
   /** The last index at which a majority confirmed this member's hash. */
   #settledIndex = 0;
   #isCorrupt = false;
+  #isOutvoted = false;
   /** Hashes from other members for entries that are not applied or swept here yet. */
   #ahead: { readonly from: string; readonly point: HashPoint }[] = [];
 
   constructor(options: StateComparisonOptions) {
     this.#options = options;
-    this.#schedule();
-  }
-
-  stop(): void {
-    this.#cancel?.();
   }
 
   /** For a sole voter, which no majority can overrule: keeps the alarm raised from now on. */
   markCorrupt(): void {
     this.#isCorrupt = true;
-    this.#tick();
+    this.step();
   }
 
   /** Compares the buffered hashes for which this member now has its own. */
   applied(): void {
     if (this.#ahead.length === 0) return;
-    const { hashes } = this.#options.state;
+    const { hashes } = this.#options.state.current;
     const due = this.#ahead.filter(({ point }) => !hashes.isAhead(point.index));
     this.#ahead = this.#ahead.filter((each) => !due.includes(each));
     for (const { from, point } of due) this.#compare(from, point);
@@ -91,11 +86,11 @@ export class StateComparison {
     const { state, send, logger } = this.#options;
     try {
       const { points, isQuestion } = decodeSaidHashes(data);
-      const ahead = points.filter((point) => state.hashes.isAhead(point.index));
+      const ahead = points.filter((point) => state.current.hashes.isAhead(point.index));
       // The oldest stay, or a member that always lags by a second would never compare any.
       if (ahead.length > 0) this.#ahead.splice(OLDEST_KEPT);
       for (const point of ahead) this.#ahead.push({ from, point });
-      const own = points.flatMap((point) => state.hashes.at(point.index) ?? []);
+      const own = points.flatMap((point) => state.current.hashes.at(point.index) ?? []);
       if (isQuestion && own.length > 0) {
         send(encodeSaidHashes({ points: own, isQuestion: false }), from);
       }
@@ -106,22 +101,16 @@ export class StateComparison {
     }
   }
 
-  #schedule(): void {
-    this.#cancel = this.#options.clock.after(INTERVAL_MS, () => {
-      this.#schedule();
-      this.#tick();
-    });
-  }
-
-  #tick(): void {
+  step(): void {
     const { memberId, state, alarms, isLeader, send } = this.#options;
+    if (this.#isOutvoted) return;
     if (this.#isCorrupt) {
       alarms.set({ kind: 'corrupt', memberId }, true);
       return;
     }
     // Sweeps complete hashes without an apply.
     this.applied();
-    const points = state.hashes.newest();
+    const points = state.current.hashes.newest();
     if (this.#dispute !== undefined) this.#ask();
     // There is no hash to offer before the first sweep has finished.
     if (!isLeader() || points.length === 0) return;
@@ -132,7 +121,7 @@ export class StateComparison {
   }
 
   #compare(from: string, { index, hash }: HashPoint): void {
-    const own = this.#options.state.hashes.at(index);
+    const own = this.#options.state.current.hashes.at(index);
     if (own === undefined) return;
     if (own.hash !== hash && index > Math.max(this.#settledIndex, this.#dispute?.own.index ?? 0)) {
       mark('state hash differs');
@@ -160,7 +149,7 @@ export class StateComparison {
 
   #judge({ own, sinceMs, hashes }: Dispute): void {
     const { memberId, state, clock, alarms, isLeader, onOutvoted } = this.#options;
-    const { voters, votersOutgoing } = state.applied().confState;
+    const { voters, votersOutgoing } = state.current.applied().confState;
     // A member that joins has no configuration yet.
     if (voters.length === 0) return;
     const sets = { incoming: voters as MemberId[], outgoing: votersOutgoing as MemberId[] };
@@ -174,7 +163,7 @@ export class StateComparison {
     }
     const other = [...hashes.values()].find(hasQuorum);
     if (other !== undefined) {
-      this.stop();
+      this.#isOutvoted = true;
       const found = `its state hash at entry ${own.index} is ${own.hash}`;
       onOutvoted(`${found}, but a majority of the members has ${other}`);
       return;

@@ -5,8 +5,8 @@ import type { Network } from '../../../base/ports/network';
 import type { Hello } from '../../../raft/transport/codec';
 import { EMPTY_AUTH_TABLE } from '../../auth';
 import { initialMemberTable } from '../../mvcc';
+import type { StateStore } from '../../state';
 import { MemberKeys } from '../../wire';
-import type { ReplicaState } from '../replica-state';
 import { MemberAdmission } from './peer-admission';
 
 const peerOf = (memberId: string) => ({ memberId, name: memberId, address: `${memberId}:1` });
@@ -19,10 +19,15 @@ function member(memberId: string, secret: string) {
     auth: () => ({ ...EMPTY_AUTH_TABLE, isEnabled: secret !== '', tokenSecret: secret }),
     members: () => table,
     applied: () => ({ index: 9, confState: { voters: ['a', 'b'] } }),
-  } as unknown as ReplicaState;
+  } as unknown as StateStore;
   const config = { clusterId: 'c', ...peerOf(memberId), peers: [] };
   const options = { config, network: {} as Network, clock: new RealClock() };
-  const admission = new MemberAdmission({ options, state, keys, fail: (error) => t.error(error) });
+  const admission = new MemberAdmission({
+    options,
+    state: { current: state },
+    keys,
+    fail: (error) => t.error(error),
+  });
   const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof() } as Hello;
   return { admission, keys, hello };
 }

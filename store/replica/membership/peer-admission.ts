@@ -16,7 +16,7 @@ import { peersOf } from '../../../raft/service';
 import { storeError } from '../../errors';
 import { askTicket, withLogin, type MemberKeys } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
-import type { ReplicaState } from '../replica-state';
+import type { StateStore } from '../../state';
 
 type PeerAdmission = NonNullable<PeerTransportOptions['admission']>;
 type Hello = Parameters<PeerAdmission['judge']>[0];
@@ -30,7 +30,7 @@ const UNLISTED_KEPT = 16;
 /** What an admission reads, and how it stops its member. */
 interface AdmissionParts {
   readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock'>;
-  readonly state: Pick<ReplicaState, 'auth' | 'members' | 'applied'>;
+  readonly state: { readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'> };
   readonly keys: MemberKeys;
   readonly fail: (error: unknown) => void;
 }
@@ -53,22 +53,23 @@ export class MemberAdmission implements PeerAdmission {
     const { options, state, keys } = this.#parts;
     const { memberId } = options.config;
     // While a new member replays the log, its own secret may be a former one.
-    const isRecorded = (state.members().members.get(memberId)?.logId ?? NO_ID) !== NO_ID;
+    const isRecorded = (state.current.members().members.get(memberId)?.logId ?? NO_ID) !== NO_ID;
     const granted = isRecorded ? undefined : this.#granted;
-    return `${granted ?? keys.ticket(memberId, state.auth()) ?? ''} ${this.#signature}`;
+    return `${granted ?? keys.ticket(memberId, state.current.auth()) ?? ''} ${this.#signature}`;
   }
 
   judge(hello: Hello, isDialled: boolean): ReturnType<PeerAdmission['judge']> {
     const { options, state, keys } = this.#parts;
     const { memberId, logId, proof = '' } = hello;
     const { isMutuallyAuthenticated = false, hasCertifiedPeers = false } = options.config;
-    if (isMutuallyAuthenticated || hasCertifiedPeers || !state.auth().isEnabled) return 'admitted';
+    if (isMutuallyAuthenticated || hasCertifiedPeers || !state.current.auth().isEnabled)
+      return 'admitted';
     if (this.#accepted.get(memberId)?.logId === logId || this.#hasOldPeer()) return 'admitted';
     const [ticket = '', signature = ''] = proof.split(' ');
-    if (keys.isTicket(ticket, memberId, state.auth())) return 'admitted';
+    if (keys.isTicket(ticket, memberId, state.current.auth())) return 'admitted';
     if (keys.isSigned(helloText(memberId), signature)) return 'admitted';
     // Only a founder votes before its first contact. It was listed before there were users.
-    if (!state.applied().confState.voters.includes(memberId)) return 'unproven';
+    if (!state.current.applied().confState.voters.includes(memberId)) return 'unproven';
     return isDialled ? 'admitted' : 'undialled';
   }
 
@@ -83,7 +84,7 @@ export class MemberAdmission implements PeerAdmission {
     const { options, state, fail } = this.#parts;
     // There, the rejection concerns the certificate.
     if (options.config.isMutuallyAuthenticated === true) return false;
-    const isNew = state.applied().index === 0;
+    const isNew = state.current.applied().index === 0;
     if (!isNew && options.config.joinLogin === undefined) return false;
     if (!this.#isAsking) this.#ask(address).catch(fail);
     return true;
@@ -97,7 +98,7 @@ export class MemberAdmission implements PeerAdmission {
     const { ticket, denial } = await askTicket(edges, address, config.memberId, TICKET_TIMEOUT_MS);
     this.#isAsking = false;
     this.#granted = ticket ?? this.#granted;
-    if (denial !== undefined && this.#parts.state.applied().index === 0) {
+    if (denial !== undefined && this.#parts.state.current.applied().index === 0) {
       throw joinDenied(config.joinLogin?.user, denial);
     }
   }
@@ -109,7 +110,7 @@ export class MemberAdmission implements PeerAdmission {
 
   #peerIds(): readonly string[] {
     const { options, state } = this.#parts;
-    return peersOf(state.members(), options.config.peers).map(({ id }) => id);
+    return peersOf(state.current.members(), options.config.peers).map(({ id }) => id);
   }
 }
 

@@ -12,7 +12,7 @@ import type { OptimisticPutOptions, Txn } from '../../kv';
 import { LATEST_SCHEMA_VERSION } from '../../mvcc';
 import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
-import type { ServedState } from '../replica-state';
+import { following, type ServedState } from '../replica-state';
 import { originalResult } from './original-result';
 import type { PendingProposals } from './pending-proposals';
 
@@ -42,7 +42,7 @@ export class ClientWrites {
     const { state, proposals, caller, checked } = this.#options;
     const { writeId, isRepeat, timeoutMs } = attempt;
     // An old member would exit on a write id, so none gets into the log before the first session.
-    if (writeId !== undefined && state.sessionCount() === 0)
+    if (writeId !== undefined && state.current.sessionCount() === 0)
       return this.#submitLater(body, attempt);
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
     const refusal = refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body);
@@ -53,7 +53,9 @@ export class ClientWrites {
     return proposals
       .submit(body, { writeId, ...(caller && { caller }) }, demand)
       .then((result) =>
-        result.kind === 'repeat' ? checked(originalResult(body, result.outcome, state)) : result,
+        result.kind === 'repeat'
+          ? checked(originalResult(body, result.outcome, following(state)))
+          : result,
       );
   }
 
@@ -67,7 +69,7 @@ export class ClientWrites {
     isCreate: boolean,
   ): Promise<CommandResult> {
     if (attempt.quotaExemption !== undefined && !isCreate && this.#isFull()) {
-      if (this.#options.state.schema() >= LATEST_SCHEMA_VERSION) {
+      if (this.#options.state.current.schema() >= LATEST_SCHEMA_VERSION) {
         return this.submit({ kind: 'txn', txn, isQuotaExempt: true }, attempt);
       }
       if (attempt.quotaExemption === 'deletion') return this.#submitFirstExempt(txn, attempt);
@@ -79,8 +81,8 @@ export class ClientWrites {
   async whyBelow(format: number): Promise<string | undefined> {
     const { state, formatGate, catchUp } = this.#options;
     const check = (): string | undefined =>
-      state.schema() >= format ? undefined : formatGate(format);
-    if (state.schema() >= format || check() !== undefined) return check();
+      state.current.schema() >= format ? undefined : formatGate(format);
+    if (state.current.schema() >= format || check() !== undefined) return check();
     // The move is final, and a member that lags may not know of one that has joined.
     await catchUp();
     return check();
@@ -98,12 +100,12 @@ export class ClientWrites {
   /** The alarms under the IDs that an error should name. */
   #alarms(): Alarms {
     const { state } = this.#options;
-    return shownAlarms(state.alarms(), state.members().members);
+    return shownAlarms(state.current.alarms(), state.current.members().members);
   }
 
   /** Under a `corrupt` alarm no write is accepted, so none may move the format. */
   #isFull(): boolean {
-    const alarms = this.#options.state.alarms();
+    const alarms = this.#options.state.current.alarms();
     return hasAlarm(alarms, 'noSpace') && !hasAlarm(alarms, 'corrupt');
   }
 
@@ -111,7 +113,7 @@ export class ClientWrites {
   #submitLater(body: CommandBody, attempt: WriteAttempt): Promise<CommandResult> {
     const { state, catchUp } = this.#options;
     return catchUp().then(() => {
-      if (state.sessionCount() > 0) return this.submit(body, attempt);
+      if (state.current.sessionCount() > 0) return this.submit(body, attempt);
       throw sessionExpired('this cluster has no sessions');
     });
   }

@@ -85,7 +85,7 @@ t.test('a command of another term than its entry has no effect, on any member (S
     clusterId: '00000000000000c1',
     onApplied: (outcome) => applier.visible(outcome),
   });
-  const applier = new Applier(state, (error) => t.fail(String(error)));
+  const applier = new Applier({ current: state });
   applier.attach({
     onOutcome: ({ revision }) => heard.push(`outcome ${revision}`),
     onCommand: (_command, { kind }) => heard.push(`command ${kind}`),

@@ -40,7 +40,7 @@ export async function openReplicaState(
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
       },
       random: random.fork('snapshots'),
-      onDamage: (error) => opened.parts?.upkeep.damaged(error),
+      onDamage: (error) => opened.parts?.jobs.damaged(error),
     });
   // A single member has no peer to rebuild from, so crashes are not counted.
   const isSuspect = config.peers.length > 1 && (await countStart(disk));
@@ -51,9 +51,10 @@ export async function openReplicaState(
     const hasFounders = engine.getSync(META_KEYS.schema) !== undefined;
     if (!hasFounders) await checkReplay(options, engine, hasFounders);
     const state = await open(engine);
-    if (hasFounders && state.applied().index === 0) await checkReplay(options, engine, hasFounders);
+    if (hasFounders && state.current.applied().index === 0)
+      await checkReplay(options, engine, hasFounders);
     if (isSuspect) {
-      await state.upkeep.scrub(() => Promise.resolve());
+      await state.current.checks.scrub(() => Promise.resolve());
       await forgetStarts(disk);
     }
     return { state, mayServe: () => true };
@@ -64,7 +65,7 @@ export async function openReplicaState(
       await forgetStarts(disk);
       const state = await open(engine);
       const mayServe = (): boolean => {
-        const { index, term } = state.applied();
+        const { index, term } = state.current.applied();
         // Once a later term is applied, the log's missing entries were never committed or seen.
         return index >= log.lastIndex || term > log.lastTerm;
       };

@@ -32,7 +32,7 @@ async function endAt(
   };
   const member = await SnapshotMember.open(home, { faults: step, flushBytes: 5_000 });
   await member.apply(put('old', 'state'));
-  await member.state.compactSlice();
+  await member.state.current.compactSlice();
   let isSwitched = false;
   ends.steps = 0;
   ends.at = at;
@@ -73,7 +73,7 @@ t.test('a crash at each step leaves the old state or the new one, whole (R43, R4
       t.equal(home.count, 1, `one state is left after step ${step}`);
       const isNew = (await hashOf(after)) === whole;
       if (isSwitched) t.ok(isNew, `durable after the switch, at step ${step}`);
-      if (!isNew) t.ok(after.state.applied().index <= 1, 'what was not synced may be gone');
+      if (!isNew) t.ok(after.state.current.applied().index <= 1, 'what was not synced may be gone');
       const named = after.state.installedSnapshot() !== undefined;
       if (named) t.ok(isNew, 'only the new one names its snapshot (R44)');
       const what = `${isNew ? 'new' : 'old'}${named ? ', named' : ''}`;
@@ -81,7 +81,7 @@ t.test('a crash at each step leaves the old state or the new one, whole (R43, R4
       // It is never stuck: the next snapshot goes in, or the next entries do.
       if (!isNew) await after.install(await source.send(after));
       await after.apply(put('then', 'more'));
-      t.equal(after.state.applied().index, source.state.applied().index + 1);
+      t.equal(after.state.current.applied().index, source.state.current.applied().index + 1);
     }
   }
   t.ok(steps > 10, 'there are many steps', { steps });

@@ -86,13 +86,13 @@ async function truth(member: SnapshotMember, from: number): Promise<string[]> {
 
 t.test('a member that was away continues as if it had applied everything (S35)', async (t) => {
   const { source, away } = await world('away', 4_000);
-  const revision = away.state.revision();
+  const revision = away.state.current.revision();
   const synced = new Watched();
   away.store.openWatch(ALL, at(0), synced);
   const blocked = new Watched(1);
   const handle = away.store.openWatch(ALL, at(20), blocked);
   const future = new Watched();
-  away.store.openWatch(ALL, at(source.state.revision() + 2), future);
+  away.store.openWatch(ALL, at(source.state.current.revision() + 2), future);
   await settle();
   // Compacted, but not beyond what any of these watches has seen.
   await source.apply({ kind: 'compact', revision: at(15) }, put('a', 'last'));
@@ -172,7 +172,7 @@ t.test(
   'linearizable reads resume after a snapshot, serializable ones never regress (R85)',
   async (t) => {
     const { source, away } = await world('reads');
-    const index = source.state.applied().index;
+    const index = source.state.current.applied().index;
     const waiting = [away.store.list(ALL), away.store.count(ALL), away.store.get(utf8('a'))];
     await settle();
     away.proposer.asked[0]?.resolve(index);
@@ -191,9 +191,13 @@ t.test(
       'in the order they were asked',
     );
     for (const read of waiting) {
-      t.equal((await read).revision, source.state.revision(), 'one that waited sees the snapshot');
+      t.equal(
+        (await read).revision,
+        source.state.current.revision(),
+        'one that waited sees the snapshot',
+      );
     }
-    t.equal(revisions.at(-1), source.state.revision());
+    t.equal(revisions.at(-1), source.state.current.revision());
   },
 );
 
@@ -204,7 +208,7 @@ t.test('a leader that installed a snapshot before it was elected runs its leases
   away.proposer.change({ term: 1, isLeader: true, leaderId: '0000000000000002' });
   const renewing = away.store.atLeader.keepAliveLease(LEASE);
   await settle();
-  away.proposer.asked.at(-1)?.resolve(away.state.applied().index);
+  away.proposer.asked.at(-1)?.resolve(away.state.current.applied().index);
   t.equal((await renewing).ttlSeconds, 10);
 });
 
@@ -281,14 +285,14 @@ t.test('a snapshot replaces a state on LevelDB during a long read', async (t) =>
   const faults = (step: string): void => {
     // The last moment at which the old state is the one in use.
     if (step !== 'installAfterSwitch') return;
-    for (let i = 0; i < 50; i++) reading.push(away.state.ranges.list(ALL));
+    for (let i = 0; i < 50; i++) reading.push(away.state.current.ranges.list(ALL));
   };
   const away = await SnapshotMember.open(homeOf('away'), { faults });
   const all = commands(new SeededRandom('level'), 2_000);
   await applyAll(source, all);
   await applyAll(away, [...all.slice(0, 100), ...entriesOfSize(20)]);
   const meta = await source.send(away, 64 * 1024);
-  const history = away.state.events.read(at(2));
+  const history = away.state.current.events.read(at(2));
   await away.install(meta);
   t.equal(reading.length, 50);
   for (const each of reading) {
@@ -321,7 +325,7 @@ t.test('what is applied during a transfer is not in it, and not lost', async (t)
   snapshot.close();
   await sink.finish();
   await away.install(snapshot.meta);
-  t.equal(away.state.applied().index, snapshot.meta.index);
+  t.equal(away.state.current.applied().index, snapshot.meta.index);
   await away.applier.apply(entries(snapshot.meta.index, later), snapshot.meta.confState);
   t.equal(await hashOf(away), await hashOf(source));
 });

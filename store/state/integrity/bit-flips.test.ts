@@ -229,9 +229,9 @@ t.test('a table that rots under a running member is found by the next scrub', as
     const home = copyWith(file, bytes);
     const engine = await home.open();
     const store = await StateStore.open({ engine, clusterId: CLUSTER });
-    await store.upkeep.scrub(() => Promise.resolve());
+    await store.checks.scrub(() => Promise.resolve());
     writeFileSync(join(root, 'flipped', file), flipBit(bytes, new SeededRandom(file)));
-    const scrub = store.upkeep.scrub(() => Promise.resolve());
+    const scrub = store.checks.scrub(() => Promise.resolve());
     await t.rejects(scrub, { code: 'STORE_CORRUPT', message: /is corrupt: file \d+\.ldb/ });
     await home.close();
   }

@@ -348,7 +348,7 @@ t.test('a scrub stops if its state is replaced during the file check', async (t)
       if (failure !== undefined) throw failure;
       return 0;
     };
-    const scrubbed = store.upkeep.scrub(() => Promise.resolve());
+    const scrubbed = store.checks.scrub(() => Promise.resolve());
     await t.rejects(scrubbed, { code: 'STORE_STOPPED' });
   }
 });

@@ -4,7 +4,6 @@
  * slices and crashes. Results and reads are compared all along, and the stored records at the end.
  */
 import t, { type Test } from 'tap';
-import { ManualClock } from '../../../base/test-support/manual-clock';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { observeMarks } from '../../../base/mark';
@@ -136,7 +135,7 @@ async function runSeed(seed: number, isGuarded: boolean): Promise<void> {
   for (const [index, hash] of hashes) {
     expectSame('state hash', sliced.store.hashes.at(index)?.hash ?? hash, hash);
   }
-  await sliced.store.upkeep.scrub(() => Promise.resolve());
+  await sliced.store.checks.scrub(() => Promise.resolve());
   await Bench.open(sliced.engine.fork());
 }
 
@@ -193,7 +192,7 @@ async function expectEmptied(t: Test, { bench, written }: Awaited<ReturnType<typ
   t.equal(await bench.keys(), '');
   await bench.store.sweeper.finish();
   t.ok(written.changesMax < 50, `at most ${written.changesMax} changes in a batch`);
-  await t.resolves(bench.store.upkeep.scrub(() => Promise.resolve()));
+  await t.resolves(bench.store.checks.scrub(() => Promise.resolve()));
 }
 
 t.test('no way of deleting many keys writes them in one batch (S9)', async (t) => {
@@ -252,7 +251,7 @@ t.test('a crash during that sweep is followed by its rest, before any read (S9)'
   await t.rejects(doomed.apply({ kind: 'leaseRevoke', leaseId: LEASE }), /crash/);
   const { store } = await Bench.open(doomed.engine.fork());
   t.equal((await store.ranges.count(ALL)).count, 50);
-  await t.resolves(store.upkeep.scrub(() => Promise.resolve()));
+  await t.resolves(store.checks.scrub(() => Promise.resolve()));
 });
 
 t.test('a state is in the latest layout only while it sweeps (S9)', async (t) => {
@@ -278,58 +277,28 @@ t.test('hashes, compaction and scrubs advance although a sweep is always due (S9
     }
     if (round === 0) continue;
     t.ok(store.hashes.isAhead(point.index));
-    while (store.upkeep.compactDone() < revision) await store.compactSlice();
+    while (store.compactor.compactDone < revision) await store.compactSlice();
     await store.sweeper.finish(revision);
     t.strictSame(store.hashes.newest(), [point], 'the delete before the pending one');
-    await t.resolves(store.upkeep.scrub(() => Promise.resolve()));
+    await t.resolves(store.checks.scrub(() => Promise.resolve()));
   }
 });
 
-t.test('sweeps that reclaim space abort a scrub, but hurry its retry (S9)', async (t) => {
-  const bench = await Bench.open();
-  const value = new Uint8Array(1 << 20);
-  const pauses: number[] = [];
-  const scrubBesideSweep = async () => {
-    pauses.length = 0;
-    return bench.store.upkeep.scrub(async (bytes) => {
-      if (pauses.push(bytes) > 1) return;
-      for (let i = 0; i < 40; i++) await bench.apply({ ...put(`k${i}`, ''), value } as CommandBody);
-      await bench.apply(DELETE_ALL, put('other', '1'));
-      await bench.apply({ kind: 'compact', revision: bench.store.revision() });
-      while (await bench.store.compactSlice());
-    });
-  };
-  await t.rejects(scrubBesideSweep(), { code: 'STORE_STOPPED' });
-  await t.resolves(scrubBesideSweep());
-  t.strictSame([...new Set(pauses.slice(1))], [0]);
-});
-
 t.test('in a large state, a sweep reclaims larger pieces, and its rest (S9)', async (t) => {
-  const bench = await Bench.open();
+  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 44, bytesMax: 1 << 23 } });
   const { engine, store } = bench;
   const value = new Uint8Array(1 << 20);
   for (let i = 0; i < 70; i++) await bench.apply({ ...put(`k${i}`, ''), value } as CommandBody);
   await bench.apply(DELETE_ALL, put('other', '1'));
   await bench.apply({ kind: 'compact', revision: store.revision() });
-  engine.sizeBytes = () => Promise.resolve(8 * 2 ** 30);
+  engine.pieceBytes = () => Promise.resolve(2 ** 27);
   const pieces = t.capture(engine, 'reclaim', engine.reclaim.bind(engine));
   while (await store.compactSlice());
+  while (store.sweeper.hasPiece) await store.sweeper.reclaimPiece();
   t.equal(pieces().length, 1);
   for (const namespace of [NAMESPACE.revisionLog, NAMESPACE.history]) {
     t.ok(engine.getSync(Uint8Array.of(namespace - 1)), 'scans stop before its tombstones');
   }
-});
-
-t.test('a sweep that someone waits for does not wait for merges (S9)', async (t) => {
-  const bench = await Bench.open(undefined, { clock: new ManualClock() });
-  const { engine, store } = bench;
-  const value = new Uint8Array(1 << 20);
-  for (let i = 0; i < 40; i++) await bench.apply({ ...put(`k${i}`, ''), value } as CommandBody);
-  await bench.apply(DELETE_ALL);
-  engine.hasMergeBacklog = () => true;
-  const pieces = t.capture(engine, 'reclaim', engine.reclaim.bind(engine));
-  await store.sweeper.finish();
-  t.equal(pieces().length, 1);
 });
 
 t.test('a sweep does not copy values that are compacted already (S9)', async (t) => {
@@ -341,7 +310,7 @@ t.test('a sweep does not copy values that are compacted already (S9)', async (t)
   t.ok((await store.sweeper.unsweptBytes()) > 100_000);
   await store.sweeper.finish();
   t.ok((await store.sizeBytes()) < 30_000);
-  t.ok(store.upkeep.removedBytes() > 100_000, 'they count towards the next rewrite');
+  t.ok(store.removedBytes() > 100_000, 'they count towards the next rewrite');
 });
 
 t.test('removed bytes include keys, and values that alternate in size', async (t) => {
@@ -357,7 +326,7 @@ t.test('removed bytes include keys, and values that alternate in size', async (t
     const before = await store.sizeBytes();
     await bench.apply({ kind: 'compact', revision: store.revision() });
     while (await store.compactSlice()) continue;
-    const ratio = store.upkeep.removedBytes() / (before - (await store.sizeBytes()));
+    const ratio = store.removedBytes() / (before - (await store.sizeBytes()));
     t.ok(ratio > 0.8 && ratio < 1.2, `${name}: ${ratio} of the real size`);
   }
 });

@@ -33,7 +33,7 @@ import type { BatchLimits, BatchResult } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
-import { PIECE_BYTES_MIN, type Reclaimer } from '../reclaimer';
+import type { Reclaimer } from '../reclaimer';
 import { refoldSlice } from './refold-slice';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
 import { SweptView } from './swept-view';
@@ -58,8 +58,6 @@ export interface SweeperOptions {
   /** The position that reads see. */
   readonly position: () => StoredPosition;
   readonly publish: (position: StoredPosition) => void;
-  /** Flushes the state, unless it is closed. */
-  readonly flush: () => Promise<void>;
   readonly isClosed: () => boolean;
 }
 
@@ -67,8 +65,13 @@ export interface SweeperOptions {
 const SLICES_PER_BATCH = 4;
 /** A put can cause three: it is refolded, its key is swept, and that is refolded. */
 const RECORDS_PER_CHANGE = 4;
+/** Less is not worth reclaiming. */
+const PIECE_BYTES_MIN = 32 * 1024 * 1024;
 /** Each estimate is a trip to the engine's threads. */
 const ESTIMATED_RANGES_MAX = 256;
+
+/** A range that a sweep has passed, with the bytes that it removed there. */
+type Piece = KeyRange & { readonly bytes: number };
 
 /** The layout in `meta.schema`. */
 export function storedSchemaOf({ schema, sweeps }: StoredPosition): number {
@@ -96,8 +99,9 @@ export class Sweeper {
   /** The queue with which refolding has reached the log's end. */
   #refolded: SweepQueue | undefined;
   #changesSinceSlice = 0;
-  /** The part of the first sweep's range that it has passed since it last reclaimed. */
-  #unreclaimed: (KeyRange & { readonly bytes: number; readonly isLast: boolean }) | undefined;
+  /** The part of the first sweep's range that it has passed since its last piece. */
+  #passed: Piece | undefined;
+  readonly #pieces: Piece[] = [];
 
   constructor(options: SweeperOptions) {
     this.#options = options;
@@ -120,12 +124,11 @@ export class Sweeper {
 
   /** Does the next slice of work. */
   async step(): Promise<void> {
-    const { serial, views, flusher, position, publish, flush } = this.#options;
+    const { serial, views, flusher, position, publish } = this.#options;
     // Waiting for a flush inside the queue would keep applies, and so reads, waiting too.
     await flusher.room();
-    await this.#reclaimPassed();
     const refolded = position().sweeps === this.#refolded ? this.#refolded : undefined;
-    if (refolded !== undefined) await flush();
+    if (refolded !== undefined) await flusher.request();
     await serial.run(async () => {
       const before = position();
       const isFlushed = before.sweeps === refolded;
@@ -142,13 +145,7 @@ export class Sweeper {
     const isWaiting = (): boolean =>
       revision === undefined ||
       this.#options.position().sweeps.sweeps.some(({ main }) => main === revision);
-    const { reclaimer } = this.#options;
-    reclaimer.waitingCallers += 1;
-    try {
-      while (this.isDue && isWaiting()) await this.step();
-    } finally {
-      reclaimer.waitingCallers -= 1;
-    }
+    while (this.isDue && isWaiting()) await this.step();
   }
 
   /** Sweeps an unpublished position until it may be read. The caller holds the state's queue. */
@@ -185,17 +182,16 @@ export class Sweeper {
     return bytes;
   }
 
+  /** Whether {@link reclaimPiece} has something to do. */
+  get hasPiece(): boolean {
+    return this.#pieces.length > 0;
+  }
+
   /** LevelDB would otherwise make each list of the range skip all the records swept so far. */
-  async #reclaimPassed(): Promise<void> {
-    const passed = this.#unreclaimed;
-    if (passed?.isLast === true) this.#unreclaimed = undefined;
-    if (passed === undefined || passed.bytes < PIECE_BYTES_MIN) return;
-    const { reclaimer } = this.#options;
-    if (!passed.isLast && passed.bytes < (await reclaimer.pieceBytes())) return;
-    this.#unreclaimed = undefined;
-    reclaimer.unpinOrHurry();
-    // One piece, unless there is much live data between its ranges.
-    await reclaimer.run(currentBounds(passed), 'reclaim', 2 * passed.bytes);
+  async reclaimPiece(): Promise<void> {
+    const piece = this.#pieces.shift();
+    // The engine cuts it only if there is much live data between its ranges.
+    if (piece) await this.#options.reclaimer.run(currentBounds(piece), 'reclaim', 2 * piece.bytes);
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
@@ -203,16 +199,18 @@ export class Sweeper {
     this.#options.hashes.sweep(slice, after);
     if (slice.applied.compactRevision > sweep.main) this.removedBytes += sweptBytes;
     const { sweeps, cursor } = after.sweeps;
-    const earlier = this.#unreclaimed?.isLast === false ? this.#unreclaimed : undefined;
-    const { start = slice.sweeps.cursor.key, bytes = 0 } = earlier ?? {};
+    const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#passed ?? {};
     const [first] = sweep.ranges;
     const isLast = sweeps[0] !== sweep;
-    this.#unreclaimed = first && {
+    const passed = first && {
       start: start.length > 0 ? start : first.start,
       end: isLast ? sweep.ranges.at(-1)?.end : cursor.key,
       bytes: bytes + sweptBytes,
-      isLast,
     };
+    const isLarge = passed !== undefined && passed.bytes >= PIECE_BYTES_MIN;
+    const isPiece = isLarge && (isLast || passed.bytes >= (await slice.engine.pieceBytes()));
+    if (isPiece) this.#pieces.push(passed);
+    this.#passed = isPiece || isLast ? undefined : passed;
     return after;
   }
 

@@ -1,17 +1,13 @@
 /** Background maintenance: the quota and its alarm (S27), compaction, and integrity checks. */
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
-import { delay } from '../../../base/ports/clock';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { nullLogger } from '../../../base/ports/logger';
-import { Simulator } from '../../../base/test-support/simulator';
+import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import { currentKey, revisionBounds, NAMESPACE } from '../../mvcc';
 import type { ReplicaConfig } from '../replica-options';
-import { RestFlush } from './rest-flush';
-import { Scrubber } from './scrubber';
-import { SimReplicas } from '../../test-support/sim-replicas';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { readWatch } from '../../test-support/watch-reader';
 
 /** Fills a store until it rejects writes, and returns helpers to write to it. */
@@ -118,7 +114,8 @@ t.test('the alarm does not wait for a slow reclaim (S27)', async (t) => {
   await cluster.startAll();
   await simulator.runFor(70_000);
   const engine = cluster.members[0]!.engines.current;
-  engine.reclaim = (_, onRoom) => engine.flush(onRoom).then(() => new Promise(() => undefined));
+  const reclaim = engine.reclaim.bind(engine);
+  engine.reclaim = (...all) => reclaim(...all).then(() => new Promise(() => undefined));
   const put = cluster.client().kv.optimisticPut(utf8('k'), new Uint8Array(20_000), 0 as Revision);
   await simulator.runUntilSettled(put);
   await simulator.runFor(2_200);
@@ -143,11 +140,16 @@ t.test('history can be retained by number of revisions', async (t) => {
   t.match(await readAt(14), { code: 'STORE_COMPACTED' });
 });
 
+function failTableChecks({ engines }: SimMember, error: Error): void {
+  const engine: KvEngine = engines.current;
+  engine.checkFiles = (_, scope) => (scope === 'used' ? Promise.reject(error) : Promise.resolve(0));
+}
+
 t.test('a corrupt table in use ends the member within seconds (S7)', async (t) => {
   const cluster = new SimReplicas('table checker', 3);
   await cluster.startAll();
   const failChecks = async (error: Error): Promise<void> => {
-    cluster.members[0]!.engines.current.checkUsedFiles = () => Promise.reject(error);
+    failTableChecks(cluster.members[0]!, error);
     await cluster.simulator.runFor(5_100);
   };
   await failChecks(Object.assign(new Error('EMFILE'), { syscall: 'open' }));
@@ -168,8 +170,7 @@ t.test('a corrupt member that started alone exits once it has a peer (S7)', asyn
   await cluster.start(joiner);
   await simulator.runFor(2_000);
   await simulator.runUntilSettled(kv.memberPromote(memberId));
-  first.engines.current.checkUsedFiles = () =>
-    Promise.reject(storeError('STORE_CORRUPT', 'bad block'));
+  failTableChecks(first, storeError('STORE_CORRUPT', 'bad block'));
   await simulator.runFor(5_100);
   t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: 'bad block' }]);
 });
@@ -183,8 +184,7 @@ t.test('a single member with a corrupt table serves only serializable reads (S7)
     simulator.runUntilSettled(promise.catch((error: unknown) => error));
   const put = () => run(kv.optimisticPut(utf8('a'), utf8('1'), 0 as Revision));
   await put();
-  cluster.members[0]!.engines.current.checkUsedFiles = () =>
-    Promise.reject(storeError('STORE_CORRUPT', 'bad block'));
+  failTableChecks(cluster.members[0]!, storeError('STORE_CORRUPT', 'bad block'));
   await simulator.runFor(20_000);
   t.match(await put(), { code: 'STORE_CORRUPT' });
   t.match(await run(kv.get(utf8('a'))), { code: 'STORE_CORRUPT' });
@@ -216,126 +216,4 @@ t.test('corruption in unread data is found, and ends the member (S7)', async (t)
     const found = (await cluster.statuses()).find(({ memberId }) => memberId === rotten.memberId);
     t.ok((found?.rebuiltMs ?? 0) > 0, 'it is remembered: the state is built anew');
   }
-});
-
-t.test(
-  'the state is read again soon after the start, then every hour or a little more',
-  async (t) => {
-    const simulator = new Simulator('periods');
-    const passes: number[] = [];
-    const scrubber = new Scrubber({
-      clock: simulator.process('a').clock,
-      random: simulator.random,
-      logger: nullLogger,
-      scrub: async (pause) => {
-        passes.push(simulator.nowMs);
-        // Two gibibytes.
-        for (let i = 0; i < 32; i++) await pause(64 * 1024 * 1024);
-        if (passes.length === 2) throw storeError('STORE_STOPPED', 'another state took its place');
-        return 0;
-      },
-      onDamage: (error) => t.fail(error.message),
-      fail: (error) => t.fail(String(error)),
-    });
-    await simulator.runFor(6 * 3_600_000);
-    const [first = 0, second = 0] = passes;
-    t.ok(first >= 10_000 && first <= 12_500, String(first));
-    const restMs = second - first - 256_000;
-    t.ok(restMs >= 3_600_000 && restMs <= 4_500_000, String(restMs));
-    t.ok(passes.length >= 5, `${passes.length} passes`);
-    scrubber.stop();
-    const { length } = passes;
-    await simulator.runFor(6 * 3_600_000);
-    t.equal(passes.length, length);
-  },
-);
-
-t.test('a scrubber that is stopped in the middle of a pass reads no further', async (t) => {
-  const simulator = new Simulator('stopped');
-  let pieces = 0;
-  const scrubber = new Scrubber({
-    clock: simulator.process('a').clock,
-    random: simulator.random,
-    logger: nullLogger,
-    scrub: async (pause) => {
-      for (; pieces < 100; pieces++) await pause(8 * 1024 * 1024);
-      return 0;
-    },
-    onDamage: (error) => t.fail(error.message),
-    fail: (error) => t.fail(String(error)),
-  });
-  await simulator.runFor(20_000);
-  const before = pieces;
-  t.ok(before > 5 && before < 15, `${before} pieces`);
-  scrubber.stop();
-  await simulator.runFor(20_000);
-  t.equal(pieces, before);
-});
-
-t.test('the scrubber pauses longer for expensive data, down to a minimum rate', async (t) => {
-  const simulator = new Simulator('share');
-  const { clock } = simulator.process('a');
-  let workMs = 0;
-  let passMs = 0;
-  const scrubber = new Scrubber({
-    clock,
-    random: simulator.random,
-    logger: nullLogger,
-    scrub: async (pause) => {
-      const startMs = clock.monotonicMs();
-      for (let i = 0; i < 100; i++) {
-        await delay(clock, 1);
-        workMs += 1;
-        await pause(64 * 1024);
-      }
-      passMs = clock.monotonicMs() - startMs;
-      return 0;
-    },
-    onDamage: (error) => t.fail(error.message),
-    fail: (error) => t.fail(String(error)),
-  });
-  await simulator.runFor(60_000);
-  // 64 KiB at 4 MiB/s are 15.6 ms, and timers count whole milliseconds.
-  t.ok(passMs >= 16 * workMs && passMs < 17.5 * workMs, `${workMs} ms of ${passMs} ms`);
-  scrubber.stop();
-});
-
-t.test('an idle state is flushed if that saves work at the next start', async (t) => {
-  const simulator = new Simulator('rest');
-  const state = { index: 0, unflushedBytes: 0, flushes: 0 };
-  const restFlush = new RestFlush({
-    clock: simulator.process('a').clock,
-    state: {
-      applied: () => state,
-      upkeep: {
-        get unflushedBytes() {
-          return state.unflushedBytes;
-        },
-        flush: () => {
-          state.flushes += 1;
-          state.unflushedBytes = 0;
-          return Promise.resolve();
-        },
-      },
-    },
-    fail: (error) => t.fail(String(error)),
-  });
-  const write = async (times: number, bytes: number): Promise<void> => {
-    for (let i = 0; i < times; i++) {
-      state.index += 1;
-      state.unflushedBytes += bytes;
-      await simulator.runFor(500);
-    }
-  };
-  await write(20, 1_000_000);
-  t.equal(state.flushes, 0, 'not while somebody writes');
-  await simulator.runFor(2_000);
-  t.equal(state.flushes, 1);
-  await write(1, 1_000);
-  await simulator.runFor(10_000);
-  t.equal(state.flushes, 1, 'not for a little');
-  restFlush.stop();
-  await write(2, 1_000_000);
-  await simulator.runFor(10_000);
-  t.equal(state.flushes, 1, 'not when it is stopped');
 });

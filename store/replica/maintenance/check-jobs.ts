@@ -1,0 +1,83 @@
+/** The jobs that look for corruption (S7), throttled so that they do not affect requests. */
+import { hasCode } from '../../../base/error';
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { isStoreError, type StoreError } from '../../errors';
+import type { ServedState } from '../replica-state';
+import type { Job } from './scheduler';
+
+export interface CheckOptions {
+  readonly state: ServedState;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called after a full scrub has found no corruption. */
+  readonly onWhole: () => Promise<void>;
+  /** Called on corruption, after which this member must stop serving. */
+  readonly onCorruption: (error: StoreError) => void;
+}
+
+/** About 4 % of a core while a pass runs. */
+const TABLE_BYTES_PER_SECOND = 32 * 1024 * 1024;
+/** 2 GiB take 9 minutes at least: their files are read, and then the records. */
+const SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024;
+/** A minimum rate, because a scrub holds a snapshot that pins all data deleted meanwhile. */
+const SCRUB_BYTES_PER_SECOND_MIN = 4 * 1024 * 1024;
+/** The ratio of pause to work, which bounds CPU use where small records are expensive. */
+const PAUSES_PER_WORK = 24;
+
+/** Verifies the files in use, which bounds how long a corrupt table can affect responses. */
+export function tableCheckJob(options: CheckOptions): Job {
+  const { state, logger } = options;
+  let isCorrupt = false;
+  return {
+    isDue: () => !isCorrupt,
+    step: async ({ pause, signal }) => {
+      try {
+        await state.current.checks.usedFiles((bytes) =>
+          pause((1_000 * bytes) / TABLE_BYTES_PER_SECOND),
+        );
+      } catch (error) {
+        if (signal.aborted) return;
+        if (error instanceof Error && 'syscall' in error) {
+          logger.warn('cannot verify table files', { cause: error.message });
+          return;
+        }
+        reportCorruption(error, options);
+        isCorrupt = true;
+      }
+    },
+  };
+}
+
+/** Rereads the whole state, which finds corruption even in data that no client reads. */
+export function scrubJob(options: CheckOptions): Job {
+  const { state, clock, logger, onWhole } = options;
+  return {
+    pinsRemoved: () => state.current.checks.pinsRemoved,
+    step: async ({ pause, signal }) => {
+      const startMs = clock.monotonicMs();
+      let pieceStartMs = startMs;
+      const throttle = async (bytes: number): Promise<void> => {
+        const workMs = clock.monotonicMs() - pieceStartMs;
+        const restMs = Math.max((1_000 * bytes) / SCRUB_BYTES_PER_SECOND, workMs * PAUSES_PER_WORK);
+        await pause(Math.min(restMs, (1_000 * bytes) / SCRUB_BYTES_PER_SECOND_MIN));
+        pieceStartMs = clock.monotonicMs();
+      };
+      try {
+        const bytes = await state.current.checks.scrub(throttle, signal);
+        await onWhole();
+        const seconds = Math.round((clock.monotonicMs() - startMs) / 1_000);
+        logger.debug('state integrity check passed', { bytes, seconds });
+      } catch (error) {
+        reportCorruption(error, options);
+      }
+    },
+  };
+}
+
+/** Leaves any other error to the scheduler. */
+function reportCorruption(error: unknown, { logger, onCorruption }: CheckOptions): void {
+  if (!isStoreError(error) || hasCode(error, 'STORE_STOPPED')) throw error;
+  logger.error('the state is corrupt', { reason: error.message });
+  onCorruption(error);
+}

@@ -1,0 +1,56 @@
+/** What maintenance runs when. `scheduler.ts` enforces this table, and nothing else decides it. */
+
+/** The background jobs of a store. */
+export type JobName =
+  | 'quota'
+  | 'alarmCompaction'
+  | 'comparison'
+  | 'quotaReclaim'
+  | 'sweepReclaim'
+  | 'compaction'
+  | 'wasteReclaim'
+  | 'countIndex'
+  | 'idleFlush'
+  | 'tableCheck'
+  | 'scrub';
+
+/** When a job's step may start, and what it does to the steps of others. */
+export interface JobRule {
+  /** From falling due to the step. With 0 no timer is involved, since tests may fake them. */
+  readonly delayMs: number;
+  /** In place of `delayMs`, before the first step. */
+  readonly firstMs?: number;
+  /** In place of `delayMs`, after a step that was aborted. Without it, that is a failure. */
+  readonly retryMs?: number;
+  /** The delay is longer by up to this share, so that members do not all run it together. */
+  readonly jitter?: number;
+  /** It does not start during a step of these. */
+  readonly waitsFor?: readonly JobName[];
+  /** Its start aborts a step of this job that pins removed records. */
+  readonly aborts?: JobName;
+  /** It lets the retry of such a step finish without pauses, or it could abort every one. */
+  readonly hurriesRetry?: true;
+}
+
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+
+/** Highest priority first: jobs that are ready together start in this order. */
+export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
+  // These three wait for nothing, or a full or corrupt store would go on accepting writes.
+  quota: { delayMs: SECOND_MS },
+  alarmCompaction: { delayMs: SECOND_MS },
+  comparison: { delayMs: SECOND_MS },
+  quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: 'scrub' },
+  sweepReclaim: { delayMs: 0, aborts: 'scrub', hurriesRetry: true },
+  // Lists have to skip the records that a sweep has passed until those are reclaimed.
+  compaction: { delayMs: 0, waitsFor: ['sweepReclaim'] },
+  wasteReclaim: { delayMs: 0, waitsFor: ['quotaReclaim'] },
+  // A slice takes about two milliseconds: a fiftieth of the time at most.
+  countIndex: { delayMs: 100 },
+  idleFlush: { delayMs: SECOND_MS },
+  // The checks wait for nothing either: their periods bound how long corruption is served (S7).
+  tableCheck: { delayMs: 5 * SECOND_MS, retryMs: 5 * SECOND_MS },
+  // The first comes soon, since the check at open skips flushed data.
+  scrub: { delayMs: 60 * MINUTE_MS, firstMs: 10 * SECOND_MS, retryMs: 5 * MINUTE_MS, jitter: 0.25 },
+};

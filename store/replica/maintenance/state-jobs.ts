@@ -1,0 +1,52 @@
+/** The jobs that keep a state compact and quick to read. Each step takes the current state. */
+import { isStoreError, type StoreError } from '../../errors';
+import type { ServedState } from '../replica-state';
+import type { Job, Jobs } from './scheduler';
+
+/** Less is checked in a few milliseconds, and each flush makes a file that is merged later. */
+const IDLE_FLUSH_BYTES_MIN = 1024 * 1024;
+
+/** Those of every store. Their slices share the state's queue, so applies run between them. */
+export function stateJobs(state: ServedState): Jobs {
+  return {
+    sweepReclaim: {
+      isDue: () => state.current.sweeper.hasPiece,
+      step: () => state.current.sweeper.reclaimPiece(),
+    },
+    compaction: {
+      isDue: () => state.current.isCompactionDue,
+      step: () => state.current.compactSlice(),
+    },
+    countIndex: {
+      isDue: () => state.current.counter.isDue,
+      // Without pauses once a count has had to scan a missing block.
+      step: async ({ signal }) => {
+        do await state.current.counter.readSlice();
+        while (state.current.counter.isWanted && !signal.aborted);
+      },
+    },
+  };
+}
+
+/**
+ * Flushes if nothing was applied since its last step. A start checks everything written since the
+ * last flush (S7), and with 16 MiB of that, three members on two CPUs take a second longer.
+ */
+export function idleFlushJob(state: ServedState, onDamage: (error: StoreError) => void): Job {
+  let before = 0;
+  let isCorrupt = false;
+  return {
+    isDue: () => !isCorrupt,
+    step: async () => {
+      const { current } = state;
+      const isIdle = current.applied().index === before;
+      before = current.applied().index;
+      if (!isIdle || current.flusher.unflushedBytes < IDLE_FLUSH_BYTES_MIN) return;
+      await current.flush().catch((error: unknown) => {
+        if (!isStoreError(error) || error.code !== 'STORE_CORRUPT') throw error;
+        isCorrupt = true;
+        onDamage(error);
+      });
+    },
+  };
+}

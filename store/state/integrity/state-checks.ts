@@ -1,0 +1,78 @@
+/** Looks for corruption in a state that is in use, and records it (S7). */
+import type { Serial } from '../../../base/async/serial';
+import type { KvEngine } from '../../engine';
+import { storeError, type StoreError } from '../../errors';
+import { putDamaged, RecordWriter, type AppliedRecord } from '../../mvcc';
+import type { StateExport } from '../snapshot/state-export';
+import { scrubState } from './scrub';
+
+type Pause = (bytes: number) => Promise<void>;
+
+/** The parts of a state that it works on. */
+export interface StateChecksOptions {
+  readonly engine: KvEngine;
+  readonly serial: Serial;
+  readonly applied: () => AppliedRecord;
+  readonly isClosed: () => boolean;
+  readonly export: () => StateExport;
+  /** Called after a scrub, with how much larger the files were than the records. */
+  readonly onExcess: (bytes: number) => void;
+}
+
+/** Each check calls `pause` after each piece, and fails with `STORE_CORRUPT` on a mismatch. */
+export class StateChecks {
+  readonly #options: StateChecksOptions;
+  #scrubbed: StateExport | undefined;
+
+  constructor(options: StateChecksOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a scrub is reading an earlier state. */
+  get pinsRemoved(): boolean {
+    if (this.#scrubbed === undefined) return false;
+    const [seen, now] = [this.#scrubbed.view, this.#options.applied()];
+    return seen.revision !== now.revision || seen.compactRevision !== now.compactRevision;
+  }
+
+  /** Verifies the files and all records, and gives the bytes read. An abort is `STORE_STOPPED`. */
+  async scrub(pause: Pause, signal?: AbortSignal): Promise<number> {
+    const { engine, onExcess } = this.#options;
+    const fileBytes = await this.#checkFiles(pause, 'all');
+    this.#throwIfReplaced();
+    const source = (this.#scrubbed = this.#options.export());
+    signal?.addEventListener('abort', () => source.close());
+    const stateBytes = await scrubState(source, engine.location, pause).finally(
+      () => (this.#scrubbed = undefined),
+    );
+    onExcess(fileBytes - stateBytes);
+    return fileBytes + stateBytes;
+  }
+
+  /** Verifies the files that were used since the last call. */
+  usedFiles(pause: Pause): Promise<number> {
+    return this.#checkFiles(pause, 'used');
+  }
+
+  /** Durably marks the state as corrupt, so that every later open fails. */
+  async condemn({ message }: StoreError): Promise<void> {
+    const { engine, serial } = this.#options;
+    const write = async (): Promise<void> => {
+      const batch = engine.batch();
+      putDamaged(new RecordWriter(), batch, message);
+      await batch.write({ sync: true });
+    };
+    // After a failed apply the queue runs nothing more, so write directly.
+    await serial.run(write).catch(write);
+  }
+
+  /** The files of a replaced state are being deleted, which is not corruption. */
+  #checkFiles(pause: Pause, scope: 'all' | 'used'): Promise<number> {
+    return this.#options.engine.checkFiles(pause, scope).finally(() => this.#throwIfReplaced());
+  }
+
+  #throwIfReplaced(): void {
+    if (!this.#options.isClosed()) return;
+    throw storeError('STORE_STOPPED', 'Read aborted: the state was replaced');
+  }
+}
