@@ -151,7 +151,7 @@ t.test('a power cut at any step of the rewrite changes nothing', async (t) => {
   }
 });
 
-t.test('a hole is filled only with entries that are certain to be its own', async (t) => {
+t.test('a hole is filled only with entries that are certain to be its own', (t) => {
   const run = (base: number, terms: number[], commitIndex: number): Run => ({
     base: base as Index,
     baseTerm: base === 0 ? (0 as Term) : undefined,
@@ -166,4 +166,5 @@ t.test('a hole is filled only with entries that are certain to be its own', asyn
   t.equal(lastWith(run(0, [1, 2, 2], 3)), 5, 'it is committed');
   t.equal(lastWith(run(0, [1, 2, 2], 2)), 1, 'it may have been replaced');
   t.equal(lastWith(run(0, [1, 2, 2, 2], 2)), 1);
+  t.end();
 });

@@ -32,7 +32,7 @@ const WAITING_WARNING = 'the WAL had a hole: waiting for a leader to resend entr
 export async function openOrHealWal(options: WalOptions, owner: LogOwner): Promise<Wal> {
   const wal = await openWal(options).catch(async (error: unknown) => {
     if (!hasCode(error, 'RAFT_LOG_DAMAGED')) throw error;
-    await heal(options, owner, error as RaftError);
+    await heal(options, owner, error);
     return openWal(options);
   });
   const lastIndex = wal.log.lastIndex();
@@ -48,7 +48,7 @@ export async function openOrHealWal(options: WalOptions, owner: LogOwner): Promi
   return wal;
 }
 
-async function heal(options: WalOptions, owner: LogOwner, error: RaftError): Promise<void> {
+async function heal(options: WalOptions, owner: LogOwner, error: Error): Promise<void> {
   const { disk, directory, logger, clusterId, memberId } = options;
   const found = await assessLog({ disk, directory, applied: owner.applied });
   if (found?.header.clusterId !== clusterId || found.header.memberId !== memberId) throw error;
