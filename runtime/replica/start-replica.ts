@@ -101,7 +101,7 @@ async function assemble(
 ): Promise<Omit<RunningReplica, 'close'>> {
   const { clock, random, logger } = context;
   const membership = membershipOf(options);
-  const { config, directory, tls } = membership;
+  const { config, directory } = membership;
   const metrics = new ReplicaMetrics(clock);
   const disk = new RealDisk(directory, { onLogSync: metrics.onLogSync });
   await disk.makeDirectory('');
@@ -125,11 +125,7 @@ async function assemble(
   const replica = await openReplica({
     config: {
       ...config,
-      isMutuallyAuthenticated: tls !== undefined,
-      hasCertifiedPeers: options.ports !== undefined && hasCertifiedPeers(options.ports),
-      joinLogin: joinLoginOf(options.joinUser),
-      // Its votes were in the log, even if state and log are gone together (R66).
-      isLogCreationAllowed: options.existing !== true,
+      ...proofsOf(options, membership),
       ...keptBy(options),
       ...tuning,
     },
@@ -165,6 +161,17 @@ async function assemble(
     ended: replica.run(),
     renewCertificates: () => certificates.check(),
     reportBackups: backups.update,
+  };
+}
+
+/** How the member and its peers show who they are. */
+function proofsOf(options: StartReplicaOptions, { tls }: Membership): Partial<ReplicaConfig> {
+  return {
+    isMutuallyAuthenticated: tls !== undefined,
+    hasCertifiedPeers: options.ports !== undefined && hasCertifiedPeers(options.ports),
+    joinLogin: joinLoginOf(options.joinUser),
+    // Its votes were in the log, even if state and log are gone together (R66).
+    isLogCreationAllowed: options.existing !== true,
   };
 }
 
