@@ -19,17 +19,10 @@ const MIB = 1024 * 1024;
 /** Stops one process after another for a moment, until `signal` aborts. */
 async function freezeAtRandom({ cluster, random }: Scene, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
-    const victim = cluster.process(random.pick(cluster.names));
-    const { pid } = victim;
-    // Bypass the supervisor, so that a `pause-*` fault that overlaps this one stays in force.
-    const send = (name: NodeJS.Signals): void => {
-      if (pid !== undefined && pid > 0 && victim.pid === pid && !victim.isPaused) {
-        process.kill(pid, name);
-      }
-    };
-    send('SIGSTOP');
+    const name = random.pick(cluster.names);
+    cluster.signal(name, 'SIGSTOP');
     await pause(random.below(FROZEN_MS_MAX));
-    send('SIGCONT');
+    cluster.signal(name, 'SIGCONT');
     await pause(random.below(THAWED_MS_MAX));
   }
 }

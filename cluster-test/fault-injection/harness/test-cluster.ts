@@ -93,6 +93,7 @@ export class TestCluster implements RunningCluster {
   readonly #guard = new Guard();
   readonly #random = systemRandom().random;
   readonly #clock = new RealClock();
+  readonly #lastRuns = new Map<string, RunningChild>();
   readonly #conditions = new Map<string, Conditions>();
   /** By name. Port 0 would yield ports that the system may reassign while a server is down. */
   readonly #apiAddresses = new Map<string, string>();
@@ -195,6 +196,11 @@ export class TestCluster implements RunningCluster {
     return child;
   }
 
+  /** Signals a process if it runs, unless a fault has paused it: that pause must stay in force. */
+  signal(name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
+    if (this.#cluster.child(name)?.isPaused !== true) this.#lastRuns.get(name)?.kill(signal);
+  }
+
   /** Where a replica keeps its data. */
   directoryOf(replica: string): string {
     return dataPaths(this.dataDir).member(replica);
@@ -258,10 +264,12 @@ export class TestCluster implements RunningCluster {
       [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
     };
     const hooked = { ...spec, env, args: () => [...spec.args(), ...flags] };
-    return this.#guard.startChild(
+    const running = this.#guard.startChild(
       withOpenFilesMax(hooked, this.#openFilesMax),
       role === 'replica' ? this.#notingCleanStop(name, events) : events,
     );
+    this.#lastRuns.set(name, running);
+    return running;
   }
 
   #notingCleanStop(replica: string, events: ChildEvents): ChildEvents {
