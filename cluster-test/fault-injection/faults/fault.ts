@@ -41,7 +41,7 @@ export interface Fault {
   readonly usesDisks?: boolean;
   /** Set if it calls `cluster.preempt`. */
   readonly usesNativePauses?: boolean;
-  /** The limit on descriptors that it needs. A process reads that at its start, so it always holds. */
+  /** A limit on descriptors. It holds for the whole run, since a process reads it at its start. */
   readonly openFilesMax?: number;
   /** Why this machine or this cluster does not allow it; undefined if it does. */
   readonly obstacle?: (cluster: TestCluster) => string | undefined;

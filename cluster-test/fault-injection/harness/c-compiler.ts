@@ -1,7 +1,7 @@
 /** Compiles the C libraries that the harness preloads into a cluster's processes. */
 import { execFileSync } from 'node:child_process';
 
-/** Compiles `source` to a shared library at `path`. Returns why that is impossible, or undefined. */
+/** Compiles `source` to a shared library at `path`. Returns why it cannot, or undefined. */
 export function compileShared(source: string, path: string): string | undefined {
   if (process.platform !== 'linux') return 'it needs Linux';
   const args = ['-O1', '-shared', '-fPIC', '-o', path, '-x', 'c', '-', '-ldl', '-lrt'];

@@ -21,7 +21,7 @@ const BACKOFF_MS = 1_000;
  */
 const STORED_MAX = 2_500;
 const RETAINED_MS = 6 * 60_000;
-/** No key was changed at this revision. A write that expects it loads only the links and the WAL. */
+/** No key was changed at this revision. A write that expects it loads only links and WAL. */
 const STALE_REVISION = 1;
 
 /** The overloads of one run, which share a limit on stored bytes. */
@@ -37,7 +37,7 @@ export class Overload {
     this.#notebook = notebook;
   }
 
-  /** Starts the writers. The result stops them, and resolves when their last requests have ended. */
+  /** Starts the writers. The result stops them, and resolves when their requests have ended. */
   start(random: Random): () => Promise<void> {
     const connections = several(CONNECTIONS, () => this.#cluster.storeClient());
     let isRunning = true;

@@ -128,7 +128,7 @@ interface Stage {
   readonly progress: Progress;
 }
 
-/** Plays the schedule and ends the load. A broken WAL ends it at once: its member may never start. */
+/** Plays the schedule and ends the load; at once if a WAL breaks, whose member may not start. */
 async function play(
   { progress, ...scene }: Stage,
   schedule: readonly PlannedFault[],

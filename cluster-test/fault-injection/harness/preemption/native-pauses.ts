@@ -1,7 +1,7 @@
 /**
  * Pauses native threads at random, through a preloaded C library: those of libuv, LevelDB and V8 as
  * well as the ones that run JavaScript. A thread pauses around locks and system calls, and at
- * whatever instruction a timer on its own CPU time interrupts. `script-pauses.ts` explains the odds.
+ * whatever instruction a timer on its own CPU time interrupts. `script-pauses.ts` explains rests.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

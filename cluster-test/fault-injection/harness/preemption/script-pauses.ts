@@ -14,7 +14,7 @@ const ODDS = 2;
 /** The lengths of pauses are log-uniform between these. */
 const SHORTEST_MS = 1;
 const LONGEST_MS = 80;
-/** The main thread sends the heartbeats. If it paused as much, a cluster would do little but vote. */
+/** The main thread sends the heartbeats. If it paused as much, the cluster would only vote. */
 const REST_FACTOR = isMainThread ? 6 : 2;
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
