@@ -197,7 +197,8 @@ export class SnapshotKeeper {
     this.#installedIndex = snapshot.meta.index;
     for (let isFirst = true; ; isFirst = false) {
       try {
-        return await this.#write(snapshot);
+        await this.#write(snapshot);
+        return;
       } catch (cause) {
         if (!isNoSpace(cause) || signal.aborted) throw cause;
         this.#failure = describeWithCauses(cause);

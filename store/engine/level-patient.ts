@@ -266,7 +266,8 @@ export class PatientEngine implements KvEngine {
   async #repeat(patience: Patience, write: (engine: KvEngine) => Promise<void>): Promise<void> {
     for (let pauseMs: number = REOPEN_MS.first; ; pauseMs = longer(pauseMs)) {
       try {
-        return await write(this.#current.engine);
+        await write(this.#current.engine);
+        return;
       } catch (error) {
         await this.#reopen(patience, error, pauseMs);
       }

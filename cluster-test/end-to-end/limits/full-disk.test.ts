@@ -121,9 +121,10 @@ t.test(
     t.match(member.log(), /INFO +stopped/);
     fill(member.directory);
     member.program.start();
-    await member.program.ready(() =>
-      Promise.resolve(match(member.log(), /waiting for disk space to start/)),
-    );
+    await member.program.ready(() => {
+      match(member.log(), /waiting for disk space to start/);
+      return Promise.resolve();
+    });
     await resume(members);
     await checkKeys(t, members, ['before']);
   },

@@ -2,10 +2,11 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { RealClock, systemRandom, WsNetwork } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
-import { connectStore } from '../../../runtime/library/store/connect-store';
 import { CLUSTER_ID, planMembers } from '../../../runtime/replica/test-support/real-members';
-import type { StoreClient } from '../../../store/client';
+import { StoreClient } from '../../../store/client';
+import { createKvClient } from '../../../store/wire';
 import {
   empty,
   moveFromSmallDisk,
@@ -48,11 +49,7 @@ export async function startLimited(
     const program = workspace.run('sh', [...script, ...command, ...flags, '--insecure-plaintext'], {
       onExit: (log) => exits.push(log),
     });
-    const client = connectStore({
-      endpoints: [address],
-      insecurePlaintext: true,
-      requestTimeoutMs: 3_000,
-    });
+    const client = clientOf(address);
     const log = (): string => readFileSync(join(workspace.directory, `sh-${index}.log`), 'utf8');
     return { address, directory, program, client, exits, log };
   });
@@ -68,6 +65,14 @@ export async function startLimited(
   });
   for (const { program, client } of members) await program.ready(() => client.put('first', '1'));
   return members;
+}
+
+/** Unlike that of `connectStore`, it does not move to another member. */
+function clientOf(address: string): StoreClient {
+  const clock = new RealClock();
+  const network = new WsNetwork({ security: { kind: 'plaintext' } });
+  const options = { network, clock, random: systemRandom().random, requestTimeoutMs: 3_000 };
+  return new StoreClient(createKvClient({ ...options, endpoints: [address] }), clock);
 }
 
 /** A page of a member's port, on a new connection. */
