@@ -143,12 +143,8 @@ async function assemble(
   defer(disk.waitForDescriptors(context));
   defer(() => etcd.close());
   defer(await followCluster(replica, membership, context));
-  const scrape = metrics.attach({
-    replica,
-    traffic,
-    connections,
-    residentBytes: () => process.memoryUsage.rss(),
-  });
+  const residentBytes = (): number => process.memoryUsage.rss();
+  const scrape = metrics.attach({ replica, traffic, connections, residentBytes });
   const shown = { replica, scrape: backups.extendScrape(scrape) };
   const pages = replicaPages(shown);
   etcd.begin({ replica, config, scheme, holderOf, login, pages, disk, ...context });

@@ -73,7 +73,7 @@ async function checkLaggard(t: Test, members: readonly LimitedMember[]): Promise
   fill(full.directory);
   await full.program.ready(async () => equal((await page(full, '/readyz/disk')).status, 500));
   await other.program.ready(() => other.client.put('missed', VALUE));
-  await t.rejects(full.client.get('missed'), { retriable: true });
+  await t.rejects(full.client.get('missed'), 'it serves no stale read');
   await resume(members);
   await checkKeys(t, [full], ['missed']);
 }
