@@ -21,7 +21,7 @@ export const STORE_LIMITS = {
   /** Bytes queued for a slow watcher before it has to catch up from the engine. */
   watchQueueBytesMax: 8 * 1024 * 1024,
   watchQueueBatchesMax: 128,
-  /** A write is rejected if more than this waits for admission ahead of it. */
+  /** With more than this waiting for admission, busy clients' writes are rejected. */
   queuedWriteBytesMax: 256 * 1024 * 1024,
 } as const;
 

@@ -22,7 +22,7 @@ const MULTIPLES = [2, 10];
 const HEAD = [
   'values',
   'store',
-  'offered',
+  'writers',
   'acknowledged',
   'of its best',
   'failed',
@@ -72,11 +72,11 @@ async function benchSide(
     return measureOverload(peer, { ...load, valueBytes }, seconds).finally(() => peer.close());
   };
   const capacity = await measure({ writers, intervalMs: 0 });
-  const rows = new Map([[`${writers} in flight`, capacity]]);
+  const rows = new Map([[`${writers} without a pause`, capacity]]);
   for (const multiple of MULTIPLES) {
     const offered = Math.ceil(multiple * capacity.acknowledgedPerSecond);
     const result = await measure({ writers: offered, intervalMs: 1_000 });
-    rows.set(`${multiple} x: ${whole(offered)}/s`, result);
+    rows.set(`${whole(offered)}, ${multiple} x`, result);
   }
   const best = Math.max(...[...rows.values()].map((each) => each.acknowledgedPerSecond));
   for (const [offered, result] of rows) {

@@ -1,9 +1,9 @@
 /** Bugs in the admission of writes, and in the members' backpressure. */
 import { test, type Killer, type Mutant, type Patch } from './mutant';
 
-const MODEL = test('raft/service/admission/admission');
-const ADMISSION = 'raft/service/admission/admission.ts';
-const WINDOW = 'raft/service/admission/proposal-window.ts';
+const MODEL = test('raft/service/admission');
+const ADMISSION = 'base/async/admission/admission.ts';
+const WINDOW = 'base/async/admission/proposal-window.ts';
 
 function overload(name: string, patch: Patch, killer: Killer = MODEL, rule = 'R110'): Mutant {
   return { name: `overload: ${name}`, rule, patches: [patch], killers: [killer] };
@@ -28,8 +28,18 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   }),
   overload('the window ignores the delay', {
     file: WINDOW,
-    old: `Math.min(ratio, this.#wasFull ? 2 : 1)`,
+    old: `Math.min(ratio, this.#wasFull ? 4 : 1)`,
     new: `2`,
+  }),
+  overload('a slow disk keeps the smallest window', {
+    file: WINDOW,
+    old: `TARGET_FACTOR * this.#baseDelayMs`,
+    new: `0`,
+  }),
+  overload('a stall counts as a low rate', {
+    file: ADMISSION,
+    old: `if (this.isStalled) this.#forgetRate();`,
+    new: ``,
   }),
   overload('a lost window is never probed', {
     file: WINDOW,

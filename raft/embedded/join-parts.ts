@@ -231,6 +231,7 @@ const CODES: Readonly<Record<Exclude<FailureKind, 'stopped'>, RaftErrorCode>> = 
   noLeader: 'RAFT_NO_LEADER',
   termEnded: 'RAFT_NOT_LEADER',
   overloaded: 'RAFT_PROPOSAL_DROPPED',
+  stalled: 'RAFT_PROPOSAL_DROPPED',
   readTimeout: 'RAFT_READ_TIMEOUT',
   unknownOutcome: 'RAFT_OUTCOME_UNKNOWN',
 };

@@ -3,7 +3,7 @@ import { raftError } from '../errors';
 import type { Demand, ProposalTracker } from '../service';
 import { encodeEntry, type ProposalEntry } from './entry-codec';
 
-/** A member's commands are applied in the order of the program's calls. */
+/** A member's commands are proposed in the order of the program's calls. */
 const PROGRAM: Demand = { flow: 'program' };
 
 /**

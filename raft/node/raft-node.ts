@@ -371,8 +371,7 @@ export class RaftNode {
 
   #onApplied(index: Index): void {
     this.#core.storageApplied(index);
-    if (this.#state === 'running') this.#inbox.applied(index);
-    this.#afterApply();
+    this.#afterApply(index);
   }
 
   /** A change takes effect now that it is applied, on this member (R52). */
@@ -381,10 +380,11 @@ export class RaftNode {
     this.#core.applyConfChange(confState, entry.index);
     this.#confChanges.onApplied(confState, entry);
     this.#snapshots.onConfChange(confState);
-    this.#afterApply();
+    this.#afterApply(entry.index);
   }
 
-  #afterApply(): void {
+  #afterApply(index: Index): void {
+    if (this.#state === 'running') this.#inbox.applied(index);
     const { stateMachine, wal, retention = DEFAULT_LOG_RETENTION } = this.#options;
     this.#scheduleTurnIfNeeded();
     releaseLog(wal, stateMachine, retention, () => this.#snapshots.neededIndex())?.catch(

@@ -2,7 +2,7 @@
  * What any service on top of `RaftNode` needs: proposals with results, linearizable reads, and
  * a member table with its rules and peers. Shared by the store and `startRaftNode`; not public.
  */
-export type { Demand } from './admission/admission';
+export type { Demand } from '../../base/async/admission/admission';
 export type { CreateError, FailureKind } from './failures';
 export { decodeFencedProposal, encodeFencedProposal, withFence } from './fenced-proposal';
 export { LinearizableRead } from './linearizable-read';

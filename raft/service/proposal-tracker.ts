@@ -2,7 +2,7 @@
  * Tracks this member's commands until they are applied, keyed by their request counter. Each
  * settles exactly once (S26):
  *
- *   a client's command --`admission/`--> proposed, or rejected with the outcome none
+ *   a client's command --admission (R110)--> proposed, or rejected with the outcome none
  *   proposed --applied--> its result
  *   proposed --rejected, or fenced out by a later term--> certainly not applied: proposed again
  *   proposed --a snapshot of its term or a later one is installed--> outcome unknown
@@ -17,7 +17,7 @@ import { assert } from '../../base/assert';
 import { KeelsonError } from '../../base/error';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
-import { Admission, type Demand, type Ticket } from './admission/admission';
+import { Admission, type Demand, type Ticket } from '../../base/async/admission/admission';
 import type { CreateError } from './failures';
 import { withFence } from './fenced-proposal';
 import type { Proposer } from './proposer';
@@ -71,6 +71,7 @@ interface Attempt<Result> {
 }
 
 const NO_LEADER = 'Proposal rejected: no leader';
+const STALLED = 'Write rejected: earlier writes through this member are not being applied';
 const NOT_OFFERED = -1;
 /** Later than any term, so that nothing offers it again. */
 const APPLIED = Infinity;
@@ -83,6 +84,8 @@ export class ProposalTracker<Result> {
   readonly #waiting = new Set<Pending<Result>>();
   readonly #maybeLost = new Set<Pending<Result>>();
   readonly #admission: Admission<Pending<Result>>;
+  /** Where in the window the commands are that may be applied although no caller waits. */
+  readonly #abandoned = new Map<number, { readonly position: number }>();
   /** The rejections between two sweeps share it, since a stack trace is costly. */
   #overloaded: KeelsonError | undefined;
   #lastCounter = 0;
@@ -153,19 +156,21 @@ export class ProposalTracker<Result> {
 
   /** An entry with request `counter` of this member was applied. */
   resolve(counter: number, result: Result): void {
-    this.#takeApplied(counter)?.resolve(result);
+    this.#makeRoom(counter);
+    this.#take(counter)?.resolve(result);
   }
 
   /** The same, if the state machine rejected the command. */
   reject(counter: number, error: KeelsonError): void {
-    this.#takeApplied(counter)?.reject(error);
+    this.#makeRoom(counter);
+    this.#take(counter)?.reject(error);
   }
 
   /** Request `counter` was applied, but is settled later. Its deadline still holds. */
   withhold(counter: number): void {
     const pending = this.#pending.get(counter);
     if (pending !== undefined) pending.term = APPLIED;
-    if (pending?.ticket !== undefined) this.#admission.applied(pending.ticket);
+    this.#makeRoom(counter);
   }
 
   /** Stops retrying request `counter`, and never settles it. Returns whether it may take effect. */
@@ -302,6 +307,9 @@ export class ProposalTracker<Result> {
       this.#expire(nowMs);
       this.#offerWaiting();
       this.#admission.tick(nowMs);
+      for (const [counter, ticket] of this.#abandoned) {
+        if (!this.#admission.isInFlight(ticket)) this.#abandoned.delete(counter);
+      }
       this.#sweepLater();
     });
   }
@@ -327,6 +335,8 @@ export class ProposalTracker<Result> {
     const [blocked] = this.#waiting;
     if (blocked?.refusal !== undefined) return blocked.refusal;
     if (proposer.leadership().leaderId === undefined) return createError('noLeader', NO_LEADER);
+    // Unlike an overload, this makes a client try another member.
+    if (this.#admission.isStalled) return createError('stalled', STALLED);
     const message = 'Write rejected: too many requests are waiting, so it would not finish in time';
     return (this.#overloaded ??= createError('overloaded', message));
   }
@@ -344,10 +354,9 @@ export class ProposalTracker<Result> {
     return pending;
   }
 
-  #takeApplied(counter: number): Pending<Result> | undefined {
-    const pending = this.#take(counter);
-    if (pending?.ticket !== undefined) this.#admission.applied(pending.ticket);
-    return pending;
+  #makeRoom(counter: number): void {
+    const ticket = this.#pending.get(counter)?.ticket ?? this.#abandoned.get(counter);
+    if (ticket !== undefined) this.#admission.applied(ticket);
   }
 
   #unknown(condition: string): KeelsonError {
@@ -358,6 +367,10 @@ export class ProposalTracker<Result> {
     this.#pending.delete(pending.counter);
     this.#waiting.delete(pending);
     this.#maybeLost.delete(pending);
-    if (pending.ticket !== undefined) this.#admission.withdraw(pending.ticket);
+    const { counter, ticket } = pending;
+    if (ticket === undefined) return;
+    this.#admission.withdraw(ticket);
+    if (this.#admission.isInFlight(ticket))
+      this.#abandoned.set(counter, { position: ticket.position });
   }
 }

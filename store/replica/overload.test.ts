@@ -60,3 +60,43 @@ t.test(
     t.strictSame(cluster.failures, []);
   },
 );
+
+t.test('a client whose member is stuck moves on, and loses no write', async (t) => {
+  const cluster = new SimReplicas('stuck', 3);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const leader = await cluster.leader();
+  const follower = cluster.members.find((member) => member !== leader)!;
+  const endpoints = [follower.address, follower.address, follower.address, leader.address];
+  const { kv, process } = cluster.client(endpoints, { prefersLeader: false });
+  t.equal((await simulator.runUntilSettled(kv.status())).memberId, follower.memberId);
+  await simulator.runUntilSettled(kv.optimisticPut(utf8('first'), VALUE, NONE));
+  follower.faults = (step) =>
+    step === 'walBeforeWrite' ? delay(process.clock, 60_000) : undefined;
+  const writes = [];
+  for (let i = 0; i < 400; i++) {
+    writes.push(kv.optimisticPut(utf8(`k${i}`), VALUE, NONE).then(() => 'ok', String));
+    await simulator.runFor(20);
+  }
+  t.strictSame(new Set(await simulator.runUntilSettled(Promise.all(writes))), new Set(['ok']));
+});
+
+t.test("a client holds back its burst, in order, and the client's renewal passes it", async (t) => {
+  const cluster = new SimReplicas('burst', 1);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const member = await cluster.leader();
+  const { kv, process } = cluster.client();
+  const { leaseId } = await simulator.runUntilSettled(kv.grantLease(5));
+  member.faults = (step) => (step === 'walBeforeWrite' ? delay(process.clock, 100) : undefined);
+  const revisions: number[] = [];
+  const writes = Array.from({ length: 500 }, async (_, i) => {
+    revisions[i] = (await kv.optimisticPut(utf8(`k${i}`), VALUE, NONE)).revision;
+  });
+  await simulator.runUntilSettled(kv.keepAliveLease(leaseId));
+  t.ok(revisions.length < 200, `${revisions.length} writes came first`);
+  await simulator.runFor(50);
+  t.ok(member.replica!.figures().proposalsPending < 200, 'the others wait in the client');
+  await simulator.runUntilSettled(Promise.all(writes));
+  t.ok(revisions.every((revision, i) => revision === i + 2));
+});

@@ -7,6 +7,7 @@ const CODES: Readonly<Record<FailureKind, StoreErrorCode>> = {
   termEnded: 'RAFT_NOT_LEADER',
   stopped: 'STORE_STOPPED',
   overloaded: 'STORE_OVERLOADED',
+  stalled: 'RAFT_PROPOSAL_DROPPED',
   readTimeout: 'STORE_TIMEOUT',
   unknownOutcome: 'STORE_TIMEOUT',
 };

@@ -1,10 +1,13 @@
 /**
  * The pending requests of a client: matched with responses by id, moved to another replica where
- * that is safe (`pending-request.ts`), and ended at their deadline.
+ * that is safe (`pending-request.ts`), and ended at their deadline. Writes pass admission first
+ * (R110).
  */
+import { Admission } from '../../../base/async/admission/admission';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
 import { storeError, type StoreError } from '../../errors';
+import { txnBytes } from '../../mvcc';
 import type { ClientConnection } from './client-connection';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ClientBody, ServerBody } from '../messages';
@@ -13,6 +16,8 @@ import type { WriteSessions } from './write-sessions';
 
 const SWEEP_INTERVAL_MS = 250;
 const RETRY_DELAY_MS = 50;
+/** A client's writes are sent in the order of its calls. */
+const IN_ORDER = { flow: 'client' };
 
 /** What the table needs of its client. */
 export interface RequestsHost {
@@ -45,6 +50,9 @@ export class ClientRequests {
   /** In the order of their ids. */
   readonly #sent = new Map<number, PendingRequest>();
   readonly #waiting = new Set<PendingRequest>();
+  /** Writes that are not admitted yet, oldest first. */
+  readonly #queued = new Set<PendingRequest>();
+  readonly #admission: Admission<PendingRequest>;
   #cancelSweep: Cancel | undefined;
   #cancelRetry: Cancel | undefined;
   #isClosed = false;
@@ -52,6 +60,16 @@ export class ClientRequests {
 
   constructor(host: RequestsHost) {
     this.#host = host;
+    this.#admission = new Admission({
+      clock: host.clock,
+      timeoutMs: host.timeoutMs,
+      queuedBytesMax: Infinity,
+      propose: (pending) => {
+        this.#queued.delete(pending);
+        this.#send(pending);
+      },
+      reject: (pending) => this.#rejectQueued(pending),
+    });
   }
 
   /** Whether requests wait for a connection. */
@@ -81,10 +99,11 @@ export class ClientRequests {
         return;
       }
       const { clock, timeoutMs, watches } = this.#host;
+      const nowMs = clock.monotonicMs();
       const pending = new PendingRequest({
         body,
         kind,
-        deadlineMs: clock.monotonicMs() + timeoutMs,
+        deadlineMs: nowMs + timeoutMs,
         watchesBefore: watches.opened,
         resolve,
         reject,
@@ -94,7 +113,10 @@ export class ClientRequests {
         return;
       }
       if (signal) pending.listenTo(signal, () => this.#abort(pending, signal.reason));
-      this.#send(pending);
+      if (kind === 'write') {
+        this.#queued.add(pending);
+        pending.ticket = this.#admission.offer(pending, bytesOf(body), IN_ORDER, nowMs);
+      } else this.#send(pending);
       this.sweepLater();
     });
   }
@@ -113,6 +135,7 @@ export class ClientRequests {
     if (pending?.connection !== connection) return;
     this.#sent.delete(id);
     pending.resolve(body);
+    this.#served(pending);
     this.#host.settle(connection);
   }
 
@@ -129,6 +152,9 @@ export class ClientRequests {
     if (!isRetried) pending.reject(error);
     else if (isExpired) this.#send(pending);
     else this.#waiting.add(pending);
+    // A rejection for overload overtakes earlier writes, and must not make room for more.
+    if (error.code === 'STORE_OVERLOADED' && pending.ticket) this.#admission.backOff();
+    else if (!isRetried) this.#served(pending);
     if (isReplicaUnusable(error.code)) this.#host.leave(connection, error.message);
     if (isRetried && !isExpired) this.#retryLater();
     this.#host.settle(connection);
@@ -175,7 +201,8 @@ export class ClientRequests {
     this.#failure ??= failure;
     this.#cancelSweep?.();
     this.#cancelRetry?.();
-    for (const pending of [...this.#sent.values(), ...this.#waiting]) {
+    for (const pending of [...this.#sent.values(), ...this.#waiting, ...this.#queued]) {
+      this.#unqueue(pending);
       pending.abandon(pending.isSent);
       pending.giveUp(failure ?? closedError(pending.start.body), 'STORE_CONNECTION_LOST');
     }
@@ -191,7 +218,9 @@ export class ClientRequests {
       const nowMs = this.#host.clock.monotonicMs();
       const isNeeded = this.#host.expire(nowMs);
       this.#expire(nowMs);
-      if (isNeeded || this.#sent.size > 0 || this.#waiting.size > 0) this.sweepLater();
+      this.#admission.tick(nowMs);
+      const pending = this.#sent.size + this.#waiting.size + this.#queued.size;
+      if (isNeeded || pending > 0) this.sweepLater();
     });
   }
 
@@ -247,6 +276,10 @@ export class ClientRequests {
 
   #expire(nowMs: number): void {
     // Those that wait come first: leaving a replica changes the reason for their failure.
+    for (const pending of this.#queued) {
+      if (pending.start.deadlineMs > nowMs) break;
+      this.#rejectQueued(pending);
+    }
     for (const pending of this.#waiting) {
       if (pending.start.deadlineMs > nowMs) continue;
       this.#waiting.delete(pending);
@@ -261,6 +294,23 @@ export class ClientRequests {
       this.#host.leave(pending.connection, message);
       this.#host.settle(pending.connection);
     }
+  }
+
+  #served({ ticket }: PendingRequest): void {
+    if (ticket !== undefined) this.#admission.applied(ticket);
+  }
+
+  #unqueue(pending: PendingRequest): void {
+    this.#queued.delete(pending);
+    if (pending.ticket !== undefined) this.#admission.withdraw(pending.ticket);
+  }
+
+  #rejectQueued(pending: PendingRequest): void {
+    this.#unqueue(pending);
+    const { body } = pending.start;
+    const message = `Store request ${body.kind} rejected: too many requests are waiting`;
+    const isServing = this.#host.current()?.hasLeader === true;
+    pending.giveUp(isServing ? storeError('STORE_OVERLOADED', message) : this.#neverSent(body));
   }
 
   #neverSent({ kind }: ClientBody): StoreError {
@@ -278,10 +328,21 @@ export class ClientRequests {
   }
 
   #abort(pending: PendingRequest, reason: unknown): void {
+    this.#unqueue(pending);
+    // Its response will be ignored.
+    this.#served(pending);
     this.#waiting.delete(pending);
     for (const [id, each] of this.#sent) if (each === pending) this.#sent.delete(id);
     pending.abort(reason);
   }
+}
+
+/** About the size of a write's keys and values. An oversized one is never sent. */
+function bytesOf(body: ClientBody): number {
+  let bytes = 0;
+  if (body.kind === 'txn') bytes = txnBytes(body.txn);
+  else if (body.kind === 'optimisticPut') bytes = body.key.length + body.value.length;
+  return bytes > WIRE_LIMITS.requestBytesMax ? 0 : bytes;
 }
 
 function closedError({ kind }: ClientBody): StoreError {

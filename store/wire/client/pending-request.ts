@@ -3,6 +3,7 @@
  * been applied is *in doubt*. It is repeated only under its write id, and if it then fails for
  * any reason but its own recorded result, its outcome is unknown.
  */
+import type { Ticket } from '../../../base/async/admission/admission';
 import type { Clock } from '../../../base/ports/clock';
 import { storeError, type StoreError, type StoreErrorCode } from '../../errors';
 import type { WriteAttempt } from '../../write-id';
@@ -75,6 +76,8 @@ export class PendingRequest {
   isSent = false;
   /** What the last attempt failed with. */
   lastError: StoreError | undefined;
+  /** A write's place in the client's admission. */
+  ticket: Ticket<PendingRequest> | undefined;
   #isInDoubt = false;
   #mayHaveArrived = false;
   #session: OpenSession | undefined;

@@ -38,6 +38,11 @@ export class FairQueue<Value> {
     return this.#cost === 0;
   }
 
+  /** The sum over all values. */
+  get cost(): number {
+    return this.#cost;
+  }
+
   /** About how much of what is queued would be served before a new value. */
   costAhead(key: unknown, cost: number): number {
     const own = this.#flows.get(key)?.cost ?? 0;
@@ -47,7 +52,8 @@ export class FairQueue<Value> {
   push(key: unknown, cost: number, value: Value): Place<Value> {
     let flow = this.#flows.get(key);
     if (flow === undefined) {
-      flow = { key, first: undefined, last: undefined, cost: 0, due: this.#virtualTime + cost };
+      const due = this.#virtualTime + this.#charge(cost);
+      flow = { key, first: undefined, last: undefined, cost: 0, due };
       this.#flows.set(key, flow);
       this.#byDue.push(flow);
     }
@@ -81,7 +87,7 @@ export class FairQueue<Value> {
       this.#virtualTime = flow.due;
       if (flow.first === undefined) this.#flows.delete(flow.key);
       else {
-        flow.due += flow.first.cost;
+        flow.due += this.#charge(flow.first.cost);
         this.#byDue.push(flow);
       }
       if (place === undefined) continue;
@@ -92,6 +98,13 @@ export class FairQueue<Value> {
       return value;
     }
     return undefined;
+  }
+
+  /**
+   * A large value waits for one pass through the queue at most, or many small ones would starve it.
+   */
+  #charge(cost: number): number {
+    return this.#activeFlows === 0 ? cost : Math.min(cost, this.#cost / this.#activeFlows);
   }
 }
 

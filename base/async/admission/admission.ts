@@ -8,17 +8,26 @@
  *
  * A rejected write is in no log. Waiting is preferred to rejecting: it costs no CPU, whereas a
  * rejected client sends its bytes again, and a burst that ends in time succeeds as a whole.
+ *
+ * A member admits the writes of all its clients. keelson's own client also admits its own before it
+ * sends them, so that its pings and renewals do not wait behind them on its connection.
  */
-import type { Clock } from '../../../base/ports/clock';
+import type { Clock } from '../../ports/clock';
 import { FairQueue, type Place } from './fair-queue';
 import { ProposalWindow } from './proposal-window';
 
 /** What a write costs beside its data, in bytes that take as long to replicate and apply. */
 const OVERHEAD_BYTES = 2 * 1024;
-/** The rate is the mean of this much time with a queue, so that a stall does not decide it. */
-const RATE_PERIOD_MS = 3_000;
+/** The rate is the mean over this part of the timeout, all of it with a queue. */
+const PERIOD_SHARE = 1 / 2;
+/** This part without progress is a stall, such as a failover. It says nothing about the rate. */
+const STALL_SHARE = 1 / 6;
 /** A write is queued if it should finish within this part of its timeout. The rate varies. */
 const TIMEOUT_SHARE = 0.8;
+/** A full queue still takes a write if no more than this part of it would be served first. */
+const FULL_SHARE = 1 / 16;
+/** The pause after a rejection further on. It doubles until a write succeeds. */
+const BACKOFF_MS = { min: 100, max: 2_000 } as const;
 
 /** Who sends a write, and how long that client waits. */
 export interface Demand {
@@ -43,29 +52,45 @@ export interface Ticket<Write> {
 export interface AdmissionOptions<Write> {
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** A write is rejected if more than this would be served before it. */
+  /** With more than this queued, only the writes of quiet clients are taken. */
   readonly queuedBytesMax: number;
   readonly propose: (write: Write) => void;
   readonly reject: (write: Write) => void;
 }
 
+interface Progress {
+  readonly atMs: number;
+  readonly done: number;
+}
+
 const SETTLED = Promise.resolve();
 
-/** The window and the queue of one member. */
+/** The window and the queue of one member or client. */
 export class Admission<Write> {
   readonly #options: AdmissionOptions<Write>;
   readonly #window = new ProposalWindow();
   readonly #queue = new FairQueue<Ticket<Write>>();
   /** The window's progress since the queue was last empty, for one period. Oldest first. */
-  #progress: { readonly atMs: number; readonly done: number }[] = [];
+  #progress: Progress[] = [];
+  #lastProgress: Progress = { atMs: 0, done: 0 };
   /** Infinity until it is measured. */
   #bytesPerMs = Infinity;
+  #backoffMs = 0;
+  #pausedUntilMs = -Infinity;
   #isDrainDue = false;
   readonly #now: () => number;
 
   constructor(options: AdmissionOptions<Write>) {
     this.#options = options;
     this.#now = () => options.clock.monotonicMs();
+  }
+
+  /** Whether writes have waited for long without any being applied. */
+  get isStalled(): boolean {
+    const { atMs, done } = this.#lastProgress;
+    return (
+      done === this.#window.done && this.#now() - atMs >= STALL_SHARE * this.#options.timeoutMs
+    );
   }
 
   /** Proposes, queues or rejects a write. The callback may run before this returns. */
@@ -80,7 +105,7 @@ export class Admission<Write> {
       place: undefined,
       position: 0,
     };
-    if (this.#queue.isEmpty && this.#window.hasRoom(nowMs)) this.#propose(ticket, nowMs);
+    if (this.#queue.isEmpty && this.#hasRoom(nowMs)) this.#propose(ticket, nowMs);
     else if (this.#mayWait(ticket, demand.flow)) {
       ticket.place = this.#queue.push(demand.flow, cost, ticket);
     } else this.#options.reject(write);
@@ -88,9 +113,23 @@ export class Admission<Write> {
   }
 
   /** The write was applied, which makes room for others. */
-  applied({ position }: Ticket<Write>): void {
+  applied({ position }: Pick<Ticket<Write>, 'position'>): void {
     this.#window.applied(position, this.#now);
+    this.#backoffMs = 0;
     this.#drainSoon();
+  }
+
+  /** Whether the write was proposed, and still takes room in the window. */
+  isInFlight({ position }: Pick<Ticket<Write>, 'position'>): boolean {
+    return position > this.#window.done;
+  }
+
+  /** The next stage has rejected a write for overload. Pauses, since sending to it costs it CPU. */
+  backOff(): void {
+    const nowMs = this.#now();
+    if (nowMs < this.#pausedUntilMs) return;
+    this.#backoffMs = Math.min(BACKOFF_MS.max, Math.max(BACKOFF_MS.min, 2 * this.#backoffMs));
+    this.#pausedUntilMs = nowMs + this.#backoffMs;
   }
 
   /** The write must not be proposed any more. */
@@ -108,24 +147,39 @@ export class Admission<Write> {
   /** Call it several times a second while writes are pending. */
   tick(nowMs: number): void {
     this.#drain(nowMs);
-    if (this.#queue.isEmpty) return;
     const { done } = this.#window;
+    if (this.#queue.isEmpty || done !== this.#lastProgress.done)
+      this.#lastProgress = { atMs: nowMs, done };
+    if (this.#queue.isEmpty) return;
+    if (this.isStalled) this.#forgetRate();
+    const { timeoutMs } = this.#options;
     this.#progress.push({ atMs: nowMs, done });
-    const start = this.#progress.findLastIndex(({ atMs }) => nowMs - atMs >= RATE_PERIOD_MS);
+    const start = this.#progress.findLastIndex(
+      ({ atMs }) => nowMs - atMs >= PERIOD_SHARE * timeoutMs,
+    );
     const first = this.#progress[start];
     if (first === undefined) return;
     this.#progress.splice(0, start);
     this.#bytesPerMs = (done - first.done) / (nowMs - first.atMs);
   }
 
-  #mayWait(ticket: Ticket<Write>, flow: unknown): boolean {
-    if (this.#queue.isEmpty) this.#forgetRate();
-    const ahead = this.#queue.costAhead(flow, ticket.cost);
-    const waitMs = TIMEOUT_SHARE * ticket.timeoutMs - this.#marginMs(ticket);
-    return ahead <= Math.min(this.#options.queuedBytesMax, this.#bytesPerMs * waitMs);
+  #hasRoom(nowMs: number): boolean {
+    return nowMs >= this.#pausedUntilMs && this.#window.hasRoom(nowMs);
   }
 
-  /** The time that a write needs once it is proposed. One stall must not reject all writes. */
+  #mayWait(ticket: Ticket<Write>, flow: unknown): boolean {
+    if (this.#queue.isEmpty) {
+      this.#forgetRate();
+      this.#lastProgress = { atMs: ticket.arrivedMs, done: this.#window.done };
+    }
+    const { queuedBytesMax } = this.#options;
+    const ahead = this.#queue.costAhead(flow, ticket.cost);
+    const waitMs = TIMEOUT_SHARE * ticket.timeoutMs - this.#marginMs(ticket);
+    if (this.#queue.cost > queuedBytesMax && ahead > FULL_SHARE * queuedBytesMax) return false;
+    return ahead <= this.#bytesPerMs * waitMs;
+  }
+
+  /** The time that a write needs once it is proposed. */
   #marginMs({ timeoutMs }: Ticket<Write>): number {
     return Math.min(2 * this.#window.delayMs, timeoutMs / 2);
   }
@@ -146,7 +200,7 @@ export class Admission<Write> {
   }
 
   #drain(nowMs: number): void {
-    while (this.#window.hasRoom(nowMs)) {
+    while (this.#hasRoom(nowMs)) {
       const ticket = this.#queue.shift();
       if (ticket === undefined) return;
       const isLate = nowMs - ticket.arrivedMs + this.#marginMs(ticket) > ticket.timeoutMs;

@@ -3,19 +3,25 @@
  * cluster, which applies proposals in order at a fixed rate, in virtual time.
  */
 import t from 'tap';
-import { KeelsonError } from '../../../base/error';
-import { ManualClock } from '../../../base/test-support/manual-clock';
-import { ProposalTracker, type Demand } from '..';
-import { FairQueue } from './fair-queue';
+import { KeelsonError } from '../../base/error';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import { ProposalTracker, type Demand } from '.';
+import { FairQueue } from '../../base/async/admission/fair-queue';
 
 const STEP_MS = 10;
 
-function model({ perSecond = 100, latencyMs = 10 } = {}) {
+function model({ perSecond = 100 } = {}) {
   const clock = new ManualClock(0);
   const log: { counter: number; dueMs: number }[] = [];
   const applied: number[] = [];
   const ends: { counter: number; end: string; tookMs: number; atMs: number }[] = [];
-  const cluster = { perSecond, isLosing: false, leaderId: 'a' as string | undefined, logMax: 0 };
+  const cluster = {
+    perSecond,
+    latencyMs: 10,
+    isLosing: false,
+    leaderId: 'a' as string | undefined,
+    logMax: 0,
+  };
   const tracker = new ProposalTracker<void>({
     clock,
     deadlineMs: 6_000,
@@ -23,7 +29,8 @@ function model({ perSecond = 100, latencyMs = 10 } = {}) {
     proposer: {
       propose: (data) => {
         const { counter } = data as unknown as { counter: number };
-        if (!cluster.isLosing) log.push({ counter, dueMs: clock.monotonicMs() + latencyMs });
+        if (!cluster.isLosing)
+          log.push({ counter, dueMs: clock.monotonicMs() + cluster.latencyMs });
         cluster.logMax = Math.max(cluster.logMax, log.length);
         return Promise.resolve();
       },
@@ -81,7 +88,7 @@ for (const timeoutMs of [undefined, 1_000]) {
       );
       t.ok(applied.length >= 2_000, `${applied.length} writes in 20 s`);
       t.equal(count('ok') + count('overloaded'), 20_000);
-      t.ok(cluster.logMax <= 25, `${cluster.logMax} writes were in the log at once`);
+      t.ok(cluster.logMax <= 50, `${cluster.logMax} writes were in the log at once`);
       const late = ends.filter(({ end, atMs }) => end === 'overloaded' && atMs > 10_000);
       t.ok(late.filter(({ tookMs }) => tookMs === 0).length > 0.95 * late.length, 'at once');
     },
@@ -102,32 +109,64 @@ t.test("another client, and the member's own commands, pass a flood", async (t) 
   await run(8_000, flood);
   const others = [write(100, { flow: 'other' }), write(100_000, { flow: 'large' })];
   others.push(write(100, undefined));
-  await run(400, flood);
-  for (const { end, tookMs } of await Promise.all(others)) t.ok(end === 'ok' && tookMs < 400);
+  await run(600, flood);
+  for (const { end, tookMs } of await Promise.all(others)) t.ok(end === 'ok' && tookMs < 600);
 });
 
-t.test('a slow disk gets a window that keeps its rate', async (t) => {
-  const { write, burst, run, count } = model({ perSecond: 100_000, latencyMs: 500 });
-  await run(30_000, () => void write(100, { flow: 1 }));
-  await run(10_000, () => burst(50, 100));
-  await run(2_000);
-  t.equal(count('ok'), 3_000 + 50_000);
+t.test('a disk that turns slow under load gets a window that keeps the rate', async (t) => {
+  for (const [latencyMs, perStep] of [
+    [200, 50],
+    [500, 10],
+  ] as const) {
+    const { cluster, burst, run, count } = model({ perSecond: 100_000 });
+    await run(1_000, () => burst(perStep, 100));
+    cluster.latencyMs = latencyMs;
+    await run(15_000, () => burst(perStep, 100));
+    await run(3_000);
+    t.equal(count('ok'), 1_600 * perStep, `${latencyMs} ms`);
+  }
 });
 
 t.test('a stall within the timeout rejects nothing', async (t) => {
   const { cluster, burst, run, count } = model({ perSecond: 10_000 });
+  const load = () => burst(10, 1_000);
+  await run(500, load);
   cluster.perSecond = 0;
-  await run(2_500, () => burst(10, 1_000));
+  await run(5_500, load);
   cluster.perSecond = 10_000;
+  await run(2_000, load);
+  await run(100);
+  t.equal(count('ok'), 8_000);
+});
+
+t.test('withdrawn writes make room when they are applied', async (t) => {
+  const { tracker, write, burst, run } = model({ perSecond: 1_000 });
+  burst(21, 100_000);
+  for (let counter = 1; counter <= 21; counter++) tracker.withdraw(counter);
+  const next = write(100, { flow: 'flood' });
   await run(1_000);
-  t.equal(count('ok'), 2_500);
+  t.ok((await next).tookMs < 100);
+});
+
+t.test('many small writers do not starve a large write', async (t) => {
+  const { write, run, tracker } = model({ perSecond: 3_000 });
+  for (let i = 0; i < 2_000; i++) {
+    void (async () => {
+      while ((await write(1_000, { flow: i % 200 })).end === 'ok');
+    })();
+  }
+  await run(1_000);
+  const large = write(1_000_000, { flow: 'large' });
+  await run(1_500);
+  tracker.stop();
+  t.match(await large, { end: 'ok' });
 });
 
 t.test('writes that time out keep their room, so a stuck cluster gets little more', async (t) => {
   const { cluster, burst, run, count } = model({ perSecond: 0 });
   await run(30_000, () => burst(1, 100_000));
-  t.ok(cluster.logMax <= 11 + 60, `${cluster.logMax} were proposed`);
-  t.ok(count('overloaded') > 2_500);
+  t.ok(cluster.logMax <= 21 + 60, `${cluster.logMax} were proposed`);
+  t.ok(count('stalled') > 2_300);
 });
 
 t.test('a lost window delays later writes for half a second', async (t) => {
@@ -136,7 +175,7 @@ t.test('a lost window delays later writes for half a second', async (t) => {
   burst(30, 100_000);
   cluster.isLosing = false;
   await run(1_000);
-  t.equal(count('ok'), 30 - 11);
+  t.equal(count('ok'), 30 - 21);
 });
 
 t.test('without a leader, a queued write fails for that reason', async (t) => {
@@ -149,7 +188,7 @@ t.test('without a leader, a queued write fails for that reason', async (t) => {
 
 t.test('a queued write that is withdrawn or stopped is never proposed', async (t) => {
   const { tracker, applied, burst, run, count } = model();
-  burst(3, 2_000_000);
+  burst(3, 3_000_000);
   t.equal(tracker.withdraw(2), false);
   await run(100);
   t.strictSame(applied, [1, 3]);
