@@ -17,7 +17,7 @@
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { describeWithCauses } from '../../base/thrown';
-import type { Message, RaftStatus } from '../core';
+import type { Index, Message, RaftStatus } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { Wal } from '../wal';
 
@@ -74,6 +74,16 @@ export class DiskHealth {
       'RAFT_NO_SPACE',
       `Proposal rejected: no space left on ${whose} WAL disk; free some space`,
     );
+  }
+
+  /** Rejects a read index that this member cannot reach, because it drops appends. */
+  reachable(index: Promise<Index>): Promise<Index> {
+    const { wal, core } = this.#options;
+    if (wal.reserve === 'ok') return index;
+    return index.then((needed) => {
+      if (wal.reserve === 'ok' || needed <= core.status().stableIndex) return needed;
+      throw raftError('RAFT_NO_SPACE', 'Read rejected: this member is behind, on a full disk');
+    });
   }
 
   /** Called on each tick; returns whether this member should transfer leadership now. */

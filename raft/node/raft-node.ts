@@ -178,7 +178,7 @@ export class RaftNode {
     if (this.#state !== 'running') return Promise.reject(stopped());
     const index = this.#reads.add(signal);
     this.#scheduleTurn();
-    return index;
+    return this.#disk.reachable(index);
   }
 
   /** @internal The same index at once on a leading sole voter (R86); it may not be applied yet. */

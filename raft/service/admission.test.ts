@@ -19,6 +19,7 @@ function model({ perSecond = 100 } = {}) {
     perSecond,
     latencyMs: 10,
     isLosing: false,
+    refusal: undefined as Error | undefined,
     leaderId: 'a' as string | undefined,
     logMax: 0,
   };
@@ -29,6 +30,7 @@ function model({ perSecond = 100 } = {}) {
     proposer: {
       propose: (data) => {
         const { counter } = data as unknown as { counter: number };
+        if (cluster.refusal) return Promise.reject(cluster.refusal);
         if (!cluster.isLosing)
           log.push({ counter, dueMs: clock.monotonicMs() + cluster.latencyMs });
         cluster.logMax = Math.max(cluster.logMax, log.length);
@@ -184,6 +186,14 @@ t.test('without a leader, a queued write fails for that reason', async (t) => {
   burst(100, 100_000);
   await run(6_100);
   t.equal(count('noLeader'), 100);
+});
+
+t.test('on a full disk every write fails at once, however many there are', async (t) => {
+  const { cluster, burst, run, count } = model();
+  cluster.refusal = new KeelsonError('RAFT_NO_SPACE', 'full', { retriable: true });
+  burst(100, 100_000);
+  await run(10);
+  t.equal(count('RAFT_NO_SPACE'), 100);
 });
 
 t.test('a queued write that is withdrawn or stopped is never proposed', async (t) => {

@@ -149,7 +149,11 @@ export class LinearizableRead {
         if (!(error instanceof KeelsonError)) throw error;
         if (this.#round !== round) return;
         this.#lastFailure = { error: error as KeelsonError, atMs: clock.monotonicMs() };
-        this.#failed(round);
+        // Retrying cannot help a member that is behind for lack of space.
+        if (error.code === 'RAFT_NO_SPACE') {
+          for (const reader of round.readers) reader.reject(error as KeelsonError);
+          this.#failed({ ...round, readers: [] });
+        } else this.#failed(round);
       },
     );
   }

@@ -285,7 +285,11 @@ export class ProposalTracker<Result> {
   #refused({ pending, term }: Attempt<Result>, error: KeelsonError): void {
     // A rejection says nothing about later attempts.
     if (pending.term !== term || this.#pending.get(pending.counter) !== pending) return;
-    this.#wait(pending, error);
+    // A full disk lasts, and the client may find a member that has space.
+    if (error.code === 'RAFT_NO_SPACE' && pending.ticket !== undefined) {
+      this.#makeRoom(pending.counter);
+      this.#giveUp(pending, error);
+    } else this.#wait(pending, error);
   }
 
   #wait(pending: Pending<Result>, refusal: KeelsonError): void {
@@ -328,7 +332,7 @@ export class ProposalTracker<Result> {
   }
 
   /**
-   * If earlier commands cannot be proposed, for lack of a leader or of space, that is the cause.
+   * If earlier commands cannot be proposed, as without a leader, that is the cause.
    */
   #notAdmitted(): KeelsonError {
     const { proposer, createError } = this.#options;

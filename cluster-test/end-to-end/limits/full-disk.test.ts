@@ -9,7 +9,9 @@ import { page, startLimited, type LimitedMember } from './limited-cluster';
 const skip = smallDiskObstacle() ?? false;
 const VALUE = randomBytes(20_000);
 
-/** Fills the disks amid writes. Resolves with the acknowledged keys, once all writers have failed. */
+/**
+ * Fills the disks amid writes. Resolves with the acknowledged keys, once all writers have failed.
+ */
 async function writeUntilFull(
   members: readonly LimitedMember[],
   prefix: string,
@@ -73,7 +75,8 @@ async function checkLaggard(t: Test, members: readonly LimitedMember[]): Promise
   fill(full.directory);
   await full.program.ready(async () => equal((await page(full, '/readyz/disk')).status, 500));
   await other.program.ready(() => other.client.put('missed', VALUE));
-  await t.rejects(full.client.get('missed'), 'it serves no stale read');
+  await t.rejects(full.client.get('missed'), { code: 'RAFT_NO_SPACE' });
+  await t.rejects(full.client.put('missed', '1'), { code: 'RAFT_NO_SPACE' });
   await resume(members);
   await checkKeys(t, [full], ['missed']);
 }
