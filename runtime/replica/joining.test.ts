@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { WsNetwork } from '../../base/node';
+import { realCredentials, WsNetwork } from '../../base/node';
 import type { Protocol } from '../../base/ports/network';
 import { encodeHello, type Hello } from '../../raft/transport/codec';
 import { CLOSE_CODES } from '../../raft/transport/hello';
@@ -183,4 +183,45 @@ t.test('a hello needs the log ID of a member, which only root is shown', async (
   await second.close();
   const real = { ...hello, memberId: started!.memberId, logId: started!.logId! };
   t.equal(await greet(address, 'raft', real), 'accepted', 'the control');
+});
+
+t.test('a new member that has no state yet answers only the members that it dials', async (t) => {
+  const planned = await planMembers(3);
+  const start = starter(t, 'empty');
+  const first = await start(planned.slice(0, 1), 0);
+  await enable(t, first);
+  const members = await add(first, planned[1]!);
+  await first.close();
+  const joiner = await start(members, 1, { join: true, joinUser: 'root:ro:ot' });
+  const hello = {
+    versionMin: 1,
+    versionMax: 1,
+    clusterId: CLUSTER_ID,
+    expectedPeerId: NEW_ID,
+    logId: '00000000000000aa',
+    incarnation: 1,
+    storeSchema: SCHEMA_VERSION,
+    address: planned[2]!.address,
+  };
+  const as = (memberId: string) => {
+    const proof = `${realCredentials().sign(`ticket ${memberId}`, '')} `;
+    return greet(joiner.replica.address, 'raft', { ...hello, memberId, proof });
+  };
+  t.match(await as('00000000000000dd'), { code: CLOSE_CODES.certificate }, 'a stranger');
+  t.match(await as(members[0]!.memberId!), { code: CLOSE_CODES.unknownMember }, 'a listed ID');
+  if (!t.passing()) return;
+  await start(planned.slice(0, 1), 0);
+  t.equal(await secretAt(joiner), '42');
+});
+
+t.test('a password that the cluster does not need is no obstacle', async (t) => {
+  const planned = await planMembers(2);
+  const start = starter(t, 'unneeded');
+  const first = await start(planned.slice(0, 1), 0);
+  await etcdCaller(t, first.replica.address).ask(KV.put, {
+    key: utf8('secret'),
+    value: utf8('42'),
+  });
+  const members = await add(first, planned[1]!);
+  t.equal(await secretAt(await start(members, 1, { join: true, joinUser: 'root:any' })), '42');
 });

@@ -53,8 +53,7 @@ export class MemberAdmission implements PeerAdmission {
     const { options, state, keys } = this.#parts;
     const { memberId } = options.config;
     // While a new member replays the log, its own secret may be a former one.
-    const isRecorded = (state.current.members().members.get(memberId)?.logId ?? NO_ID) !== NO_ID;
-    const granted = isRecorded ? undefined : this.#granted;
+    const granted = this.#isRecorded() ? undefined : this.#granted;
     return `${granted ?? keys.ticket(memberId, state.current.auth()) ?? ''} ${this.#signature}`;
   }
 
@@ -62,14 +61,17 @@ export class MemberAdmission implements PeerAdmission {
     const { options, state, keys } = this.#parts;
     const { memberId, logId, proof = '' } = hello;
     const { isMutuallyAuthenticated = false, hasCertifiedPeers = false } = options.config;
-    if (isMutuallyAuthenticated || hasCertifiedPeers || !state.current.auth().isEnabled)
-      return 'admitted';
+    if (isMutuallyAuthenticated || hasCertifiedPeers) return 'admitted';
+    const { isEnabled } = state.current.auth();
+    if (!isEnabled && !this.#expectsAuthentication()) return 'admitted';
     if (this.#accepted.get(memberId)?.logId === logId || this.#hasOldPeer()) return 'admitted';
     const [ticket = '', signature = ''] = proof.split(' ');
     if (keys.isTicket(ticket, memberId, state.current.auth())) return 'admitted';
     if (keys.isSigned(helloText(memberId), signature)) return 'admitted';
     // Only a founder votes before its first contact. It was listed before there were users.
-    if (!state.current.applied().confState.voters.includes(memberId)) return 'unproven';
+    // A new member cannot check tickets yet, and relies on the addresses that it was given.
+    const trusted = isEnabled ? state.current.applied().confState.voters : this.#peerIds();
+    if (!trusted.includes(memberId)) return 'unproven';
     return isDialled ? 'admitted' : 'undialled';
   }
 
@@ -101,6 +103,22 @@ export class MemberAdmission implements PeerAdmission {
     if (denial !== undefined && this.#parts.state.current.applied().index === 0) {
       throw joinDenied(config.joinLogin?.user, denial);
     }
+  }
+
+  /**
+   * The state of a new member does not show that authentication is enabled, and its hello would
+   * give its ticket away. Only a peer that admits it without a ticket shows that none is needed.
+   */
+  #expectsAuthentication(): boolean {
+    const { isJoining = false, joinLogin } = this.#parts.options.config;
+    if (!isJoining || joinLogin === undefined || this.#isRecorded()) return false;
+    return this.#granted !== undefined || this.#accepted.size === 0;
+  }
+
+  /** Whether this member has applied the entry that records its first contact. */
+  #isRecorded(): boolean {
+    const { options, state } = this.#parts;
+    return (state.current.members().members.get(options.config.memberId)?.logId ?? NO_ID) !== NO_ID;
   }
 
   /** Releases up to 0.5.0 have no proof, and admit any program themselves. */

@@ -104,8 +104,8 @@ export class MemberKeys {
     return isEnabled ? this.#credentials.sign(`ticket ${memberId}`, tokenSecret) : undefined;
   }
 
-  isTicket(ticket: string, memberId: string, { tokenSecret }: AuthTable): boolean {
-    return this.#credentials.isSigned(`ticket ${memberId}`, tokenSecret, ticket);
+  isTicket(ticket: string, memberId: string, { isEnabled, tokenSecret }: AuthTable): boolean {
+    return isEnabled && this.#credentials.isSigned(`ticket ${memberId}`, tokenSecret, ticket);
   }
 
   #memberIds(): readonly string[] {

@@ -100,9 +100,14 @@ export class ConnectionAccess {
     return this.#authentication?.members?.keys.ticket(memberId, this.#store.auth());
   }
 
-  /** Hides the log IDs from all but root, since peers recognize a member by its own. */
+  /**
+   * Hides the log IDs from all but root, since peers recognize a member by its own. Until a new
+   * member has replayed the log up to its first contact, it may take any caller for root.
+   */
   shownMembers(list: MemberList): MemberList {
-    if (this.user?.isRoot() !== false) return list;
+    const own = list.members.find(({ memberId }) => memberId === list.memberId);
+    const knowsUsers = this.#store.auth().isEnabled || own?.logId !== undefined;
+    if (this.user === undefined || (knowsUsers && this.user.isRoot())) return list;
     const members = list.members.map((each) => ({ ...each, logId: each.logId && HIDDEN_LOG_ID }));
     return { ...list, members };
   }
