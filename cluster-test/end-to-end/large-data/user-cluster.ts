@@ -124,8 +124,9 @@ export class UserCluster {
       ...[`--listen-client-urls=http://${address}`, `--advertise-client-urls=http://${address}`],
       ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
       `--initial-cluster=${all.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
-      `--initial-cluster-state=${this.founders.includes(member) ? 'new' : 'existing'}`,
-      '--join-user=root:root',
+      ...(this.founders.includes(member)
+        ? ['--initial-cluster-state=new']
+        : ['--initial-cluster-state=existing', '--join-user=root:root']),
     ]);
     this.programs.push(program);
     return program;
