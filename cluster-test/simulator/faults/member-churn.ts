@@ -14,6 +14,7 @@ import { drawDelay } from './fault';
 import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import type { ObservedCluster } from '../observers/observed-cluster';
 import { MEMBERS_MAX, type ObservedMember } from '../observers/observed-member';
+import { flushUnlessDamaged } from '../simulated-engine';
 
 const ATTEMPTS_MAX = 20;
 const RETRY_MS = 500;
@@ -167,10 +168,11 @@ export class MemberChurn {
   }
 
   /**
-   * Wipes a member and restarts it under its old id. The member table has recorded its log id since
-   * first contact, so all peers must reject it (R66). It is then removed as lost. The founder of a
-   * one-member cluster is skipped: it would form a new cluster, and only the caller that starts it
-   * can prevent that (`isLogCreationAllowed`).
+   * Wipes a member and restarts it under its old id. All peers have recorded its log id, so they
+   * must reject it (R66). It is then removed as lost. The founder of a one-member cluster is
+   * skipped, and so is a member that some peer does not know yet: alone or with that peer, it would
+   * form a new cluster, and only the caller that starts it can prevent that
+   * (`isLogCreationAllowed`).
    */
   async #wipe(member: ObservedMember): Promise<void> {
     const { memberId, injuries } = member;
@@ -181,7 +183,8 @@ export class MemberChurn {
       list.members = (await this.#kv.memberList()).members;
     });
     const info = list.members?.find((each) => each.memberId === memberId);
-    if (!isListed || info?.logId === undefined || injuries.isFailed) return;
+    if (!isListed || info?.logId === undefined) return;
+    if (!(await this.#isKnownToAll(member)) || injuries.isFailed || this.#isStopped) return;
     this.#cluster.wipe(member);
     this.#count('wiped');
     for (let i = 0; i < LISTENED_TIMES; i++) {
@@ -198,6 +201,19 @@ export class MemberChurn {
     // If it was not removed, a second loss could cost the quorum.
     if (isRemoved) this.#count('removed');
     else this.stop();
+  }
+
+  /** Whether every peer, running or not, holds the record of the member's log id durably. */
+  async #isKnownToAll(member: ObservedMember): Promise<boolean> {
+    const peers = this.#cluster.members.filter((each) => each !== member);
+    const isUnaware = ({ injuries, durableIndex }: ObservedMember): boolean =>
+      !injuries.isFailed && durableIndex < member.logIdIndex;
+    // Without a flush, an idle cluster would hardly ever get there.
+    for (const { state, process } of peers.filter(isUnaware)) {
+      if (state !== undefined && process?.isPaused === false) flushUnlessDamaged(state);
+    }
+    if (peers.some(isUnaware)) await this.#sleep(RETRY_MS);
+    return !peers.some(isUnaware);
   }
 
   /**

@@ -2,6 +2,7 @@
 import type { LeaseTimes } from '../../fault-injection/check/lease-times';
 import type { RaftObserver } from '../../fault-injection/check/raft-observer';
 import type { Simulator } from '../../../base/test-support/simulator/simulator';
+import type { ObservedMember } from './observed-member';
 import type { AppliedBatch } from './taps';
 
 /** The checkers that follow commands. */
@@ -9,11 +10,12 @@ export interface CommandObservers {
   readonly simulator: Simulator;
   readonly raft: RaftObserver;
   readonly leases: LeaseTimes;
+  readonly members: readonly ObservedMember[];
 }
 
-/** Reports each request that took effect, and each lease that began or ended. */
+/** Reports each request that took effect, each lease that began or ended, and each log id. */
 export function observeCommands(observers: CommandObservers, batch: AppliedBatch): void {
-  const { simulator, raft, leases } = observers;
+  const { simulator, raft, leases, members } = observers;
   batch.entries.forEach(({ command, index }, i) => {
     const result = batch.outcome.results[i];
     if (command === undefined || result === undefined) return;
@@ -23,6 +25,10 @@ export function observeCommands(observers: CommandObservers, batch: AppliedBatch
     const { writeId } = command;
     if (writeId !== undefined && result.kind !== 'repeat' && result.kind !== 'failed') {
       raft.requested(index, `write ${writeId.sequence} of session ${writeId.sessionId}`);
+    }
+    if (command.kind === 'logId') {
+      const member = members.find((each) => each.memberId === command.memberId);
+      if (member !== undefined) member.logIdIndex = Math.min(member.logIdIndex, index);
     }
     if (result.kind === 'leaseGrant') leases.granted(result.leaseId, result.ttlSeconds);
     if (result.kind === 'leaseExpire') {

@@ -288,6 +288,7 @@ export class ObservedCluster implements TapSink {
     if (status.role === 'leader') this.#lookAtLeader(member, status);
     // A power cut may lose the record of a flush, but not the data that it made durable.
     const durable = Math.max(member.state?.durableAppliedIndex() ?? 0, member.openedIndex);
+    member.durableIndex = durable;
     if (member.state !== undefined && status.firstIndex > durable + 1) {
       this.complaints.add('only what the state holds durably is released', {
         ...{ member: member.name, firstIndex: status.firstIndex, durable },

@@ -24,6 +24,10 @@ export interface ObservedMember {
   replica: Replica | undefined;
   /** The applied index when its state was opened, which no later power cut can undo. */
   openedIndex: number;
+  /** The applied index that its state held durably when it was last seen running. */
+  durableIndex: number;
+  /** The index of the entry that records its log id; infinite until one is applied. */
+  logIdIndex: number;
   lives: number;
   /** Countdowns to a crash, in steps and in disk changes; 0 if not armed. */
   crashInSteps: number;
@@ -60,6 +64,8 @@ export function newMember(
     state: undefined,
     replica: undefined,
     openedIndex: 0,
+    durableIndex: 0,
+    logIdIndex: Infinity,
     lives: 0,
     crashInSteps: 0,
     crashInWrites: 0,
