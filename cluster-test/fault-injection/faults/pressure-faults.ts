@@ -42,8 +42,13 @@ function preempt(scene: Scene): Ongoing {
   return { what: 'all threads and processes pause at random', targets: cluster.names, heal };
 }
 
+/** How many processes this one can flood at a time, and still serve its other clients. */
+function floodedMax(): number {
+  return Math.min(FLOODED_MAX, Math.floor((openFilesLimit() - OPEN_FILES_MAX) / CONNECTIONS));
+}
+
 function exhaustDescriptors({ cluster, random }: Scene): Ongoing {
-  const targets = shuffled(cluster.names, random).slice(0, 1 + random.below(FLOODED_MAX));
+  const targets = shuffled(cluster.names, random).slice(0, 1 + random.below(floodedMax()));
   const floods = targets.map((name) => flood(cluster.endpointOf(name), CONNECTIONS));
   const what = `${CONNECTIONS} connections each to ${targets.join(', ')}`;
   return { what, targets, heal: () => Promise.all(floods.map((close) => close())) };
@@ -80,10 +85,8 @@ export const PRESSURE_FAULTS: readonly Fault[] = [
   {
     ...{ name: 'many-connections', group, lastsMs: [6_000, 20_000], openFilesMax: OPEN_FILES_MAX },
     summary: 'some processes get more connections than their 1,024 descriptors',
-    obstacle: () => {
-      const needed = FLOODED_MAX * CONNECTIONS + OPEN_FILES_MAX;
-      return openFilesLimit() < needed ? `it needs ulimit -n ${needed}` : undefined;
-    },
+    obstacle: () =>
+      floodedMax() < 1 ? `it needs ulimit -n ${CONNECTIONS + OPEN_FILES_MAX}` : undefined,
     begin: exhaustDescriptors,
   },
   {

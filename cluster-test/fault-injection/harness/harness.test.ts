@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ReadStream, WriteStream } from 'node:tty';
 import t from 'tap';
+import { openFilesLimit } from '../../../base/node';
 import type { KvClient } from '../../../store/wire';
 import { DemoLoad } from '../demo/demo-load';
 import { drawDemo, paintFor } from '../demo/screen';
@@ -18,6 +19,7 @@ import { unexplainedEnds } from '../run/own-ends';
 import { Guard } from '../../../testing/faults/guard';
 import { Links } from '../../../testing/faults/links';
 import { reset } from '../../../testing/faults/relay';
+import { withOpenFilesMax } from './open-files-max';
 import { ThreadedLinks } from './threaded-links';
 
 /** The one method of a test that the functions below need. */
@@ -249,5 +251,16 @@ t.test('the demo can end without a leader, and without its terminal', (t) => {
   const output = { write: () => true } as unknown as WriteStream;
   const terminal = new Terminal(input as unknown as ReadStream, output, () => undefined);
   t.doesNotThrow(() => terminal.close());
+  t.end();
+});
+
+t.test("a process's limit on descriptors is lowered, and never raised", (t) => {
+  const limitUnder = (limit: number): number => {
+    const command = { execPath: '/bin/sh', args: () => ['-c', 'ulimit -n'] };
+    const { execPath, args } = withOpenFilesMax(command, limit);
+    return Number(execFileSync(execPath, args(), { encoding: 'utf8' }));
+  };
+  t.equal(limitUnder(100), 100);
+  t.equal(limitUnder(openFilesLimit() + 1), openFilesLimit());
   t.end();
 });

@@ -29,6 +29,7 @@ import type { SupervisedChild } from '../../../runtime/cluster/supervisor/superv
 import { createKvClient, type KvClient } from '../../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
 import { ReplicaDisks } from './disk/replica-disks';
+import { withOpenFilesMax } from './open-files-max';
 import { NativePauses } from './preemption/native-pauses';
 import type { AdminIdentity, ApiServerPlace, RunningCluster, TlsEndpoint } from './running-cluster';
 import { ThreadedLinks } from './threaded-links';
@@ -293,11 +294,4 @@ export class TestCluster implements RunningCluster {
   #conditionsFile(name: string): string {
     return join(this.dataDir, 'conditions', `${name}.json`);
   }
-}
-
-/** Starts the process through a shell, since Node.js cannot set a child's limits. */
-function withOpenFilesMax(spec: ChildSpec, limit: number | undefined): ChildSpec {
-  if (limit === undefined) return spec;
-  const shell = ['-c', `ulimit -n ${limit} && exec "$0" "$@"`, spec.execPath ?? process.execPath];
-  return { ...spec, execPath: '/bin/sh', args: () => [...shell, ...spec.args()] };
 }
