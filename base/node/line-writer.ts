@@ -103,7 +103,8 @@ export class LineWriter {
 
 function openSink(fd: number): Sink {
   const kind = fstatSync(fd);
-  if (!kind.isFIFO() && !kind.isSocket()) return (chunk, written) => write(fd, chunk, written);
+  if (!kind.isFIFO() && !kind.isSocket())
+    return (chunk, written) => writeAll(fd, Buffer.from(chunk), written);
   // Node opens `process.stderr` on first use, for a warning for example, and that throws EEXIST
   // while the socket below waits on a full pipe. So it is opened now.
   if (fd === 2) process.stderr.on('error', () => undefined);
@@ -112,4 +113,13 @@ function openSink(fd: number): Sink {
   socket.unref();
   socket.on('error', () => undefined);
   return (chunk, written) => socket.write(chunk, () => written());
+}
+
+/** A write may take only part of the bytes. After an error the rest is given up. */
+function writeAll(fd: number, bytes: Uint8Array, written: () => void): void {
+  write(fd, bytes, (error, count) => {
+    if (error === null && count > 0 && count < bytes.length)
+      writeAll(fd, bytes.subarray(count), written);
+    else written();
+  });
 }

@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import fs, { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { get } from 'node:http';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -199,6 +199,21 @@ t.test('an unread pipe does not block; dropped lines are counted (R69)', async (
   const counted = lines.find((line) => line.count !== undefined);
   t.equal(counted?.count, dropped, 'the loss is said in the log itself');
   t.equal(lines.filter((line) => line.message.startsWith('x')).length + dropped, 20_000);
+});
+
+t.test('a file that takes only part of a write still gets whole lines', async (t) => {
+  const path = join(t.testdir(), 'log');
+  const fd = openSync(path, 'w');
+  const { write } = fs;
+  t.teardown(() => void Object.assign(fs, { write }));
+  const shortWrite = (to: number, data: Buffer, done: () => void): void =>
+    write(to, Buffer.from(data).subarray(0, 3), done);
+  Object.assign(fs, { write: shortWrite });
+  const writer = new LineWriter({ fd, describeDropped: String });
+  for (const line of ['größer', 'second']) writer.write(line);
+  await writer.flush(30_000);
+  closeSync(fd);
+  t.equal(readFileSync(path, 'utf8'), 'größer\nsecond\n');
 });
 
 t.test('the process survives a reader that goes away', async (t) => {
