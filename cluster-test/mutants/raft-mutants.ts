@@ -76,7 +76,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     rule: 'R3',
     patches: [
       {
-        file: 'raft/core/raft-log.ts',
+        file: 'raft/core/position.ts',
         old: `last.term > own.term || (last.term === own.term && last.index >= own.index)`,
         new: `last.index > own.index || (last.index === own.index && last.term >= own.term)`,
       },

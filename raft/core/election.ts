@@ -13,7 +13,7 @@ import type {
 } from './message';
 import { endQuiet } from './pacing';
 import { electionTimeoutOf } from './election-backoff';
-import { isAtLeast, type Position } from './raft-log';
+import { isAtLeast, type Position } from './position';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles';
 import { send, type RaftState } from './state';
 import type { Index, MemberId, Term } from './types';

@@ -60,7 +60,6 @@ export {
   type RawNodeOptions,
 } from './raw-node';
 export { isQuorum } from './quorum';
-export { isAtLeast, type Position } from './raft-log';
 export type { ReadIndexResult } from './read-index';
 export type { ReadState, Ready, StorageAppendAck } from './ready';
 export type { SnapshotOutcome } from './snapshot';

@@ -16,20 +16,10 @@ import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { LogReader } from './log-reader';
 import { bytesOf, cutToBytes } from './memory-log';
+import { isAtLeast, type Position } from './position';
 import type { StorageAppendAck } from './ready';
 import type { Entry, Index, SnapshotMeta, Term } from './types';
 import { UnstableLog } from './unstable-log';
-
-/** A place in a log: an index and the term of its entry. */
-export interface Position {
-  readonly index: Index;
-  readonly term: Term;
-}
-
-/** Whether a log that ends at `last` is as up to date as one that ends at `own` (Raft §3.6.1). */
-export function isAtLeast(last: Position, own: Position): boolean {
-  return last.term > own.term || (last.term === own.term && last.index >= own.index);
-}
 
 /** The stable log and the positions that a {@link RaftLog} starts from. */
 export interface RaftLogOptions {

@@ -8,7 +8,8 @@
 import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
-import { openOrHealWal, openWal, type Wal } from '../wal';
+import { openWal, type Wal } from '../wal';
+import { openOrHealWal } from '../wal/heal';
 import { sharedPartOf } from './json-like';
 import { foundingTable } from './member-table';
 import type { EmbeddedOptions } from './options';

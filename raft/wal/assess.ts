@@ -2,22 +2,27 @@
 import type { Disk } from '../../base/ports/disk';
 import {
   decodeConfChange,
-  isAtLeast,
   membersOf,
   nextConfState,
   type HardState,
   type Index,
-  type Position,
   type SnapshotMeta,
   type Term,
 } from '../core';
+import { isAtLeast, type Position } from '../core/position';
 import { readLostEnd, type LostEnd } from './lost-end';
 import { readRemains, type Remains } from './remains';
 import { copyPath } from './rewrite';
 import { bestRun, endOf, missingRanges, type Run } from './runs';
 
+/** What is readable of a log, and of the part that a cut has removed. */
+export interface AllRuns extends Remains {
+  /** Set if the log was already cut, and has not caught up since. */
+  readonly lostEnd: LostEnd | undefined;
+}
+
 /** What a log with holes still gives its member. */
-export interface Assessment extends Remains {
+export interface Assessment extends AllRuns {
   /** The best log that continues the applied state. */
   readonly run: Run;
   /** The furthest that the log is known to have reached. */
@@ -26,8 +31,6 @@ export interface Assessment extends Remains {
   readonly isComplete: boolean;
   /** Whether the cluster has another member, by the state or by a readable entry. */
   readonly hasPeers: boolean;
-  /** Set if the log was already cut, and has not caught up since. */
-  readonly lostEnd: LostEnd | undefined;
 }
 
 /** The log of a member, and its state machine's position. */
@@ -38,22 +41,37 @@ export interface AssessOptions {
   readonly applied: SnapshotMeta;
 }
 
-/** Undefined if nothing is readable. Holes are also filled from `foreign`, the runs of peers. */
-export async function assessLog(
-  { disk, directory, applied }: AssessOptions,
-  foreign: readonly Run[] = [],
-): Promise<Assessment | undefined> {
+/** Undefined if nothing is readable. */
+export async function assessLog({
+  disk,
+  directory,
+  applied,
+}: AssessOptions): Promise<Assessment | undefined> {
   const remains = await readAllRuns(disk, directory);
-  if (remains === undefined) return undefined;
+  return remains && assessRemains(remains, applied, []);
+}
+
+/** Holes are also filled from `foreign`, the runs of peers. */
+export function assessRemains(
+  remains: AllRuns,
+  applied: SnapshotMeta,
+  foreign: readonly Run[],
+): Assessment {
   const { runs, lostEnd } = remains;
   const last = runs.at(-1);
-  const hasPeers = hasOtherMembers(runs, applied);
+  const sizes = clusterSizes(runs, applied);
+  const hasPeers = sizes.at(-1) !== 1;
   // No leader replaces the entries of a single member, so those before a hole count as committed.
+  const wasAlone = sizes.every((size) => size === 1);
   const own = runs.map((each) =>
-    hasPeers || each === last ? each : { ...each, commitIndex: endOf(each).index },
+    wasAlone && each !== last ? { ...each, commitIndex: endOf(each).index } : each,
   );
-  const run = bestRun(own, foreign, applied);
   const end = lostEnd ?? (last === undefined ? applied : endOf(last));
+  // A leader can replace a tail by entries of a lower term (Raft figure 3.7). That tail would pass
+  // for the better log, in place of the entries that the member has acknowledged since.
+  const isReplaced = (each: Run): boolean => !isAtLeast(end, endOf(each));
+  const candidates = own.filter((each) => !isReplaced(each));
+  const run = bestRun(candidates, [...own.filter(isReplaced), ...foreign], applied);
   // Only what is in the log is applied (R28), so a log that ends earlier has lost its end.
   const isEndIntact = remains.isEndIntact && end.index >= applied.index && isAtLeast(end, applied);
   return {
@@ -64,10 +82,7 @@ export async function assessLog(
 }
 
 /** Includes the runs that an earlier cut has removed, while the log is still behind them. */
-export async function readAllRuns(
-  disk: Disk,
-  directory: string,
-): Promise<(Remains & Pick<Assessment, 'lostEnd'>) | undefined> {
+export async function readAllRuns(disk: Disk, directory: string): Promise<AllRuns | undefined> {
   const remains = await readRemains(disk, directory);
   if (remains === undefined) return undefined;
   const lostEnd = await readLostEnd(disk, directory);
@@ -110,13 +125,16 @@ function range([first, last]: readonly [number, number]): string {
   return first === last ? `${first}` : `${first} to ${last}`;
 }
 
-function hasOtherMembers(runs: readonly Run[], applied: SnapshotMeta): boolean {
+/** The number of members in the state, and after each readable change. */
+function clusterSizes(runs: readonly Run[], applied: SnapshotMeta): number[] {
   let { confState } = applied;
-  if (membersOf(confState).length !== 1) return true;
+  const sizes = [membersOf(confState).length];
+  if (sizes[0] !== 1) return sizes;
   for (const { index, kind, data } of runs.flatMap(({ entries }) => entries)) {
     if (kind !== 'confChange' || index <= applied.index) continue;
     const next = nextConfState(confState, decodeConfChange(data));
     if (next.kind === 'changed') confState = next.confState;
+    sizes.push(membersOf(confState).length);
   }
-  return membersOf(confState).length !== 1;
+  return sizes;
 }

@@ -1,11 +1,21 @@
 /** A log with holes: what its member keeps by itself, and what it says otherwise (R65). */
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
-import { simpleConfState, type Entry, type Index, type MemberId, type Term } from '../core';
+import { SimDisk } from '../../base/test-support/simulator/sim-disk';
+import {
+  encodeConfChange,
+  simpleConfState,
+  type Entry,
+  type Index,
+  type MemberId,
+  type Term,
+} from '../core';
 import { HOLE_SHAPES, punchHoles } from '../test-support/holes';
 import { entry, hardState, LOG_CLUSTER, LOG_MEMBER, LogMachine } from '../test-support/log-machine';
 import { openOrHealWal } from './heal';
+import { repairLog, type RepairResult } from './repair';
 import { bestRun, endOf, type Run } from './runs';
+import { isNoSpace } from './segment-files';
 import { contents, refusal } from './test-support';
 import type { Wal } from './wal';
 
@@ -29,7 +39,8 @@ function punch(machine: LogMachine, ...what: [number[], (typeof HOLE_SHAPES)[num
   machine.disk.restore(files);
 }
 
-function open(machine: LogMachine, index: number, voters: readonly string[]): Promise<Wal> {
+/** The options of a fresh process, whose state has applied `index`. */
+function optionsOf(machine: LogMachine, index: number, voters: readonly string[]) {
   const { simulator } = machine;
   machine.process.kill();
   const process = (machine.process = simulator.process('a'));
@@ -40,7 +51,12 @@ function open(machine: LogMachine, index: number, voters: readonly string[]): Pr
   };
   const confState = simpleConfState(voters as MemberId[]);
   const applied = { index: index as Index, term: Math.min(index, 1) as Term, confState };
-  return simulator.runUntilSettled(openOrHealWal(options, { location: '/a b', applied }));
+  return { ...options, applied, location: '/a b' };
+}
+
+function open(machine: LogMachine, index: number, voters: readonly string[]): Promise<Wal> {
+  const options = optionsOf(machine, index, voters);
+  return machine.simulator.runUntilSettled(openOrHealWal(options, options));
 }
 
 t.test('holes that the state covers lose no entry, vote or identity', async (t) => {
@@ -167,4 +183,92 @@ t.test('a hole is filled only with entries that are certain to be its own', (t) 
   t.equal(lastWith(run(0, [1, 2, 2], 2)), 1, 'it may have been replaced');
   t.equal(lastWith(run(0, [1, 2, 2, 2], 2)), 1);
   t.end();
+});
+
+t.test('a tail that a leader has replaced never comes back, even with a higher term', async (t) => {
+  for (const [hole, lostEnd] of [
+    [1, undefined],
+    [2, 4],
+  ] as const) {
+    const machine = new LogMachine('replaced', { segmentBytes: 64 * 1024 });
+    const before = await machine.open();
+    await machine.save(before, [entry(1)], hardState(1, 1));
+    await machine.save(
+      before,
+      [2, 3, 4, 5].map((i) => entry(i, 3)),
+      hardState(3, 1),
+    );
+    await machine.save(before, [], hardState(4, 1, PEER));
+    for (const i of [2, 3, 4]) await machine.save(before, [entry(i, 2)], hardState(4, 1, PEER));
+    const bytes = machine.disk.inode(machine.path(before)).current;
+    const lost = hole === 1 ? Buffer.from(PEER, 'hex') : entry(2, 2).data;
+    machine.disk.flip(machine.path(before), Buffer.from(bytes).indexOf(lost, 4096), 1);
+    const wal = await open(machine, 1, TWO);
+    t.equal(wal.lostEnd?.index, lostEnd);
+    t.same(contents(wal), lostEnd === undefined ? contents(before) : []);
+  }
+});
+
+t.test('entries from a time with peers do not count as committed', async (t) => {
+  const machine = new LogMachine('shrunk');
+  const before = await machine.open();
+  const change = (at: Entry, kind: 'addVoter' | 'remove'): Entry => {
+    const changes = [{ kind, memberId: PEER as MemberId }];
+    const data = encodeConfChange({ transition: 'auto', changes, context: new Uint8Array() });
+    return { ...at, kind: 'confChange', data };
+  };
+  await machine.save(before, [entry(1), change(entry(2), 'addVoter'), entry(3)], hardState(1, 2));
+  await machine.save(before, [entry(3, 2)], hardState(2, 2));
+  await machine.save(before, [change(entry(4, 2), 'remove')], hardState(2, 4));
+  const bytes = machine.disk.inode(machine.path(before)).current;
+  machine.disk.flip(machine.path(before), Buffer.from(bytes).indexOf(entry(3, 2).data), 1);
+  await t.rejects(open(machine, 1, SOLE), /--accept-loss/, 'entry 3 of term 1 is not the lost one');
+});
+
+t.test('starts on a full disk leave one copy, and succeed once there is space', async (t) => {
+  const { machine, wal: before } = await filled('full');
+  punch(machine, [3]);
+  let wal: Wal | undefined;
+  let failures = 0;
+  for (let bytes = machine.disk.usedBytes(); wal === undefined; bytes += 4096) {
+    machine.disk.conditions.capacityBytes = bytes;
+    wal = await open(machine, 5, SOLE).catch((error: unknown) => {
+      if (!isNoSpace(error) || ++failures > 200) throw error;
+      return undefined;
+    });
+  }
+  t.ok(failures > 0);
+  t.same(contents(wal), contents(before).slice(4));
+  t.notOk([...machine.disk.snapshot().keys()].some((path) => path.startsWith('wal.damaged-2')));
+});
+
+t.test('a single member without any readable segment is repaired from its state', async (t) => {
+  const { machine, wal: before } = await filled('headers');
+  for (const name of before.segmentNames()) machine.disk.flip(`wal/${name}`, 20, 1);
+  const repair = (voters: string[], isLossAccepted: boolean): Promise<RepairResult> =>
+    machine.simulator.runUntilSettled(
+      repairLog({ ...optionsOf(machine, 12, voters), isLossAccepted }),
+    );
+  await t.rejects(repair(TWO, true), /member remove/);
+  await t.rejects(repair(SOLE, false), /after index 12 are lost.*--accept-loss/);
+  t.match(await repair(SOLE, true), { lastIndex: 12, isComplete: false });
+  t.equal((await open(machine, 12, SOLE)).log.lastIndex(), 12);
+});
+
+t.test('a log with the same cluster ID but another history fills no hole', async (t) => {
+  const { machine } = await filled('own');
+  punch(machine, [9]);
+  await open(machine, 5, TWO);
+  const other = new LogMachine('other');
+  const wal = await other.open();
+  for (let i = 1; i <= 30; i++) await other.save(wal, [entry(i, 1, 500)], hardState(1, i));
+  const disk = new SimDisk(machine.simulator, 'b');
+  disk.restore(other.disk.snapshot());
+  const options = optionsOf(machine, 5, TWO);
+  const from = [{ disk: disk.of(machine.process), location: '/old' }];
+  const files = machine.disk.snapshot();
+  await t.rejects(machine.simulator.runUntilSettled(repairLog({ ...options, from })), {
+    code: 'RAFT_LOG_FOREIGN',
+  });
+  t.same(machine.disk.snapshot(), files);
 });

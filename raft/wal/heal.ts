@@ -16,7 +16,7 @@ import { endOf } from './runs';
 import { openWal, type Wal, type WalOptions } from './wal';
 
 /** The member whose log it is. */
-export interface LogOwner {
+interface LogOwner {
   /** Its directory, for the commands in messages. */
   readonly location: string;
   /** Its state machine's position and configuration. */

@@ -2,7 +2,6 @@
 export { createLog } from './create';
 export { readLogExtent, type LogExtent } from './extent';
 export { type Save } from './group-commit';
-export { openOrHealWal, type LogOwner } from './heal';
 export { inspectLog, type LogDamage, type LogReport, type SegmentReport } from './inspect';
 export { type WalIdentity } from './log-writer';
 export { repairLog, type RepairOptions, type RepairResult } from './repair';

@@ -8,7 +8,7 @@ import type { Disk } from '../../base/ports/disk';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { HardState, Index, LogReader, SnapshotMeta, Term } from '../core';
-import { isAtLeast } from '../core';
+import { isAtLeast } from '../core/position';
 import { raftError, type RaftError } from '../errors';
 import { REPLACE_MEMBER } from './remedy';
 import { positionOf, type LogEnd } from './batch';

@@ -2,19 +2,22 @@
  * Repairs the log of a stopped member on request: fills its holes from the logs of other members,
  * or gives up the entries from the first hole on. The old segments are kept beside the log.
  */
+import { randomHexId } from '../../base/encoding/hex-id';
 import type { Disk } from '../../base/ports/disk';
 import { raftError, type RaftError } from '../errors';
 import {
-  assessLog,
+  assessRemains,
   describeLoss,
   hardStateOf,
   readAllRuns,
+  type AllRuns,
   type Assessment,
   type AssessOptions,
 } from './assess';
 import { LOST_END } from './lost-end';
 import { copyPath, keepCopy, rewriteLog } from './rewrite';
-import { endOf, type Run } from './runs';
+import { contradicts, endOf, type Run } from './runs';
+import { segmentNames } from './segment';
 import type { WalOptions } from './wal';
 
 /** Where the log is, and what the state machine has. */
@@ -45,9 +48,9 @@ export interface RepairResult {
 /** Replaces the log by the longest one that continues the applied state, which must be durable. */
 export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   const { disk, directory, applied } = options;
-  const foreign = await foreignRuns(options);
-  const found = await assessLog(options, foreign);
-  if (found === undefined) throw rejected(`No readable WAL segment found in ${directory}`);
+  const remains = (await readAllRuns(disk, directory)) ?? (await unreadableLog(options));
+  const foreign = await foreignRuns(options, remains.runs);
+  const found = assessRemains(remains, applied, foreign);
   if (!found.isComplete) checkLoss({ ...found, runs: [...found.runs, ...foreign] }, options);
   const keptAt = copyPath(directory, await keepCopy(options));
   await rewriteLog(options, { ...found, hardState: hardStateOf(found, applied) });
@@ -79,12 +82,32 @@ function checkLoss(found: Assessment, { isLossAccepted = true }: RepairOptions):
   throw rejected(`${describeLoss(found)}. Nothing was changed. ${first} --accept-loss`);
 }
 
-async function foreignRuns({ from = [], directory, clusterId }: RepairOptions): Promise<Run[]> {
+/** Stands for segments without any readable header. Their log ID is lost, so it has a new one. */
+async function unreadableLog(options: RepairOptions): Promise<AllRuns> {
+  const { disk, directory, clusterId, memberId, random, applied } = options;
+  if (segmentNames(await disk.list(directory)).length === 0) {
+    throw rejected(`No WAL segments found in ${directory}`);
+  }
+  const header = {
+    ...{ clusterId, memberId, logId: randomHexId(random), incarnation: 0, sequence: 0 },
+    ...{ salt: 0, nextIndex: 0, previousSequence: 0, prevEnd: 0, prevChain: 0 },
+    ...{ firstBatch: 0, bytes: 0 },
+  };
+  const hardState = { term: applied.term, vote: undefined, commitIndex: applied.index };
+  return { header, runs: [], hardState, isEndIntact: false, lostEnd: undefined };
+}
+
+async function foreignRuns(
+  { from = [], directory, clusterId }: RepairOptions,
+  own: readonly Run[],
+): Promise<Run[]> {
   const runs: Run[] = [];
   for (const { disk, location } of from) {
     const remains = await readAllRuns(disk, directory);
     if (remains === undefined) throw rejected(`No WAL found in ${location}/${directory}`);
-    if (remains.header.clusterId !== clusterId) {
+    // A cluster that is founded again with the same members can have the same ID.
+    const hasOtherHistory = remains.runs.some((run) => own.some((each) => contradicts(run, each)));
+    if (remains.header.clusterId !== clusterId || hasOtherHistory) {
       throw raftError('RAFT_LOG_FOREIGN', `${location} belongs to another cluster`);
     }
     runs.push(...remains.runs);

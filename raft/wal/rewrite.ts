@@ -2,6 +2,7 @@
  * Replaces a damaged log in place. The new log is one batch in a segment without a predecessor, so
  * it takes effect atomically: after a crash, either the old log or the new one counts.
  */
+import { equalBytes } from '../../base/encoding/bytes';
 import type { Disk } from '../../base/ports/disk';
 import type { Random } from '../../base/ports/random';
 import type { HardState } from '../core';
@@ -21,23 +22,39 @@ export function copyPath(directory: string, copy: number): string {
   return `${directory}.damaged-${copy}`;
 }
 
-/** Copies the segments to a new directory beside the log; returns the copy's number. */
+/** Copies the segments to a directory beside the log; returns the copy's number. */
 export async function keepCopy({ disk, directory }: LogPlace): Promise<number> {
   let copy = 1;
   while ((await disk.list(copyPath(directory, copy))).length > 0) copy += 1;
+  // Or each attempt that fails later, as on a full disk, would take the space of another copy.
+  if (copy > 1 && (await isCopyOf(disk, copyPath(directory, copy - 1), directory))) copy -= 1;
   const target = copyPath(directory, copy);
+  const copied = await disk.list(target);
   try {
     await disk.makeDirectory(target);
     for (const { name } of segmentNames(await disk.list(directory))) {
-      const bytes = await disk.readFile(`${directory}/${name}`);
+      const bytes = copied.includes(name) ? undefined : await disk.readFile(`${directory}/${name}`);
       if (bytes !== undefined) await disk.replaceFile(`${target}/${name}`, bytes);
     }
+    // An attempt that was killed may not have synced its last name.
+    await disk.syncDirectory(target);
   } catch (error) {
     // Or each start on a full disk would leave another part of a copy.
     await disk.remove(target);
     throw error;
   }
   return copy;
+}
+
+/** Whether each segment of `copy` is still in the log, unchanged. */
+async function isCopyOf(disk: Disk, copy: string, directory: string): Promise<boolean> {
+  const names = segmentNames(await disk.list(copy));
+  for (const { name } of names) {
+    const bytes = await disk.readFile(`${directory}/${name}`);
+    const kept = bytes && (await disk.readFile(`${copy}/${name}`));
+    if (bytes === undefined || kept === undefined || !equalBytes(bytes, kept)) return false;
+  }
+  return names.length > 0;
 }
 
 /** Writes the new log under the identity in `header`, then removes the old segments. */

@@ -1,5 +1,7 @@
 /** Joins the readable runs of a log with holes, and finds out which entries are missing (R65). */
-import { isAtLeast, type Entry, type Index, type Position, type Term } from '../core';
+import { equalBytes } from '../../base/encoding/bytes';
+import type { Entry, Index, Term } from '../core';
+import { isAtLeast, type Position } from '../core/position';
 
 /** Consecutive entries that a member's log held at some time. */
 export interface Run {
@@ -49,6 +51,14 @@ export function missingRanges(
     held = Math.max(held, endOf(run).index);
   }
   return held < last ? [...ranges, [held + 1, last]] : ranges;
+}
+
+/** Whether they have different entries under one index and term, as no logs of one cluster do. */
+export function contradicts(run: Run, other: Run): boolean {
+  return run.entries.some(({ index, term, data }) => {
+    const twin = other.entries[index - other.base - 1];
+    return twin?.term === term && !equalBytes(twin.data, data);
+  });
 }
 
 /** Prepends other runs until it reaches back to `index`, or none fits. */

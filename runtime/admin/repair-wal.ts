@@ -40,12 +40,13 @@ async function repairEmbedded(root: string, choices: RepairChoices): Promise<Rep
     }
     const { clusterId, meta } = snapshot;
     const { random } = systemRandom();
-    // The repaired log keeps the member ID of the old one.
+    // The ID is used only if the old log has none that is readable, and only for a single member.
+    const [memberId = ''] = meta.confState.voters;
     const member = {
       disk,
       location: root,
       clusterId,
-      memberId: '',
+      memberId,
       clock: new RealClock(),
       random,
     };

@@ -1,7 +1,9 @@
 /** Writes a snapshot of all that a stopped member has, in its state and in its WAL (S62). */
+import { quoteForShell } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
-import { openOrHealWal, type Index, type SnapshotMeta } from '../../raft';
+import type { Index, SnapshotMeta } from '../../raft';
 import { applyWholeLog } from '../../raft/node/apply-whole-log';
+import { openOrHealWal } from '../../raft/wal/heal';
 import type { MemberAddress } from '../membership';
 import { Applier, isLogDeferred } from '../replica';
 import { StateStore, type StateExport } from '../state';
@@ -61,8 +63,8 @@ async function applyLog(copy: OfflineMember, state: StateStore): Promise<void> {
     await wal.close();
     throw new CommandError(
       `The WAL in ${location} lacks index ${wal.log.lastIndex() + 1} to ${wal.lostEnd.index}. ` +
-        'Use another member, or a backup. To accept the loss of the last writes instead, move ' +
-        `${location}/wal away.`,
+        'Use another member, or a backup. To accept that loss, start the member normally, stop ' +
+        `it, run \`keelson wal repair --accept-loss ${quoteForShell(location)}\`, and retry.`,
     );
   }
   const stateMachine = new Applier({ current: state });

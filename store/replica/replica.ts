@@ -11,7 +11,6 @@ import type { Disk } from '../../base/ports/disk';
 import { nullLogger } from '../../base/ports/logger';
 import type { Listener } from '../../base/ports/network';
 import {
-  openOrHealWal,
   simpleConfState,
   type Index,
   type MemberId,
@@ -19,6 +18,7 @@ import {
   type Wal,
 } from '../../raft';
 import { peersOf } from '../../raft/service';
+import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
