@@ -1,10 +1,13 @@
 /** Real members with authentication and no peer certificates: who may join, and who is a peer. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { realCredentials, WsNetwork } from '../../base/node';
+import { RealClock, realCredentials, WsNetwork } from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
 import type { Protocol } from '../../base/ports/network';
+import { SeededRandom } from '../../base/ports/random';
 import { encodeHello, type Hello } from '../../raft/transport/codec';
 import { CLOSE_CODES } from '../../raft/transport/hello';
 import { SCHEMA_VERSION } from '../../store/mvcc';
@@ -13,7 +16,7 @@ import { memberOptions } from '../library/store/test-support';
 import type { NamedMember } from '../options';
 import { connectStore, openStore } from '../store-entry';
 import type { ReplicaPorts } from './ports';
-import type { RunningReplica, StartReplicaOptions } from './start-replica';
+import { startReplica, type RunningReplica, type StartReplicaOptions } from './start-replica';
 import {
   CLUSTER_ID,
   etcdCaller,
@@ -224,4 +227,25 @@ t.test('a password that the cluster does not need is no obstacle', async (t) => 
   });
   const members = await add(first, planned[1]!);
   t.equal(await secretAt(await start(members, 1, { join: true, joinUser: 'root:any' })), '42');
+});
+
+t.test('the log ID does not follow from the seed that a member logs', async (t) => {
+  const logIds = new Set<string | undefined>();
+  for (const folder of ['seed-1', 'seed-2']) {
+    const dataDir = join(directory, folder);
+    const place = { name: 'm0', dataDir, memberDir: dataDir, members: await planMembers(1) };
+    const member = await startReplica(
+      { ...place, clusterId: CLUSTER_ID, profile: 'default', insecurePlaintext: true },
+      { clock: new RealClock(), random: new SeededRandom('logged'), logger: nullLogger },
+    );
+    t.teardown(() => member.close());
+    let logId;
+    while (logId === undefined) {
+      await member.replica.kv.currentRevision().catch(() => undefined);
+      await setImmediate();
+      logId = (await member.replica.membership.memberList()).members[0]?.logId;
+    }
+    logIds.add(logId);
+  }
+  t.equal(logIds.size, 2);
 });

@@ -8,6 +8,7 @@ import {
   openFilesLimit,
   realCredentials,
   RealDisk,
+  systemRandom,
   type HttpListener,
   type ServerTls,
 } from '../../base/node';
@@ -131,8 +132,8 @@ async function assemble(
     },
     clock,
     random,
-    disk,
-    ...{ directory, network, originOf, clientUrls },
+    logRandom: systemRandom().random,
+    ...{ disk, directory, network, originOf, clientUrls },
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
     createHome: () => new LevelHome({ disk, root: directory, clock, logger, quotaBytes, ...level }),

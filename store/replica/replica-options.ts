@@ -89,6 +89,11 @@ export interface ReplicaOptions {
   readonly config: ReplicaConfig;
   readonly clock: Clock;
   readonly random: Random;
+  /**
+   * For the log ID, by which peers recognize a member (S51). A real member needs a stream that is
+   * unrelated to `random`, whose seed is logged and whose values clients see, as in lease IDs.
+   */
+  readonly logRandom?: Random;
   /** The data directory; `wal/` in it belongs to the log. */
   readonly disk: Disk;
   /** Its path, for the commands in messages. */

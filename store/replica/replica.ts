@@ -245,7 +245,7 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     clusterId,
     memberId,
     clock,
-    random: random.fork('wal'),
+    random: options.logRandom ?? random.fork('wal'),
     logger,
   };
   const applied = state.current.applied() as SnapshotMeta;

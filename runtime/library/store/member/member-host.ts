@@ -97,9 +97,9 @@ export class MemberHost {
         probe: probeLevel,
         logger,
       });
-    const { random } = systemRandom();
+    const [{ random }, { random: logRandom }] = [systemRandom(), systemRandom()];
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
-    const parts = { config, clock, random, disk, directory: root, logger };
+    const parts = { config, clock, random, logRandom, disk, directory: root, logger };
     const replica = await openOnFullDisk({ ...parts, ...access, createHome, waitsForSpace: false });
     network.rejectsClients = true;
     defer(() => replica.close());
