@@ -166,7 +166,9 @@ class LevelEngine implements OpenedLevel {
   }
 
   get loggedBytes(): number {
-    return this.#unflushedBytes + this.#flushingBytes;
+    // Of more than its two buffers hold, LevelDB has made tables by itself.
+    const bytesMax = 2 * (this.#options.writeBufferBytes ?? WRITE_BUFFER_BYTES);
+    return Math.min(this.#unflushedBytes + this.#flushingBytes, bytesMax);
   }
 
   getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
@@ -365,8 +367,7 @@ class LevelEngine implements OpenedLevel {
     // Read first: a flush that ends meanwhile must count twice rather than not at all.
     const inMemory = this.loggedBytes;
     const tables = await this.#database.approximateSize(new Uint8Array(0), END_KEY);
-    // Of more than its two buffers hold, LevelDB has made tables by itself.
-    return tables + Math.min(inMemory, 2 * (this.#options.writeBufferBytes ?? WRITE_BUFFER_BYTES));
+    return tables + inMemory;
   }
 
   async close(): Promise<void> {

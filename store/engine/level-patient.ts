@@ -10,6 +10,7 @@
 import { isAborted } from '../../base/async/is-aborted';
 import { Serial } from '../../base/async/serial';
 import { assert } from '../../base/assert';
+import { equalBytes } from '../../base/encoding/bytes';
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
 import type {
@@ -91,7 +92,9 @@ export class PatientEngine implements KvEngine {
 
   waitOnShortage(handler: ShortageHandler): void {
     const { freeBytes } = this.#options;
-    const unflushedBytes = (): number => this.unflushedBytes;
+    // While a flush is postponed, LevelDB makes tables by itself.
+    const unflushedBytes = (): number =>
+      Math.min(this.unflushedBytes, this.#current.engine.loggedBytes);
     this.#patience = { handler, headroom: new Headroom({ handler, freeBytes, unflushedBytes }) };
   }
 
@@ -175,18 +178,30 @@ export class PatientEngine implements KvEngine {
     return this.#flush(this.#patience, (engine, resume) => engine.flush(resume), onRoom);
   }
 
-  /** Starts again if the database is replaced, so that the failed one can be removed. */
+  /**
+   * Moves on to a new database, so that the failed one can be removed. It repeats no piece, whose
+   * merge may be what has filled the disk, and would do so again.
+   */
   async reclaim(range: EngineRange, options: ReclaimOptions = {}): Promise<void> {
     const database = this.#current;
     const { runFlush = (flush: Flush) => flush(), isCanceled = () => false } = options;
+    let rest = range as EngineRange | undefined;
+    const begin =
+      (flush: Flush, { end }: EngineRange): Flush =>
+      (onRoom) => {
+        const isLast = end === undefined || (range.end !== undefined && equalBytes(end, range.end));
+        rest = isLast ? undefined : { start: end, end: range.end };
+        return flush(onRoom);
+      };
     await this.#use((engine) =>
       engine.reclaim(range, {
         ...options,
         isCanceled: () => database !== this.#current || isCanceled(),
-        runFlush: (flush, piece) => runFlush((onRoom) => this.#merge(engine, flush, onRoom), piece),
+        runFlush: (flush, piece) =>
+          runFlush((onRoom) => this.#merge(engine, begin(flush, piece), onRoom), piece),
       }),
     );
-    if (database !== this.#current && !isCanceled()) await this.reclaim(range, options);
+    if (rest && database !== this.#current && !isCanceled()) await this.reclaim(rest, options);
   }
 
   pieceBytes(): Promise<number> {
