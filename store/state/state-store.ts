@@ -227,10 +227,9 @@ export class StateStore {
     return this.#views.use(() => readTxn(txn, this));
   }
 
-  /** Whether {@link compactSlice} has something to do. */
+  /** Whether {@link historySlice} has something to do. */
   get isCompactionDue(): boolean {
-    const isBehind = this.compactor.compactDone < this.compactRevision();
-    return this.sweeper.isDue || (isBehind && !this.#isClosed);
+    return this.compactor.compactDone < this.#compactTarget && !this.#isClosed;
   }
 
   /** An estimate of the bytes that compaction has removed. It only grows. */
@@ -241,14 +240,17 @@ export class StateStore {
   /** Does one slice of the sweeps, and one of compaction. Resolves with false when none is left. */
   async compactSlice(recordsMax?: number): Promise<boolean> {
     if (this.sweeper.isDue) await this.sweeper.step();
+    return (await this.historySlice(recordsMax)) || this.sweeper.isDue;
+  }
+
+  /** Does one slice of compaction. Resolves with false when it has reached its target. */
+  async historySlice(recordsMax?: number): Promise<boolean> {
     await this.flusher.room();
     return this.#serial.run(async () => {
       if (this.#isClosed) return false;
-      // Sweeps and refolding need the revision log from their position on.
-      const target = Math.min(this.compactRevision(), this.sweeper.nextRevision) as Revision;
-      const isMore = await this.compactor.slice(target, recordsMax);
+      const isMore = await this.compactor.slice(this.#compactTarget, recordsMax);
       await this.flusher.beginIfDue(this.#applied);
-      return isMore || this.sweeper.isDue;
+      return isMore;
     });
   }
 
@@ -384,6 +386,11 @@ export class StateStore {
     this.sweeper.applied(outcome);
     this.#views.endWrite();
     this.#options.onApplied(outcome);
+  }
+
+  /** Sweeps and refolding need the revision log from their position on. */
+  get #compactTarget(): Revision {
+    return Math.min(this.compactRevision(), this.sweeper.nextRevision) as Revision;
   }
 
   get #applied(): AppliedRecord {

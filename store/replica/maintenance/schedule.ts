@@ -7,6 +7,7 @@ export type JobName =
   | 'comparison'
   | 'quotaReclaim'
   | 'sweepReclaim'
+  | 'sweep'
   | 'compaction'
   | 'wasteReclaim'
   | 'countIndex'
@@ -44,7 +45,9 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: 'scrub' },
   sweepReclaim: { delayMs: 0, aborts: 'scrub', hurriesRetry: true },
   // Lists have to skip the records that a sweep has passed until those are reclaimed.
-  compaction: { delayMs: 0, waitsFor: ['sweepReclaim'] },
+  sweep: { delayMs: 0, waitsFor: ['sweepReclaim'] },
+  // A sweep's step includes one of these. Watches can sweep faster than `sweepReclaim` follows.
+  compaction: { delayMs: 0, waitsFor: ['sweep'] },
   wasteReclaim: { delayMs: 0, waitsFor: ['quotaReclaim'] },
   // A slice takes about two milliseconds: a fiftieth of the time at most.
   countIndex: { delayMs: 100 },

@@ -15,7 +15,8 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     comparison: { ms: 1_000 },
     quotaReclaim: { ms: 0, waitsFor: 'wasteReclaim' },
     sweepReclaim: { ms: 0 },
-    compaction: { ms: 0, waitsFor: 'sweepReclaim' },
+    sweep: { ms: 0, waitsFor: 'sweepReclaim' },
+    compaction: { ms: 0, waitsFor: 'sweep' },
     wasteReclaim: { ms: 0, waitsFor: 'quotaReclaim' },
     countIndex: { ms: 100 },
     idleFlush: { ms: 1_000 },
@@ -126,7 +127,7 @@ for (const name of NAMES) {
 
 t.test('of two jobs that fall due together, the higher goes first (S65)', (t) => {
   const { jobs, want } = setUp();
-  want('wasteReclaim', 'compaction', 'sweepReclaim', 'quotaReclaim');
+  want('wasteReclaim', 'sweep', 'sweepReclaim', 'quotaReclaim');
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
     ['quotaReclaim', 'sweepReclaim'],
@@ -171,6 +172,6 @@ t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
   t.equal(nextMs(), Infinity);
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
-    ['quotaReclaim', 'sweepReclaim'],
+    ['quotaReclaim', 'sweepReclaim', 'compaction'],
   );
 });

@@ -68,6 +68,21 @@ t.test('a sweep waits for its reclaim, unless someone waits for the sweep (S9)',
   t.equal(pieces().length, 1, 'what it has passed meanwhile is reclaimed later');
 });
 
+t.test('compaction goes on while reclaims lag behind the sweeps of a watch (S65)', async (t) => {
+  const { simulator, scheduler, bench, state, fill } = await setUp(t);
+  const { engine, store } = bench;
+  await fill('k', 66);
+  const pieces = t.capture(engine, 'reclaim', () => new Promise<void>(() => {}));
+  scheduler.add(stateJobs(state));
+  await bench.apply(remove('k', 'l'));
+  await store.sweeper.finish();
+  await bench.apply(put('a', '1'), put('a', '2'));
+  await bench.apply({ kind: 'compact', revision: store.revision() });
+  await simulator.runFor(1_000);
+  t.equal(pieces().length, 1);
+  t.equal(store.compactor.compactDone, store.revision());
+});
+
 t.test('a closed state has no work left, even in the middle of a compaction', async (t) => {
   const { bench, state } = await setUp(t);
   await bench.apply(put('a', '1'), put('a', '2'), put('a', '3'));

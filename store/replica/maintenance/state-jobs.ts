@@ -13,9 +13,13 @@ export function stateJobs(state: ServedState): Jobs {
       isDue: () => state.current.sweeper.hasPiece,
       step: () => state.current.sweeper.reclaimPiece(),
     },
+    sweep: {
+      isDue: () => state.current.sweeper.isDue,
+      step: () => state.current.compactSlice(),
+    },
     compaction: {
       isDue: () => state.current.isCompactionDue,
-      step: () => state.current.compactSlice(),
+      step: () => state.current.historySlice(),
     },
     countIndex: {
       isDue: () => state.current.counter.isDue,
