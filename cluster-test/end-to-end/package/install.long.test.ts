@@ -1,5 +1,5 @@
 /** The package as users install it into an empty project. Needs the npm registry. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -52,6 +52,20 @@ t.test('installed from a tarball', async (t) => {
     t.equal(tsc.exitCode, 0, tsc.stdout);
     const { stdout, stderr } = await run(process.execPath, [join(project, 'main.mjs')]);
     t.equal(stdout, 'function function function function\n', stderr);
+  });
+
+  // The program above sees the types of all our development dependencies, unlike a user's.
+  await t.test('its declarations need no types of ws', (t) => {
+    const dist = join(project, 'node_modules', 'keelson', 'dist');
+    const declarations = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter((name) =>
+      name.endsWith('.d.ts'),
+    );
+    t.ok(declarations.length > 0);
+    t.same(
+      declarations.filter((name) => /from ["']ws["']/.test(readFileSync(join(dist, name), 'utf8'))),
+      [],
+    );
+    t.end();
   });
 });
 

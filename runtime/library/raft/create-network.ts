@@ -66,7 +66,11 @@ export function createNetwork(options: NetworkOptions = {}): Network {
   return openNetwork('createNetwork', options, []);
 }
 
-/** For options that passed {@link NETWORK_RULES}. The certificate must have `names` too. */
+/**
+ * For options that passed {@link NETWORK_RULES}. The certificate must have `names` too.
+ *
+ * @internal Its declaration would make users install the types of Node.js and `ws`.
+ */
 export function openNetwork(
   caller: string,
   options: NetworkOptions,
