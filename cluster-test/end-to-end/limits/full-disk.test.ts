@@ -69,14 +69,26 @@ async function resume(members: readonly LimitedMember[]): Promise<void> {
   for (const { client, program } of members) await program.ready(() => client.put('again', '1'));
 }
 
+/** The client repeats a rejected call, and reports a timeout if that ends during an attempt. */
+async function endOf(call: () => Promise<unknown>): Promise<unknown> {
+  let end: unknown = 'STORE_TIMEOUT';
+  for (let attempts = 0; attempts < 20 && end === 'STORE_TIMEOUT'; attempts++) {
+    end = await call().then(
+      () => 'served',
+      (error: unknown) => (error as { code?: string }).code,
+    );
+  }
+  return end;
+}
+
 /** One full disk: the others go on, so that member's state is out of date. */
 async function checkLaggard(t: Test, members: readonly LimitedMember[]): Promise<void> {
   const [full, other] = members as [LimitedMember, LimitedMember];
   fill(full.directory);
   await full.program.ready(async () => equal((await page(full, '/readyz/disk')).status, 500));
   await other.program.ready(() => other.client.put('missed', VALUE));
-  await t.rejects(full.client.get('missed'), { code: 'RAFT_NO_SPACE' });
-  await t.rejects(full.client.put('missed', '1'), { code: 'RAFT_NO_SPACE' });
+  t.equal(await endOf(() => full.client.get('missed')), 'RAFT_NO_SPACE');
+  t.equal(await endOf(() => full.client.put('missed', '1')), 'RAFT_NO_SPACE');
   await resume(members);
   await checkKeys(t, [full], ['missed']);
 }
