@@ -140,9 +140,10 @@ export async function serveApi(
   const store = { ...context, kv, keyPrefix, signal: closed.signal };
   const durable = backend.isInMemory ? undefined : store;
   const versioned = new VersionedApi(create, options, durable, backend.lastVersion);
-  const connections = new ConnectionLimit(context);
+  // A server in memory needs no file to live, and a test runner may hold many descriptors.
+  const connections = durable && new ConnectionLimit(context);
   const http = new ApiHttpServer({
-    connections,
+    ...(connections && { connections }),
     handle: versioned.handle,
     limits: versioned.server.limits,
     acceptWebSocket,
@@ -159,7 +160,7 @@ export async function serveApi(
   await backend.checkAccess?.();
   await versioned.settle();
   const api = versioned.server;
-  connections.countIn(api.metrics);
+  connections?.countIn(api.metrics);
   await api.start(advertised).catch(explainStartFailure);
   return { api, http, address, processes: shared.workloads?.processes };
 }
