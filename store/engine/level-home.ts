@@ -19,6 +19,7 @@ import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import type { KvEngine } from './engine';
 import type { EngineHome, OpenOptions, ShortageHandler } from './engine-home';
+import { cacheTables } from './level-cache';
 import { openLevelEngine, type LevelEngineOptions, type OpenedLevel } from './level-engine';
 import { isShortage } from './level-errors';
 import { LevelFiles } from './level-files';
@@ -203,14 +204,23 @@ export class LevelHome implements EngineHome {
     return this.#origins.get(generation) ?? generation;
   }
 
-  #openLevel(
+  async #openLevel(
     generation: number,
     checks: Pick<LevelEngineOptions, 'probe' | 'loggedSequence'>,
   ): Promise<OpenedLevel> {
     const location = join(this.location, String(generation));
     const directory = this.#path(generation);
     const files = new LevelFiles({ disk: this.#disk, directory, location });
-    return openLevelEngine({ ...this.#options, directory: location, files, ...checks });
+    const options = { ...this.#options, directory: location, files, ...checks };
+    const engine = await openLevelEngine(options);
+    try {
+      const { openFilesLimit } = options;
+      if (openFilesLimit !== undefined) await cacheTables(engine, files, openFilesLimit);
+    } catch (error) {
+      await engine.close();
+      throw error;
+    }
+    return engine;
   }
 
   async #remove(generation: number): Promise<void> {

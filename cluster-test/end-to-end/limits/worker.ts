@@ -1,0 +1,101 @@
+/** A program that embeds keelson and holds many descriptors. It prints how its scene ends. */
+import { randomBytes } from 'node:crypto';
+import { closeSync, openSync } from 'node:fs';
+import { get } from 'node:https';
+import { utf8 } from '../../../base/encoding/bytes';
+import { RealClock, RealDisk } from '../../../base/node';
+import { nullLogger, type Logger } from '../../../base/ports/logger';
+import { reserveAddress } from '../../../base/test-support/free-ports';
+import { startRaftNode } from '../../../runtime/raft-entry';
+import { openStore } from '../../../runtime/store-entry';
+import { LevelHome } from '../../../store/engine/level-home';
+import { startKeelson } from '../../../testing';
+
+const [scene = '', directory = ''] = process.argv.slice(2);
+const held: number[] = [];
+let hasWaited = false;
+
+/** Gives the descriptors back once the member waits for one. */
+const logger: Logger = {
+  ...nullLogger,
+  with: () => logger,
+  warn: (message) => {
+    if (!message.includes('waiting for a free file descriptor')) return;
+    hasWaited = true;
+    release();
+  },
+};
+
+function holdAll(): void {
+  try {
+    for (;;) held.push(openSync('/dev/null', 'r'));
+  } catch {
+    // The limit is reached.
+  }
+}
+
+function release(count = held.length): void {
+  for (const descriptor of held.splice(-count)) closeSync(descriptor);
+}
+
+/** Writes until the WAL needs a new segment, and once more. */
+async function writeWithoutDescriptors(write: (value: string) => Promise<unknown>): Promise<void> {
+  const value = randomBytes(400_000).toString('hex');
+  await write(value);
+  while (!hasWaited) {
+    holdAll();
+    await write(value);
+  }
+  await write(value);
+}
+
+const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
+  openStore: async () => {
+    const store = await openStore({ directory, logger });
+    await store.ready();
+    await writeWithoutDescriptors((value) => store.put('key', value));
+    await store.close();
+    return 'written';
+  },
+  startRaftNode: async () => {
+    const members = { a: await reserveAddress() };
+    const machine = { apply: () => 0, snapshot: () => 0, restore: () => undefined };
+    const options = { id: 'a', members, directory, logger, bootstrap: true };
+    const node = await startRaftNode<string, number, number>({ ...options, ...machine });
+    await writeWithoutDescriptors((value) => node.propose(value));
+    await node.stop();
+    return 'written';
+  },
+  startKeelson: async () => {
+    const keelson = await startKeelson();
+    holdAll();
+    release(20);
+    const options = { agent: false, rejectUnauthorized: false };
+    const status = await new Promise((resolve) =>
+      get(`${keelson.url}/version`, options, (response) => resolve(response.resume().statusCode)),
+    );
+    await keelson.stop();
+    return status;
+  },
+  scan: async () => {
+    const disk = new RealDisk(directory);
+    const options = { disk, root: directory, clock: new RealClock(), openFilesLimit: 512 };
+    for (const keys of ['ab', 'c', 'defgh']) {
+      const home = new LevelHome(options);
+      const engine = await home.open();
+      const batch = engine.batch();
+      for (const key of keys) batch.put(utf8(key), utf8(key));
+      await batch.write();
+      if (keys === 'defgh') {
+        holdAll();
+        const entries = await engine.iterate({ start: utf8('a') }).next(4);
+        return entries.map(({ key }) => Buffer.from(key).toString()).join('');
+      }
+      await engine.flush();
+      await home.close();
+    }
+    return undefined;
+  },
+};
+
+void SCENES[scene]?.().then((end) => process.stdout.write(String(end), () => process.exit()));
