@@ -2,7 +2,7 @@
 export { Http2Connection } from './connection';
 export { decodeHeaderValue, HEADER_BYTES_MAX, utf8HeaderValue, type Http2Headers } from './headers';
 export { withMaskedAuthority } from './mask-authority';
-export { ReadPacer } from './read-pacer';
+export { ReadPacer, type ReadGate } from './read-pacer';
 export type { Http2Stream, StreamReader } from './stream';
 export { StreamDuplex } from './stream-duplex';
 export { wrapSocket } from './wrap-socket';

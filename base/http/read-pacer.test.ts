@@ -46,7 +46,7 @@ t.test('after a slice, connections wait for the next turn, in order', async (t) 
 t.test('only a connection with recent rejections pauses, and it loses no byte', async (t) => {
   const { clock, read, connect, runNext } = server();
   const [flood, other] = [connect(1), connect(0)];
-  flood.gate.mark();
+  flood.gate.rejected(false);
   for (const text of ['1', '2', '3']) await flood.send(text);
   await other.send('x');
   t.strictSame(read, ['1', 'x']);
@@ -55,4 +55,9 @@ t.test('only a connection with recent rejections pauses, and it loses no byte', 
   clock.advance(1_000);
   for (const text of ['4', '5']) await flood.send(text);
   t.equal(read.join(''), '1x2345');
+  flood.gate.rejected(false);
+  flood.gate.rejected(true);
+  clock.advance(0);
+  for (const text of ['6', '7']) await flood.send(text);
+  t.equal(read.join(''), '1x234567', 'a backlog of old requests is read at full speed');
 });

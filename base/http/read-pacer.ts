@@ -24,8 +24,11 @@ const SETTLED = Promise.resolve();
 export interface ReadGate {
   /** Whether a chunk may be handled now, which it then must be. If not, `retry` is called later. */
   mayRead(retry: () => void): boolean;
-  /** One of its requests was rejected for overload. */
-  mark(): void;
+  /**
+   * One of its requests was rejected for overload. If that one was old, its reading must speed up
+   * instead: otherwise every request would arrive too late to be served.
+   */
+  rejected(wasOld: boolean): void;
 }
 
 interface Reader {
@@ -51,7 +54,9 @@ export class ReadPacer {
     const reader: Reader = { markedUntilMs: -Infinity, pausedUntilMs: -Infinity, isWaiting: false };
     return {
       mayRead: (retry) => this.#mayRead(reader, retry),
-      mark: () => (reader.markedUntilMs = this.#clock.monotonicMs() + MARK_MS),
+      rejected: (wasOld) => {
+        reader.markedUntilMs = wasOld ? -Infinity : this.#clock.monotonicMs() + MARK_MS;
+      },
     };
   }
 

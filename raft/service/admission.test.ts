@@ -97,6 +97,21 @@ for (const timeoutMs of [undefined, 1_000]) {
   );
 }
 
+t.test(
+  'a write with less time than any takes is rejected, unless the member is idle',
+  async (t) => {
+    const { cluster, write, run } = model();
+    cluster.latencyMs = 200;
+    await run(1_050, () => void write(100, { flow: 1 }));
+    t.match(await write(100, { flow: 2, timeoutMs: 100 }), { end: 'overloaded', tookMs: 0 });
+    await run(1_000);
+    cluster.latencyMs = 10;
+    const later = write(100, { flow: 2, timeoutMs: 100 });
+    await run(100);
+    t.match(await later, { end: 'ok' });
+  },
+);
+
 t.test('a burst that can finish in time succeeds whole and in order (R110)', async (t) => {
   const { applied, burst, run, count } = model({ perSecond: 10_000 });
   burst(50_000, 100);

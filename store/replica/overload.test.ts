@@ -100,3 +100,18 @@ t.test("a client holds back its burst, in order, and the client's renewal passes
   await simulator.runUntilSettled(Promise.all(writes));
   t.ok(revisions.every((revision, i) => revision === i + 2));
 });
+
+t.test('writes that failed in an outage do not delay the next one', async (t) => {
+  const cluster = new SimReplicas('outage', 1);
+  const { simulator } = cluster;
+  const { kv } = cluster.client();
+  const put = (i: number) => kv.optimisticPut(utf8(`k${i}`), new Uint8Array(1_000_000), NONE);
+  const failed = await simulator.runUntilSettled(Promise.allSettled([1, 2, 3, 4].map(put)));
+  t.ok(failed.every(({ status }) => status === 'rejected'));
+  await cluster.startAll();
+  await cluster.leader();
+  await simulator.runUntilSettled(kv.currentRevision());
+  const startMs = simulator.nowMs;
+  await simulator.runUntilSettled(Promise.all([5, 6].map(put)));
+  t.ok(simulator.nowMs - startMs < 200);
+});

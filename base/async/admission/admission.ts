@@ -105,7 +105,9 @@ export class Admission<Write> {
       place: undefined,
       position: 0,
     };
-    if (this.#queue.isEmpty && this.#hasRoom(nowMs)) this.#propose(ticket, nowMs);
+    // An idle window takes anything, or an outdated delay would never be measured again.
+    if (timeoutMs < this.#window.delayMs && this.#window.isBusy(nowMs)) this.#options.reject(write);
+    else if (this.#queue.isEmpty && this.#hasRoom(nowMs)) this.#propose(ticket, nowMs);
     else if (this.#mayWait(ticket, demand.flow)) {
       ticket.place = this.#queue.push(demand.flow, cost, ticket);
     } else this.#options.reject(write);
@@ -137,7 +139,7 @@ export class Admission<Write> {
     if (place !== undefined) this.#queue.remove(place);
   }
 
-  /** A new term has begun, so neither what is in flight nor the rate tells the future. */
+  /** Forgets what is in flight, and the rate, as when a new term begins. */
   restart(): void {
     this.#window.clear();
     this.#forgetRate();
@@ -181,7 +183,8 @@ export class Admission<Write> {
 
   /** The time that a write needs once it is proposed. */
   #marginMs({ timeoutMs }: Ticket<Write>): number {
-    return Math.min(2 * this.#window.delayMs, timeoutMs / 2);
+    const { delayMs } = this.#window;
+    return Math.min(2 * delayMs, Math.max(delayMs, timeoutMs / 2));
   }
 
   #propose(ticket: Ticket<Write>, nowMs: number): void {

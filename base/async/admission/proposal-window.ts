@@ -50,6 +50,11 @@ export class ProposalWindow {
     return this.#done;
   }
 
+  /** Whether a proposal is being timed that may still be applied as promptly as the last ones. */
+  isBusy(nowMs: number): boolean {
+    return this.#sample !== undefined && nowMs - this.#sample.sentMs < this.#delayMs;
+  }
+
   hasRoom(nowMs: number): boolean {
     return this.#sent - this.#done < this.#size || nowMs - this.#lastSentMs >= PROBE_INTERVAL_MS;
   }

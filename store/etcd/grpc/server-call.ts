@@ -1,7 +1,7 @@
 /** One call on an HTTP/2 stream: frames out, and the trailers that say how it ended. */
 import type { Clock } from '../../../base/ports/clock';
 import type { CertifiedNames } from '../../../base/tls';
-import type { Http2Headers, Http2Stream } from '../../../base/http';
+import type { Http2Headers, Http2Stream, ReadGate } from '../../../base/http';
 import { CallSignal } from './call-signal';
 import type { HeldBytes } from './held-bytes';
 import type { Call, CallMeter, Implementation, MeterCall } from './implementation';
@@ -17,6 +17,8 @@ export interface ServerCallOptions {
   readonly toGrpcError: (error: unknown) => GrpcError;
   readonly certificate: CertifiedNames;
   readonly connection: symbol;
+  readonly gate: ReadGate;
+  readonly isOverload: (error: unknown) => boolean;
 }
 
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
@@ -84,6 +86,11 @@ export class ServerCall implements Call<object> {
 
   end(error?: unknown): void {
     if (this.#hasEnded) return;
+    const { isOverload, gate, clock } = this.#options;
+    if (isOverload(error)) {
+      const ageMs = clock.monotonicMs() - this.#startMs;
+      gate.rejected(ageMs > (this.timeoutMs ?? Infinity));
+    }
     this.#end([], error === undefined ? undefined : this.#options.toGrpcError(error));
   }
 

@@ -26,7 +26,7 @@ export interface GrpcServerOptions {
   readonly implementations: readonly Implementation[];
   readonly toGrpcError: ServerCallOptions['toGrpcError'];
   /** Whether an implementation's error is a rejection for overload, which slows its connection. */
-  readonly isOverload: (error: unknown) => boolean;
+  readonly isOverload: ServerCallOptions['isOverload'];
   /** A larger request is rejected from its prefix, before its body arrives. */
   readonly messageBytesMax: number;
   readonly memory: HeldBytes;
@@ -47,7 +47,7 @@ const DISCARDING_READER: StreamReader = {
 /** Serves calls on the sockets that it is given. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #callOptions: Omit<ServerCallOptions, 'certificate' | 'connection' | 'toGrpcError'>;
+  readonly #callOptions: Omit<ServerCallOptions, 'certificate' | 'connection' | 'gate'>;
   readonly #pacer: ReadPacer;
   readonly #implementations: ReadonlyMap<string, Implementation>;
   /** Each connection, with the callback for its close. */
@@ -56,9 +56,9 @@ export class GrpcServer {
   #isStopping = false;
 
   constructor(options: GrpcServerOptions) {
-    const { clock, implementations, memory, meterCall } = options;
+    const { clock, toGrpcError, isOverload, implementations, memory, meterCall } = options;
     this.#options = options;
-    this.#callOptions = { clock, memory, meterCall };
+    this.#callOptions = { clock, toGrpcError, isOverload, memory, meterCall };
     this.#pacer = new ReadPacer(clock);
     this.#implementations = new Map(implementations.map((each) => [each.method.path, each]));
   }
@@ -75,10 +75,7 @@ export class GrpcServer {
       ...this.#callOptions,
       certificate: certifiedNamesOf(socket),
       connection: Symbol(),
-      toGrpcError: (error) => {
-        if (this.#options.isOverload(error)) gate.mark();
-        return this.#options.toGrpcError(error);
-      },
+      gate,
     };
     const connection = new Http2Connection(withMaskedAuthority(socket, gate), {
       clock: this.#options.clock,

@@ -114,6 +114,8 @@ export class ClientRequests {
       }
       if (signal) pending.listenTo(signal, () => this.#abort(pending, signal.reason));
       if (kind === 'write') {
+        // Writes that ended without a response would otherwise delay this one.
+        if (this.#pendingCount === 0) this.#admission.restart();
         this.#queued.add(pending);
         pending.ticket = this.#admission.offer(pending, bytesOf(body), IN_ORDER, nowMs);
       } else this.#send(pending);
@@ -219,9 +221,12 @@ export class ClientRequests {
       const isNeeded = this.#host.expire(nowMs);
       this.#expire(nowMs);
       this.#admission.tick(nowMs);
-      const pending = this.#sent.size + this.#waiting.size + this.#queued.size;
-      if (isNeeded || pending > 0) this.sweepLater();
+      if (isNeeded || this.#pendingCount > 0) this.sweepLater();
     });
+  }
+
+  get #pendingCount(): number {
+    return this.#sent.size + this.#waiting.size + this.#queued.size;
   }
 
   #send(pending: PendingRequest): void {
