@@ -25,8 +25,8 @@ export interface ReadGate {
   /** Whether a chunk may be handled now, which it then must be. If not, `retry` is called later. */
   mayRead(retry: () => void): boolean;
   /**
-   * One of its requests was rejected for overload. If that one was old, its reading must speed up
-   * instead: otherwise every request would arrive too late to be served.
+   * One of its requests was rejected for overload. If that one arrived late, its reading must speed
+   * up instead: otherwise every request would arrive too late to be served.
    */
   rejected(wasOld: boolean): void;
 }

@@ -85,7 +85,7 @@ export class RequestPump implements StreamReader {
     while (!this.#isOver && !this.#isBusy && !call.isCongested) {
       const bytes = this.#waiting.shift();
       if (bytes === undefined) break;
-      call.meter?.received(bytes.length);
+      call.received(bytes.length);
       const taken = this.#try(() => receiver.receive(type.decode(bytes)));
       if (taken === undefined) continue;
       this.#isBusy = true;

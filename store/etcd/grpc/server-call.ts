@@ -34,6 +34,8 @@ export class ServerCall implements Call<object> {
   readonly #method: Implementation['method'] | undefined;
   readonly #options: ServerCallOptions;
   readonly #startMs: number;
+  /** From its headers until its request was complete. */
+  #uploadMs = 0;
   #signal: CallSignal | undefined;
   #hasEnded = false;
 
@@ -60,7 +62,7 @@ export class ServerCall implements Call<object> {
   }
 
   get timeoutMs(): number | undefined {
-    const timeoutMs = parseTimeoutMs(this.metadata['grpc-timeout'] ?? '');
+    const timeoutMs = this.#wholeTimeoutMs;
     if (timeoutMs === undefined) return undefined;
     return Math.max(1, this.#startMs + timeoutMs - this.#options.clock.monotonicMs());
   }
@@ -75,6 +77,12 @@ export class ServerCall implements Call<object> {
     return queuedBytes > (this.#options.memory.isFull ? 0 : CONGESTED_BYTES);
   }
 
+  /** A request of this size is complete. */
+  received(bytes: number): void {
+    this.#uploadMs = this.#options.clock.monotonicMs() - this.#startMs;
+    this.meter?.received(bytes);
+  }
+
   send(message: object): void {
     if (this.#method === undefined || this.#hasEnded) return;
     if (!this.#stream.hasResponded) this.#stream.respond(HEADERS, { hasTrailers: true });
@@ -86,11 +94,8 @@ export class ServerCall implements Call<object> {
 
   end(error?: unknown): void {
     if (this.#hasEnded) return;
-    const { isOverload, gate, clock } = this.#options;
-    if (isOverload(error)) {
-      const ageMs = clock.monotonicMs() - this.#startMs;
-      gate.rejected(ageMs > (this.timeoutMs ?? Infinity));
-    }
+    const { isOverload, gate } = this.#options;
+    if (isOverload(error)) gate.rejected(this.#uploadMs > (this.#wholeTimeoutMs ?? Infinity) / 2);
     this.#end([], error === undefined ? undefined : this.#options.toGrpcError(error));
   }
 
@@ -99,6 +104,10 @@ export class ServerCall implements Call<object> {
     if (!this.#hasEnded) this.meter?.ended('cancelled');
     this.#hasEnded = true;
     this.#signal?.close();
+  }
+
+  get #wholeTimeoutMs(): number | undefined {
+    return parseTimeoutMs(this.metadata['grpc-timeout'] ?? '');
   }
 
   #end(last: readonly Uint8Array[], failure: GrpcError | undefined): void {
