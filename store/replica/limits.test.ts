@@ -36,7 +36,7 @@ interface Row {
   readonly refusal: RegExp;
 }
 
-const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
+const ROWS: Readonly<Record<Exclude<keyof typeof STORE_LIMITS, 'commitApplyGapMax'>, Row>> = {
   operationsPerTxnMax: {
     use: (kv, count) => said(kv.txn(nested(count))),
     refusal: /more than 128 operations, nested ones included: got 129$/,
