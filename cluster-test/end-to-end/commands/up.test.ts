@@ -242,7 +242,7 @@ t.test('a member rejects and names a damaged segment, while the others serve', a
   t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');
 });
 
-/** Flips a byte in the middle of the newest segment's content; returns the file's name. */
+/** Changes the last byte of the newest segment's content; returns the file's name. */
 function damageNewestSegment(walDirectory: string): string {
   const segment = readdirSync(walDirectory)
     .filter((name) => name.endsWith('.wal'))
@@ -250,12 +250,9 @@ function damageNewestSegment(walDirectory: string): string {
     .at(-1)!;
   const path = join(walDirectory, segment);
   const bytes = readFileSync(path);
-  const end = bytes.findLastIndex((byte) => byte !== 0);
-  const header = 4096;
-  // Inside a record that is followed by complete batches.
-  let at = header + Math.floor((end - header) / 2);
-  while (bytes[at] === 0) at -= 1;
-  bytes[at]! ^= 0xff;
+  // The last batch may hold a vote, so the member cannot recover from this by itself.
+  const at = bytes.findLastIndex((byte) => byte !== 0);
+  bytes[at] = bytes[at] === 1 ? 2 : 1;
   writeFileSync(path, bytes);
   return segment;
 }
