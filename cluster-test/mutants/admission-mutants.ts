@@ -47,7 +47,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     new: `false`,
   }),
   overload(
-    "a native client's timeout is ignored",
+    "a member ignores the client's timeout",
     {
       file: 'store/replica/proposals/client-writes.ts',
       old: `body.kind, timeoutMs }`,

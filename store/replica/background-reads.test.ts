@@ -34,7 +34,7 @@ const READERS: Record<string, StartReader> = {
     const scheduler = new Scheduler({ clock, random: new SeededRandom('jobs'), fail });
     scheduler.add(
       stateJobs({
-        current: { counter, sweeper: { hasPiece: false }, isCompactionDue: false },
+        current: { counter, sweeper: { hasPiece: false, isDue: false }, isCompactionDue: false },
       } as never),
     );
     clock.advance(clock.nextDueMs - clock.monotonicMs());

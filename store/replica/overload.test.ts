@@ -115,3 +115,22 @@ t.test('writes that failed in an outage do not delay the next one', async (t) =>
   await simulator.runUntilSettled(Promise.all([5, 6].map(put)));
   t.ok(simulator.nowMs - startMs < 200);
 });
+
+t.test("a member rejects what would outlast the client's own timeout", async (t) => {
+  const cluster = new SimReplicas('short timeout', 1);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const member = await cluster.leader();
+  const { clock } = member.process!;
+  member.faults = (step) => (step === 'walBeforeWrite' ? delay(clock, 100) : undefined);
+  const writes = Array.from({ length: 30 }, (_, i) =>
+    member
+      .replica!.kv.optimisticPut(utf8(`k${i}`), new Uint8Array(200_000), NONE, { timeoutMs: 100 })
+      .then(
+        () => 'ok',
+        (error: unknown) => isStoreError(error) && error.code,
+      ),
+  );
+  const ends = await simulator.runUntilSettled(Promise.all(writes));
+  t.strictSame(new Set(ends), new Set(['ok', 'STORE_OVERLOADED']));
+});
