@@ -151,7 +151,7 @@ t.test('an idle state is flushed if that saves work at the next start', async (t
     }
   };
   await write(20, 200_000);
-  t.equal(store.durableAppliedIndex(), 0, 'not while somebody writes');
+  t.equal(store.durableAppliedIndex(), 0, 'not while a client writes');
   await simulator.runFor(2_000);
   t.equal(store.durableAppliedIndex(), 20);
   await write(1, 1_000);
