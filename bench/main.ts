@@ -8,6 +8,7 @@ import { benchInspection } from './inspection/inspection';
 import { benchKind } from './kind/kind';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchMaintenance } from './maintenance/maintenance';
+import { benchNodes, NODES_PARTS } from './nodes/nodes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
 import { benchStore, STORE_PARTS } from './store/store';
@@ -23,6 +24,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
                                     [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
+       npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing [--node PATH]...
@@ -43,6 +45,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           with a defragmentation; needs 2.5 times the data of all members on disk
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
+  nodes   the same two under the Lease renewals, Pod watches and status changes of many
+          kubelets; parts: ${Object.keys(NODES_PARTS).join(', ')}
   failover  what API clients of the same two see when the store's leader fails;
           parts: ${Object.keys(FAILOVER_PARTS).join(', ')}
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
@@ -59,7 +63,9 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --beside BUILD  also count a release from 0.4.0 on, or the folder of a built checkout
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else
-  --seconds N   how long each load is measured (default 5, and 15 for overload)
+  --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes)
+  --nodes N     how many Nodes send the load (default 5000)
+  --pods N      how many Pods they share (default 15000)
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for maintenance)
@@ -74,6 +80,7 @@ const BENCHMARKS = [
   'work',
   'maintenance',
   'kubernetes',
+  'nodes',
   'failover',
   'operators',
   'testing',
@@ -90,7 +97,10 @@ const NUMBERS = [
   'minutes',
   'puts',
   'in-flight',
+  'nodes',
+  'pods',
 ] as const;
+const DEFAULT_SECONDS: Readonly<Record<string, string>> = { overload: '15', nodes: '20' };
 
 const FLAGS = {
   json: { type: 'boolean', default: false },
@@ -103,6 +113,8 @@ const FLAGS = {
   members: { type: 'string' },
   minutes: { type: 'string', default: '10' },
   puts: { type: 'string', default: '250' },
+  nodes: { type: 'string', default: '5000' },
+  pods: { type: 'string', default: '15000' },
   beside: { type: 'string', multiple: true },
   'in-flight': { type: 'string', default: '1' },
   functions: { type: 'boolean', default: false },
@@ -116,7 +128,7 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
-  values.seconds ??= name === 'overload' ? '15' : '5';
+  values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
   values.members ??= name === 'maintenance' ? '1' : '3';
   for (const flag of NUMBERS) {
     if (Number(values[flag]) > 0) continue;
@@ -152,6 +164,10 @@ async function main(): Promise<number> {
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
     return parts === undefined ? 2 : benchKubernetes(parts, seconds, runtimes);
+  } else if (name === 'nodes') {
+    const parts = partsOf(NODES_PARTS, only);
+    const options = { nodes: Math.ceil(number('nodes')), pods: Math.ceil(number('pods')), seconds };
+    return parts === undefined ? 2 : benchNodes(parts, options, runtimes);
   } else if (name === 'failover') {
     const parts = partsOf(FAILOVER_PARTS, only);
     return parts === undefined ? 2 : benchFailover(parts, number('tries'));

@@ -17,6 +17,9 @@ export interface ApiTarget {
   readonly token: string;
 }
 
+/** A user, or the name of one without groups. */
+export type BenchUser = TokenUser | string;
+
 /** A running cluster. */
 export interface ApiCluster {
   /** Its data, with certificates. */
@@ -32,7 +35,7 @@ export interface ApiCluster {
 
 /** Starts three replicas and an API server, with users beside the administrator. */
 export async function startApiCluster(
-  users: readonly string[],
+  users: readonly BenchUser[],
   launch: Omit<ProcessClusterOptions, 'dataDir'> = { node: [process.execPath] },
 ): Promise<ApiCluster & { readonly leader: () => Promise<number> }> {
   const workspace = new Workspace('bench');
@@ -63,20 +66,24 @@ export async function startApiCluster(
 }
 
 /** The administrator `root`, and these users. */
-export function benchUsers(names: readonly string[]): readonly [TokenUser, ...TokenUser[]] {
+export function benchUsers(users: readonly BenchUser[]): readonly [TokenUser, ...TokenUser[]] {
   // `system:masters` is exempt from limits, and with them from what is measured.
   const root = { name: 'root', uid: '', groups: ['system:masters'] };
-  return [root, ...names.map((name) => ({ name, uid: '', groups: [] }))];
+  return [root, ...users.map(tokenUserOf)];
+}
+
+function tokenUserOf(user: BenchUser): TokenUser {
+  return typeof user === 'string' ? { name: user, uid: '', groups: [] } : user;
 }
 
 /** Binds `users` to the role `cluster-admin`. */
-export async function grantAdmin(root: ApiTarget, users: readonly string[]): Promise<void> {
+export async function grantAdmin(root: ApiTarget, users: readonly BenchUser[]): Promise<void> {
   const client = new ApiClient(root);
   const apiGroup = 'rbac.authorization.k8s.io';
   const status = await client.send('POST', `/apis/${apiGroup}/v1/clusterrolebindings`, {
     metadata: { name: 'bench' },
     roleRef: { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' },
-    subjects: users.map((name) => ({ apiGroup, kind: 'User', name })),
+    subjects: users.map(tokenUserOf).map(({ name }) => ({ apiGroup, kind: 'User', name })),
   });
   client.close();
   if (status !== 201) throw new Error(`Creating a ClusterRoleBinding returned status ${status}`);

@@ -101,7 +101,8 @@ export function formatComparison({ title, unit, better, results }: Comparison): 
   return `| ${[title, formatValue(peer.value) + unit, ...cells].join(' | ')} |`;
 }
 
-function formatValue(value: number): string {
+/** A figure with separators, and a decimal if it is small. */
+export function formatValue(value: number): string {
   return value.toLocaleString('en-US', { maximumFractionDigits: value < 100 ? 1 : 0 });
 }
 

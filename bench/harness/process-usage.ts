@@ -45,6 +45,13 @@ function usageByPs(pid: number): ProcessUsage {
   };
 }
 
+/** Resident memory in which a shared page counts in equal parts (PSS). Only Linux reports that. */
+export function proportionalBytes(pid: number): number {
+  if (process.platform !== 'linux') return usageByPs(pid).residentBytes;
+  const rollup = readFileSync(`/proc/${String(pid)}/smaps_rollup`, 'utf8');
+  return Number(/^Pss:\s+(\d+) kB/m.exec(rollup)?.[1]) * 1024;
+}
+
 /** The sum over several processes. */
 export function sumUsage(pids: readonly number[]): ProcessUsage {
   const all = pids.map(processUsage);

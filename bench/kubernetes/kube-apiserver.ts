@@ -1,11 +1,17 @@
 /** kube-apiserver from PATH on three etcd members, with RBAC and otherwise default settings. */
 import { prepareKubeApiserver } from '../../cluster-test/launch/kube-apiserver';
-import { benchUsers, grantAdmin, type ApiCluster, type ApiTarget } from '../harness/api-cluster';
+import {
+  benchUsers,
+  grantAdmin,
+  type ApiCluster,
+  type ApiTarget,
+  type BenchUser,
+} from '../harness/api-cluster';
 import { startEtcdMembers } from '../harness/etcd-cluster';
 
 /** Waits until the API is ready for `users`. Without `etcdServers` it starts three members too. */
 export async function startKubeApiserver(
-  users: readonly string[],
+  users: readonly BenchUser[],
   etcdServers?: readonly string[],
 ): Promise<ApiCluster> {
   const members = etcdServers === undefined ? await startEtcdMembers() : [];
