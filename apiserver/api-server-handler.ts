@@ -150,6 +150,7 @@ function pipelineParts(
     limits,
     authenticators,
     authorizer: assembly.control.observed(authorizer, 'request'),
+    scheduler: parts.scheduler,
     slowCalls: parts.webhooks.slowCalls,
     interceptor: assembly.control,
     metrics: requestMetrics,

@@ -1,4 +1,5 @@
 /** The parts and settings that are injected into an API server. */
+import type { Scheduler, SliceClock } from '../base/async/scheduler';
 import type { Clock } from '../base/ports/clock';
 import type { HttpsClient } from '../base/ports/https-client';
 import type { Logger } from '../base/ports/logger';
@@ -28,6 +29,8 @@ export interface ApiServerParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
+  /** Runs whatever grows with the number of objects. */
+  readonly scheduler: Scheduler;
   readonly gates: FeatureGates;
   /** The objects of a built-in resource, through the watch cache; fails for an unknown one. */
   readonly storageOf: (resource: GroupResource) => Storage;
@@ -50,6 +53,8 @@ export interface ApiServerOptions extends FeatureSettings {
    * and watches always follow `clock`. The store must time its leases with this one too.
    */
   readonly clusterClock?: Clock | undefined;
+  /** Times the slices of long work; `clock` by default. A test that moves `clock` needs another. */
+  readonly sliceClock?: SliceClock | undefined;
   readonly random: Random;
   readonly logger: Logger;
   /** Reads a generated file of `dist/api/` by name: `resources.json`, `schemas.json`. */

@@ -6,6 +6,7 @@
  * All of an API server's state is rebuilt from the store (K25), so several can run side by side and
  * any may crash. `start` fills the caches and creates the bootstrap objects (K73).
  */
+import { Scheduler } from '../base/async/scheduler';
 import { MetricsRegistry } from '../base/metrics';
 import type { Clock } from '../base/ports/clock';
 import type { ApiServerOptions, ApiServerParts, Loop } from './api-server-options';
@@ -86,9 +87,10 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const metrics = new MetricsRegistry();
   const { clock, keyPrefix = '/registry' } = options;
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
-  const storages = openStorages(options, { kv, keyPrefix, definitions, metrics, types });
+  const scheduler = new Scheduler(options.sliceClock ?? clock);
+  const storages = openStorages(options, { kv, keyPrefix, definitions, metrics, types, scheduler });
   const loops: Loop[] = [];
-  const parts = createParts(options, { metrics, storages, loops, types });
+  const parts = createParts(options, { metrics, storages, loops, types, scheduler });
   const shutdown = new Shutdown(options.clock, limits);
   const watches = new OpenWatches();
   const loopback = new Loopback();
@@ -205,6 +207,7 @@ function createParts(
     readonly storages: Storages;
     readonly loops: Loop[];
     readonly types: BuiltinTypes;
+    readonly scheduler: Scheduler;
   },
 ): ApiServerParts {
   const storageOf: ApiServerParts['storageOf'] = (resource) => server.storages.of(resource);
@@ -222,6 +225,7 @@ function createParts(
     random,
     logger,
     metrics: server.metrics,
+    scheduler: server.scheduler,
     gates: server.types.gates,
     storageOf,
     runBeside: (loop) => server.loops.push(loop),
@@ -282,6 +286,7 @@ function openStorages(
     readonly definitions: readonly ResourceDefinition[];
     readonly metrics: MetricsRegistry;
     readonly types: BuiltinTypes;
+    readonly scheduler: Scheduler;
   },
 ): Storages {
   const { clock, logger } = options;
@@ -294,6 +299,7 @@ function openStorages(
     clock,
     logger,
     keyPrefix,
+    scheduler: facts.scheduler,
     cacheLimits: options.cacheLimits ?? {},
     withoutCache: options.withoutCache ?? false,
     encryption: options.encryption,

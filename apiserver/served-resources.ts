@@ -2,6 +2,7 @@
  * The built-in resources with their storage: each key segment has one storage (and one watch
  * cache), which all served versions of a resource share (K77, K78).
  */
+import type { Scheduler } from '../base/async/scheduler';
 import { childSignal } from '../base/async/child-signal';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
@@ -43,6 +44,7 @@ import {
 export interface StoragesOptions {
   readonly kv: Kv;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly keyPrefix: string;
   readonly withoutCache: boolean;
@@ -156,6 +158,7 @@ export class Storages {
     return new KvStorage({
       kv,
       clock,
+      scheduler: this.#options.scheduler,
       resource: { group, resource },
       kind,
       isNamespaced,

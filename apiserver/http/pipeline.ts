@@ -3,9 +3,10 @@
  * failing stage produces its own error response, and no later stage runs.
  *
  *   measure → panic guard → audit id → request info → shutdown gate → deadline → compression
- *   → authentication → audit → impersonation → injected faults → rate limiting → authorization
- *   → router (decoding, admission, store)
+ *   → authentication → audit → impersonation → injected faults → rate limiting → the flow's turn
+ *   → authorization → router (decoding, admission, store)
  */
+import type { Flow, Level, Scheduler } from '../../base/async/scheduler';
 import { parseDurationNanos } from '../../base/encoding/go-duration';
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
@@ -45,6 +46,7 @@ import { Warnings } from './encoding/warnings';
 /** Dependencies of the pipeline's stages. */
 export interface PipelineParts extends InFlightParts {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: ApiMetrics;
@@ -80,6 +82,9 @@ const UNAUTHENTICATED: RequestContext['user'] = { name: '', uid: '', groups: [],
 const NOT_AUTHORIZED: RequestContext['authorize'] = () =>
   Promise.reject(forbidden({ group: '', resource: '' }, '', 'not authorized'));
 
+/** The level of requests that no stage has classified. */
+const UNCLASSIFIED: Level = { name: 'requests', weight: 100 };
+
 /** Builds the request pipeline, with `router` as its last stage. */
 export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   const meter = new RequestMeter(parts);
@@ -99,14 +104,16 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
     impersonation,
     ({ interceptor }, context, next) => interceptor.intercept(context, next),
     (_, context, next) => inFlight.serve(context, next),
+    flowsTurn,
     authorization,
   ];
+  const unclassified = parts.scheduler.flow(UNCLASSIFIED, '');
   const run = stages.reduceRight<Handler>(
     (next, stage) => (context) => stage(timed, context, next),
     router,
   );
   return async (request) => {
-    const context = newContext(parts, request);
+    const context = newContext(parts, request, request.flow ?? unclassified);
     if (parts.isLenient(request)) repairRequest(context, parts.isKnown);
     const startMs = clock.monotonicMs();
     let response: ApiResponse;
@@ -142,7 +149,11 @@ function withCommonHeaders(
 }
 
 /** Creates a request's context. A valid `Audit-Id` from the client is kept. */
-function newContext({ random, limits, types }: PipelineParts, request: ApiRequest): OpenContext {
+function newContext(
+  { random, limits, types }: PipelineParts,
+  request: ApiRequest,
+  flow: Flow,
+): OpenContext {
   const given = request.headers['audit-id'];
   return {
     request,
@@ -155,6 +166,7 @@ function newContext({ random, limits, types }: PipelineParts, request: ApiReques
     user: UNAUTHENTICATED,
     authorize: NOT_AUTHORIZED,
     signal: request.signal,
+    flow,
     freshness: undefined,
     tapWatch: undefined,
     observeWrite: undefined,
@@ -305,6 +317,11 @@ async function impersonated(
   context.record.impersonatedUser = wanted.user;
   context.user = wanted.user;
   return next(context);
+}
+
+/** Without this wait, requests would be served in the order in which their sockets are read. */
+function flowsTurn(_: unknown, context: RequestContext, next: Handler): Promise<ApiResponse> {
+  return context.flow.turn(context.signal)?.then(() => next(context)) ?? next(context);
 }
 
 /** Denies any request that the authorizer does not allow (K72). */

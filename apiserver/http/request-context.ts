@@ -1,4 +1,5 @@
 /** The per-request state that the pipeline's stages build and pass to the handlers. */
+import type { Flow } from '../../base/async/scheduler';
 import type { UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import type { BuiltinTypes } from '../schema';
@@ -25,6 +26,8 @@ export interface RequestContext {
   readonly authorize: (verb: string) => Promise<void>;
   /** Aborted when the client is gone or the deadline has passed. */
   readonly signal: AbortSignal;
+  /** Whose share of the thread the request uses. */
+  readonly flow: Flow;
   /** Replaces the freshness that a get or list asked for, to inject a stale read. */
   readonly freshness: Freshness | undefined;
   readonly tapWatch: WatchTap | undefined;

@@ -2,6 +2,7 @@
  * The Kubernetes API as a function, independent of transport. `http/server/server.ts` serves it on
  * a socket; tests and controllers call it directly.
  */
+import type { Flow } from '../../base/async/scheduler';
 
 /** A client certificate that the TLS layer verified against the cluster's CA. */
 export interface VerifiedCertificate {
@@ -27,6 +28,8 @@ export interface ApiRequest {
   readonly signal: AbortSignal;
   /** Whether the sender also aborts `signal` on a 504, so that a deadline needs no other signal. */
   readonly abortsOnTimeout?: true;
+  /** Whose time one of the server's own requests uses. */
+  readonly flow?: Flow | undefined;
 }
 
 /** A response. Its body is a buffer, or a stream that is written as the socket accepts it. */

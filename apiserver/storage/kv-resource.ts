@@ -1,4 +1,5 @@
 /** What the parts of `KvStorage` share about one resource: names, keys and how to decode. */
+import type { Scheduler } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import type { KeyValue, Kv } from '../../store/index';
 import type { SelectableField } from '../machinery/field-selector';
@@ -22,6 +23,7 @@ import { plainValues, type ValueTransformer } from './value-transformer';
 export interface KvStorageOptions {
   readonly kv: Kv;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly resource: GroupResource;
   /** The Kind, which conflicts of a DELETE precondition name (K39). */
   readonly kind: string;

@@ -1,6 +1,8 @@
 /** Tests `KvStorage` on a model of the store: the conformance suite, and uncached behavior. */
 import fc from 'fast-check';
 import t from 'tap';
+import { Scheduler } from '../../base/async/scheduler';
+import { STILL_CLOCK } from '../../base/test-support/still-clock';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import type { Json } from '../machinery/object';
@@ -19,6 +21,7 @@ function make(): Promise<Subject> {
   const kv = new ModelKv({ clock });
   const storage = (): KvStorage =>
     new KvStorage({
+      scheduler: new Scheduler(STILL_CLOCK),
       kv,
       clock,
       resource: { group: '', resource: 'pods' },

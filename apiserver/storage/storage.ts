@@ -3,6 +3,7 @@
  * implements it on the store, and `cacher/cacher.ts` in memory on top of that; one conformance
  * suite runs on both. Only `storage/` knows that a resourceVersion is a revision.
  */
+import type { Flow } from '../../base/async/scheduler';
 import type { Freshness, WatchStart } from '../machinery/list-options';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import type { SelectionPredicate } from './selection-predicate';
@@ -46,6 +47,8 @@ export interface ListRequest {
   /** The `continue` parameter as sent; undefined on the first page. */
   readonly continueToken: string | undefined;
   readonly trace?: ReadTrace;
+  /** Whose time the list uses; by default that of background work. */
+  readonly flow?: Flow | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -68,6 +71,8 @@ export interface WatchRequest {
   /** When the caller will end the stream: a last bookmark comes 2 s before (K15). */
   readonly timeoutMs?: number;
   readonly trace?: ReadTrace;
+  /** Whose time the initial events use; by default that of background work. */
+  readonly flow?: Flow | undefined;
   readonly signal: AbortSignal;
 }
 

@@ -25,6 +25,7 @@ import {
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import { requestEntityTooLarge } from '../machinery/status';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { STILL_CLOCK } from '../../base/test-support/still-clock';
 import { ModelKv, type ModelWrite } from '../storage/test-support/model-kv';
 import type { EtcdTestKv, TestKv } from './etcd-test-kv';
 
@@ -152,6 +153,7 @@ export class TestApi {
     this.server = createApiServer({
       kv: this.kv,
       clock: this.clock,
+      sliceClock: STILL_CLOCK,
       random: new SeededRandom('test'),
       logger: nullLogger,
       readApiFile,

@@ -1,4 +1,6 @@
 /** A cacher of pods over a model of the store, running and ready, for tests. */
+import { Scheduler } from '../../../base/async/scheduler';
+import { STILL_CLOCK } from '../../../base/test-support/still-clock';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import { MetricsRegistry } from '../../../base/metrics';
 import { POD_FIELDS, type Subject } from '../../storage/conformance/harness';
@@ -36,6 +38,7 @@ export async function makeCached(
   const cacher: CachedSubject['cacher'] = ({ faultPoint } = {}) =>
     new Cacher({
       storage: new KvStorage({
+        scheduler: new Scheduler(STILL_CLOCK),
         kv,
         clock,
         resource: { group: '', resource: 'pods' },

@@ -107,6 +107,8 @@ function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions
   return {
     ...given,
     clock,
+    // Requests must not wait for a caller who moves its clock by hand.
+    sliceClock: new RealClock(),
     workloads: workloads ? simulatedWorkloads(workloads === true ? {} : workloads) : undefined,
     random: given.random ?? systemRandom().random,
     logger: given.logger ?? nullLogger,

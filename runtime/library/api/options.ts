@@ -21,7 +21,7 @@ import { offeredBy, rulesOf } from '../../../base/arguments/settings';
 import type { WorkloadOptions } from '../../../workloads';
 import { API_SETTINGS } from '../../settings';
 
-export interface ApiServerOptions extends Omit<Parts, 'workloads'> {
+export interface ApiServerOptions extends Omit<Parts, 'workloads' | 'sliceClock'> {
   /** Runs the simulated controllers, scheduler and kubelet too; false by default. */
   readonly workloads?: boolean | WorkloadOptions | undefined;
 }

@@ -1,0 +1,237 @@
+/**
+ * Shares one thread among long pieces of work. Whatever grows with the number of objects runs in
+ * slices, and each turn of the event loop has a budget for slices, so sockets and timers are served
+ * in between. Work belongs to a flow, and a flow to a level. Levels get shares of the measured time
+ * by their weights, and so do the flows of a level.
+ *
+ * While no slice waits and the budget lasts, work runs at once. Otherwise it waits for a slot:
+ *
+ *   … sockets, timers │ new budget, slot, slot, …, last slot │ sockets, timers …
+ *
+ * Each slot is a callback of its own, so the promise chains that one sets off have ended when the
+ * next begins, and their time is charged to the right flow. The last slot only takes that time.
+ */
+import type { Clock } from '../ports/clock';
+import type { Eventual } from './eventual';
+import { FairShares, type Served, type ShareName } from './fair-shares';
+
+/** A request needs several turns, so its latency is a multiple of their length. */
+const TURN_MS = 5;
+const SLICE_MS = 2;
+/** A garbage collection or a preemption during a slice must not cost its flow many turns. */
+const CHARGE_MS_MAX = 2 * TURN_MS;
+/** Keeps flows alternating if the clock is too coarse to measure a slice. */
+const CHARGE_MS_MIN = 0.01;
+const SLOTS_PER_TURN_MAX = 128;
+/** Async steps that may be let through together, before the clock can show what they cost. */
+const UNTIMED_STEPS_MAX = 8;
+/** Short steps count as one in this number, and share a slot. */
+const SHORT_STEPS = 32;
+
+const BACKGROUND: Level = { name: 'background', weight: 20 };
+
+/** Flows with one share of the time. Weights are on the scale of `nominalConcurrencyShares`. */
+export type Level = ShareName;
+
+/** Synchronous work that may be paused at each `yield`, where any other code may run. */
+export type Work<T> = Generator<undefined, T, undefined>;
+
+/** Real time, and real turns of the event loop for `after(0)`. */
+export type SliceClock = Pick<Clock, 'monotonicMs' | 'after'>;
+
+/**
+ * Work with one share of its level's time, served in the order of arrival. An abort is noticed at
+ * the call and after each wait, and throws the signal's reason.
+ */
+export interface Flow {
+  /** To be awaited before each step of async code. Undefined if the caller may go on at once. */
+  turn(signal?: AbortSignal): Promise<void> | undefined;
+  /** The same for a step of some microseconds that many take at once, as watchers do. */
+  shortTurn(): Promise<void> | undefined;
+  /** Runs `work` to its end, with a promise only if it has to wait, which it may do first. */
+  run<T>(work: Work<T>, signal?: AbortSignal): Eventual<T>;
+  /** Visits the items in order, as `run` would. */
+  each<T>(items: Iterable<T>, visit: (item: T) => void, signal?: AbortSignal): Eventual<void>;
+}
+
+/** Runs `work` without a pause, for input that is known to be small. */
+export function finish<T>(work: Work<T>): T {
+  for (;;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+interface FlowName {
+  readonly level: Level;
+  readonly flow: ShareName;
+}
+
+interface Waiter extends FlowName {
+  readonly resume: () => void;
+}
+
+/** The slots of one turn that have yet to run. */
+interface Slots {
+  count: number;
+}
+
+/** The scheduler of one thread. Its queue is bounded by the concurrency of its callers. */
+export class Scheduler {
+  readonly #clock: SliceClock;
+  readonly #shares = new FairShares<Waiter>();
+  #waiting = 0;
+  /** Undefined until the budget of this turn is first used. */
+  #turnEndMs: number | undefined;
+  #nextSlots: Slots | undefined;
+  #slice: (Served<Waiter> & { readonly startMs: number }) | undefined;
+  #untimedSteps = 0;
+  /** The latest slot that short steps wait for. */
+  #shared: { readonly name: FlowName; readonly slot: Promise<void>; steps: number } | undefined;
+
+  constructor(clock: SliceClock) {
+    this.#clock = clock;
+  }
+
+  /** The number of slices that wait for a slot. */
+  get waiting(): number {
+    return this.#waiting;
+  }
+
+  /** A handle that holds no state: equal names mean the same flow. */
+  flow(level: Level, key: string, weight = 1): Flow {
+    const name = { level, flow: { name: key, weight } };
+    return {
+      turn: (signal) => this.#turn(name, signal),
+      shortTurn: () => this.#shortTurn(name),
+      run: (work, signal) => this.#run(name, work, signal),
+      each: (items, visit, signal) => this.#run(name, visiting(items, visit), signal),
+    };
+  }
+
+  /** A flow of the level for work that no client waits for. */
+  background(key: string): Flow {
+    return this.flow(BACKGROUND, key);
+  }
+
+  #turn(name: FlowName, signal: AbortSignal | undefined): Promise<void> | undefined {
+    signal?.throwIfAborted();
+    if (this.#admits(name, 1)) return undefined;
+    return this.#slot(name).then(() => signal?.throwIfAborted());
+  }
+
+  #shortTurn(name: FlowName): Promise<void> | undefined {
+    if (this.#admits(name, 1 / SHORT_STEPS)) return undefined;
+    let shared = this.#shared;
+    if (shared === undefined || shared.steps === SHORT_STEPS || !isSame(shared.name, name))
+      shared = this.#shared = { name, slot: this.#slot(name), steps: 0 };
+    shared.steps++;
+    return shared.slot;
+  }
+
+  #admits(name: FlowName, steps: number): boolean {
+    if (this.#untimedSteps >= UNTIMED_STEPS_MAX) return false;
+    if (this.#clock.monotonicMs() >= this.#endMs(name)) return false;
+    // Cannot reject.
+    if (this.#untimedSteps === 0) void Promise.resolve().then(() => (this.#untimedSteps = 0));
+    this.#untimedSteps += steps;
+    return true;
+  }
+
+  #run<T>(name: FlowName, work: Work<T>, signal: AbortSignal | undefined): Eventual<T> {
+    signal?.throwIfAborted();
+    const endMs = this.#endMs(name);
+    const step = this.#clock.monotonicMs() < endMs ? this.#advance(work, endMs) : undefined;
+    return step === undefined ? this.#resume(name, work, signal) : step.value;
+  }
+
+  async #resume<T>(name: FlowName, work: Work<T>, signal: AbortSignal | undefined): Promise<T> {
+    for (;;) {
+      await this.#slot(name);
+      if (signal?.aborted === true) {
+        work.return(undefined as T);
+        signal.throwIfAborted();
+      }
+      const step = this.#advance(work, this.#endMs(name));
+      if (step !== undefined) return step.value;
+    }
+  }
+
+  /** Takes at least one step. Undefined if the time ended before the work. */
+  #advance<T>(work: Work<T>, endMs: number): IteratorReturnResult<T> | undefined {
+    do {
+      const step = work.next();
+      if (step.done === true) return step;
+    } while (this.#clock.monotonicMs() < endMs);
+    return undefined;
+  }
+
+  /** Until when a flow may run without waiting for a slot. */
+  #endMs(name: FlowName): number {
+    const slice = this.#slice;
+    if (slice !== undefined && isSame(slice.value, name)) return slice.startMs + SLICE_MS;
+    return this.#waiting > 0 ? -Infinity : this.#useTurn();
+  }
+
+  /** Returns the end of this turn's budget, which begins with its first use. */
+  #useTurn(): number {
+    if (this.#turnEndMs === undefined) {
+      this.#turnEndMs = this.#clock.monotonicMs() + TURN_MS;
+      this.#slotsOfNextTurn();
+    }
+    return this.#turnEndMs;
+  }
+
+  #slotsOfNextTurn(): Slots {
+    if (this.#nextSlots === undefined) {
+      this.#nextSlots = { count: 0 };
+      this.#clock.after(0, () => {
+        this.#nextSlots = undefined;
+        this.#turnEndMs = undefined;
+      });
+    }
+    return this.#nextSlots;
+  }
+
+  #slot({ level, flow }: FlowName): Promise<void> {
+    return new Promise((resume) => {
+      this.#shares.child(level).child(flow).push({ level, flow, resume });
+      this.#waiting++;
+      this.#addSlots();
+    });
+  }
+
+  #addSlots(): void {
+    const slots = this.#slotsOfNextTurn();
+    for (; slots.count <= Math.min(this.#waiting, SLOTS_PER_TURN_MAX); slots.count++)
+      this.#clock.after(0, () => this.#onSlot(slots));
+  }
+
+  #onSlot(slots: Slots): void {
+    const nowMs = this.#clock.monotonicMs();
+    const ended = this.#slice;
+    this.#slice = undefined;
+    ended?.charge(Math.min(Math.max(nowMs - ended.startMs, CHARGE_MS_MIN), CHARGE_MS_MAX));
+    if (--slots.count === 0) {
+      if (this.#waiting > 0) this.#addSlots();
+      return;
+    }
+    const served = nowMs < this.#useTurn() ? this.#shares.shift() : undefined;
+    if (served === undefined) return;
+    this.#waiting--;
+    this.#shared = undefined;
+    this.#slice = { value: served.value, charge: served.charge, startMs: nowMs };
+    served.value.resume();
+  }
+}
+
+function isSame(a: FlowName, b: FlowName): boolean {
+  return a.flow.name === b.flow.name && a.level.name === b.level.name;
+}
+
+function* visiting<T>(items: Iterable<T>, visit: (item: T) => void): Work<void> {
+  for (const item of items) {
+    visit(item);
+    yield;
+  }
+}

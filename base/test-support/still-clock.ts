@@ -1,0 +1,12 @@
+/** The clock of a `Scheduler` in tests that move time by hand. */
+import { clearImmediate, setImmediate } from 'node:timers';
+import type { SliceClock } from '../async/scheduler';
+
+/** Turns are real, so nothing waits for the test. No time passes, so slices end reproducibly. */
+export const STILL_CLOCK: SliceClock = {
+  monotonicMs: () => 0,
+  after: (_, run) => {
+    const immediate = setImmediate(run);
+    return () => clearImmediate(immediate);
+  },
+};
