@@ -13,8 +13,10 @@ export class LevelCursor {
   readonly #serial = new Serial();
   /** A read from this very key continues the last one, and needs no seek. */
   #position: Uint8Array | undefined;
+  readonly #maySkipTables: () => boolean;
 
-  constructor(database: Database, options: object) {
+  constructor(database: Database, options: object, maySkipTables = (): boolean => true) {
+    this.#maySkipTables = maySkipTables;
     this.#iterator = database.iterator(options);
   }
 
@@ -42,7 +44,7 @@ export class LevelCursor {
       if (from === undefined) return [];
       const entries = await this.#read(from, end, count);
       from = this.#position;
-      if (from === undefined) await this.#checkBlocks();
+      if (from === undefined || this.#maySkipTables()) await this.#checkBlocks();
       return keysOnly ? entries.map(({ key }) => ({ key, value: EMPTY_BYTES })) : entries;
     };
     return { next: (count) => this.#serial.run(() => next(count)), close: () => Promise.resolve() };
@@ -64,7 +66,7 @@ export class LevelCursor {
     return within.map(([key, value]) => ({ key, value }));
   }
 
-  /** LevelDB skips an unreadable block, and reports that only at the iterator's end. */
+  /** LevelDB skips an unreadable block or table, and reports that only at the iterator's end. */
   async #checkBlocks(): Promise<void> {
     await this.#read(END_KEY, END_KEY, 1);
   }

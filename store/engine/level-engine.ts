@@ -24,6 +24,7 @@ import type {
   KvEngine,
   ReclaimOptions,
 } from './engine';
+import { CacheCoverage } from './level-cache';
 import { LevelCursor } from './level-cursor';
 import { noNewLog, openError, readError } from './level-errors';
 import { LevelGuard } from './level-guard';
@@ -73,7 +74,10 @@ export interface LevelEngineOptions extends PrepareOptions {
    * Otherwise it waits for LevelDB's callback, which comes only after any running merge.
    */
   readonly clock?: Clock;
-  /** The process's limit on file descriptors, of which the engine holds a share. */
+  /**
+   * The process's limit on file descriptors, of which the engine holds a share. With it, the
+   * owner must call `cacheTables`.
+   */
   readonly openFilesLimit?: number;
   /** Called when a batch write starts. The returned function is called when it ends. */
   readonly onWrite?: () => () => void;
@@ -130,6 +134,7 @@ class LevelEngine implements OpenedLevel {
   readonly #database: Database;
   readonly #options: LevelEngineOptions;
   readonly #guard: LevelGuard | undefined;
+  readonly #coverage: CacheCoverage;
   readonly #snapshots: LevelSnapshots;
   readonly #reclaimed: ReclaimedLevel;
   readonly #compactions = new Set<Promise<void>>();
@@ -146,7 +151,11 @@ class LevelEngine implements OpenedLevel {
   constructor(database: Database, options: LevelEngineOptions) {
     this.#database = database;
     this.#options = options;
-    this.#snapshots = new LevelSnapshots(database);
+    this.#coverage = new CacheCoverage(
+      (name) => database.getProperty(name),
+      options.openFilesLimit,
+    );
+    this.#snapshots = new LevelSnapshots(database, () => this.#coverage.update());
     this.#guard = options.files && new LevelGuard(options.files, options.openFilesLimit);
     this.#reclaimed = {
       clock: options.clock,
@@ -302,6 +311,7 @@ class LevelEngine implements OpenedLevel {
     const { files, directory } = this.#options;
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
+    this.#coverage.update();
     this.sequence += 1;
     this.loggedSequence = 0;
     // Listed only now: if the buffer was full, that write has started a log of its own.

@@ -1,11 +1,7 @@
 /** LevelDB's iterators as {@link EngineIterator}s. */
 import { bytesId, EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
 import type { EngineIterator, EngineRange } from './engine';
-
-interface LevelIterator<Item> {
-  nextv(count: number): Promise<Item[]>;
-  close(): Promise<void>;
-}
+import { WholeChunks, type LevelIterator, type ScanOptions } from './level-chunks';
 
 /** The part of a database that is needed here. */
 export interface LevelIterable {
@@ -20,12 +16,13 @@ const REPLACEMENT_CHARACTER = '\ufffd';
 export function iterateEntries(
   database: LevelIterable,
   range: EngineRange,
-  options: object,
+  options: ScanOptions,
 ): EngineIterator {
   const iterator = database.iterator<Uint8Array, Uint8Array>({ ...options, ...boundsOf(range) });
+  const chunks = new WholeChunks(iterator, range, options, ([key]) => key);
   return {
-    next: async (count) => (await iterator.nextv(count)).map(([key, value]) => ({ key, value })),
-    close: () => iterator.close(),
+    next: async (count) => (await chunks.next(count)).map(([key, value]) => ({ key, value })),
+    close: () => chunks.close(),
   };
 }
 
@@ -33,13 +30,13 @@ export function iterateEntries(
 export function iterateKeys(
   database: LevelIterable,
   range: EngineRange,
-  options: object,
+  options: ScanOptions,
 ): EngineIterator {
   const iterator = database.keys<Uint8Array>({ ...options, ...boundsOf(range) });
+  const chunks = new WholeChunks(iterator, range, options, (key) => key);
   return {
-    next: async (count) =>
-      (await iterator.nextv(count)).map((key) => ({ key, value: EMPTY_BYTES })),
-    close: () => iterator.close(),
+    next: async (count) => (await chunks.next(count)).map((key) => ({ key, value: EMPTY_BYTES })),
+    close: () => chunks.close(),
   };
 }
 
@@ -50,7 +47,7 @@ export function iterateKeys(
 export function iterateTextKeyed(
   database: LevelIterable,
   range: EngineRange,
-  options: object,
+  options: ScanOptions,
   asBytes: (rest: EngineRange) => EngineIterator,
 ): EngineIterator {
   const { start, end } = range;
@@ -59,13 +56,14 @@ export function iterateTextKeyed(
   }
   const asText = { keyEncoding: 'utf8', gte: bytesId(start), lt: bytesId(end) };
   const iterator = database.iterator<string, Uint8Array>({ ...options, ...asText });
+  const chunks = new WholeChunks(iterator, range, options, ([key]) => Buffer.from(key));
   let fallback: EngineIterator | undefined;
   let isClosed = false;
   let lastKey: Uint8Array | undefined;
   return {
     async next(count) {
       if (fallback !== undefined) return fallback.next(count);
-      const pairs = await iterator.nextv(count);
+      const pairs = await chunks.next(count);
       if (isClosed) return [];
       if (pairs.some(([key]) => key.includes(REPLACEMENT_CHARACTER))) {
         const rest = { start: lastKey === undefined ? start : keyAfter(lastKey), end };
@@ -78,7 +76,7 @@ export function iterateTextKeyed(
     },
     async close() {
       isClosed = true;
-      await iterator.close();
+      await chunks.close();
       await fallback?.close();
     },
   };

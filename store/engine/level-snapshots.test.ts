@@ -7,6 +7,7 @@ import { fromUtf8, keyAfter, utf8 } from '../../base/encoding/bytes';
 import { RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { readAll, type KvEngine } from './engine';
+import { CacheCoverage } from './level-cache';
 import { openLevelEngine } from './level-engine';
 import { LevelFiles } from './level-files';
 import { splitKeys } from './level-split-keys';
@@ -102,6 +103,30 @@ t.test('an aged snapshot reports a block that LevelDB cannot read (S7)', async (
   const iterator = engine.iterate({ start: KEY, end: utf8('l') }, { snapshot: snapshots[1] });
   await t.rejects(iterator.next(1), corrupt);
   await engine.close();
+});
+
+t.test('no chunk of an aged snapshot lacks what LevelDB has skipped', async (t) => {
+  const { directory, open } = setUp(t);
+  const engine = await open();
+  await put(engine, [KEY, utf8('later'), utf8('m')], new Uint8Array(100_000));
+  await engine.flush();
+  const snapshot = engine.snapshot();
+  const name = (await readdir(directory)).find((each) => each.endsWith('.ldb'))!;
+  const path = join(directory, name);
+  await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
+  await put(engine, [utf8('z')], KEY);
+  await engine.flush();
+  t.ok(snapshot.isAged);
+  await t.rejects(engine.iterate({ start: KEY }, { snapshot }).next(1), { code: 'STORE_CORRUPT' });
+  await engine.close();
+});
+
+t.test('chunks are checked for good once the tables may have outgrown the cache', (t) => {
+  let perLevel = 17;
+  const coverage = new CacheCoverage(() => String(perLevel), 1024);
+  const seen = [17, 18, 1].map((count) => ((perLevel = count), coverage.update()));
+  t.same(seen, [false, true, true]);
+  t.end();
 });
 
 t.test('a key that an earlier release split over tables is written again (S64)', async (t) => {

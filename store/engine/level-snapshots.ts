@@ -26,11 +26,13 @@ export class LevelSnapshot implements EngineSnapshot {
   readonly #native: ReturnType<Database['snapshot']>;
   /** Names the encodings, or `getSync` would copy the options to add them. */
   readonly #getOptions: object;
+  readonly #maySkipTables: () => boolean;
   readonly #onReleased: () => void;
   #cursor: LevelCursor | undefined;
   #isClosed = false;
 
-  constructor(database: Database, onReleased: () => void) {
+  constructor(database: Database, maySkipTables: () => boolean, onReleased: () => void) {
+    this.#maySkipTables = maySkipTables;
     this.#database = database;
     this.#native = database.snapshot();
     this.#getOptions = { snapshot: this.#native, keyEncoding: 'view', valueEncoding: 'view' };
@@ -57,7 +59,7 @@ export class LevelSnapshot implements EngineSnapshot {
       assert(!reverse, 'an aged snapshot is read forward');
       return this.#cursor.iterate(range, keysOnly);
     }
-    const all = { reverse, ...this.#iteratorOptions() };
+    const all = { reverse, maySkipTables: this.#maySkipTables, ...this.#iteratorOptions() };
     if (keysOnly) return iterateKeys(this.#database, range, all);
     if (reverse || !expectsTextKeys) return iterateEntries(this.#database, range, all);
     return iterateTextKeyed(this.#database, range, all, (rest) => this.iterate(rest, {}));
@@ -65,7 +67,13 @@ export class LevelSnapshot implements EngineSnapshot {
 
   /** Resolves when LevelDB has forgotten the snapshot. */
   age(): Promise<void> {
-    if (!this.#isClosed) this.#cursor ??= new LevelCursor(this.#database, this.#iteratorOptions());
+    if (!this.#isClosed) {
+      this.#cursor ??= new LevelCursor(
+        this.#database,
+        this.#iteratorOptions(),
+        this.#maySkipTables,
+      );
+    }
     return this.#release();
   }
 
@@ -95,15 +103,18 @@ export class LevelSnapshots {
   readonly #database: Database;
   /** With the number of writes that each is known to have. */
   readonly #native = new Map<LevelSnapshot, number>();
+  readonly #maySkipTables: () => boolean;
   #writes = 0;
   #lastWrite = Promise.resolve();
 
-  constructor(database: Database) {
+  constructor(database: Database, maySkipTables: () => boolean) {
+    this.#maySkipTables = maySkipTables;
     this.#database = database;
   }
 
   open(): LevelSnapshot {
-    const snapshot = new LevelSnapshot(this.#database, () => void this.#native.delete(snapshot));
+    const forget = (): void => void this.#native.delete(snapshot);
+    const snapshot = new LevelSnapshot(this.#database, this.#maySkipTables, forget);
     this.#native.set(snapshot, this.#writes);
     return snapshot;
   }

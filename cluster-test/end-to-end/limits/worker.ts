@@ -8,6 +8,7 @@ import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
+import type { EngineIterateOptions } from '../../../store/engine/engine';
 import { LevelHome } from '../../../store/engine/level-home';
 import { startKeelson } from '../../../testing';
 
@@ -95,6 +96,43 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
       await home.close();
     }
     return undefined;
+  },
+  // Without a limit the cache starts empty, as a large store's lacks tables.
+  uncachedScan: async () => {
+    const options = { disk: new RealDisk(directory), root: directory, clock: new RealClock() };
+    const put = async (keys: string) => {
+      const home = new LevelHome(options);
+      const engine = await home.open();
+      const batch = engine.batch();
+      for (const key of keys) batch.put(utf8(key), utf8(key));
+      await batch.write();
+      return { home, engine };
+    };
+    const first = await put('cx');
+    await first.engine.flush();
+    await first.home.close();
+    const { engine } = await put('abdefghyz');
+    const page = (how: EngineIterateOptions): Promise<unknown> =>
+      engine
+        .iterate({ start: utf8('a'), end: utf8('zz') }, how)
+        .next(4)
+        .then(
+          (entries) => entries.map(({ key }) => Buffer.from(key).toString()).join(''),
+          (error: unknown) => (error as { code?: string }).code,
+        );
+    holdAll();
+    const ends = [];
+    const snapshot = engine.snapshot();
+    for (const how of [
+      {},
+      { keysOnly: true },
+      { reverse: true },
+      { expectsTextKeys: true, snapshot },
+    ]) {
+      ends.push(await page(how));
+    }
+    release();
+    return [...ends, await page({})].join(' ');
   },
 };
 
