@@ -1,4 +1,5 @@
 /** What a user's code throws can be anything. Even `String` and `instanceof` may throw for it. */
+import { isOverQuota } from './no-space';
 
 /** Like `String`, but never throws. */
 export function describeThrown(value: unknown): string {
@@ -49,9 +50,10 @@ function partsOf(value: unknown): { message: string; code: string; causes: reado
     // Not `instanceof`, which fails for the errors of another realm.
     const { message, code, cause, errors } = value as Partial<Record<string, unknown>>;
     if (typeof message === 'string') {
+      const named = isOverQuota(value as object) ? 'EDQUOT' : code;
       return {
         message,
-        code: typeof code === 'string' && SYSTEM_CODE.test(code) ? code : '',
+        code: typeof named === 'string' && SYSTEM_CODE.test(named) ? named : '',
         causes: Array.isArray(errors) ? [cause, ...(errors as unknown[])] : [cause],
       };
     }

@@ -15,6 +15,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DirectoryLock } from '../ports/disk';
+import { isNoSpace } from '../no-space';
 import { systemCode } from './errors';
 import { tryLockFile } from './file-lock';
 
@@ -89,7 +90,7 @@ function lockHolderFile(path: string): DirectoryLock | undefined {
     writeFileSync(fd, `${describeSelf()}\n`);
   } catch (error) {
     // The text only names the holder in an error, and a full disk must not prevent a start (R67).
-    if (systemCode(error) !== 'ENOSPC') {
+    if (!isNoSpace(error)) {
       closeSync(fd);
       throw error;
     }

@@ -40,7 +40,8 @@ interface WriteRequest {
 interface WriteResponse {
   readonly number: number;
   readonly buffer: ArrayBuffer;
-  readonly failure: { readonly code: string; readonly message: string } | undefined;
+  readonly failure:
+    { readonly code: string; readonly errno: unknown; readonly message: string } | undefined;
 }
 
 /** Writes and syncs on a dedicated thread, one request at a time. */
@@ -127,7 +128,7 @@ export class DiskWorker {
     if (next === undefined) this.#worker.unref();
     else this.#start(next);
     if (failure !== undefined) {
-      job.reject(Object.assign(new Error(failure.message), { code: failure.code }));
+      job.reject(Object.assign(new Error(failure.message), failure));
       return;
     }
     job.resolve();
@@ -163,8 +164,8 @@ function runDiskWorker(fs: typeof Fs, port: MessagePort): void {
       }
       if (mustSync) fs.fdatasyncSync(fd);
     } catch (error) {
-      const { code, message } = error as { code?: string; message?: string };
-      failure = { code: code ?? 'EIO', message: message ?? String(error) };
+      const { code, errno, message } = error as Partial<NodeJS.ErrnoException>;
+      failure = { code: code ?? 'EIO', errno, message: message ?? String(error) };
     }
     const response: WriteResponse = { number, buffer, failure };
     port.postMessage(response, [buffer]);

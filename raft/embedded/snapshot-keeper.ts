@@ -6,6 +6,7 @@
  * A snapshot that fails leaves the file as it was, and so keeps the log (R48).
  */
 import { assert } from '../../base/assert';
+import { isNoSpace } from '../../base/no-space';
 import { Serial } from '../../base/async/serial';
 import { concatBytes } from '../../base/encoding/bytes';
 import { randomHexId } from '../../base/encoding/hex-id';
@@ -15,7 +16,6 @@ import { describeThrown, describeWithCauses } from '../../base/thrown';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import type { SnapshotSink, StateSnapshot } from '../transport';
-import { isNoSpace } from '../wal';
 import type { StoredTable } from './member-table';
 import type { EmbeddedOptions } from './options';
 import type { Outcomes } from './outcomes';

@@ -1,5 +1,6 @@
 /** A log with holes: what its member keeps by itself, and what it says otherwise (R65). */
 import t from 'tap';
+import { isNoSpace } from '../../base/no-space';
 import { nullLogger } from '../../base/ports/logger';
 import { SimDisk } from '../../base/test-support/simulator/sim-disk';
 import {
@@ -15,7 +16,6 @@ import { entry, hardState, LOG_CLUSTER, LOG_MEMBER, LogMachine } from '../test-s
 import { openOrHealWal } from './heal';
 import { repairLog, type RepairResult } from './repair';
 import { bestRun, endOf, type Run } from './runs';
-import { isNoSpace } from './segment-files';
 import { contents, refusal } from './test-support';
 import type { Wal } from './wal';
 

@@ -6,5 +6,4 @@ export { inspectLog, type LogDamage, type LogReport, type SegmentReport } from '
 export { type WalIdentity } from './log-writer';
 export { repairLog, type RepairOptions, type RepairResult } from './repair';
 export { type ReserveState } from './reserve';
-export { isNoSpace } from './segment-files';
 export { openWal, Wal, type WalOptions } from './wal';

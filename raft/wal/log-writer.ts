@@ -2,6 +2,7 @@
  * Writes at the end of the log: tracks the active segment and the next batch's offset, starts new
  * segments, and decides which batches may use the remaining space (R67).
  */
+import { isNoSpace } from '../../base/no-space';
 import { assert } from '../../base/assert';
 import type { DiskFile } from '../../base/ports/disk';
 import type { FaultPoint } from '../../base/ports/fault-point';
@@ -12,7 +13,7 @@ import { BatchBuffer, BLOCK_BYTES, SECTOR_BYTES } from './record';
 import type { CountedSegment, RecoveredLog } from './recover';
 import type { Reserve } from './reserve';
 import { SEGMENT_HEADER_BYTES, type ScannedRecord, type SegmentHeader } from './segment';
-import { isNoSpace, type SegmentFiles } from './segment-files';
+import type { SegmentFiles } from './segment-files';
 
 /** Identifies a log and its owner; sent to peers in the hello (N2). */
 export interface WalIdentity {

@@ -4,6 +4,7 @@
  * a new segment. Damage that may hide acknowledged data fails with `RAFT_LOG_DAMAGED` (R63, R65,
  * R66).
  */
+import { isNoSpace } from '../../base/no-space';
 import type { Disk } from '../../base/ports/disk';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
@@ -27,7 +28,7 @@ import {
   type SegmentName,
   type SegmentScan,
 } from './segment';
-import { isNoSpace, LARGE_NEW } from './segment-files';
+import { LARGE_NEW } from './segment-files';
 import { StableLog } from './stable-log';
 
 /** The log's expected owner, and which entries the state machine makes unnecessary. */

@@ -9,10 +9,11 @@
  *       ok                       noSpace
  *        └──── spare is created ────┘
  */
+import { isNoSpace } from '../../base/no-space';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
-import { isNoSpace, type SegmentFiles } from './segment-files';
+import type { SegmentFiles } from './segment-files';
 
 /** Whether the log has space for entries. */
 export type ReserveState = 'ok' | 'noSpace';

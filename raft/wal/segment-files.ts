@@ -138,8 +138,3 @@ export class SegmentFiles {
     }
   }
 }
-
-/** Whether the error is ENOSPC: the disk is full. */
-export function isNoSpace(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOSPC';
-}

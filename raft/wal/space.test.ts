@@ -1,4 +1,5 @@
 /** A full disk (R67): entries wait, votes do not, and writes resume once there is space. */
+import { constants } from 'node:os';
 import t from 'tap';
 import {
   entry,
@@ -51,6 +52,27 @@ async function full(seed: string): Promise<{ machine: Machine; wal: Wal; saver: 
   await machine.simulator.runFor(500);
   return { machine, wal, saver };
 }
+
+t.test('an exhausted quota is a full disk, although the file system has space', async (t) => {
+  const machine = new Machine('quota', OPTIONS);
+  const wal = await machine.open();
+  await machine.simulator.runFor(100);
+  const { disk } = machine;
+  const maybeFail = disk.maybeFail.bind(disk);
+  disk.maybeFail = (operation, path) => {
+    if (operation !== 'write' || !path.endsWith('spare.new')) return;
+    throw Object.assign(new Error('UNKNOWN: unknown error, write'), {
+      code: 'UNKNOWN',
+      errno: -constants.errno.EDQUOT,
+    });
+  };
+  const saver = new Saver(wal);
+  for (let i = 1; i <= COUNT; i++) saver.save(`${i}`, [entry(i, 1, 9_000)], hardState(1, i - 1));
+  await machine.simulator.runFor(500);
+  t.equal(wal.reserve, 'noSpace');
+  disk.maybeFail = maybeFail;
+  await machine.simulator.runUntil('all are durable', () => saver.durable.length === COUNT, 30_000);
+});
 
 t.test('without space entries wait, and resume automatically (R67)', async (t) => {
   const { machine, wal, saver } = await full('waits');

@@ -7,6 +7,7 @@
  * After a failed write or sync nothing more is written: `whenFailed` resolves, and the owner must
  * end the process (R61). On a full disk, entries wait and voting continues (R67, `reserve.ts`).
  */
+import { isNoSpace } from '../../base/no-space';
 import { assert } from '../../base/assert';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
@@ -27,7 +28,7 @@ import { SECTOR_BYTES } from './record';
 import { checkInstalled, recoverLog, type CountedSegment, type RecoveredLog } from './recover';
 import { REPLACE_MEMBER } from './remedy';
 import { Reserve, type ReserveState } from './reserve';
-import { isNoSpace, SegmentFiles } from './segment-files';
+import { SegmentFiles } from './segment-files';
 import { StableLog } from './stable-log';
 
 /** A log's location, owner, dependencies and size limits. */

@@ -4,7 +4,7 @@ import { damagedState, storeError, type StoreError } from '../errors';
 
 /** LevelDB reports only the system's text, which differs between C libraries. */
 const SHORTAGES = {
-  space: /\bENOSPC\b|: (No space left on device|(Dis[ck] q|Q)uota exceeded)/,
+  space: /\b(ENOSPC|EDQUOT)\b|: (No space left on device|(Dis[ck] q|Q)uota exceeded)/,
   descriptors: /\bE[MN]FILE\b|: (Too many open files|No file descriptors available)/,
 } as const;
 const NO_NEW_LOG = 'LEVEL_NO_NEW_LOG';

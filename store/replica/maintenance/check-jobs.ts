@@ -2,7 +2,9 @@
 import { hasCode } from '../../../base/error';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
-import { isStoreError, type StoreError } from '../../errors';
+import { describeWithCauses } from '../../../base/thrown';
+import { isShortage } from '../../engine/level-errors';
+import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { ServedState } from '../replica-state';
 import type { Job } from './scheduler';
 
@@ -69,6 +71,11 @@ export function scrubJob(options: CheckOptions): Job {
         const seconds = Math.round((clock.monotonicMs() - startMs) / 1_000);
         logger.debug('state integrity check passed', { bytes, seconds });
       } catch (error) {
+        if (isShortage(error, 'descriptors')) {
+          logger.warn('postponed the state integrity check', { cause: describeWithCauses(error) });
+          // The scheduler repeats a step that ends so.
+          throw storeError('STORE_STOPPED', 'Scrub aborted', { cause: error });
+        }
         reportCorruption(error, options);
       }
     },

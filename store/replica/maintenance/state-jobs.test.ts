@@ -114,6 +114,19 @@ t.test('a scrub reads 8 MiB a second, and no further after a stop', async (t) =>
   t.equal(pieces, before);
 });
 
+t.test('a scrub without descriptors is repeated, and is no corruption', async (t) => {
+  const failures = [
+    Object.assign(new Error('cannot open a table'), { code: 'EMFILE' }),
+    storeError('STORE_OVERLOADED', 'Read failed: IO error: 5.ldb: Too many open files'),
+  ];
+  const { simulator, scrubs } = await scrubbing(t, () => {
+    const failure = failures.shift();
+    return failure ? Promise.reject(failure) : Promise.resolve(0);
+  });
+  await simulator.runFor(15 * 60_000);
+  t.same([failures.length, scrubs.whole], [0, 1]);
+});
+
 t.test('the scrub of a replaced state is repeated after minutes', async (t) => {
   let passes = 0;
   const { simulator } = await scrubbing(t, () =>

@@ -8,6 +8,7 @@
  * then scrubbed before it is used. A full scrub or a clean shutdown resets the count.
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { isNoSpace } from '../../../base/no-space';
 import type { Disk } from '../../../base/ports/disk';
 
 const FILE = 'unproven.json';
@@ -21,7 +22,7 @@ export async function countStart(disk: Disk): Promise<boolean> {
     await disk.replaceFile(FILE, utf8(`{"starts":${start}}\n`));
   } catch (error) {
     // A full disk keeps no member from starting (R67).
-    if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error;
+    if (!isNoSpace(error)) throw error;
   }
   return false;
 }
