@@ -61,7 +61,8 @@ const MAPPINGS: Readonly<Record<StoreErrorCode, Mapping>> = {
   RAFT_NO_LEADER: unavailable,
   RAFT_NOT_LEADER: unavailable,
   RAFT_PROPOSAL_DROPPED: unavailable,
-  RAFT_NO_SPACE: unavailable,
+  // With Retry-After, kubectl would repeat the request ten times before it shows the cause.
+  RAFT_NO_SPACE: (message, cause) => serviceUnavailable(message, 0, cause),
   RAFT_LEADER_CHANGED: unknownOutcome,
 };
 

@@ -150,10 +150,11 @@ export class ClientRequests {
     const isExpired = error.code === 'STORE_SESSION_EXPIRED';
     if (isExpired && pending.session !== undefined) sessions.expired(pending.session);
     const hasTime = isExpired || clock.monotonicMs() + RETRY_DELAY_MS < pending.start.deadlineMs;
-    const isRetried = pending.failed(error) && hasTime;
+    const isRetried = pending.failed(error, clock.monotonicMs()) && hasTime;
     if (!isRetried) pending.reject(error);
     else if (isExpired) this.#send(pending);
     else this.#waiting.add(pending);
+    if (!isRetried && pending.start.body.kind === 'openSession') this.#sessionFailed(error);
     // A rejection for overload overtakes earlier writes, and must not make room for more.
     if (error.code === 'STORE_OVERLOADED' && pending.ticket) this.#admission.backOff();
     else if (!isRetried) this.#served(pending);
@@ -268,6 +269,17 @@ export class ClientRequests {
     if (session === 'opening' || isHeld) return false;
     pending.identify(session);
     return true;
+  }
+
+  /** Opening a session is a write, so a full disk is also why those that wait for one fail. */
+  #sessionFailed(error: StoreError): void {
+    if (error.code !== 'RAFT_NO_SPACE') return;
+    for (const pending of [...this.#waiting]) {
+      if (!pending.needsSession) continue;
+      this.#waiting.delete(pending);
+      pending.giveUp(error);
+      this.#served(pending);
+    }
   }
 
   /** Delayed, so that a replica that rejects quickly is not retried in a tight loop. */

@@ -55,6 +55,21 @@ t.test('a repeat that meets corruption leaves the outcome unknown', async (t) =>
   await t.rejects(world.run(write), { code: 'STORE_TIMEOUT', outcome: 'unknown' });
 });
 
+for (const call of ['optimisticPut', 'openSession'] as const) {
+  t.test(`a full disk that rejects ${call} ends a write early, with its cause`, async (t) => {
+    const world = new World('full');
+    const { kv } = await world.store();
+    const full = double(kv, { [call]: () => Promise.reject(storeError('RAFT_NO_SPACE', 'full')) });
+    await Promise.all([world.serve('a', full), world.serve('b', full), world.serve('c', kv)]);
+    const put = (endpoints: string[]) =>
+      world.run(world.client(endpoints).optimisticPut(utf8('k'), utf8('1'), NONE));
+    const startMs = world.simulator.nowMs;
+    await t.rejects(put(['a', 'b']), { code: 'RAFT_NO_SPACE', outcome: 'none' });
+    t.ok(world.simulator.nowMs - startMs < 4_000);
+    await t.resolves(put(['a', 'b', 'c']), 'a member with space takes it');
+  });
+}
+
 t.test('an established connection outlives its dial timeout', async (t) => {
   const simulator = new Simulator('dial');
   const { clock } = simulator.process('client');
