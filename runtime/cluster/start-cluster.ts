@@ -335,6 +335,8 @@ class SupervisedCluster implements Cluster {
     this.#front = await openFrontPort({
       connections: new ConnectionLimit({ clock: this.#clock, logger }),
       listen: frontAddress(this.#options),
+      clock: this.#clock,
+      log: logger.warn,
       backends: () =>
         this.#apiServers()
           .filter(({ name }) => this.#supervisor.isReady(name))
