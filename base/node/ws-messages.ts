@@ -34,6 +34,7 @@ export function acceptWebSocket(
     perMessageDeflate: false,
     maxPayload: incomingBytesMax,
     clientTracking: false,
+    autoPong: false,
   });
   // ws rejects a name that is no HTTP token, such as `SPDY/3.1+portforward.k8s.io`.
   delete request.headers['sec-websocket-protocol'];
@@ -67,7 +68,22 @@ function messagesOf(webSocket: WebSocket, binary: boolean): Duplex {
   webSocket.on('message', (message) => {
     if (!messages.push(message)) webSocket.pause();
   });
+  respondToPings(webSocket);
   // 'close' follows every error.
   webSocket.on('error', () => undefined).once('close', () => messages.push(null));
   return messages;
+}
+
+/** Of the pings that arrive while a pong is unsent, the last gets one (RFC 6455, 5.5.3). */
+function respondToPings(webSocket: WebSocket): void {
+  let latest: Buffer | undefined;
+  const send = (ping: Buffer): void =>
+    webSocket.pong(ping, false, () => {
+      if (latest === ping || latest === undefined) latest = undefined;
+      else send(latest);
+    });
+  webSocket.on('ping', (ping) => {
+    if (latest === undefined) send(ping);
+    latest = ping;
+  });
 }

@@ -6,7 +6,7 @@
 import { finished } from 'node:stream/promises';
 import { onAbort, whenAborted } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
-import type { Clock } from '../../../base/ports/clock';
+import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Channel } from './channel';
 import type { StreamService, Upgraded } from './negotiate';
 import type { PortDialer } from './pod-access';
@@ -19,6 +19,10 @@ export const TUNNEL_PROTOCOL = `SPDY/3.1+${PROTOCOL}`;
 const PORT_MAX = 65_535;
 /** The time for a Pod to take what a client sent before it left. */
 const LINGER_MS = 1000;
+/** As in a kubelet. Until then, what a stream without its partner has received stays unread. */
+const PAIRING_MS_MAX = 30_000;
+/** Clients count their requests. A longer id would be kept for each stream that waits. */
+const REQUEST_ID_LENGTH_MAX = 256;
 
 interface Target {
   /** For messages. */
@@ -59,24 +63,36 @@ async function forwardChannels(
   await Promise.all(forwards);
 }
 
-function forwardStreams({ connection, signal }: Upgraded, target: Target): Promise<void> {
-  const halves = new Map<string, Channel>();
+async function forwardStreams({ connection, signal }: Upgraded, target: Target): Promise<void> {
+  const halves = new Map<string, { readonly channel: Channel; readonly forget: Cancel }>();
   void serveSpdy(connection, ({ id, headers, channel }) => {
     const isData = headers.get('streamtype') === 'data';
     // k8s: a client without request ids opens the data stream right after the error stream.
     const request = headers.get('requestid') ?? String(isData ? id - 2 : id);
     const other = halves.get(request);
     if (!isData) channel.resume();
-    if (other === undefined) {
-      halves.set(request, channel);
-      channel.once('close', () => halves.get(request) === channel && halves.delete(request));
-      return;
+    if (request.length > REQUEST_ID_LENGTH_MAX || (signal.aborted && other === undefined)) {
+      channel.destroy();
+    } else if (other === undefined) {
+      const cancel = target.clock.after(PAIRING_MS_MAX, () => {
+        forget();
+        channel.resume();
+        void channel.finish(isData ? '' : 'timed out waiting for the data stream');
+      });
+      const forget = (): void => {
+        cancel();
+        channel.off('close', forget);
+        halves.delete(request);
+      };
+      halves.set(request, { channel: channel.once('close', forget), forget });
+    } else {
+      other.forget();
+      const [data, error] = isData ? [channel, other.channel] : [other.channel, channel];
+      void forward({ port: Number(headers.get('port')), data, error }, target, signal);
     }
-    halves.delete(request);
-    const [data, error] = isData ? [channel, other] : [other, channel];
-    void forward({ port: Number(headers.get('port')), data, error }, target, signal);
   });
-  return whenAborted(signal);
+  await whenAborted(signal);
+  for (const { channel } of halves.values()) channel.destroy();
 }
 
 async function forward(

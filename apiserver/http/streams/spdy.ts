@@ -7,7 +7,7 @@
  *     3 bytes   the length of the payload
  */
 import type { Duplex } from 'node:stream';
-import { Channel } from './channel';
+import { Channel, UnreadInput } from './channel';
 import { SpdyHeaders } from './spdy-headers';
 
 /** A stream that the client has opened. */
@@ -32,7 +32,8 @@ const SYN_STREAM_BYTES = 10;
 const REFUSED_STREAM = 3;
 const STREAMS_MAX = 4096;
 /** Bounds the replies to a client that sends and never reads. */
-const UNSENT_BYTES_MAX = 4 * 2 ** 20;
+const UNSENT_REPLIES_MAX = 1024;
+const PING_BYTES = 4;
 
 /** Accepts each stream. Resolves when the connection ends, which an invalid frame makes it do. */
 export async function serveSpdy(
@@ -40,6 +41,8 @@ export async function serveSpdy(
   onStream: (stream: SpdyStream) => void,
 ): Promise<void> {
   const channels = new Map<number, Channel>();
+  const unread = new UnreadInput();
+  let unsentReplies = 0;
   const blocks = new SpdyHeaders();
   const send = (kind: number, payload: Buffer, flags = 0): Promise<unknown> => {
     const frame = Buffer.concat([words(kind, (flags << 24) | payload.length), payload]);
@@ -49,8 +52,9 @@ export async function serveSpdy(
     });
   };
   const reply = async (kind: number, payload: Buffer): Promise<void> => {
-    const sent = send(kind, payload);
-    if (connection.writableLength > UNSENT_BYTES_MAX) await sent;
+    unsentReplies += 1;
+    const sent = send(kind, payload).then(() => (unsentReplies -= 1));
+    if (unsentReplies >= UNSENT_REPLIES_MAX) await sent;
   };
   async function accept({ payload, isLast }: Frame): Promise<void> {
     const id = payload.readUInt32BE();
@@ -59,10 +63,13 @@ export async function serveSpdy(
       return reply(RST_STREAM, words(id, REFUSED_STREAM));
     }
     await reply(SYN_REPLY, Buffer.concat([words(id), blocks.encodeEmpty()]));
-    const channel = new Channel({
-      write: (bytes, done) => void send(id, bytes).then(done),
-      end: () => void send(id, Buffer.alloc(0), FLAG_FIN),
-    });
+    const channel = new Channel(
+      {
+        write: (bytes, done) => void send(id, bytes).then(done),
+        end: () => void send(id, Buffer.alloc(0), FLAG_FIN),
+      },
+      unread,
+    );
     channels.set(id, channel);
     channel.once('close', () => channels.delete(id));
     if (isLast) channel.endInput();
@@ -73,7 +80,7 @@ export async function serveSpdy(
       const { kind, payload } = frame;
       if (kind === SYN_STREAM) await accept(frame);
       else if (kind === RST_STREAM) channels.get(payload.readUInt32BE())?.destroy();
-      else if (kind === PING) await reply(PING, payload);
+      else if (kind === PING) await reply(PING, payload.subarray(0, PING_BYTES));
       else if (kind === HEADERS) await blocks.decode(payload.subarray(4));
       else {
         await channels.get(kind)?.receive(payload);
@@ -94,22 +101,24 @@ interface Frame {
   readonly payload: Buffer;
 }
 
+/** Holds one frame, however small the chunks in which it arrives. */
 async function* framesOf(connection: AsyncIterable<Buffer>): AsyncGenerator<Frame> {
-  let chunks: Buffer[] = [];
-  let missing = HEAD_BYTES;
-  const sizeOf = (bytes: Buffer): number =>
-    HEAD_BYTES + (bytes.length < HEAD_BYTES ? 0 : bytes.readUIntBE(5, 3));
+  const head = Buffer.alloc(HEAD_BYTES);
+  let part = head;
+  let filled = 0;
   for await (const chunk of connection) {
-    chunks.push(chunk);
-    missing -= chunk.length;
-    if (missing > 0) continue;
-    let bytes = Buffer.concat(chunks);
-    for (; bytes.length >= sizeOf(bytes); bytes = bytes.subarray(sizeOf(bytes))) {
-      const payload = bytes.subarray(HEAD_BYTES, sizeOf(bytes));
-      yield { kind: bytes.readUInt32BE(), isLast: (bytes.readUInt8(4) & FLAG_FIN) !== 0, payload };
+    for (let at = 0; at < chunk.length;) {
+      const copied = chunk.copy(part, filled, at);
+      at += copied;
+      filled += copied;
+      if (part === head && filled === HEAD_BYTES) {
+        [part, filled] = [Buffer.allocUnsafe(head.readUIntBE(5, 3)), 0];
+      }
+      if (filled < part.length) continue;
+      const isLast = (head.readUInt8(4) & FLAG_FIN) !== 0;
+      yield { kind: head.readUInt32BE(), isLast, payload: part };
+      [part, filled] = [head, 0];
     }
-    chunks = [bytes];
-    missing = sizeOf(bytes) - bytes.length;
   }
 }
 

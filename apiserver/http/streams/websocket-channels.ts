@@ -3,7 +3,7 @@
  * In the `base64` variants it is a text, which starts with the number as a digit.
  */
 import type { Duplex } from 'node:stream';
-import { Channel } from './channel';
+import { Channel, UnreadInput } from './channel';
 
 /** In version 5, a message on this channel ends the input of the channel that it names. */
 const CLOSE_CHANNEL = 255;
@@ -13,6 +13,7 @@ const DIGIT_ZERO = 0x30;
 export function webSocketChannels(messages: Duplex, protocol: string): (id: number) => Channel {
   const isBase64 = protocol.includes('base64');
   const channels = new Map<number | undefined, Channel>();
+  const unread = new UnreadInput();
   const encode = (id: number, bytes: Buffer): Buffer =>
     isBase64
       ? Buffer.from(String.fromCharCode(DIGIT_ZERO + id) + bytes.toString('base64'))
@@ -31,9 +32,10 @@ export function webSocketChannels(messages: Duplex, protocol: string): (id: numb
   const endInputs = (): void => channels.forEach((each) => each.endInput());
   receive().then(endInputs, endInputs);
   return (id) => {
-    const channel = new Channel({
-      write: (bytes, done) => messages.write(encode(id, bytes), done),
-    });
+    const channel = new Channel(
+      { write: (bytes, done) => messages.write(encode(id, bytes), done) },
+      unread,
+    );
     channels.set(id, channel);
     return channel;
   };
