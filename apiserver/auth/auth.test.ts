@@ -78,7 +78,7 @@ t.test('K67: the first method that recognises the credential decides', async (t)
 });
 
 t.test('K67: a wrong credential is rejected, never treated as anonymous', async (t) => {
-  for (const authorization of ['Bearer secret-x', 'Bearer secret', 'Basic YTpi', 'Bearer']) {
+  for (const authorization of ['Bearer secret-x', 'Bearer secret', 'bearer x secret-a']) {
     t.equal(await authenticate(request({ authorization }), options), undefined, authorization);
   }
   const noMethods = { authenticators: [], allowAnonymous: true };
@@ -86,6 +86,26 @@ t.test('K67: a wrong credential is rejected, never treated as anonymous', async 
   t.equal(await authenticate(request({}), { ...options, allowAnonymous: false }), undefined);
   const empty = request({ certificate: { commonName: '', organizations: ['system:masters'] } });
   t.equal(await authenticate(empty, options), undefined);
+});
+
+t.test('K67: a header without a bearer token is no credential', async (t) => {
+  const certificate = { commonName: 'carol', organizations: [] };
+  for (const authorization of [
+    'Basic YTpi',
+    'Bearer',
+    'Bearer ',
+    'Bearer\tsecret-a',
+    'secret-a',
+    '',
+  ]) {
+    const sent = request({ authorization });
+    t.equal((await authenticate(sent, options))?.name, 'system:anonymous', authorization);
+    t.equal(await authenticate(sent, { ...options, allowAnonymous: false }), undefined);
+    t.equal((await authenticate({ ...sent, certificate }, options))?.name, 'carol');
+  }
+  for (const authorization of ['bEARER secret-a', 'Bearer secret-a more', 'Bearer  secret-a']) {
+    t.equal((await authenticate(request({ authorization }), options))?.name, 'alice');
+  }
 });
 
 t.test('an error in a token file names the line without quoting it', (t) => {

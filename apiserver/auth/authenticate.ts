@@ -4,6 +4,7 @@
  */
 import type { ApiRequest } from '../machinery/api-handler';
 import { NOT_MINE, type AuthenticationResult, type Authenticator } from './authenticator';
+import { bearerToken } from './bearer';
 import { WELL_KNOWN, type UserInfo } from './user';
 
 /** The anonymous user (k8s: authentication, anonymous requests). */
@@ -28,8 +29,8 @@ export function userOf(
     case 'notMine':
       break;
   }
-  // A bearer token or a basic credential that no method claimed is a wrong credential.
-  if (request.headers['authorization'] !== undefined) return undefined;
+  // A token that no method claimed is wrong. As in Kubernetes, another scheme is no credential.
+  if (bearerToken(request) !== undefined) return undefined;
   return allowAnonymous ? ANONYMOUS : undefined;
 }
 

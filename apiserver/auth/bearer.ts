@@ -28,8 +28,8 @@ export class StaticTokenAuthenticator implements Authenticator {
   }
 }
 
-/** The bearer token of a request, if it has one. */
+/** The bearer token of a request, if it has one. Kubernetes ignores what follows it. */
 export function bearerToken(request: Pick<ApiRequest, 'headers'>): string | undefined {
-  const match = /^bearer +(\S+) *$/i.exec(request.headers['authorization'] ?? '');
+  const match = /^bearer +([^ ]+)/i.exec(request.headers['authorization'] ?? '');
   return match?.[1];
 }

@@ -1,4 +1,5 @@
 /** The client's certificate as the authenticators need it (K67); TLS has verified its chain. */
+import { bearerToken } from '../../auth';
 import type { ApiRequest, VerifiedCertificate } from '../../machinery/api-handler';
 
 /** The part of a TLS socket that is used here, declared to avoid importing `node:tls`. */
@@ -38,8 +39,8 @@ export function peerOf(socket: CertifiedSocket): PeerAt {
 }
 
 /** Whether an invalid certificate is the only credential. With a token, the token decides. */
-export function hasOnlyInvalidCertificate(peer: Peer, { headers }: ApiRequest): boolean {
-  return peer.isCertificateWrong && headers['authorization'] === undefined;
+export function hasOnlyInvalidCertificate(peer: Peer, request: ApiRequest): boolean {
+  return peer.isCertificateWrong && bearerToken(request) === undefined;
 }
 
 function readHandshake(socket: CertifiedSocket): { peer: Peer; expiresMs: number } {

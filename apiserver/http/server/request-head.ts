@@ -1,5 +1,6 @@
 /** Converts the URL and headers that Node parsed to the form that handlers use. */
 import { decodeHeaderValue } from '../../../base/http';
+import { bearerToken } from '../../auth';
 import type { ApiRequest } from '../../machinery/api-handler';
 
 /** The header fields of an HTTP/1.1 request. */
@@ -46,7 +47,7 @@ export function isTokenProtocol(name: string): boolean {
 function withToken(headers: ApiRequest['headers']): ApiRequest['headers'] {
   const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim());
   const token = offered?.find((name) => name.startsWith(TOKEN))?.slice(TOKEN.length);
-  if (token === undefined || headers['authorization'] !== undefined) return headers;
+  if (token === undefined || bearerToken({ headers }) !== undefined) return headers;
   return { ...headers, authorization: `Bearer ${Buffer.from(token, 'base64url').toString()}` };
 }
 

@@ -61,6 +61,8 @@ t.test('with an invalid certificate, a token decides (K67)', async (t) => {
   const { status, text } = await get1(target, { pair: pki.stranger, headers });
   t.equal(status, 200);
   t.notMatch(text, 'jane');
+  const basic = { pair: pki.stranger, headers: { authorization: 'Basic YTpi' } };
+  t.equal((await get1(target, basic)).status, 401, 'another scheme does not make it anonymous');
 });
 
 t.test('a certificate expires on an open connection (K67)', async (t) => {
@@ -119,7 +121,9 @@ t.test(
     });
     const token = `base64url.bearer.authorization.k8s.io.${Buffer.from('secret').toString('base64url')}`;
     const url = `wss://127.0.0.1:${target.port}/api/v1/pods?watch=1`;
-    const webSocket = new WebSocket(url, [token, 'binary.k8s.io'], { ca: target.authority });
+    // A browser adds this header by itself, for a proxy that has asked for a password.
+    const options = { ca: target.authority, headers: { authorization: 'Basic YTpi' } };
+    const webSocket = new WebSocket(url, [token, 'binary.k8s.io'], options);
     const messages = on(webSocket, 'message');
     const next = async (): Promise<string> => {
       const [message] = (await messages.next()).value as [Buffer];

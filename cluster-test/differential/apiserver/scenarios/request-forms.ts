@@ -59,6 +59,16 @@ export const REQUEST_FORM_SUITE: Suite = {
         headers: { authorization: 'Bearer alice' },
       },
     ],
+    credentials: Object.entries({
+      'Basic YTpi': /^403 .*system:anonymous/,
+      Bearer: /^403 .*system:anonymous/,
+      'Bearer\tadmin': /^403 .*system:anonymous/,
+      admin: /^403 .*system:anonymous/,
+      'Bearer wrong': /^401/,
+    }).map(([authorization, expect]) => ({
+      ...send('GET', MAP, expect),
+      headers: { authorization },
+    })),
     'media types': [
       { ...send('GET', CONFIG_MAPS, /^406/), ...as('PartialObjectMetadata') },
       { ...patch(MAP, {}, /^415/), headers: { 'content-type': 'application/Merge-Patch+json' } },
