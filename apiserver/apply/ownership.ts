@@ -165,6 +165,7 @@ export async function applyConfiguration(
   const served = await servedAs(form, live);
   const unconverted = mergeConfiguration(form.type, served, configuration);
   const merged = await form.toHub(unconverted);
+  if (kind.convertsAsKubernetes === true) await tryConversions(write, previous, { live, merged });
   const object =
     previous === undefined
       ? merged
@@ -172,7 +173,9 @@ export async function applyConfiguration(
   // k8s compares the configuration as it was sent, with its zero values, unless it converts it.
   const result = sameJson(object, merged) ? unconverted : await form.fromHub(object);
   const changes = await changesFor(write, others, await form.toHub(served), (each, apiVersion) =>
-    apiVersion === owner.apiVersion ? result : newObjectAs(each, object),
+    apiVersion === owner.apiVersion
+      ? result
+      : convertedAs(each, object, 'failed to convert new object: '),
   );
   const conflicts = isForced ? [] : conflictsOf(others, changes);
   if (conflicts.length > 0) return { kind: 'conflict', conflicts };
@@ -181,13 +184,39 @@ export async function applyConfiguration(
   return { kind: 'applied', object, entries: owners };
 }
 
-async function newObjectAs(form: VersionForm, object: JsonObject): Promise<JsonObject> {
+/** Before it compares, Kubernetes converts to every manager's version, whether it needs to or not. */
+async function tryConversions(
+  { kind, entries }: OwnedWrite,
+  previous: ManagedEntry | undefined,
+  { live, merged }: { readonly live: JsonObject; readonly merged: JsonObject },
+): Promise<void> {
+  const convert = async (object: JsonObject, apiVersion: string, what: string): Promise<void> => {
+    const form = kind.version(apiVersion);
+    if (form !== undefined) await convertedAs(form, object, what);
+  };
+  const versions = new Set(entries.map(({ apiVersion }) => apiVersion));
+  for (const each of versions) await convert(live, each, '');
+  if (previous === undefined) return;
+  const pruning = 'failed to prune fields: failed';
+  const last = `${pruning} to convert merged object to last applied version: `;
+  await convert(merged, previous.apiVersion, last);
+  for (const each of versions) {
+    const what = `${pruning} add back owned items: failed to convert merged object at version`;
+    await convert(merged, each, `${what} ${each}: `);
+  }
+}
+
+/** `prefix` is put before the message of a conversion that fails. */
+async function convertedAs(
+  form: VersionForm,
+  object: JsonObject,
+  prefix: string,
+): Promise<JsonObject> {
   try {
     return await servedAs(form, object);
   } catch (cause) {
     if (!isApiError(cause) || cause.code !== 500) throw cause;
-    const message = `failed to convert new object: ${cause.message}`;
-    throw new ApiError({ code: 500, reason: '', message, cause });
+    throw new ApiError({ code: 500, reason: '', message: prefix + cause.message, cause });
   }
 }
 

@@ -10,7 +10,10 @@ export const STORED_IN_REMOVED = 'keelson.dev/stored-in-removed-version';
 /** The audit annotation of a write to an object with such a manager: its `apiVersion`. */
 export const MANAGED_IN_REMOVED = 'keelson.dev/managed-in-removed-version';
 
-/** Kubernetes' error for reading such an object (`from`), or for such a manager (`to`). */
+/** The audit annotation of a write whose object does not fit a manager's version: that version. */
+export const MANAGED_IN_UNFIT = 'keelson.dev/managed-in-unfit-version';
+
+/** Kubernetes' error for an object (`from`) or a manager (`to`) in a removed version. */
 export function removedVersionError(direction: 'from' | 'to', apiVersion: string): ConversionError {
   return new ConversionError(
     `request to convert CR ${direction} an invalid group/version: ${apiVersion}`,

@@ -1,6 +1,7 @@
 /** Field ownership (K54): connects `apply/` to a resource's versions, schemas and strategy. */
 import { andThen, type Eventual } from '../../base/async/eventual';
 import {
+  configurationProblem,
   readManagedFields,
   visibleEntries,
   withOwners,
@@ -9,7 +10,12 @@ import {
   type Owner,
   type VersionForm,
 } from '../apply';
-import { ConversionError, MANAGED_IN_REMOVED, removedVersionError } from '../conversion';
+import {
+  ConversionError,
+  MANAGED_IN_REMOVED,
+  MANAGED_IN_UNFIT,
+  removedVersionError,
+} from '../conversion';
 import { apiVersionOf, type JsonObject, type KubernetesObject } from '../machinery/object';
 import { withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
@@ -20,7 +26,7 @@ import { findVersion } from './versions';
 /** One version of the resource, with its conversion from and to the hub. */
 export function versionForm(
   { definition, versions, typeOf }: StoreParts,
-  { signal }: WriteContext,
+  context: WriteContext,
   version: ResourceDefinition,
 ): VersionForm {
   const { conversion, builtin } = version;
@@ -35,10 +41,17 @@ export function versionForm(
   }
   // The empty object that a create is compared with is the same in every version.
   const convertTo = (to: ResourceDefinition) => (object: JsonObject) =>
-    'kind' in object ? versions.convert(object as KubernetesObject, to, signal) : object;
+    'kind' in object ? versions.convert(object as KubernetesObject, to, context.signal) : object;
+  // k8s does not prune what it converts for a manager, and then rejects what the schema lacks.
+  const checked = (object: JsonObject): JsonObject => {
+    const problem = versions.removed === 'fail' ? configurationProblem(type, object) : undefined;
+    if (problem === undefined) return object;
+    context.annotate(MANAGED_IN_UNFIT, apiVersionOf(version));
+    throw new ConversionError(problem);
+  };
   return {
     type,
-    fromHub: convertTo(version),
+    fromHub: (object) => andThen(convertTo(version)(object), checked),
     toHub: convertTo(definition),
     marshal: (object) => object,
   };
@@ -62,6 +75,7 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
       if (version === undefined) onRemovedVersion(parts, context, apiVersion);
       return version && versionForm(parts, context, version);
     },
+    convertsAsKubernetes: versions.removed === 'fail' && subresource !== 'scale',
     unowned: unownedFields[subresource],
     visible: subresource === 'scale' ? replicasIn : undefined,
     shownAs: subresource === 'scale' ? replicasFieldSet() : undefined,

@@ -1,4 +1,4 @@
-/** Warnings, findings and watches when a CRD loses a version. A scenario has the status codes. */
+/** Warnings, findings and watches when a CRD's versions change. A scenario has the status codes. */
 import t, { type Test } from 'tap';
 import type { ApiServerOptions } from '../../api-server-options';
 import type { FindingPage } from '../../control/findings/finding';
@@ -29,12 +29,13 @@ async function start(
     control: { faults: true },
   });
   const patch = (url: string, body: object) => api.patch(url, 'merge', body);
-  const apply = (version: string) => {
+  const apply = (version: string, fields = {}) => {
     const widget = {
       apiVersion: `example.com/${version}`,
       kind: 'Widget',
       metadata: { name: 'a' },
       spec: 'x',
+      ...fields,
     };
     return api.apply(`${widgets(version)}/a`, 'm', widget);
   };
@@ -96,6 +97,25 @@ t.test('a manager that was left behind is a finding', async (t) => {
   t.equal((await apply('v2')).status, 500);
   t.match(await findings(), [{ name: 'a', field: 'metadata.managedFields', remedy: /delete its/ }]);
 });
+
+for (const failAsKubernetes of [true, false]) {
+  t.test(`a field that a manager's version lacks (test server: ${failAsKubernetes})`, async (t) => {
+    const { api, patch, apply, findings } = await start(t, { failAsKubernetes });
+    const [v2, v1] = versionsOf('v2', 'v1');
+    const properties = { spec: { type: 'string' }, added: { type: 'string' } };
+    const schema = { openAPIV3Schema: { type: 'object', properties } };
+    await patch(CRD, { spec: { versions: [{ ...v2, schema }, v1] } });
+    const tried = () => patch(`${WIDGET}?dryRun=All`, { added: 'b' });
+    await api.until(async () => 'added' in (await tried()).json);
+    t.same(await findings(), [], 'an update succeeds');
+    const { status } = await apply('v2', { added: 'b' });
+    t.equal(status, failAsKubernetes ? 500 : 200);
+    const expected = [/has managedFields in example.com\/v1, whose schema.* change apiVersion/];
+    const found = (await findings()).map(({ message, remedy }) => `${message} ${remedy ?? ''}`);
+    t.equal(found.length, failAsKubernetes ? 1 : 0);
+    if (failAsKubernetes) t.match(found, expected);
+  });
+}
 
 for (const withoutCache of [false, true]) {
   t.test(`by default it warns until the object is written (cache: ${!withoutCache})`, async (t) => {

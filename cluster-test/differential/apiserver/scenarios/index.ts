@@ -3,6 +3,7 @@ import type { Suite } from '../cases/case';
 import { AGGREGATION_SUITE } from './aggregation';
 import { CONVERSION_SUITES } from './conversion';
 import { MIGRATION_SUITE } from './migration';
+import { NEW_VERSION_SUITE } from './new-version';
 import { POLICY_SUITES } from './policies';
 import { REQUEST_FORM_SUITE } from './request-forms';
 import { SELECTOR_SUITE, VERSION_SUITE } from './versions';
@@ -18,6 +19,7 @@ export const SCENARIOS: readonly Suite[] = [
   ...POLICY_SUITES,
   ...CONVERSION_SUITES,
   MIGRATION_SUITE,
+  NEW_VERSION_SUITE,
   REQUEST_FORM_SUITE,
   AGGREGATION_SUITE,
   VERSION_SUITE,
