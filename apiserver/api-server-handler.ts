@@ -70,6 +70,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     computed,
     clusterIpRanges: assembly.clusterIpRanges,
     logger,
+    scheduler: parts.scheduler,
     runBeside: parts.runBeside,
   });
   const discovery = new DiscoveryEndpoint(definitions, types.gates);
@@ -86,11 +87,12 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     forStores,
     readApiFile,
     resources: assembly.resources,
+    scheduler: parts.scheduler,
     metrics: parts.metrics,
     webhooks: parts.webhooks,
     removedVersions: options.failAsKubernetes === true ? 'fail' : 'warn',
   });
-  parts.runBeside((signal) => custom.run(signal));
+  parts.runBeside((signal) => custom.run(signal), custom.whenLoaded);
   const authenticators = [assembly.loopback, ...options.authenticators(parts)];
   const handlerParts = {
     clock,

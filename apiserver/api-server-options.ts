@@ -34,8 +34,11 @@ export interface ApiServerParts {
   readonly gates: FeatureGates;
   /** The objects of a built-in resource, through the watch cache; fails for an unknown one. */
   readonly storageOf: (resource: GroupResource) => Storage;
-  /** Runs a loop from when the storages are ready until the server closes. */
-  readonly runBeside: (loop: Loop) => void;
+  /**
+   * Runs a loop from when the storages are ready until the server closes. The controllers start, and
+   * the server becomes ready, only after `whenLoaded`.
+   */
+  readonly runBeside: (loop: Loop, whenLoaded?: Promise<void>) => void;
   readonly services: ServiceResolver;
   /** Undefined unless some containers run as local processes. */
   readonly processPods: ProcessPods | undefined;

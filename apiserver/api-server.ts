@@ -76,6 +76,12 @@ export interface ApiServer {
   close(): Promise<void>;
 }
 
+/** A loop that runs beside the server, and what the start waits for. */
+interface Beside {
+  readonly loop: Loop;
+  readonly whenLoaded: Promise<void>;
+}
+
 /** Assembles a server; nothing runs before `start`. */
 export function createApiServer(given: ApiServerOptions): ApiServer {
   const options = { ...given, clock: requestClock(given) };
@@ -89,7 +95,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
   const scheduler = new Scheduler(options.sliceClock ?? clock);
   const storages = openStorages(options, { kv, keyPrefix, definitions, metrics, types, scheduler });
-  const loops: Loop[] = [];
+  const loops: Beside[] = [];
   const parts = createParts(options, { metrics, storages, loops, types, scheduler });
   const shutdown = new Shutdown(options.clock, limits);
   const watches = new OpenWatches();
@@ -121,7 +127,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
     keptObjectsOf({ ...options, authorities }, clusterIpRanges, definitions);
   const keptObjects = keptWith();
   const toCreate = { ...options, ...forControl, steps: given.bootstrap, keptObjects, definitions };
-  const controllers = createControllers(given, { client: loopback, keptObjects, resources, types });
+  const forControllers = { client: loopback, keptObjects, resources, types, scheduler };
+  const controllers = createControllers(given, forControllers);
   return {
     handle,
     metrics,
@@ -133,7 +140,8 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
     start: async (address) => {
       background.add(storages.run(running.signal));
       await whenUsable(storages, options);
-      for (const loop of loops) background.add(loop(running.signal));
+      for (const { loop } of loops) background.add(loop(running.signal));
+      await Promise.all(loops.map(({ whenLoaded }) => whenLoaded));
       const isComplete = await bootstrap(toCreate, running.signal);
       if (!isComplete) background.add(resumeBootstrap(toCreate, running.signal));
       background.add(controllers.run(address));
@@ -205,7 +213,7 @@ function createParts(
   server: {
     readonly metrics: MetricsRegistry;
     readonly storages: Storages;
-    readonly loops: Loop[];
+    readonly loops: Beside[];
     readonly types: BuiltinTypes;
     readonly scheduler: Scheduler;
   },
@@ -228,7 +236,7 @@ function createParts(
     scheduler: server.scheduler,
     gates: server.types.gates,
     storageOf,
-    runBeside: (loop) => server.loops.push(loop),
+    runBeside: (loop, whenLoaded = Promise.resolve()) => server.loops.push({ loop, whenLoaded }),
     services,
     processPods,
     webhooks: new WebhookClient({ https, services, clock }),
@@ -247,7 +255,7 @@ function processPodsOf(workloads: ApiServerOptions['workloads']): ApiServerParts
 
 function createControllers(
   options: ApiServerOptions,
-  server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types'>,
+  server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types' | 'scheduler'>,
 ): Controllers {
   const hasFaults = options.control?.faults === true;
   const { kubernetesVersion, gates } = server.types;

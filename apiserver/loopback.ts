@@ -4,6 +4,7 @@
  * identity, so no header or socket can forge one.
  */
 import { childSignal } from '../base/async/child-signal';
+import type { Flow } from '../base/async/scheduler';
 import {
   API_SERVER_USER,
   NOT_MINE,
@@ -45,6 +46,8 @@ export interface LoopbackRequest {
    * controllers reach the objects of a CRD even if an APIService claims its group version.
    */
   readonly mayProxy?: boolean;
+  /** Whose time it uses. Without one, it is classified as a client's request is. */
+  readonly flow?: Flow | undefined;
   /** Any number of requests may share one. */
   readonly signal: AbortSignal;
 }
@@ -109,7 +112,10 @@ export class Loopback implements Authenticator {
    * or the signal aborts, and throws an `ApiError` if the watch fails.
    */
   async *watch(
-    options: Pick<LoopbackRequest, 'path' | 'query' | 'mayProxy' | 'controller' | 'signal'>,
+    options: Pick<
+      LoopbackRequest,
+      'path' | 'query' | 'mayProxy' | 'controller' | 'flow' | 'signal'
+    >,
   ): AsyncGenerator<WatchEvent, void, undefined> {
     const { signal, end } = childSignal(options.signal);
     try {
@@ -147,6 +153,7 @@ export class Loopback implements Authenticator {
       remoteAddress: 'loopback',
       readBody: () => Promise.resolve(bytes),
       signal,
+      flow: options.flow,
     };
     this.#own.set(request, options.mayProxy === true ? 'mayProxy' : 'local');
     if (this.#handle === undefined) throw new Error('Cannot send a request before connect');

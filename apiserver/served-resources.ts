@@ -210,6 +210,7 @@ export function routedResources(
   options: StoreOptions & {
     readonly computed: readonly Storage[];
     readonly clusterIpRanges: ClusterIpRanges;
+    readonly scheduler: Scheduler;
     readonly logger: Logger;
     readonly runBeside: (loop: (signal: AbortSignal) => Promise<void>) => void;
   },
@@ -222,7 +223,7 @@ export function routedResources(
     clock,
     random,
   });
-  const repair = new ClaimRepair(store, logger);
+  const repair = new ClaimRepair(store, logger, options.scheduler.background('service claims'));
   options.runBeside((signal) => repair.run(signal));
   const endpoints = storages.of({ group: '', resource: 'endpoints' });
   const claims = { store, repair, endpoints, clusterIpRanges, random, gates: options.types.gates };

@@ -3,6 +3,7 @@
  * duplicate shows even if a controller deletes it again.
  */
 import t, { type Test } from 'tap';
+import { steppingClock } from '../base/test-support/still-clock';
 import { SeededRandom } from '../base/ports/random';
 import { isLongRun } from '../base/test-support/run-size';
 import {
@@ -131,6 +132,7 @@ for (const seed of SEEDS) {
         workloads: simulatedWorkloads(),
         admissionPlugins: allPlugins,
         bootstrap: [],
+        sliceClock: steppingClock(),
         limits: { shutdownWatchSpreadMs: 0 },
         leadership: {
           run: (signal: AbortSignal, lead: (term: AbortSignal) => Promise<void>) => lead(signal),

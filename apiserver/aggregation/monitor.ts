@@ -4,6 +4,7 @@
  * `Available` condition, whichever controllers are enabled.
  */
 import { childSignal } from '../../base/async/child-signal';
+import type { Scheduler } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { WorkQueue } from '../controllers';
@@ -26,6 +27,7 @@ import {
 
 export interface MonitorOptions extends ProbeOptions {
   readonly loopback: Loopback;
+  readonly scheduler: Scheduler;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -67,6 +69,7 @@ export class ApiServiceMonitor {
     this.#options = options;
     this.#owner = owner;
     this.#queue = new WorkQueue({
+      flow: options.scheduler.background('aggregation'),
       clock: options.clock,
       logger: options.logger,
       workers: CHECKS_IN_FLIGHT_MAX,

@@ -12,7 +12,7 @@ import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import type { Revision } from '../../store/index';
-import type { GroupResource, KubernetesObject } from '../machinery/object';
+import { groupResourceName, type GroupResource, type KubernetesObject } from '../machinery/object';
 import { tooManyRequests } from '../machinery/status';
 import {
   continueExpired,
@@ -42,7 +42,7 @@ import { FreshnessGate } from './freshness';
 import { DEFAULT_CACHER_LIMITS, type CacherLimits } from './limits';
 import { ProgressRequester } from './progress-requester';
 import { Readiness } from './readiness';
-import { Reflector } from './reflector';
+import { CACHE_LEVEL, Reflector } from './reflector';
 import { leaveRevision, TokenAges } from './token-ages';
 import { WatchCache, type DecodeFailure } from './watch-cache';
 import { WatchStreams } from './watch-streams';
@@ -91,7 +91,8 @@ export class Cacher implements Storage {
       },
       changed: this.#changed.bind(this),
     };
-    this.#reflector = new Reflector({ resource, target, clock, limits, logger, faultPoint });
+    const flow = resource.scheduler.flow(CACHE_LEVEL, groupResourceName(this.resource));
+    this.#reflector = new Reflector({ resource, target, flow, clock, limits, logger, faultPoint });
     const progress = new ProgressRequester(() => this.#reflector.requestProgress());
     this.#freshness = new FreshnessGate({ cache: this.#cache, progress, clock, limits });
     const parts = { resource, cache: this.#cache, freshness: this.#freshness, clock, limits };
@@ -287,7 +288,7 @@ export class Cacher implements Storage {
     return list;
   }
 
-  #changed(processed: ReturnType<WatchCache['process']>, revision: Revision): void {
+  #changed(processed: ReturnType<WatchCache['process']>, revision: Revision): number {
     const { metrics } = this.#storage.parts;
     const labels = [this.resource.resource];
     const delivered = this.#streams.dispatch(processed);
@@ -298,6 +299,7 @@ export class Cacher implements Storage {
     metrics?.objects.set([this.resource.group, ...labels], this.#cache.size);
     metrics?.cacheRevision.set(labels, this.#cache.revision);
     metrics?.historyCapacity.set(labels, this.#cache.history.capacity);
+    return delivered;
   }
 
   #countList(index: string, fetched: number, returned: number): void {

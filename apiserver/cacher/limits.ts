@@ -35,7 +35,7 @@ export interface CacherLimits {
   readonly staleAfterMs: number;
   /** Interval between retries of undecodable values, whose encryption key may be back (K81). */
   readonly decodeAgainMs: number;
-  /** Pairs read at a time when the cache is filled. */
+  /** Pairs read at a time when the cache is filled. The store's client decodes them in one step. */
   readonly listPageSize: number;
   /** Backoff after store failures: doubles from the minimum to the maximum. */
   readonly retryMsMin: number;
@@ -62,7 +62,7 @@ export const DEFAULT_CACHER_LIMITS: CacherLimits = {
   idleProgressMs: 10_000,
   staleAfterMs: 20_000,
   decodeAgainMs: 5_000,
-  listPageSize: 10_000,
+  listPageSize: 500,
   retryMsMin: 50,
   retryMsMax: 2_000,
 };

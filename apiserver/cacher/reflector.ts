@@ -3,15 +3,25 @@
  * The store's watch survives leader and replica changes by itself. If it ends anyway, the reflector
  * resumes from the last known revision. It relists if that revision is compacted or the watch
  * stalls, and the cache is not ready in the meantime (K21).
+ *
+ * Lists and bursts run in slices. A pause falls only between two revisions, so a reader always sees
+ * a state that the store has had.
  */
 import { isAborted } from '../../base/async/is-aborted';
+import type { Flow, Level } from '../../base/async/scheduler';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { InvariantError } from '../../base/assert';
 import { hasCode } from '../../base/error';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import { keyAfter } from '../../base/encoding/bytes';
 import type { Logger } from '../../base/ports/logger';
-import { storeError, type KvWatch, type ListResult, type Revision } from '../../store/index';
+import {
+  storeError,
+  type KvWatch,
+  type ListResult,
+  type Revision,
+  type WatchEvent,
+} from '../../store/index';
 import { groupResourceName } from '../machinery/object';
 import { revisionAfter, type KvResource } from '../storage/index';
 import type { CacherLimits } from './limits';
@@ -25,9 +35,21 @@ export interface ReflectorTarget {
   filled(): void;
   /** The cache must be reloaded, so its watchers must restart. */
   lost(): void;
-  /** Changes to send to watchers. `revision` is known completely once this returns. */
-  changed(processed: Processed, revision: Revision): void;
+  /** Sends changes to watchers, and counts the deliveries. `revision` is then known completely. */
+  changed(processed: Processed, revision: Revision): number;
 }
+
+/** Above any client's share: consistent reads, admission and authorization wait for the caches. */
+export const CACHE_LEVEL: Level = { name: 'watch-caches', weight: 200 };
+
+/**
+ * How much a cache applies before it waits for its turn, in bytes to decode: about a millisecond.
+ * A single write thus reaches the cache at once, before its client can send the next request.
+ */
+const UNPAUSED_BYTES_MAX = 128 * 1024;
+/** The other work, as the bytes that take as long to decode. */
+const EVENT_BYTES = 2 * 1024;
+const DELIVERY_BYTES = 128;
 
 const WHOLE = { namespace: undefined, name: undefined };
 
@@ -35,6 +57,7 @@ const WHOLE = { namespace: undefined, name: undefined };
 export interface ReflectorOptions {
   readonly resource: KvResource;
   readonly target: ReflectorTarget;
+  readonly flow: Flow;
   readonly clock: Clock;
   readonly limits: CacherLimits;
   readonly logger: Logger;
@@ -49,6 +72,7 @@ export class Reflector {
   #stopWatchdog: Cancel | undefined;
   #mustList = true;
   #isStale = false;
+  #unpausedBytes = 0;
 
   constructor(options: ReflectorOptions) {
     this.#options = options;
@@ -136,7 +160,7 @@ export class Reflector {
 
   /** Reads the whole resource at one revision, page by page. */
   async #list(signal: AbortSignal): Promise<void> {
-    const { resource, target, limits } = this.#options;
+    const { resource, target, limits, flow } = this.#options;
     const range = resource.keys.rangeOf(WHOLE);
     let { start } = range;
     let revision: Revision | undefined;
@@ -147,7 +171,7 @@ export class Reflector {
         { limit: limits.listPageSize, signal, ...(revision === undefined ? {} : { revision }) },
       );
       revision ??= page.revision;
-      for (const pair of page.keyValues) target.cache.addListed(pair);
+      await flow.each(page.keyValues, (pair) => target.cache.addListed(pair), signal);
       const last = page.keyValues.at(-1);
       if (!page.more || last === undefined) break;
       start = keyAfter(last.key);
@@ -156,7 +180,7 @@ export class Reflector {
   }
 
   async #follow(signal: AbortSignal, onProgress: () => void): Promise<void> {
-    const { resource, target, faultPoint, clock, limits } = this.#options;
+    const { resource, target, faultPoint, flow, clock, limits } = this.#options;
     const startRevision = revisionAfter(target.cache.revision);
     const watch = resource.kv.watch(resource.keys.rangeOf(WHOLE), { startRevision, signal });
     this.#watch = watch;
@@ -172,7 +196,12 @@ export class Reflector {
         // A progress notification with revision 0 carries no information (K7).
         if (batch.revision === 0) continue;
         const events = batch.kind === 'events' ? batch.events : [];
-        target.changed(target.cache.process(events), batch.revision);
+        for (const part of byRevision(events, batch.revision)) {
+          this.#apply(part);
+          if (this.#unpausedBytes < UNPAUSED_BYTES_MAX) continue;
+          this.#unpausedBytes = 0;
+          await flow.turn(signal);
+        }
       }
     } finally {
       stopTrying();
@@ -180,6 +209,31 @@ export class Reflector {
       watch.close();
     }
   }
+
+  #apply({ events, revision }: Part): void {
+    const { target } = this.#options;
+    const delivered = target.changed(target.cache.process(events), revision);
+    this.#unpausedBytes += delivered * DELIVERY_BYTES;
+    for (const { keyValue } of events) this.#unpausedBytes += EVENT_BYTES + keyValue.value.length;
+  }
+}
+
+/** The events of one revision, and the revision up to which nothing else has changed. */
+interface Part {
+  readonly events: readonly WatchEvent[];
+  readonly revision: Revision;
+}
+
+/** Splits a batch. The last part has the batch's revision, and no events if the batch has none. */
+function* byRevision(events: readonly WatchEvent[], last: Revision): Generator<Part> {
+  let start = 0;
+  for (const [i, { keyValue }] of events.entries()) {
+    const next = events[i + 1];
+    if (next === undefined || next.keyValue.modRevision === keyValue.modRevision) continue;
+    yield { events: events.slice(start, i + 1), revision: keyValue.modRevision };
+    start = i + 1;
+  }
+  yield { events: events.slice(start), revision: last };
 }
 
 /** Runs a function periodically until cancelled. */

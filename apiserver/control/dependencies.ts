@@ -1,4 +1,5 @@
 /** The parts of an API server that the control routes work on. */
+import type { Scheduler } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import type { Kv } from '../../store/index';
 import type { ResourceTable } from '../controllers';
@@ -10,6 +11,7 @@ import type { ServiceResolver, WebhookClient } from '../webhook';
 /** Given to `Control` by `createApiServer`. */
 export interface ControlDependencies {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly limits: ApiServerLimits;
   readonly kv: Kv;
   readonly keyPrefix: string;

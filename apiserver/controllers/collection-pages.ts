@@ -1,12 +1,7 @@
 /** Reads or deletes a collection of any size in bounded memory. */
-import { objectsAt, textAt } from '../machinery/fields';
 import type { KubernetesObject } from '../machinery/object';
-import { atNewestRevision, decodeContinueToken } from '../storage';
 import type { Client } from './framework';
 import { UNCONVERTED } from './resource-table';
-
-/** An object can have 1.5 MiB. The registry deletes this many at once. */
-const PAGE_SIZE = 64;
 
 type TakePage = (objects: readonly KubernetesObject[]) => Promise<void> | void;
 
@@ -33,21 +28,10 @@ export function deleteInPages(
   return inPages(client, { method: 'DELETE', path, query }, () => undefined);
 }
 
-/**
- * Each page is read from the newest state (K13), since a full store compacts every second. That
- * also waits for the watch cache, which would lose its watch if it fell far behind the deletes.
- */
 async function inPages(
   client: Client,
   request: Parameters<Client['send']>[0],
   take: TakePage,
 ): Promise<void> {
-  for (let token = ''; ;) {
-    const query = { ...request.query, limit: String(PAGE_SIZE), continue: token };
-    const page = await client.send({ ...request, query, isMetadataOnly: true });
-    await take(objectsAt(page, 'items') as KubernetesObject[]);
-    const next = textAt(page, 'metadata', 'continue');
-    if (next === '') return;
-    token = atNewestRevision(decodeContinueToken(next));
-  }
+  for await (const page of client.pages({ ...request, isMetadataOnly: true })) await take(page);
 }

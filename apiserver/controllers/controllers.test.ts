@@ -1,5 +1,7 @@
 /** The controllers, tested through the API with a manual clock (K72, K73, K87). */
 import t from 'tap';
+import { Scheduler } from '../../base/async/scheduler';
+import { STILL_CLOCK } from '../../base/test-support/still-clock';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import { readApiFile } from '../../base/node';
@@ -18,6 +20,7 @@ const PODS = '/api/v1/namespaces/default/pods';
 const NAMESPACES = '/api/v1/namespaces';
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const ROLES = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
+const scheduler = new Scheduler(STILL_CLOCK);
 
 /** A server with all controllers. */
 function startControllers(
@@ -221,7 +224,7 @@ t.test('resources that are added later are garbage collected too (K87)', async (
   const controllers = new Controllers({
     ...{ client, resources, clock: api.clock, logger: nullLogger, keptObjects: [] },
     ...{ types: builtinTypes(), realClock: api.clock, random: new SeededRandom('late') },
-    ...{ name: 'late', uid: '1', names: ['garbage-collection'] },
+    ...{ name: 'late', uid: '1', names: ['garbage-collection'], scheduler },
   });
   const running = controllers.run();
   const owner = { name: 'absent', uid: 'x' };
@@ -387,7 +390,7 @@ t.test('a CRD keeps its finalizer while its objects are unreachable (K89)', asyn
   const controllers = new Controllers({
     ...{ client, resources: new ResourceTable(builtins()), clock: api.clock, logger: nullLogger },
     ...{ types: builtinTypes(), realClock: api.clock, random: new SeededRandom('blind') },
-    ...{ name: 'blind', uid: '1', names: ['definition-removal'], keptObjects: [] },
+    ...{ name: 'blind', uid: '1', scheduler, names: ['definition-removal'], keptObjects: [] },
     leadership: { run: (signal, lead) => lead(signal) },
   });
   controllers.run();

@@ -4,6 +4,7 @@
  * store, and run on one API server at a time. Each leadership term starts from the stored state.
  */
 import { childSignal } from '../../base/async/child-signal';
+import type { Level, Scheduler } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
@@ -20,7 +21,6 @@ import { disruptionBudgets } from './disruption/disruption-budgets';
 import { Election } from './election';
 import {
   Activity,
-  Pacer,
   runTerm,
   type Controller,
   type ControllerContext,
@@ -73,6 +73,9 @@ export type ControllerName = keyof typeof CONTROLLERS;
 /** The names of all controllers, which run by default. */
 export const CONTROLLER_NAMES = Object.keys(CONTROLLERS) as readonly ControllerName[];
 
+/** The Lease is renewed in a level of its own, so it waits behind no controller and no client. */
+const ELECTION_LEVEL: Level = { name: 'controller-election', weight: 100 };
+
 /** Decides when an API server runs the controllers. */
 export interface Leadership {
   /** Calls `lead` once per term, with a signal that ends the term, until `signal` aborts. */
@@ -92,7 +95,8 @@ export interface ControllersOptions extends BuiltinParts {
   readonly names: readonly ControllerName[];
   /** The simulated controllers that run too, by name. */
   readonly simulated?: ReadonlyMap<string, ControllerFactory> | undefined;
-  /** For the election and for yielding, where `clock` is the cluster's time. */
+  readonly scheduler: Scheduler;
+  /** For the election and for retries, where `clock` is the cluster's time. */
   readonly realClock: Clock;
   readonly random: Random;
   /** An election through a Lease by default. */
@@ -112,7 +116,7 @@ export class Controllers {
   constructor(options: ControllersOptions) {
     this.#options = options;
     this.#keptObjects = options.keptObjects;
-    this.#activity = new Activity(options.realClock);
+    this.#activity = new Activity(options.realClock, options.scheduler);
   }
 
   /**
@@ -123,7 +127,9 @@ export class Controllers {
     const options = this.#options;
     if (options.names.length + (options.simulated?.size ?? 0) === 0) return Promise.resolve();
     const endpoints = address === undefined ? [] : kubernetesEndpoints(address);
-    const election = options.leadership ?? new Election({ ...options, clock: options.realClock });
+    const flow = options.scheduler.flow(ELECTION_LEVEL, '');
+    const election =
+      options.leadership ?? new Election({ ...options, flow, clock: options.realClock });
     this.#running = election.run(this.#end.signal, async (term) => {
       let kept: readonly KeptObject[];
       do {
@@ -160,13 +166,12 @@ export class Controllers {
 
   async #lead(kept: readonly KeptObject[], signal: AbortSignal): Promise<void> {
     const options = { ...this.#options, keptObjects: kept };
-    const { client: loopback, simulated, realClock } = options;
+    const { client: loopback, simulated } = options;
     const factories = new Map(simulated);
     for (const name of options.names) {
       const create: BuiltinController = CONTROLLERS[name];
       factories.set(name, (context) => create(context, options));
     }
-    const pacer = simulated && new Pacer(realClock);
-    await runTerm(factories, { ...options, loopback, pacer, activity: this.#activity }, signal);
+    await runTerm(factories, { ...options, loopback, activity: this.#activity }, signal);
   }
 }

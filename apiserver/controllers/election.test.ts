@@ -1,5 +1,7 @@
 /** The controller election over a slow or failing store. */
 import t from 'tap';
+import { Scheduler } from '../../base/async/scheduler';
+import { STILL_CLOCK } from '../../base/test-support/still-clock';
 import { delay } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
@@ -27,7 +29,8 @@ class World {
       if (message.startsWith('lost')) this.events.push(`${name} warns`);
     };
     const logger = { ...nullLogger, warn };
-    const election = new Election({ client, clock: this.clock, logger, name, uid: '1' });
+    const flow = new Scheduler(STILL_CLOCK).background('election');
+    const election = new Election({ client, flow, clock: this.clock, logger, name, uid: '1' });
     void election.run(new AbortController().signal, async (term) => {
       this.events.push(`${name} leads`);
       await new Promise((resolve) => term.addEventListener('abort', resolve));

@@ -21,9 +21,10 @@
  * accepts writes again, since the holder could not renew it either.
  */
 import { childSignal } from '../../base/async/child-signal';
+import type { Flow } from '../../base/async/scheduler';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
-import type { Loopback } from '../loopback';
+import type { Loopback, LoopbackRequest } from '../loopback';
 import { isJsonObject } from '../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
@@ -33,6 +34,7 @@ import { isQuotaAlarm } from '../registry';
 /** Dependencies of the election, and this server's identity in it. */
 export interface ElectionOptions {
   readonly client: Pick<Loopback, 'send'>;
+  readonly flow: Flow;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The server's name. After a restart, it takes over its own earlier Lease immediately. */
@@ -155,7 +157,7 @@ export class Election {
   async #create(signal: AbortSignal): Promise<KubernetesObject> {
     const body = { metadata: { name: LEASE_NAME }, spec: this.#newSpec(0) };
     const options = { method: 'POST', path: LEASES, body, signal };
-    return this.#claim(body, this.#options.client.send(options));
+    return this.#claim(body, this.#send(options));
   }
 
   /** The Lease that `write` stores. In a full store, the claim itself, due for renewal. */
@@ -191,7 +193,7 @@ export class Election {
     try {
       const path = `${LEASES}/${LEASE_NAME}`;
       const options = { method: 'GET', path, query, signal };
-      return (await this.#options.client.send(options)) as KubernetesObject;
+      return (await this.#send(options)) as KubernetesObject;
     } catch (error) {
       if (isApiError(error, 'NotFound')) return undefined;
       throw error;
@@ -220,7 +222,7 @@ export class Election {
     const path = `${LEASES}/${LEASE_NAME}`;
     const options = { method: 'PUT', path, body: { ...lease, spec }, signal };
     try {
-      const written = (await this.#options.client.send(options)) as KubernetesObject;
+      const written = (await this.#send(options)) as KubernetesObject;
       this.#wasFull = false;
       return written;
     } catch (error) {
@@ -247,6 +249,10 @@ export class Election {
       cancel();
       this.#own = undefined;
     }
+  }
+
+  #send(request: LoopbackRequest): Promise<Json> {
+    return this.#options.client.send({ ...request, flow: this.#options.flow });
   }
 
   #now(): string {

@@ -40,7 +40,7 @@ export function quotaUsage(context: ControllerContext): Controller {
       changed: recount,
       deleted: recount,
       // Deletions may have been missed while no watch was running.
-      listed: () => quotas.all().forEach((quota) => queue.add(keyOf(quota))),
+      listed: () => quotas.keys().forEach((key) => queue.add(key)),
     },
     workers: 5,
     async reconcile(key) {
@@ -72,14 +72,15 @@ async function usedBy(context: ControllerContext, quota: ResourceQuota): Promise
   const used = new Map(limited.map((name) => [name, pieces(0)]));
   for (const resource of resources.all()) {
     if (!users.has(groupResourceName(resource)) || !resource.isNamespaced) continue;
-    const items = await client.items(
-      collectionPath(resource, quota.metadata.namespace),
-      UNCONVERTED,
-    );
-    const usages = items
-      .filter((object) => isInScope(quota, resource, object))
-      .map((object) => usageOf(resource, object, clock.wallMs()));
-    for (const [name, amount] of sumOf(usages)) if (used.has(name)) used.set(name, amount);
+    const path = collectionPath(resource, quota.metadata.namespace);
+    let sum: Amounts = new Map();
+    for await (const page of client.pages({ method: 'GET', path, query: UNCONVERTED })) {
+      const usages = page
+        .filter((object) => isInScope(quota, resource, object))
+        .map((object) => usageOf(resource, object, clock.wallMs()));
+      sum = sumOf([sum, ...usages]);
+    }
+    for (const [name, amount] of sum) if (used.has(name)) used.set(name, amount);
   }
   return used;
 }

@@ -94,12 +94,13 @@ export function objectPath(
 }
 
 /** The group of an `apiVersion`: empty for `v1`. */
-function groupOf(apiVersion: string): string {
+export function groupOf(apiVersion: string): string {
   const slash = apiVersion.indexOf('/');
   return slash === -1 ? '' : apiVersion.slice(0, slash);
 }
 
-function kindKey(group: string, kind: string): string {
+/** Names a kind in all its versions. */
+export function kindKey(group: string, kind: string): string {
   return `${group}/${kind}`;
 }
 

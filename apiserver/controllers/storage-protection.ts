@@ -77,10 +77,10 @@ async function findUser(client: Client, object: StoredObject): Promise<StoredObj
   const { name, namespace } = object.metadata;
   if (object.kind === VOLUMES.kind) return findVolumeUser(client, object as PersistentVolume);
   if (object.kind === CLAIMS.kind) {
-    return (await client.list(PODS, { namespace })).find((pod) => mountsClaim(pod, object));
+    return (await client.list(PODS, { namespace }, (pod) => mountsClaim(pod, object)))[0];
   }
-  const candidates = [...(await client.list(VOLUMES)), ...(await client.list(CLAIMS))];
-  return candidates.find((each) => attributesClassesOf(each).includes(name));
+  const isUser = (each: StoredObject): boolean => attributesClassesOf(each).includes(name);
+  return (await client.list(VOLUMES, {}, isUser))[0] ?? (await client.list(CLAIMS, {}, isUser))[0];
 }
 
 /** The phase alone is not enough: there may be no volume controller to set it to Released. */

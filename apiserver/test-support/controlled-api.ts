@@ -3,6 +3,7 @@ import { RealClock } from '../../base/node';
 import type { Cancel } from '../../base/ports/clock';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { steppingClock } from '../../base/test-support/still-clock';
 import type { ApiServerOptions } from '../api-server';
 import { Client, CONTROLLER_NAMES, EVENTS, type Event, type Ref } from '../controllers';
 import { Loopback } from '../loopback';
@@ -59,6 +60,7 @@ export async function startControlledApi(
   };
   const api = await startTestApi(t, {
     clock,
+    sliceClock: steppingClock(),
     logger,
     controllers: CONTROLLER_NAMES,
     leadership: { run: (signal, lead) => lead(signal) },

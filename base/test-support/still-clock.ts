@@ -1,4 +1,4 @@
-/** The clock of a `Scheduler` in tests that move time by hand. */
+/** The clocks of a `Scheduler` in tests that move time by hand. */
 import { clearImmediate, setImmediate } from 'node:timers';
 import type { SliceClock } from '../async/scheduler';
 
@@ -10,3 +10,9 @@ export const STILL_CLOCK: SliceClock = {
     return () => clearImmediate(immediate);
   },
 };
+
+/** Each reading takes `stepMs`, so work is paused as often as on a slow machine, yet reproducibly. */
+export function steppingClock(stepMs = 0.05): SliceClock {
+  let readings = 0;
+  return { ...STILL_CLOCK, monotonicMs: () => readings++ * stepMs };
+}

@@ -1,5 +1,6 @@
 /** The MVCC store of an in-memory server, with bulk access that bypasses the API. */
 import type { WhenPopulated } from '../../apiserver/controllers';
+import type { Flow } from '../../base/async/scheduler';
 import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
@@ -21,6 +22,8 @@ export class MemoryStore {
   readonly kv: TxnKv;
   /** Rejects on a fatal error, and never resolves. */
   readonly failed: Promise<never>;
+  /** Whose time compaction uses, once the server exists. The engine itself never waits. */
+  flow: Flow | undefined;
   readonly #engine: MemoryEngine;
   readonly #local: LocalStore;
 
@@ -32,6 +35,7 @@ export class MemoryStore {
     const engine = original === undefined ? new MemoryEngine() : await original.#forkEngine();
     let fail: (error: unknown) => void = () => undefined;
     const failed = new Promise<never>((_, reject) => (fail = reject));
+    let store: MemoryStore | undefined = undefined;
     const local = await openLocalStore({
       engine,
       clock: context.clock,
@@ -40,9 +44,11 @@ export class MemoryStore {
       logger: context.logger,
       historyKeptMs: HISTORY_KEPT_MS,
       historyKeptRevisionsMin: REVISIONS_KEPT,
+      maintenanceTurn: () => store?.flow?.turn(),
       fail,
     });
-    return new MemoryStore(engine, local, failed);
+    store = new MemoryStore(engine, local, failed);
+    return store;
   }
 
   private constructor(engine: MemoryEngine, local: LocalStore, failed: Promise<never>) {
@@ -106,7 +112,7 @@ export class MemoryStore {
     const range = { start, end: prefixRangeEnd(start) };
     const found = await this.kv.list(range, { limit: 1, keysOnly: true, serializable: true });
     if (found.keyValues.length > 0) return;
-    onEmpty();
+    await onEmpty();
     const startRevision = (found.revision + 1) as Revision;
     try {
       for await (const batch of this.kv.watch(range, { startRevision, signal })) {

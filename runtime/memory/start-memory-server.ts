@@ -151,6 +151,7 @@ async function assemble(
   defer(() => podRuntime?.close());
   let controls: Controls | undefined;
   const routes = (parts: ControlParts): readonly ControlRoute[] => {
+    store.flow = parts.scheduler.background('compaction');
     const operations = new Operations({ ...parts, idle: (signal) => api.idle(signal) });
     const random = context.random.fork('snapshots');
     const hasWorkloads = (options.workloads ?? false) !== false;

@@ -52,6 +52,8 @@ export interface AssemblyOptions {
   readonly watchProgressMs?: number;
   /** Interval between checkpoints of long leases (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
+  /** Awaited before each slice of compaction, by a store that shares its thread with a server. */
+  readonly maintenanceTurn?: (() => Promise<void> | undefined) | undefined;
   /** By default every format is accepted. */
   readonly formatGate?: FormatGate;
   readonly sessionsMax?: number | undefined;
@@ -151,7 +153,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const scheduler = new Scheduler({ clock, random: options.random.fork('maintenance'), fail });
   attach(options, { proposals, reads, restart, feed, leases, scheduler });
   const compactor = compactorOf(options, store);
-  scheduler.add(stateJobs(state));
+  scheduler.add(stateJobs(state, options.maintenanceTurn));
   return {
     store,
     scheduler,

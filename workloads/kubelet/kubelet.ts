@@ -81,7 +81,7 @@ class Kubelet {
       ...this.#references.watches,
       ...this.#volumes.watches,
       ...(processes?.watches ?? []),
-      watch(CONFIG_MAPS, (each) => (keyOf(each) === RULES_KEY ? this.#pods.all().map(keyOf) : [])),
+      watch(CONFIG_MAPS, (each) => (keyOf(each) === RULES_KEY ? this.#pods.keys() : [])),
       watchChanges(NODES, (previous, current) =>
         current !== undefined && isWorking(current) && !isWorking(previous)
           ? this.#pods.onNode(current.metadata.name).map(keyOf)

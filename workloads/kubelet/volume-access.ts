@@ -90,7 +90,7 @@ export function volumeAccess(context: SimulationContext): VolumeAccess {
       watch(VOLUMES, ({ spec: { claimRef } }) =>
         usersOf(keyIn(claimRef?.namespace, claimRef?.name ?? '')).map(keyOf),
       ),
-      watch(CSI_DRIVERS, () => pods.all().map(keyOf)),
+      watch(CSI_DRIVERS, () => pods.keys()),
       watch(PODS, (pod) => exclusiveClaims(pod).flatMap(usersOf).map(keyOf)),
     ],
   };

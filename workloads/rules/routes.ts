@@ -41,9 +41,13 @@ export function ruleRoutes(loopback: Loopback): readonly ControlRoute[] {
       status: 201,
       handle: async (request): Promise<AddedPodRule> => {
         const spec = parsePodRule(request.body);
-        const [rule, pods] = [new PodRules([spec]), await clientOf(request).list(PODS)];
-        const matchedPods = pods.filter((pod) => !isPodTerminal(pod) && rule.matches(pod)).length;
-        return { ...(await store.add(clientOf(request), spec)), matchedPods };
+        const [rule, client] = [new PodRules([spec]), clientOf(request)];
+        const matched = await client.list(
+          PODS,
+          {},
+          (pod) => !isPodTerminal(pod) && rule.matches(pod),
+        );
+        return { ...(await store.add(client, spec)), matchedPods: matched.length };
       },
     },
     {

@@ -50,7 +50,7 @@ export function attachDetachController(context: SimulationContext): Controller {
       watch(VOLUMES, attachments.aliasesOf),
       watch(PODS, volumesOf),
       watch(CLAIMS, ({ spec }) => (spec.volumeName === undefined ? [] : [spec.volumeName])),
-      watch(CSI_DRIVERS, () => volumes.all().map(keyOf)),
+      watch(CSI_DRIVERS, () => volumes.keys()),
       watch(NODES, ({ metadata: { name } }) => [
         ...pods.onNode(name).flatMap(volumesOf),
         ...stored.onNode(name).map(volumeNameOf),

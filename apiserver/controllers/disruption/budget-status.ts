@@ -1,4 +1,5 @@
 /** Computes the status of a PodDisruptionBudget as Kubernetes' disruption controller does. Pure. */
+import type { Work } from '../../../base/async/scheduler';
 import { numberAt, objectAt, objectsAt, textAt, valueAt } from '../../machinery/fields';
 import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import { formatTime, parseTime } from '../../machinery/time';
@@ -22,13 +23,14 @@ export function needsScale(budget: KubernetesObject): boolean {
 }
 
 /** Returns the status that the budget should have. */
-export function budgetStatus(budget: KubernetesObject, observed: Observation): JsonObject {
+export function* budgetStatus(budget: KubernetesObject, observed: Observation): Work<JsonObject> {
   const { pods, nowMs } = observed;
   const hasLimit = needsScale(budget) || valueAt(budget, 'spec', 'minAvailable') !== undefined;
   const expectedPods = hasLimit ? observed.expectedPods : 0;
   const disrupted = new Map<string, string>();
   let currentHealthy = 0;
   for (const pod of pods) {
+    yield;
     const { name, deletionTimestamp } = pod.metadata;
     if (deletionTimestamp !== undefined) continue;
     const evictedAt = textAt(budget, 'status', 'disruptedPods', name);

@@ -31,7 +31,7 @@ const RECHECK_MS_MAX = 2 * 60_000;
 
 /** The `disruption-budgets` controller. */
 export function disruptionBudgets(context: ControllerContext): Controller {
-  const { client, clock, resources, queue } = context;
+  const { client, clock, resources, queue, flow, signal } = context;
   const budgets = context.lister(BUDGETS);
   const allPods = context.lister(PODS);
   /** The uids of the workloads behind a status. Unknown during a reconcile or after a failure. */
@@ -58,7 +58,7 @@ export function disruptionBudgets(context: ControllerContext): Controller {
       concerns: (each) => SCALED.has(groupResourceName(each)) || each.custom !== undefined,
       changed: workloadChanged,
       deleted: workloadChanged,
-      listed: () => budgets.all().forEach((budget) => queue.add(keyOf(budget))),
+      listed: () => budgets.keys().forEach((key) => queue.add(key)),
     },
     workers: 2,
     async reconcile(key) {
@@ -67,16 +67,19 @@ export function disruptionBudgets(context: ControllerContext): Controller {
       if (budget === undefined) return undefined;
       const { namespace = '' } = budget.metadata;
       const matches = selectorMatcher(budget.spec.selector);
-      const pods = allPods
-        .inNamespace(namespace)
-        .filter(({ metadata }) => matches(metadata.labels));
+      const pods: Pod[] = [];
+      const select = (pod: Pod): unknown => matches(pod.metadata.labels) && pods.push(pod);
+      await flow.each(allPods.inNamespace(namespace), select, signal);
       const scale: ExpectedScale = needsScale(budget)
-        ? await expectedScale(pods, { client, resources, namespace })
+        ? await expectedScale(pods, { client, resources, flow, namespace })
         : { kind: 'found', replicas: pods.length, uids: [] };
       const nowMs = clock.wallMs();
       const status =
         scale.kind === 'found'
-          ? budgetStatus(budget, { pods, expectedPods: scale.replicas, nowMs })
+          ? await flow.run(
+              budgetStatus(budget, { pods, expectedPods: scale.replicas, nowMs }),
+              signal,
+            )
           : failedStatus(budget, scale.message, nowMs);
       if (scale.kind === 'found') workloads.set(key, scale.uids);
       if (!sameJson(status, budget.status)) {

@@ -15,19 +15,20 @@ export type ExpectedScale =
   | { readonly kind: 'found'; readonly replicas: number; readonly uids: readonly string[] }
   | { readonly kind: 'failed'; readonly message: string };
 
-interface Lookup extends Pick<ControllerContext, 'client' | 'resources'> {
+interface Lookup extends Pick<ControllerContext, 'client' | 'resources' | 'flow'> {
   readonly namespace: string;
 }
 
 /** Counts each workload once. Pods without a controller add nothing. */
 export async function expectedScale(pods: readonly Pod[], lookup: Lookup): Promise<ExpectedScale> {
-  const visited = new Set<string>();
+  const visited = new Map<string, { readonly owner: OwnerReference; readonly pod: Pod }>();
+  await lookup.flow.each(pods, (pod) => {
+    const owner = controllerOf(pod);
+    if (owner !== undefined && !visited.has(owner.uid)) visited.set(owner.uid, { owner, pod });
+  });
   const counted = new Set<string>();
   let replicas = 0;
-  for (const pod of pods) {
-    const owner = controllerOf(pod);
-    if (owner === undefined || visited.has(owner.uid)) continue;
-    visited.add(owner.uid);
+  for (const { owner, pod } of visited.values()) {
     const workload = await workloadOf(owner, lookup);
     if (counted.has(workload.uid)) continue;
     counted.add(workload.uid);
@@ -38,7 +39,7 @@ export async function expectedScale(pods: readonly Pod[], lookup: Lookup): Promi
     }
     replicas += numberAt(scale, 'spec', 'replicas') ?? 0;
   }
-  return { kind: 'found', replicas, uids: [...visited, ...counted] };
+  return { kind: 'found', replicas, uids: [...visited.keys(), ...counted] };
 }
 
 /** During a rollout a Deployment has several ReplicaSets; its own replicas are what counts. */

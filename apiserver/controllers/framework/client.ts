@@ -6,6 +6,7 @@ import type { LoopbackRequest, PatchType } from '../../loopback';
 import { objectsAt, textAt } from '../../machinery/fields';
 import type { Json, KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
+import { atNewestRevision, decodeContinueToken } from '../../storage';
 import { collectionPath, objectPath } from '../resource-table';
 import type { DeleteOptions, Pod } from './generated/objects';
 import type { Informer } from './informer';
@@ -30,6 +31,9 @@ export interface PatchTarget {
   /** Of an apply. */
   readonly fieldManager?: string;
 }
+
+/** A page is parsed in one step, and an object can have 1.5 MiB. The registry deletes this many at once. */
+const PAGE_SIZE = 64;
 
 /** Reads and writes objects through the API. */
 export class Client {
@@ -63,15 +67,30 @@ export class Client {
     }
   }
 
-  /** Reads the items of the collection at a URL path consistently. */
+  /**
+   * Lists or deletes a collection by pages. Each is read from the newest state (K13), since a full
+   * store compacts every second. That also waits for the watch cache, which would lose its watch if
+   * it fell far behind the deletes. An object that exists throughout is in exactly one page.
+   */
+  async *pages(request: ClientRequest): AsyncGenerator<readonly KubernetesObject[]> {
+    for (let token = ''; ;) {
+      const query = { ...request.query, limit: String(PAGE_SIZE), continue: token };
+      const page = await this.send({ ...request, query });
+      yield objectsAt(page, 'items') as KubernetesObject[];
+      const next = textAt(page, 'metadata', 'continue');
+      if (next === '') return;
+      token = atNewestRevision(decodeContinueToken(next));
+    }
+  }
+
+  /** Reads the items of the collection at a URL path, as `pages` does. */
   async items(
     path: string,
     query: ClientRequest['query'] = {},
   ): Promise<readonly KubernetesObject[]> {
-    return objectsAt(
-      await this.send({ method: 'GET', path, query }),
-      'items',
-    ) as KubernetesObject[];
+    const items: KubernetesObject[] = [];
+    for await (const page of this.pages({ method: 'GET', path, query })) items.push(...page);
+    return items;
   }
 
   /** Reads an object consistently; undefined if there is none. */
@@ -80,11 +99,19 @@ export class Client {
     return object && asStored(kind, object);
   }
 
-  /** Lists objects consistently. */
-  async list<T extends StoredObject>(kind: Kind<T>, filter: ListFilter = {}): Promise<T[]> {
+  /** Lists objects, as `pages` does. With `isWanted`, it keeps only those that pass. */
+  async list<T extends StoredObject>(
+    kind: Kind<T>,
+    filter: ListFilter = {},
+    isWanted: (object: T) => boolean = () => true,
+  ): Promise<T[]> {
     const { namespace, ...query } = filter;
-    const items = await this.items(collectionPath(kind, namespace), query);
-    return items.map((item) => asStored(kind, item));
+    const objects: T[] = [];
+    const path = collectionPath(kind, namespace);
+    for await (const page of this.pages({ method: 'GET', path, query })) {
+      objects.push(...page.map((item) => asStored(kind, item)).filter(isWanted));
+    }
+    return objects;
   }
 
   create<T extends StoredObject>(kind: Kind<T>, draft: Draft<T>): Promise<T> {

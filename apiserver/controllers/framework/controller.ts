@@ -2,6 +2,7 @@
  * What a controller declares and what it is given (k8s: controller-runtime's builder). A controller
  * is a function of its context. It is called once per leadership term, so its state ends with that.
  */
+import type { Flow } from '../../../base/async/scheduler';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
@@ -22,6 +23,8 @@ export interface ControllerContext {
   /** Records Events whose source is this component. */
   readonly recorder: (component: string) => EventRecorder;
   readonly queue: Pick<WorkQueue, 'add' | 'addAfter' | 'moveToLane'>;
+  /** For a loop over very many objects. Reconciles and requests wait for their turn by themselves. */
+  readonly flow: Flow;
   readonly resources: ResourceTable;
   /** The cluster's time, which tests may advance. */
   readonly clock: Clock;

@@ -63,7 +63,10 @@ export class EventWriter {
   readonly #firstNanos: bigint;
   #lastNanos = 0n;
 
-  constructor(parts: Pick<WorkQueueOptions, 'clock' | 'logger' | 'activity'>, random: Random) {
+  constructor(
+    parts: Pick<WorkQueueOptions, 'clock' | 'logger' | 'activity' | 'flow'>,
+    random: Random,
+  ) {
     this.#clock = parts.clock;
     // Two terms within one millisecond of simulated time must not choose the same names.
     this.#firstNanos = BigInt(random.below(500_000));

@@ -1,5 +1,7 @@
 /** The framework, tested with a minimal ReplicaSet controller on an in-process server. */
 import t, { type Test } from 'tap';
+import { Scheduler } from '../../../base/async/scheduler';
+import { STILL_CLOCK } from '../../../base/test-support/still-clock';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import { readApiFile } from '../../../base/node';
@@ -21,7 +23,6 @@ import {
   createPod,
   deletePod,
   keyOf,
-  Pacer,
   podFromTemplate,
   PODS,
   REPLICA_SETS,
@@ -74,12 +75,13 @@ async function start(
   const { clock } = sim;
   const loopback = new Loopback();
   loopback.connect(wrap(sim.api.server.handle));
-  const activity = new Activity(clock);
+  const scheduler = new Scheduler(STILL_CLOCK);
+  const activity = new Activity(clock, scheduler);
   const stop = new AbortController();
   let context!: ControllerContext;
   const parts = {
     ...{ loopback, resources, activity, clock, realClock: clock, logger },
-    ...{ random: new SeededRandom('framework'), pacer: new Pacer(clock) },
+    ...{ random: new SeededRandom('framework'), scheduler },
   };
   const factories = new Map<string, ControllerFactory>([['own', (c) => factory((context = c))]]);
   const running = runTerm(factories, parts, stop.signal);

@@ -11,7 +11,6 @@ export * from './keys';
 export * from './kinds';
 export type { Lister } from './lister';
 export * from './objects';
-export { Pacer } from './pacer';
 export { isNamespaceTerminating } from './namespace-terminating';
 export * from './pod-control';
 export { runTerm } from './term';

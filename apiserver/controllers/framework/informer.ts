@@ -3,7 +3,9 @@
  * for a lister. Custom resources are not converted, so observers may rely only on their metadata.
  */
 import { childSignal } from '../../../base/async/child-signal';
+import type { Eventual } from '../../../base/async/eventual';
 import { isAborted } from '../../../base/async/is-aborted';
+import type { Flow, Level, Scheduler } from '../../../base/async/scheduler';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Loopback } from '../../loopback';
@@ -27,8 +29,15 @@ export interface Observer {
   changed?(resource: ResourceDefinition, object: KubernetesObject): void;
   /** The last state of an object that is gone. */
   deleted?(resource: ResourceDefinition, object: KubernetesObject): void;
-  /** Called after a list. Objects missing from `uids` were deleted while no watch was running. */
-  listed?(resource: ResourceDefinition, uids: ReadonlySet<string>): void;
+  /**
+   * Called after a list. Objects missing from `uids` were deleted while no watch was running. The
+   * informer waits for the result, and the signal aborts when it stops.
+   */
+  listed?(
+    resource: ResourceDefinition,
+    uids: ReadonlySet<string>,
+    signal: AbortSignal,
+  ): Eventual<void>;
 }
 
 /** Receives a change in a lister: a creation has no previous state, a deletion no current. */
@@ -44,12 +53,12 @@ export interface CachedKind {
 }
 
 /**
- * Resolves once a resource has an object, or the signal aborts. Calls `onEmpty` if it must wait.
+ * Resolves once a resource has an object, or the signal aborts. Awaits `onEmpty` if it must wait.
  * Most resources stay empty, and this can be much cheaper than a list and a watch through the API.
  */
 export type WhenPopulated = (
   resource: ResourceDefinition,
-  options: { readonly onEmpty: () => void; readonly signal: AbortSignal },
+  options: { readonly onEmpty: () => Promise<void>; readonly signal: AbortSignal },
 ) => Promise<void>;
 
 /** The dependencies that all informers share. */
@@ -57,12 +66,15 @@ export interface InformerParts {
   readonly loopback: Loopback;
   readonly whenPopulated?: WhenPopulated | undefined;
   readonly activity: Activity;
+  readonly scheduler: Scheduler;
   readonly realClock: Clock;
   readonly logger: Logger;
 }
 
-/** Objects per list page. A large page would delay all other requests. */
-const PAGE_SIZE = 500;
+/** Twice the share of all reconciles, which would otherwise work from ever older listers. */
+const INFORMER_LEVEL: Level = { name: 'informers', weight: 40 };
+/** Objects per list page, which is parsed in one step. */
+const PAGE_SIZE = 128;
 /** The kinds without a lister include those whose objects can have a megabyte each. */
 const UNCACHED_PAGE_SIZE = 64;
 /** A watch that ends costs a list if the resource was busy meanwhile. */
@@ -75,6 +87,7 @@ export class Informer {
   readonly whenListed: Promise<void>;
   readonly #resource: ResourceDefinition;
   readonly #parts: InformerParts;
+  readonly #flow: Flow;
   readonly #observers: readonly Observer[];
   readonly #cached: CachedKind | undefined;
   readonly #expectations: Expectations;
@@ -93,6 +106,7 @@ export class Informer {
   ) {
     this.#resource = resource;
     this.#parts = parts;
+    this.#flow = parts.scheduler.flow(INFORMER_LEVEL, resource.keySegment);
     this.#observers = consumers.observers;
     this.#cached = consumers.cached;
     this.#expectations = new Expectations(parts.realClock, () => this.relist());
@@ -119,7 +133,7 @@ export class Informer {
 
   /** Lists, watches from there, and lists again only on request or if the watch cannot resume. */
   async run(signal: AbortSignal): Promise<void> {
-    const onEmpty = (): void => this.#announceList(new Set());
+    const onEmpty = (): Promise<void> => this.#announceList(new Set(), signal);
     await this.#interruptibly(signal, async (own) => {
       await this.#parts.whenPopulated?.(this.#resource, { onEmpty, signal: own });
     });
@@ -184,7 +198,8 @@ export class Informer {
     const resourceVersion = this.#resourceVersion;
     const query = { ...UNCONVERTED, resourceVersion, timeoutSeconds: String(WATCH_SECONDS) };
     const request = { path: collectionPath(this.#resource), query, controller: CONTROLLER, signal };
-    for await (const { type, object } of this.#parts.loopback.watch(request)) {
+    const flow = this.#flow;
+    for await (const { type, object } of this.#parts.loopback.watch({ ...request, flow })) {
       this.#parts.activity.touch();
       this.#resourceVersion = object.metadata.resourceVersion ?? this.#resourceVersion;
       const key = keyOf(object);
@@ -201,18 +216,18 @@ export class Informer {
     const releaseWrites = this.#expectations.beforeList();
     try {
       // An object that was written straight to the store may lack a uid.
-      const [uids, keys] = [new Set<string>(), new Set<string>()];
+      const [uids, missing] = [new Set<string>(), new Set<string>()];
+      await this.#flow.each(this.#cached?.cache.keys() ?? [], (key) => missing.add(key), signal);
       const resourceVersion = await this.#readPages(signal, (object) => {
         uids.add(object.metadata.uid ?? '');
-        keys.add(keyOf(object));
-        this.#store(keyOf(object), object);
+        const key = keyOf(object);
+        missing.delete(key);
+        this.#store(key, object);
         for (const observer of this.#observers) observer.changed?.(this.#resource, object);
       });
-      for (const key of this.#cached?.cache.all().map(keyOf) ?? []) {
-        if (!keys.has(key)) this.#store(key, undefined);
-      }
+      await this.#flow.each(missing, (key) => this.#store(key, undefined), signal);
       this.#resourceVersion = resourceVersion;
-      this.#announceList(uids);
+      await this.#announceList(uids, signal);
       releaseWrites();
       for (const resolve of this.#relists.splice(0, requested)) resolve();
     } finally {
@@ -228,9 +243,9 @@ export class Informer {
     do {
       const query = { ...UNCONVERTED, limit, ...continueOf(page) };
       const request = { method: 'GET', path, query, controller: CONTROLLER, signal };
-      const list = await this.#parts.loopback.send(request);
+      const list = await this.#parts.loopback.send({ ...request, flow: this.#flow });
       if (!isJsonObject(list)) throw new Error(`Invalid list response from ${path}`);
-      for (const object of list['items'] as readonly KubernetesObject[]) take(object);
+      await this.#flow.each(list['items'] as readonly KubernetesObject[], take, signal);
       page = list['metadata'] as ObjectMeta;
     } while (continueOf(page).continue !== undefined);
     return page.resourceVersion ?? '';
@@ -252,8 +267,8 @@ export class Informer {
     for (const handler of handlers) handler(replaced, current);
   }
 
-  #announceList(uids: ReadonlySet<string>): void {
-    for (const observer of this.#observers) observer.listed?.(this.#resource, uids);
+  async #announceList(uids: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
+    for (const observer of this.#observers) await observer.listed?.(this.#resource, uids, signal);
     this.#listed();
   }
 }

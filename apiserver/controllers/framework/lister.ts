@@ -1,4 +1,4 @@
-/** The cached objects of one kind, with indexes that are built on first use (k8s: Indexer). */
+/** The cached objects of one kind, with their indexes (k8s: Indexer). */
 import { textAt } from '../../machinery/fields';
 import type { Kind, StoredObject } from './kinds';
 import { controllerOf } from './objects';
@@ -9,6 +9,8 @@ export interface Lister<T extends StoredObject> {
   readonly size: number;
   get(key: string): T | undefined;
   all(): T[];
+  /** Much cheaper than computing the keys of `all`. */
+  keys(): string[];
   inNamespace(namespace: string | undefined): T[];
   /** The objects whose controller has this uid. */
   ownedBy(uid: string): T[];
@@ -16,7 +18,10 @@ export interface Lister<T extends StoredObject> {
   orphansIn(namespace: string | undefined): T[];
   /** By `spec.nodeName`. The empty name gives those that are not scheduled. */
   onNode(nodeName: string): T[];
-  /** Returns the lookup function of an index. All controllers share one index per name. */
+  /**
+   * Returns the lookup function of an index. All controllers share one index per name. Call it while
+   * creating the controller: on a filled cache, it indexes all objects without a pause.
+   */
   index(name: string, valuesOf: (object: T) => Iterable<string>): (value: string) => T[];
 }
 
@@ -31,6 +36,11 @@ export class ObjectCache<T extends StoredObject> implements Lister<T> {
   readonly kind: Kind<T>;
   readonly #objects = new Map<string, T>();
   readonly #indexes = new Map<string, Index<T>>();
+  readonly #byNamespace = this.index('.namespace', ({ metadata }) => [metadata.namespace ?? '']);
+  readonly #byController = this.index('.controller', controllerValues);
+  readonly #byNode = this.index('.node', (object: StoredObject) => [
+    textAt(object, 'spec', 'nodeName'),
+  ]);
 
   constructor(kind: Kind<T>) {
     this.kind = kind;
@@ -48,22 +58,24 @@ export class ObjectCache<T extends StoredObject> implements Lister<T> {
     return [...this.#objects.values()];
   }
 
+  keys(): string[] {
+    return [...this.#objects.keys()];
+  }
+
   inNamespace(namespace: string | undefined): T[] {
-    return this.index('.namespace', ({ metadata }) => [metadata.namespace ?? ''])(namespace ?? '');
+    return this.#byNamespace(namespace ?? '');
   }
 
   ownedBy(uid: string): T[] {
-    return this.index('.controller', controllerValues)(uid);
+    return this.#byController(uid);
   }
 
   orphansIn(namespace: string | undefined): T[] {
-    return this.index('.controller', controllerValues)(`none/${namespace ?? ''}`);
+    return this.#byController(`none/${namespace ?? ''}`);
   }
 
   onNode(nodeName: string): T[] {
-    return this.index('.node', (object: StoredObject) => [textAt(object, 'spec', 'nodeName')])(
-      nodeName,
-    );
+    return this.#byNode(nodeName);
   }
 
   index(name: string, valuesOf: (object: T) => Iterable<string>): (value: string) => T[] {

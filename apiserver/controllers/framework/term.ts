@@ -10,7 +10,6 @@ import { EventWriter } from './event-recorder';
 import type { InformerParts } from './informer';
 import { Informers } from './informers';
 import { keyOf } from './keys';
-import type { Pacer } from './pacer';
 import { watch, watchOwned, type Watch } from './watches';
 import { WorkQueue, type ReconcileResult } from './work-queue';
 
@@ -20,7 +19,6 @@ export interface TermParts extends InformerParts {
   /** The cluster's time, which tests may advance. */
   readonly clock: Clock;
   readonly random: Random;
-  readonly pacer: Pacer | undefined;
 }
 
 interface Term extends TermParts {
@@ -37,7 +35,10 @@ export async function runTerm(
   signal: AbortSignal,
 ): Promise<void> {
   const informers = new Informers(parts, parts.resources);
-  const events = new EventWriter(parts, parts.random);
+  const events = new EventWriter(
+    { ...parts, flow: parts.scheduler.background('events') },
+    parts.random,
+  );
   const term = { ...parts, informers, events };
   const runs = [...factories].map(([name, factory]) =>
     prepare(term, name, factory, childSignal(signal).signal),
@@ -54,20 +55,18 @@ function prepare(
   factory: ControllerFactory,
   signal: AbortSignal,
 ): () => Promise<void> {
-  const { informers, loopback, pacer, resources, clock, realClock, logger, activity } = term;
+  const { informers, loopback, resources, clock, realClock, logger, activity } = term;
+  const flow = term.scheduler.background(name);
   const client = new Client(
     async (request) => {
-      if (pacer !== undefined) await pacer.step();
-      signal.throwIfAborted();
-      return loopback.send({ ...request, controller: name, signal });
+      // Hundreds of writes may begin together, and each has work to do before the server queues it.
+      await flow.turn(signal);
+      return loopback.send({ ...request, controller: name, flow, signal });
     },
     (kind) => informers.feeding(kind),
   );
-  const work = async (key: string): Promise<ReconcileResult> => {
-    if (pacer !== undefined) await pacer.step();
-    return controller.reconcile(key);
-  };
-  const queue = new WorkQueue({ name, clock, logger, activity, workers: WORKERS, work });
+  const work = (key: string): Promise<ReconcileResult> => controller.reconcile(key);
+  const queue = new WorkQueue({ name, clock, logger, activity, flow, workers: WORKERS, work });
   const cached = new Set<string>();
   const lister: ControllerContext['lister'] = (kind) => {
     cached.add(groupResourceName(kind));
@@ -80,6 +79,7 @@ function prepare(
     lister,
     recorder,
     queue,
+    flow,
     resources,
     clock,
     realClock,

@@ -4,6 +4,7 @@
  * work is retried with exponential backoff. An idle queue has no timer.
  */
 import { whenAborted } from '../../../base/async/abortable';
+import type { Flow } from '../../../base/async/scheduler';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { isApiError } from '../../machinery/status';
@@ -26,6 +27,8 @@ export interface WorkQueueOptions {
   readonly name?: string;
   /** Counts the work in progress, except for what is in a lane. */
   readonly activity?: Activity;
+  /** Each run of a key waits for its turn in this flow. */
+  readonly flow: Flow;
   readonly clock: Clock;
   readonly logger: Logger;
   /** How many keys are worked on at once, and as many again in each lane. */
@@ -120,9 +123,10 @@ export class WorkQueue {
 
   #takeUp(): void {
     const signal = this.#signal;
-    if (signal === undefined || signal.aborted) return;
+    // Even starting to iterate is slow once many keys have been taken from the front of a Set.
+    if (signal === undefined || signal.aborted || this.#isFull()) return;
     for (const key of this.#waiting) {
-      if (this.#working.size - this.#inLane.size >= this.#workers) return;
+      if (this.#isFull()) return;
       if (this.#working.has(key)) continue;
       this.#waiting.delete(key);
       const endActivity = this.#options.activity?.begin();
@@ -139,13 +143,19 @@ export class WorkQueue {
     }
   }
 
+  #isFull(): boolean {
+    return this.#working.size - this.#inLane.size >= this.#workers;
+  }
+
   async #work(key: string, signal: AbortSignal): Promise<void> {
     // The caller of `add` finishes first, and the work is registered before it can add its own key.
     await Promise.resolve();
-    // This run covers the adds up to here, such as one for each state of a change.
-    this.#waiting.delete(key);
-    const { name, logger, clock } = this.#options;
+    const { name, logger, clock, flow } = this.#options;
     try {
+      const turn = flow.turn(signal);
+      if (turn !== undefined) await turn;
+      // This run covers the adds up to here, such as one for each state of a change.
+      this.#waiting.delete(key);
       const outcome = await this.#options.work(key, signal);
       this.#failures.delete(key);
       this.#runAgain(key, outcome ? outcome.requeueAfterMs : Infinity, clock);

@@ -10,6 +10,7 @@
  * An owner counts as absent only after a read from the store or its deletion event. Each write has
  * the checked resourceVersion as a precondition, so an object that changed is checked again.
  */
+import type { Eventual } from '../../../base/async/eventual';
 import { inParallel } from '../../../base/async/in-parallel';
 import {
   isEventResource,
@@ -19,7 +20,7 @@ import {
 } from '../../machinery/object';
 import { type ResourceDefinition } from '../../registry';
 import type { Controller, ControllerContext, Observer } from '../framework';
-import { laneOf, objectPath, UNCONVERTED } from '../resource-table';
+import { groupOf, kindKey, laneOf, objectPath, UNCONVERTED } from '../resource-table';
 import { reportMisplacedOwner } from './misplaced-owner';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 
@@ -37,15 +38,12 @@ export class GarbageCollector implements Controller, Observer {
   readonly #context: ControllerContext;
   readonly #queue: ControllerContext['queue'];
   readonly #graph = new OwnerGraph();
+  /** The kinds of owners that could not be checked, because they were not served. */
+  readonly #unserved = new Set<string>();
 
   constructor(context: ControllerContext) {
     this.#context = context;
     this.#queue = context.queue;
-    // An owner whose kind was not served could not be checked, but may be now.
-    const forget = context.resources.onChange(() => {
-      for (const { uid } of this.#graph.nodes()) this.#queue.add(uid);
-    });
-    context.signal.addEventListener('abort', forget, { once: true });
   }
 
   /** Events are skipped: they expire, are numerous, and own nothing. */
@@ -70,17 +68,25 @@ export class GarbageCollector implements Controller, Observer {
     this.#forget(metadata);
   }
 
-  listed({ keySegment }: ResourceDefinition, uids: ReadonlySet<string>): void {
+  listed(
+    listed: ResourceDefinition,
+    uids: ReadonlySet<string>,
+    signal: AbortSignal,
+  ): Eventual<void> {
+    const { resources, flow } = this.#context;
     // Compare key segments: a custom resource gets a new definition whenever its CRD changes.
-    for (const { uid, resource, metadata, owners } of [...this.#graph.nodes()]) {
+    const { keySegment } = listed;
+    const wasUnserved = this.#unserved.delete(kindKey(listed.group, listed.kind));
+    const mustCheck = ({ uid, apiVersion, kind }: OwnerReference): boolean =>
+      kind === listed.kind &&
+      (wasUnserved || !uids.has(uid)) &&
+      resources.ofKind(apiVersion, kind)?.keySegment === keySegment;
+    const visit = ({ uid, resource, metadata, owners }: GraphNode): void => {
       if (resource.keySegment === keySegment && !uids.has(uid)) this.#forget(metadata);
-      const isOwnerMissing = owners.some(
-        ({ uid: ownerUid, apiVersion, kind }) =>
-          !uids.has(ownerUid) &&
-          this.#context.resources.ofKind(apiVersion, kind)?.keySegment === keySegment,
-      );
-      if (isOwnerMissing) this.#queue.add(uid);
-    }
+      if (owners.some(mustCheck)) this.#queue.add(uid);
+    };
+    // The nodes of this resource do not change meanwhile, because its informer waits.
+    return flow.each([...this.#graph.nodes()], visit, signal);
   }
 
   #forget({ uid = '', namespace = '' }: ObjectMeta): void {
@@ -138,15 +144,17 @@ export class GarbageCollector implements Controller, Observer {
 
   /** Foreground deletion: queues the blocking dependents, or removes the finalizer if none. */
   async #precede(owner: GraphNode): Promise<void> {
-    const blocking = [...this.#graph.dependentsOf(owner.uid)].filter(
-      ({ uid, owners }) =>
-        uid !== owner.uid &&
-        owners.some((each) => each.uid === owner.uid && each.blockOwnerDeletion === true),
-    );
-    if (blocking.length === 0) await this.#removeFinalizer(owner, 'foregroundDeletion');
-    for (const { uid, metadata } of blocking) {
-      if (metadata.deletionTimestamp === undefined) this.#queue.add(uid);
-    }
+    const dependents = [...this.#graph.dependentsOf(owner.uid)];
+    const isBlocking = ({ uid, owners }: GraphNode): boolean =>
+      uid !== owner.uid &&
+      owners.some((each) => each.uid === owner.uid && each.blockOwnerDeletion === true);
+    if (!dependents.some(isBlocking)) return this.#removeFinalizer(owner, 'foregroundDeletion');
+    const { flow, signal } = this.#context;
+    const visit = (each: GraphNode): void => {
+      if (each.metadata.deletionTimestamp === undefined && isBlocking(each))
+        this.#queue.add(each.uid);
+    };
+    await flow.each(dependents, visit, signal);
   }
 
   /** Deletes an object if none of its owners is left, or else drops the dangling references. */
@@ -184,7 +192,10 @@ export class GarbageCollector implements Controller, Observer {
     if (this.#graph.isGone(owner.uid, namespace)) return 'absent';
     const resource = this.#context.resources.ofKind(owner.apiVersion, owner.kind);
     // An owner of a kind that is not served cannot be shown to be absent.
-    if (resource === undefined) return 'present';
+    if (resource === undefined) {
+      this.#unserved.add(kindKey(groupOf(owner.apiVersion), owner.kind));
+      return 'present';
+    }
     const reference = { dependent, owner, resource };
     // Neither can a namespaced owner of a cluster-scoped dependent.
     if (resource.isNamespaced && namespace === '') {

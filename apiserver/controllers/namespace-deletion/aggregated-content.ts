@@ -56,7 +56,9 @@ export async function deleteAggregated(
   const resources = await deletableResources(deletion, version).catch(() => undefined);
   if (resources === undefined) remaining.undiscovered.push(apiVersionOf(version));
   for (const resource of resources ?? []) {
-    await remaining.record(resource, deleteObjects(deletion, resource));
+    await remaining.record(resource, async (left) =>
+      (await deleteObjects(deletion, resource)).forEach(left),
+    );
   }
 }
 

@@ -11,6 +11,7 @@
  */
 import { inParallel } from '../../../base/async/in-parallel';
 import type { FeatureGates } from '../../features';
+import { objectsAt } from '../../machinery/fields';
 import { groupResourceName, type KubernetesObject } from '../../machinery/object';
 import { formatTime } from '../../machinery/time';
 import { NAMESPACE_FINALIZER, namespaceFinalizers, type ResourceDefinition } from '../../registry';
@@ -107,7 +108,8 @@ export class NamespaceDeletion implements Controller, Observer {
     await inParallel(namespaced, LOOKS_AT_ONCE, async (resource) => {
       const query = { ...UNCONVERTED, limit: '1' };
       const path = collectionPath(resource, namespace);
-      if ((await this.#context.client.items(path, query)).length > 0) found.push(resource);
+      const page = await this.#context.client.send({ method: 'GET', path, query });
+      if (objectsAt(page, 'items').length > 0) found.push(resource);
     });
     return found;
   }
@@ -121,7 +123,11 @@ export class NamespaceDeletion implements Controller, Observer {
     const { client } = this.#context;
     const remaining = new RemainingContent();
     const deleteAll = (resource: ResourceDefinition): Promise<void> =>
-      remaining.record(resource, this.#deleteObjects(resource, namespace));
+      remaining.record(resource, async (left) => {
+        const path = collectionPath(resource, namespace);
+        await deleteInPages(client, path);
+        await readMetadata(client, path, left);
+      });
     // k8s: Pods must not outlive what restricts them, such as NetworkPolicies.
     const pods = found.find((each) => this.#isOrdered && groupResourceName(each) === 'pods');
     if (pods !== undefined) await deleteAll(pods);
@@ -135,21 +141,6 @@ export class NamespaceDeletion implements Controller, Observer {
       deleteAggregated({ client, namespace }, version, remaining),
     );
     return remaining;
-  }
-
-  /** Returns the objects that are still there, reduced to their finalizers. */
-  async #deleteObjects(
-    resource: ResourceDefinition,
-    namespace: string,
-  ): Promise<readonly KubernetesObject[]> {
-    const path = collectionPath(resource, namespace);
-    const { client } = this.#context;
-    await deleteInPages(client, path);
-    const left: KubernetesObject[] = [];
-    await readMetadata(client, path, ({ metadata: { finalizers = [] } }) => {
-      left.push({ metadata: { finalizers } });
-    });
-    return left;
   }
 
   async #finalize(namespace: Namespace): Promise<void> {

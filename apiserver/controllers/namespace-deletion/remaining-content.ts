@@ -17,22 +17,29 @@ export class RemainingContent {
     return this.resources.size + this.failures.length + this.undiscovered.length === 0;
   }
 
-  /** Waits for a deletion, and records the objects that it left or its error. */
+  /** Runs a deletion, and records the objects that it reports as left, or its error. */
   async record(
     { resource, group }: GroupResource,
-    deletion: Promise<readonly JsonObject[]>,
+    deletion: (left: (object: JsonObject) => void) => Promise<void>,
   ): Promise<void> {
     const name = `${resource}.${group}`;
+    const finalizers = new Map<string, number>();
+    let count = 0;
     try {
-      const left = await deletion;
+      await deletion((object) => {
+        count++;
+        for (const each of textsAt(object, 'metadata', 'finalizers')) add(finalizers, each, 1);
+      });
       // The versions of an aggregated resource list the same objects.
-      if (left.length === 0 || this.resources.has(name)) return;
-      this.resources.set(name, left.length);
-      for (const finalizer of left.flatMap((each) => textsAt(each, 'metadata', 'finalizers'))) {
-        this.finalizers.set(finalizer, (this.finalizers.get(finalizer) ?? 0) + 1);
-      }
+      if (count === 0 || this.resources.has(name)) return;
+      this.resources.set(name, count);
+      for (const [finalizer, held] of finalizers) add(this.finalizers, finalizer, held);
     } catch (error) {
       this.failures.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
+}
+
+function add(counts: Map<string, number>, key: string, count: number): void {
+  counts.set(key, (counts.get(key) ?? 0) + count);
 }

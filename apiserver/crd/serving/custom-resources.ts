@@ -6,6 +6,7 @@
  *
  * A CRD that cannot be served is logged and skipped, without affecting the others.
  */
+import type { Flow } from '../../../base/async/scheduler';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { compareVersions, hasCondition } from '../schema';
@@ -18,6 +19,7 @@ import { CustomResource, type CustomResourceParts } from './custom-resource';
 export interface CustomResourcesOptions extends CustomResourceParts {
   /** The storage of the CRDs. */
   readonly definitions: Storage;
+  readonly flow: Flow;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Whether a group version is built in, so that no CRD can add to it. */
@@ -33,6 +35,7 @@ export interface ServedCustomResource {
 }
 
 interface Followed {
+  readonly uid: string | undefined;
   readonly resourceVersion: string;
   /** Undefined if the definition cannot be served. */
   readonly resource: CustomResource | undefined;
@@ -44,13 +47,20 @@ const WATCH_AGAIN_MS = 100;
 
 /** Watches the CRDs and serves the resources of those that are established. */
 export class CustomResources {
+  /**
+   * Resolves after the first attempt to serve the stored CRDs. A controller that started earlier
+   * would take a namespace with custom resources for empty.
+   */
+  readonly whenLoaded: Promise<void>;
   readonly #options: CustomResourcesOptions;
-  #byUid: ReadonlyMap<string, Followed> = new Map();
+  readonly #byName = new Map<string, Followed>();
+  #loaded: () => void = () => undefined;
   #served: ReadonlyMap<string, ServedCustomResource> = new Map();
   #refreshed: Promise<void> = Promise.resolve();
 
   constructor(options: CustomResourcesOptions) {
     this.#options = options;
+    this.whenLoaded = new Promise((resolve) => (this.#loaded = resolve));
   }
 
   /** The definition that serves its requests; undefined if there is none. */
@@ -81,9 +91,12 @@ export class CustomResources {
         const cause = error instanceof Error ? error.message : String(error);
         logger.warn('the CRD watch ended', { cause });
       });
+      this.#loaded();
       await delay(clock, WATCH_AGAIN_MS, signal);
     }
-    await Promise.all([...this.#byUid.values()].map(async ({ resource }) => resource?.close()));
+    this.#loaded();
+    await this.#refreshed;
+    await Promise.all([...this.#byName.values()].map(async ({ resource }) => resource?.close()));
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
@@ -98,6 +111,7 @@ export class CustomResources {
       signal,
     });
     await this.#refresh();
+    this.#loaded();
     for await (const event of events) if (event.kind !== 'bookmark') await this.#refresh();
   }
 
@@ -120,25 +134,40 @@ export class CustomResources {
         predicate: everything,
         limit: 0,
         continueToken: undefined,
+        flow: this.#options.flow,
       });
-      this.#update(items);
+      await this.#update(items);
     });
     this.#refreshed = refreshed.catch(() => undefined);
     return refreshed;
   }
 
-  #update(definitions: readonly StoredObject[]): void {
-    const before = this.#byUid;
-    const now = definitions.map((stored): readonly [string, Followed] => {
-      const { uid = '' } = stored.object.metadata;
-      const known = before.get(uid);
-      if (known?.resourceVersion === stored.resourceVersion) return [uid, known];
-      return [uid, this.#followed(stored, known?.resource)];
-    });
-    this.#byUid = new Map(now);
-    const gone = [...before].filter(([uid]) => !this.#byUid.has(uid));
-    for (const [, { resource }] of gone) void resource?.close();
-    if (gone.length === 0 && now.every(([uid, each]) => before.get(uid) === each)) return;
+  /**
+   * Pauses only between two CRDs, so a single change is served at once. A change closes what it
+   * replaces, and is therefore published before any pause. New CRDs are published together.
+   */
+  async #update(definitions: readonly StoredObject[]): Promise<void> {
+    const names = new Set(definitions.map(({ path }) => path));
+    const gone = [...this.#byName].filter(([name]) => !names.has(name));
+    for (const [name, { resource }] of gone) {
+      this.#byName.delete(name);
+      void resource?.close();
+    }
+    if (gone.length > 0) this.#publish();
+    const changed = definitions.filter(
+      ({ path, resourceVersion }) => this.#byName.get(path)?.resourceVersion !== resourceVersion,
+    );
+    for (const stored of changed) {
+      if (stored !== changed[0]) await this.#options.flow.turn();
+      const known = this.#byName.get(stored.path);
+      const isSame = known?.uid === stored.object.metadata.uid;
+      if (!isSame) void known?.resource?.close();
+      this.#byName.set(stored.path, this.#followed(stored, isSame ? known?.resource : undefined));
+      if (known !== undefined || stored === changed.at(-1)) this.#publish();
+    }
+  }
+
+  #publish(): void {
     const served = this.#inOrder();
     const known = this.#served;
     this.#served = new Map(served.map((each) => [keyOf(each.version.definition), each]));
@@ -151,7 +180,7 @@ export class CustomResources {
 
   /** As discovery shows them: by group, the newest version first. */
   #inOrder(): readonly ServedCustomResource[] {
-    return [...this.#byUid.values()]
+    return [...this.#byName.values()]
       .flatMap(({ resource }) => resource ?? [])
       .flatMap((resource) => resource.served.map((version) => ({ resource, version })))
       .filter(({ version }) => !this.#options.isBuiltin(apiVersionOf(version.definition)))
@@ -163,15 +192,16 @@ export class CustomResources {
 
   #followed({ object, resourceVersion }: StoredObject, known?: CustomResource): Followed {
     const { logger } = this.#options;
+    const { uid } = object.metadata;
     try {
       if (known !== undefined) known.follow(object);
       const resource = known ?? new CustomResource(object, this.#options);
-      return { resourceVersion, resource };
+      return { uid, resourceVersion, resource };
     } catch (error) {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);
       logger.error('a custom resource cannot be served', { name: object.metadata.name, cause });
       void known?.close();
-      return { resourceVersion, resource: undefined };
+      return { uid, resourceVersion, resource: undefined };
     }
   }
 }

@@ -1,7 +1,9 @@
 /** Wires custom resources into one API server: their storage, and the parts that list them. */
+import type { Scheduler } from '../../../base/async/scheduler';
 import type { MetricsRegistry } from '../../../base/metrics';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
+import { CACHE_LEVEL } from '../../cacher';
 import type { ResourceTable } from '../../controllers';
 import type { DiscoveryEndpoint, OpenapiEndpoint } from '../../http';
 import { objectAt } from '../../machinery/fields';
@@ -27,6 +29,7 @@ export interface Surroundings {
   readonly definitions: readonly ResourceDefinition[];
   readonly storages: Storages;
   readonly types: BuiltinTypes;
+  readonly scheduler: Scheduler;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
@@ -46,6 +49,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
   const shared = { kubernetesVersion: types.kubernetesVersion, schemas: sharedSchemas(parts) };
   return new CustomResources({
     types,
+    flow: parts.scheduler.flow(CACHE_LEVEL, 'served CRDs'),
     clock: parts.clock,
     logger: parts.logger,
     removedVersions: parts.removedVersions,

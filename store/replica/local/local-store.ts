@@ -27,6 +27,8 @@ export interface LocalStoreOptions {
   readonly historyKeptMs?: number;
   /** This many revisions outlast `historyKeptMs`. */
   readonly historyKeptRevisionsMin?: number | undefined;
+  /** Awaited before each slice of compaction, which on a memory engine waits for nothing else. */
+  readonly maintenanceTurn?: (() => Promise<void> | undefined) | undefined;
   /** Called with an error that must end the process (R95). The default throws it. */
   readonly fail?: (error: unknown) => void;
 }
@@ -71,6 +73,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
     historyKeptMs,
     historyKeptRevisionsMin: options.historyKeptRevisionsMin,
+    maintenanceTurn: options.maintenanceTurn,
     askLeader: (ask) => ask(assembled.store.atLeader),
     status: async () => ({
       name: 'local',

@@ -6,8 +6,12 @@ import type { Job, Jobs } from './scheduler';
 /** Less is checked in a few milliseconds, and each flush makes a file that is merged later. */
 const IDLE_FLUSH_BYTES_MIN = 1024 * 1024;
 
-/** Those of every store. Their slices share the state's queue, so applies run between them. */
-export function stateJobs(state: ServedState): Jobs {
+/**
+ * Those of every store. Their slices share the state's queue, so applies run between them.
+ * `turn` is awaited before each slice that removes records.
+ */
+export function stateJobs(state: ServedState, turn?: () => Promise<void> | undefined): Jobs {
+  const inTurn = (slice: () => Promise<unknown>) => () => turn?.()?.then(slice) ?? slice();
   return {
     sweepReclaim: {
       isDue: () => state.current.sweeper.hasPiece,
@@ -15,11 +19,11 @@ export function stateJobs(state: ServedState): Jobs {
     },
     sweep: {
       isDue: () => state.current.sweeper.isDue,
-      step: () => state.current.compactSlice(),
+      step: inTurn(() => state.current.compactSlice()),
     },
     compaction: {
       isDue: () => state.current.isCompactionDue,
-      step: () => state.current.historySlice(),
+      step: inTurn(() => state.current.historySlice()),
     },
     countIndex: {
       isDue: () => state.current.counter.isDue,

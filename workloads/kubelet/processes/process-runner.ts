@@ -88,7 +88,7 @@ export class ProcessRunner {
       );
     }
     host.runtime.images?.onLoad(() => {
-      for (const pod of this.#lister.all()) context.queue.add(keyOf(pod));
+      for (const key of this.#lister.keys()) context.queue.add(key);
     }, context.signal);
     this.watches = [
       this.#parts.claims.watch,

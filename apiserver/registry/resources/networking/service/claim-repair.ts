@@ -6,11 +6,14 @@
  * Other servers may be writing meanwhile, so the lists only select candidates. Each change reads
  * the claim, then the Services, and is a compare-and-swap on the claim.
  */
+import type { Flow, Work } from '../../../../../base/async/scheduler';
 import type { Logger } from '../../../../../base/ports/logger';
 import type { KubernetesObject } from '../../../../machinery/object';
 import { isApiError } from '../../../../machinery/status';
 import { everything, type Storage, type StoredObject } from '../../../../storage';
 import { heldBy, isClaimOf, isManaged, isServiceClaim, type ClaimStore } from './claim-store';
+
+type Repair = () => Promise<void>;
 
 const CONCURRENT_WRITES = 32;
 const none = { uid: undefined, resourceVersion: undefined };
@@ -20,9 +23,11 @@ const unchanged = new Error('the claim needs no repair');
 export class ClaimRepair {
   readonly #store: ClaimStore;
   readonly #logger: Logger;
+  readonly #flow: Flow;
   #pass: Promise<void> | undefined;
 
-  constructor(store: ClaimStore, logger: Logger) {
+  constructor(store: ClaimStore, logger: Logger, flow: Flow) {
+    this.#flow = flow;
     this.#store = store;
     this.#logger = logger;
   }
@@ -53,26 +58,37 @@ export class ClaimRepair {
       listAll(this.#store.addresses, signal),
       listAll(this.#store.nodePorts, signal),
     ]);
-    const claims = new Map([...addresses, ...ports].map(({ path, object }) => [path, object]));
-    const unused = new Map(claims);
-    const repairs: (() => Promise<void>)[] = [];
+    const repairs = await this.#flow.run(this.#plan(services, addresses.concat(ports)), signal);
+    while (repairs.length > 0) {
+      await this.#flow.turn(signal);
+      const batch = repairs.splice(0, CONCURRENT_WRITES);
+      await Promise.all(batch.map((repair) => repair().catch(ignoreLostRace)));
+    }
+  }
+
+  *#plan(services: readonly StoredObject[], stored: readonly StoredObject[]): Work<Repair[]> {
+    const claims = new Map<string, KubernetesObject>();
+    for (const { path, object } of stored) {
+      claims.set(path, object);
+      yield;
+    }
+    const used = new Set<string>();
+    const repairs: Repair[] = [];
     for (const { object: service } of services) {
       for (const name of new Set(heldBy(service))) {
-        unused.delete(name);
+        used.add(name);
         const claim = claims.get(name);
         if (claim !== undefined && isClaimOf(claim, service)) continue;
         repairs.push(() => this.#assign(name, service));
       }
+      yield;
     }
-    for (const [name, claim] of unused) {
-      if (!isManaged(name, claim) || this.#store.isRecent(claim)) continue;
+    for (const [name, claim] of claims) {
+      yield;
+      if (used.has(name) || !isManaged(name, claim) || this.#store.isRecent(claim)) continue;
       repairs.push(() => this.#releaseIfUnused(name, claim));
     }
-    while (repairs.length > 0) {
-      signal?.throwIfAborted();
-      const batch = repairs.splice(0, CONCURRENT_WRITES);
-      await Promise.all(batch.map((repair) => repair().catch(ignoreLostRace)));
-    }
+    return repairs;
   }
 
   async #assign(name: string, service: KubernetesObject): Promise<void> {
