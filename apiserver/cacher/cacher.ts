@@ -7,6 +7,7 @@
  * one list and one watch on a shared connection, and the server is ready only when all caches are
  * (K64). Lazy filling would save little, and would delay or reject the first `kubectl get` (K21).
  */
+import { finish, startNow, type Work } from '../../base/async/scheduler';
 import { andThen, type Eventual } from '../../base/async/eventual';
 import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
@@ -18,6 +19,7 @@ import {
   continueExpired,
   decodeContinueToken,
   everything,
+  flowOf,
   revisionOf,
   translated,
   type ContinuePosition,
@@ -36,13 +38,14 @@ import {
   type WatchRequest,
   type WriteOptions,
 } from '../storage/index';
-import { pageOf, selectPast, startPathOf } from './cache-list';
+import { pageOf, startPathOf } from './cache-list';
 import { decideGet, decideList, listFacts } from './delegation';
 import { FreshnessGate } from './freshness';
 import { DEFAULT_CACHER_LIMITS, type CacherLimits } from './limits';
 import { ProgressRequester } from './progress-requester';
 import { Readiness } from './readiness';
 import { CACHE_LEVEL, Reflector } from './reflector';
+import type { Found } from './store-snapshot';
 import { leaveRevision, TokenAges } from './token-ages';
 import { WatchCache, type DecodeFailure } from './watch-cache';
 import { WatchStreams } from './watch-streams';
@@ -133,10 +136,13 @@ export class Cacher implements Storage {
   }
 
   /** Cached objects in key order, however stale; undefined unless the cache has all objects. */
-  peek(scope: Scope, startPath: string | undefined, limit: number): EncodedObject[] | undefined {
+  peek(
+    scope: Scope,
+    startPath: string | undefined,
+    limit: number,
+  ): readonly EncodedObject[] | undefined {
     if (!this.isReady() || this.#cache.problem() !== undefined) return undefined;
-    const { entries } = this.#cache.select(scope, everything, startPath, limit);
-    return entries.map(({ object }) => object);
+    return finish(this.#cache.select({ scope, predicate: everything, startPath, limit })).objects;
   }
 
   create(path: string, object: KubernetesObject, options?: WriteOptions): Promise<StoredObject> {
@@ -246,46 +252,34 @@ export class Cacher implements Storage {
     request: ListRequest,
     position: ContinuePosition | undefined,
     limit: number,
-  ): StoredList {
+  ): Eventual<StoredList> {
     const { scope, predicate } = request;
-    const start = startPathOf(request, position);
-    const { entries, index, fetched } = this.#cache.select(scope, predicate, start, limit);
-    const { isNamespaced } = this.#storage.parts;
-    const list = pageOf({
-      request,
-      revision: this.#cache.revision,
-      limit,
-      entries,
-      isNamespaced,
-      countAfter: (path) => this.#cache.countAfter(scope, path),
-    });
-    this.#countList(index, fetched, list.items.length);
-    return list;
+    const startPath = startPathOf(request, position);
+    const selecting = this.#cache.select({ scope, predicate, startPath, limit });
+    return this.#page(request, selecting, this.#cache.revision);
   }
 
   /** A list of the state at `revision`, from history or else from the store (K22). */
-  async #listPast(
+  #listPast(
     request: ListRequest,
     position: ContinuePosition | undefined,
     revision: Revision,
-  ): Promise<StoredList> {
-    if (revision === this.#cache.revision && this.isReady()) {
-      return this.#listPresent(request, position, request.limit);
-    }
-    const past = this.isReady() ? this.#cache.past(request.scope, revision) : undefined;
-    if (past === undefined) return this.#storage.list(request);
-    const { entries, fetched } = selectPast(past, request, startPathOf(request, position));
-    const { isNamespaced } = this.#storage.parts;
-    const list = pageOf({
-      request,
-      revision,
-      limit: request.limit,
-      entries,
-      isNamespaced,
-      countAfter: (path) => past.countAfter(path),
+  ): Eventual<StoredList> {
+    if (!this.isReady()) return this.#storage.list(request);
+    const { scope, predicate, limit } = request;
+    if (revision === this.#cache.revision) return this.#listPresent(request, position, limit);
+    const startPath = startPathOf(request, position);
+    const selecting = this.#cache.selectPast({ scope, predicate, startPath, limit }, revision);
+    return selecting ? this.#page(request, selecting, revision) : this.#storage.list(request);
+  }
+
+  /** Admission lists a few objects for most writes, which must not wait for a turn. */
+  #page(request: ListRequest, selecting: Work<Found>, revision: Revision): Eventual<StoredList> {
+    const { parts } = this.#storage;
+    return andThen(startNow(flowOf(parts, request), selecting, request.signal), (found) => {
+      this.#countList(found.index, found.fetched, found.objects.length);
+      return pageOf(request, found, { revision, isNamespaced: parts.isNamespaced });
     });
-    this.#countList('exact', fetched, list.items.length);
-    return list;
   }
 
   #changed(processed: ReturnType<WatchCache['process']>, revision: Revision): number {

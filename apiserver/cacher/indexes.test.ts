@@ -1,5 +1,6 @@
 /** Indexes for lists and for dispatch (K23), and watchers that are slow (K20). */
 import t from 'tap';
+import { finish } from '../../base/async/scheduler';
 import { SeededRandom } from '../../base/ports/random';
 import {
   createPods,
@@ -184,7 +185,9 @@ t.test('K23: the indexes change what a list costs, never what it returns', (t) =
           .map(({ path }) => path)
           .filter((path) => start === undefined || path >= start)
           .sort();
-        const found = store.select(scope, predicate, start).entries.map(({ path }) => path);
+        const found = finish(
+          store.select({ scope, predicate, startPath: start, limit: 0 }),
+        ).objects.map(({ path }) => path);
         t.same(
           found,
           expected,

@@ -3,62 +3,57 @@
  * since undone, merged on the fly in key order. A page of it costs the page and the number of
  * changes to undo, not a copy of the resource.
  */
-import { comparePaths, isInScope, type Scope } from '../storage/index';
+import type { Work } from '../../base/async/scheduler';
+import { OrderedMap } from '../../base/collections/ordered-map';
+import { comparePaths, isInScope } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
+import {
+  countAfter,
+  endOfPage,
+  entriesOf,
+  take,
+  type Entries,
+  type Found,
+  type Selection,
+} from './store-snapshot';
 
-/** The cache's current objects, on which a past view is based. */
-export interface PresentObjects {
-  get(path: string): CacheEntry | undefined;
-  entries(scope: Scope, startPath?: string): Iterable<CacheEntry>;
-  /** Objects of a scope behind a path. */
-  countAfter(scope: Scope, path: string): number;
+/** For each path that has changed since: its past entry, or undefined if it had none. */
+type Undone = ReadonlyMap<string, CacheEntry | undefined>;
+
+/** Selects from a past state. `present` must be a snapshot. */
+export function* selectPast(present: Entries, then: Undone, selection: Selection): Work<Found> {
+  const { scope, predicate, startPath, limit } = selection;
+  const restored = new OrderedMap<string, CacheEntry>(comparePaths);
+  for (const [path, entry] of then) {
+    if (entry !== undefined && isInScope(path, scope)) restored.set(path, entry);
+    yield;
+  }
+  const selected = yield* take(
+    merged(entriesOf(present, scope, startPath), entriesOf(restored, scope, startPath), then),
+    (entry) => isInScope(entry.path, scope) && predicate.matchesAttributes(entry),
+    limit,
+  );
+  const last = endOfPage(selected, limit);
+  if (last === undefined) return { ...selected, index: 'exact', remaining: 0 };
+  let remaining = countAfter(present, scope, last) + countAfter(restored, scope, last);
+  for (const path of then.keys()) {
+    if (comparePaths(path, last) > 0 && isInScope(path, scope) && present.has(path)) remaining -= 1;
+    yield;
+  }
+  return { ...selected, index: 'exact', remaining };
 }
 
-/** One past state of one scope. Valid until the cache changes. */
-export class PastView {
-  readonly #present: PresentObjects;
-  readonly #scope: Scope;
-  /** For each path that has changed since: its past entry, or undefined if it had none. */
-  readonly #then: ReadonlyMap<string, CacheEntry | undefined>;
-
-  constructor(
-    present: PresentObjects,
-    scope: Scope,
-    then: ReadonlyMap<string, CacheEntry | undefined>,
-  ) {
-    this.#present = present;
-    this.#scope = scope;
-    this.#then = then;
+function* merged(
+  present: Iterable<[string, CacheEntry]>,
+  restored: Iterable<[string, CacheEntry]>,
+  then: Undone,
+): Generator<[string, CacheEntry]> {
+  const others = restored[Symbol.iterator]();
+  let other = others.next();
+  for (const pair of present) {
+    for (; other.done !== true && comparePaths(other.value[0], pair[0]) <= 0; other = others.next())
+      yield other.value;
+    if (!then.has(pair[0])) yield pair;
   }
-
-  /** The objects in key order, from `startPath` on if one is given. */
-  *entries(startPath?: string): IterableIterator<CacheEntry> {
-    const restored = [...this.#then.values()]
-      .filter((entry) => entry !== undefined)
-      .filter(({ path }) => isInScope(path, this.#scope))
-      .filter(({ path }) => startPath === undefined || comparePaths(path, startPath) >= 0)
-      .sort((a, b) => comparePaths(a.path, b.path));
-    let next = 0;
-    for (const entry of this.#present.entries(this.#scope, startPath)) {
-      if (this.#then.has(entry.path)) continue;
-      for (let other = restored[next]; other !== undefined; other = restored[next]) {
-        if (comparePaths(other.path, entry.path) > 0) break;
-        yield other;
-        next += 1;
-      }
-      yield entry;
-    }
-    yield* restored.slice(next);
-  }
-
-  /** How many objects follow a path. */
-  countAfter(path: string): number {
-    let count = this.#present.countAfter(this.#scope, path);
-    for (const [changed, entry] of this.#then) {
-      if (comparePaths(changed, path) <= 0 || !isInScope(changed, this.#scope)) continue;
-      if (entry !== undefined) count += 1;
-      if (this.#present.get(changed) !== undefined) count -= 1;
-    }
-    return count;
-  }
+  for (; other.done !== true; other = others.next()) yield other.value;
 }

@@ -3,6 +3,7 @@
  * both are complete. The reflector writes to it; watchers and lists read it. Reads and writes are
  * synchronous, so between two batches a reader sees one consistent state of the store.
  */
+import type { Work } from '../../base/async/scheduler';
 import { assert } from '../../base/assert';
 import { Condition } from '../../base/async/condition';
 import type { Clock } from '../../base/ports/clock';
@@ -16,14 +17,14 @@ import {
   type EncodedObject,
   type KvResource,
   type Scope,
-  type SelectionPredicate,
 } from '../storage/index';
 import { CacheEntry, FieldSchema } from './cache-entry';
 import { ChangeEvent } from './change-event';
 import type { CacherLimits } from './limits';
-import { PastView } from './past-view';
+import { selectPast } from './past-view';
+import type { Found, Selection } from './store-snapshot';
 import { WatchHistory } from './watch-history';
-import { WatchStore, type Found } from './watch-store';
+import { WatchStore } from './watch-store';
 
 /** A pair that cannot be read, with the failure that its readers get (K81). */
 interface Undecodable {
@@ -121,15 +122,10 @@ export class WatchCache {
     return this.#store.get(path);
   }
 
-  /** The selected objects in key order. Throws a 500 if one in the scope is undecodable (K81). */
-  select(scope: Scope, predicate: SelectionPredicate, startPath?: string, limit = 0): Found {
-    this.checkDecodable(scope);
-    return this.#store.select(scope, predicate, startPath, limit);
-  }
-
-  /** How many objects of a scope, selected or not, follow a path. */
-  countAfter(scope: Scope, path: string): number {
-    return this.#store.countAfter(scope, path);
+  /** Selects from the state at this call. Throws a 500 if the scope has an undecodable value (K81). */
+  select(selection: Selection): Work<Found> {
+    this.checkDecodable(selection.scope);
+    return this.#store.select(selection);
   }
 
   /** An object as a first guess for a write; undefined also for an undecodable one. */
@@ -137,11 +133,11 @@ export class WatchCache {
     return this.#store.get(path)?.object;
   }
 
-  /** A scope at a past revision; undefined if the history cannot reconstruct it (K22). */
-  past(scope: Scope, revision: Revision): PastView | undefined {
-    this.checkDecodable(scope);
+  /** The same at a past revision; undefined if the history cannot reconstruct it (K22). */
+  selectPast(selection: Selection, revision: Revision): Work<Found> | undefined {
+    this.checkDecodable(selection.scope);
     const then = this.#history.undo(revision, this.#limits.exactUndoEventsMax);
-    return then === undefined ? undefined : new PastView(this.#store, scope, then);
+    return then && selectPast(this.#store.snapshot(), then, selection);
   }
 
   /** Empties the cache before a list whose pages come through {@link addListed}. */

@@ -5,6 +5,7 @@
  * Negative terms (`!a`, `a!=b`) select nearly everything, so they scan the cached labels, unless
  * the index shows that nothing matches.
  */
+import type { Work } from '../../base/async/scheduler';
 import { OrderedMap } from '../../base/collections/ordered-map';
 import {
   comparePaths,
@@ -18,20 +19,22 @@ import {
 } from '../storage/index';
 import type { Scope } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
+import {
+  countAfter,
+  endOfPage,
+  entriesOf,
+  OBJECTS_PER_STEP,
+  take,
+  type Entries,
+  type Found,
+  type Selected,
+  type Selection,
+} from './store-snapshot';
 import { ValueIndex } from './value-index';
 
 /** An index entry. It is stable across updates of its object, so most updates touch no index. */
 interface Slot {
   entry: CacheEntry;
-}
-
-/** What a selection found, in key order, and what it cost. */
-export interface Found {
-  readonly entries: readonly CacheEntry[];
-  /** Which index was used; empty for a walk over the whole resource. */
-  readonly index: '' | 'point' | 'label' | 'field' | 'namespace';
-  /** How many objects were examined. */
-  readonly fetched: number;
 }
 
 /** An index lookup for candidates, and how many it would return. */
@@ -43,12 +46,15 @@ interface Route {
 
 /** Sorting candidates costs about as much as walking over this many objects each. */
 const SORT_FACTOR = 4;
+/** An index has no snapshot, so its candidates are copied at once. This many take a millisecond. */
+const CANDIDATES_MAX = 20_000;
 
 /** The objects of one resource. */
 export class WatchStore {
   readonly #isNamespaced: boolean;
   readonly #indexedFields: readonly SelectableField[];
-  readonly #slots = new OrderedMap<string, Slot>(comparePaths);
+  readonly #entries = new OrderedMap<string, CacheEntry>(comparePaths);
+  readonly #slots = new Map<string, Slot>();
   readonly #labels = new ValueIndex<Slot>();
   readonly #fields = new ValueIndex<Slot>();
   readonly #namespaces = new Map<string, number>();
@@ -71,6 +77,7 @@ export class WatchStore {
 
   /** Puts an object; returns the one before. */
   set(entry: CacheEntry): CacheEntry | undefined {
+    this.#entries.set(entry.path, entry);
     const slot = this.#slots.get(entry.path);
     if (slot === undefined) {
       const added = { entry };
@@ -87,14 +94,17 @@ export class WatchStore {
 
   /** Removes an object; returns it. */
   delete(path: string): CacheEntry | undefined {
-    const slot = this.#slots.delete(path);
+    const slot = this.#slots.get(path);
     if (slot === undefined) return undefined;
+    this.#slots.delete(path);
+    this.#entries.delete(path);
     this.#index(slot, slot.entry, undefined);
     this.#countNamespace(path, -1);
     return slot.entry;
   }
 
   clear(): void {
+    this.#entries.clear();
     this.#slots.clear();
     this.#labels.clear();
     this.#fields.clear();
@@ -107,91 +117,51 @@ export class WatchStore {
     return this.#namespaces.get(namespace) ?? 0;
   }
 
-  /**
-   * The objects of a selection in key order, from `startPath` on if one is given; `limit` (0: all)
-   * lets a walk end early, and may be exceeded.
-   */
-  select(scope: Scope, predicate: SelectionPredicate, startPath?: string, limit = 0): Found {
-    const byPath = this.#byPath(scope, predicate);
-    if (byPath !== undefined) {
-      const from = startPath;
-      const after = (path: string): boolean => from === undefined || comparePaths(path, from) >= 0;
-      const entries = byPath.filter(
-        (entry) => predicate.matchesAttributes(entry) && after(entry.path),
-      );
-      return { entries, index: 'point', fetched: byPath.length };
-    }
+  /** The present objects, which later changes do not affect. */
+  snapshot(): Entries {
+    return this.#entries.snapshot();
+  }
+
+  /** Selects from the objects as they are at this call, whenever the work is done. */
+  select(selection: Selection): Work<Found> {
+    const { scope, predicate, startPath, limit } = selection;
+    const entries = this.snapshot();
+    const named = this.#byName(scope, predicate);
+    if (named !== undefined)
+      return foundIn(entries, selection, 'point', sortedSelection(named, selection));
     const namespace = scopePrefix(scope) === '' ? namespaceField(predicate) : scope.namespace;
     const narrowed = { ...scope, namespace };
     const walked = this.count(narrowed);
     const route = this.#bestRoute(predicate);
-    if (walked === 0 || this.#selectsNothing(predicate)) {
-      return { entries: [], index: route?.index ?? '', fetched: 0 };
+    if (walked === 0 || this.#selectsNothing(predicate))
+      return foundIn(
+        entries,
+        selection,
+        route?.index ?? '',
+        take([], () => false, limit),
+      );
+    if (route !== undefined && route.estimate < Math.min(walked / SORT_FACTOR, CANDIDATES_MAX)) {
+      const candidates = Array.from(route.slots(), ({ entry }) => entry);
+      return foundIn(entries, selection, route.index, sortedSelection(candidates, selection));
     }
-    if (route !== undefined && route.estimate * SORT_FACTOR < walked) {
-      return this.#gather(route, narrowed, predicate, startPath);
-    }
-    return this.#walk(narrowed, predicate, startPath, limit);
-  }
-
-  /** All objects of a scope's namespace in key order. */
-  *entries(scope: Scope, startPath?: string): IterableIterator<CacheEntry> {
-    const { from, to } = rangeOf(scope);
-    for (const [, slot] of this.#slots.entries({ from: startPath ?? from, to })) yield slot.entry;
-  }
-
-  /** How many objects of a scope's namespace follow a path, without walking over them. */
-  countAfter(scope: Scope, path: string): number {
-    return this.#slots.count(`${path}\0`, rangeOf(scope).to);
+    const walk = take(
+      entriesOf(entries, narrowed, startPath),
+      (entry) => predicate.isEverything || predicate.matchesAttributes(entry),
+      limit,
+    );
+    return foundIn(entries, selection, scopePrefix(narrowed) === '' ? '' : 'namespace', walk);
   }
 
   /** The entries with the selected name, at most one per namespace; undefined without a name. */
-  #byPath(scope: Scope, predicate: SelectionPredicate): CacheEntry[] | undefined {
+  #byName(scope: Scope, predicate: SelectionPredicate): CacheEntry[] | undefined {
     const name = scope.name ?? predicate.name;
     if (name === undefined) return undefined;
     const path = pointPath({ ...scope, name }, this.#isNamespaced);
-    const paths = path === undefined ? this.#pathsNamed(name) : [path];
+    const paths =
+      path === undefined
+        ? Array.from(this.#namespaces.keys(), (each) => `${each}/${name}`)
+        : [path];
     return paths.map((each) => this.get(each)).filter((entry) => entry !== undefined);
-  }
-
-  #pathsNamed(name: string): string[] {
-    return [...this.#namespaces.keys()]
-      .map((namespace) => `${namespace}/${name}`)
-      .sort(comparePaths);
-  }
-
-  #walk(
-    scope: Scope,
-    predicate: SelectionPredicate,
-    startPath: string | undefined,
-    limit: number,
-  ): Found {
-    const entries: CacheEntry[] = [];
-    let fetched = 0;
-    const { from, to } = rangeOf(scope);
-    for (const [, { entry }] of this.#slots.entries({ from: startPath ?? from, to })) {
-      fetched += 1;
-      if (!predicate.isEverything && !predicate.matchesAttributes(entry)) continue;
-      if (entries.push(entry) === limit) break;
-    }
-    return { entries, index: scopePrefix(scope) === '' ? '' : 'namespace', fetched };
-  }
-
-  #gather(
-    route: Route,
-    scope: Scope,
-    predicate: SelectionPredicate,
-    startPath: string | undefined,
-  ): Found {
-    const entries: CacheEntry[] = [];
-    let fetched = 0;
-    for (const { entry } of route.slots()) {
-      fetched += 1;
-      if (!isInScope(entry.path, scope) || !predicate.matchesAttributes(entry)) continue;
-      if (startPath === undefined || comparePaths(entry.path, startPath) >= 0) entries.push(entry);
-    }
-    entries.sort((a, b) => comparePaths(a.path, b.path));
-    return { entries, index: route.index, fetched };
   }
 
   #bestRoute(predicate: SelectionPredicate): Route | undefined {
@@ -269,10 +239,32 @@ export class WatchStore {
   }
 }
 
-/** The paths of a namespace: what follows `ns/` and is below `ns0`, the next after the slash. */
-function rangeOf(scope: Scope): { readonly from?: string; readonly to?: string } {
-  const prefix = scopePrefix(scope);
-  return prefix === '' ? {} : { from: prefix, to: `${prefix.slice(0, -1)}0` };
+/** The candidates that are selected, in key order. Inserting them is a sort that can pause. */
+function* sortedSelection(
+  candidates: readonly CacheEntry[],
+  { scope, predicate, startPath, limit }: Selection,
+): Work<Selected> {
+  const sorted = new OrderedMap<string, CacheEntry>(comparePaths);
+  let fetched = 0;
+  for (const entry of candidates) {
+    if (++fetched % OBJECTS_PER_STEP === 0) yield;
+    if (isInScope(entry.path, scope) && predicate.matchesAttributes(entry))
+      sorted.set(entry.path, entry);
+  }
+  const { objects } = yield* take(sorted.entries({ from: startPath }), () => true, limit);
+  return { objects, fetched };
+}
+
+function* foundIn(
+  entries: Entries,
+  { scope, limit }: Selection,
+  index: Found['index'],
+  selecting: Work<Selected>,
+): Work<Found> {
+  const selected = yield* selecting;
+  const last = endOfPage(selected, limit);
+  const remaining = last === undefined ? 0 : countAfter(entries, scope, last);
+  return { objects: selected.objects, fetched: selected.fetched, index, remaining };
 }
 
 /** `metadata.namespace=x` is a range like the namespace of the path (K23). */

@@ -1,13 +1,15 @@
 /**
  * The watch streams of one cache (K6, K14 to K16): first the initial state or the backlog, then the
- * events that dispatch queues. Nothing is awaited between reading the first and registering for the
- * second, so no change is missed or delivered twice.
+ * events that dispatch queues. Nothing is awaited between taking a snapshot of the first and
+ * registering for the second, so no change is missed or delivered twice.
  */
+import { startNow, type Work } from '../../base/async/scheduler';
 import { isAborted } from '../../base/async/is-aborted';
 import type { Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { expired, timeout, type ApiError } from '../machinery/status';
 import {
+  flowOf,
   isInScope,
   resourceVersionOf,
   revisionOf,
@@ -17,20 +19,20 @@ import {
   type WatchRequest,
 } from '../storage/index';
 import { startBookmarks } from './bookmarks';
-import type { CacheEntry } from './cache-entry';
 import { CacheWatcher } from './cache-watcher';
 import type { ChangeEvent } from './change-event';
 import { Dispatcher } from './dispatch';
 import type { FreshnessGate } from './freshness';
 import type { CacherLimits } from './limits';
 import type { Readiness } from './readiness';
+import { OBJECTS_PER_STEP, type Found } from './store-snapshot';
 import type { Processed, WatchCache } from './watch-cache';
 
 /** What a stream begins with. */
 interface Beginning {
   /** Changes up to this revision are skipped. */
   readonly after: Revision;
-  readonly initial: readonly CacheEntry[];
+  readonly initial?: Work<Found>;
   readonly backlog: readonly ChangeEvent[];
 }
 
@@ -87,6 +89,8 @@ export class WatchStreams {
   ): AsyncGenerator<StorageWatchEvent, Events | undefined, undefined> {
     const { signal } = request;
     const { cache, clock, readiness } = this.#parts;
+    const { metrics, resource } = this.#parts.resource;
+    const flow = flowOf(this.#parts.resource, request);
     const openedMs = clock.monotonicMs();
     await this.#waitFor(request);
     // A watcher that joined after `endAll` would live through a relist, and miss its changes.
@@ -97,18 +101,21 @@ export class WatchStreams {
     const queue = watcher.queue[Symbol.asyncIterator]();
     let isBegun = false;
     try {
-      for (const { object } of beginning.initial) {
+      const found = beginning.initial && (await startNow(flow, beginning.initial));
+      if (found) metrics?.initialEvents.increment([resource.resource], found.objects.length);
+      for (const object of found?.objects ?? []) {
         if (isAborted(signal)) return undefined;
         yield { kind: 'added', object };
       }
       if (request.bookmarks && request.initialEventsEnd) {
         const resourceVersion = resourceVersionOf(snapshotAt);
         const seconds = (clock.monotonicMs() - openedMs) / 1000;
-        const { metrics, resource } = this.#parts.resource;
         metrics?.watchLists.observe([resource.resource], seconds);
         yield { kind: 'bookmark', resourceVersion, initialEventsEnd: true };
       }
+      let examined = 0;
       for (const change of beginning.backlog) {
+        if (++examined % OBJECTS_PER_STEP === 0) await flow.turn();
         if (isAborted(signal)) return undefined;
         const event = watcher.seen(change);
         if (event !== undefined) yield event;
@@ -168,16 +175,14 @@ export class WatchStreams {
     cache.checkDecodable(scope);
     switch (start.kind) {
       case 'initialState': {
-        const { entries } = cache.select(scope, predicate);
-        const { metrics, resource } = this.#parts.resource;
-        metrics?.initialEvents.increment([resource.resource], entries.length);
-        return { after: cache.revision, initial: entries, backlog: [] };
+        const initial = cache.select({ scope, predicate, startPath: undefined, limit: 0 });
+        return { after: cache.revision, initial, backlog: [] };
       }
       case 'from':
         return this.#resume(revisionOf(start.resourceVersion), start.resourceVersion);
       case 'now':
         if (start.freshness.kind !== 'any') {
-          return { after: cache.revision, initial: [], backlog: [] };
+          return { after: cache.revision, backlog: [] };
         }
         return this.#resume(openedAt, resourceVersionOf(openedAt));
     }
@@ -191,7 +196,7 @@ export class WatchStreams {
       const oldest = resourceVersionOf(history.oldestDeliverable);
       throw expired(`too old resource version: ${resourceVersion} (${oldest})`);
     }
-    return { after, initial: [], backlog };
+    return { after, backlog };
   }
 
   #watcher(request: WatchRequest, after: Revision, onReturn: () => void): CacheWatcher {

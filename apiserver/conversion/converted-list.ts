@@ -1,4 +1,5 @@
 /** Lists in a served version. */
+import { AT_ONCE, type Work } from '../../base/async/scheduler';
 import {
   continueAfter,
   everything,
@@ -10,7 +11,7 @@ import {
   type StoredList,
   type StoredObject,
 } from '../storage';
-import { sourceOf, type VersionReader } from './version-reader';
+import { sourceOf, type Source, type VersionReader } from './version-reader';
 
 /** The least number of objects read at a time to fill a page of selected ones. */
 const SCAN_PAGE_SIZE = 500;
@@ -30,7 +31,7 @@ export async function convertedList(
   reader: VersionReader,
   request: ListRequest,
 ): Promise<StoredList> {
-  const { predicate, limit, scope } = request;
+  const { predicate, limit, scope, signal, flow = AT_ONCE } = request;
   if (!selectsAfterConversion(reader, predicate)) return readPage(storage, reader, request);
   const pageSize = limit === 0 ? 0 : Math.max(limit, SCAN_PAGE_SIZE);
   let scan = { ...request, predicate: everything, limit: pageSize };
@@ -39,17 +40,29 @@ export async function convertedList(
     const page = await readPage(storage, reader, scan);
     const { resourceVersion, continueToken } = page;
     const list = { resourceVersion, items, continueToken, remainingItemCount: undefined };
-    for (const item of page.items) {
-      if (!reader.matches(item, predicate)) continue;
-      items.push(item);
-      if (items.length !== limit || ignoresLimit(request)) continue;
-      if (item === page.items.at(-1)) return list;
-      const token = continueAfter(revisionOf(resourceVersion), item.path, scopePrefix(scope));
+    const last = await flow.run(select(page, items, { reader, request }), signal);
+    if (last !== undefined) {
+      if (last === page.items.at(-1)) return list;
+      const token = continueAfter(revisionOf(resourceVersion), last.path, scopePrefix(scope));
       return { ...list, continueToken: token };
     }
     if (continueToken === undefined) return list;
     scan = { ...scan, continueToken };
   }
+}
+
+/** Adds the selected objects of a page to `items`. Returns the one that reaches the limit. */
+function* select(
+  page: StoredList,
+  items: StoredObject[],
+  { reader, request }: { readonly reader: VersionReader; readonly request: ListRequest },
+): Work<StoredObject | undefined> {
+  for (const item of page.items) {
+    yield;
+    if (!reader.matches(item, request.predicate)) continue;
+    if (items.push(item) === request.limit && !ignoresLimit(request)) return item;
+  }
+  return undefined;
 }
 
 /** A list at resourceVersion 0 is never paged (K5). */
@@ -64,6 +77,9 @@ async function readPage(
 ): Promise<StoredList> {
   const page = await storage.list(request);
   if (reader.conversion.isIdle?.() === true) return page;
-  const sources = page.items.map((item) => sourceOf(item));
-  return { ...page, items: await reader.readAll(sources, request.signal) };
+  return { ...page, items: await reader.readAll(sourcesOf(page), request.signal, request.flow) };
+}
+
+function* sourcesOf({ items }: StoredList): Generator<Source> {
+  for (const item of items) yield sourceOf(item);
 }

@@ -1,4 +1,5 @@
 /** Watches in a served version. Events and bookmarks keep their order. */
+import { AT_ONCE } from '../../base/async/scheduler';
 import { andThen, type Eventual } from '../../base/async/eventual';
 import { assert } from '../../base/assert';
 import {
@@ -65,17 +66,17 @@ function convertedLocally(events: Events, reader: () => VersionReader): Events {
 
 async function* convertedInBatches(
   events: Events,
-  { request: { signal }, reader, end }: ConvertedWatch,
+  { request, reader, end }: ConvertedWatch,
   predicate: SelectionPredicate,
 ): Events {
   const source = events[Symbol.asyncIterator]();
   const ahead = new ReadAhead(source);
   try {
     for (let batch = await ahead.take(); batch.length > 0; batch = await ahead.take()) {
-      yield* await convertBatch(batch, reader(), predicate, signal);
+      yield* await convertBatch(batch, reader(), predicate, request);
     }
   } catch (error) {
-    if (!signal.aborted) throw error;
+    if (!request.signal.aborted) throw error;
   } finally {
     // The source cannot return while a read is pending.
     end();
@@ -87,7 +88,7 @@ async function convertBatch(
   events: readonly StorageWatchEvent[],
   reader: VersionReader,
   predicate: SelectionPredicate,
-  signal: AbortSignal,
+  { signal, flow = AT_ONCE }: WatchRequest,
 ): Promise<readonly StorageWatchEvent[]> {
   const sources = events.flatMap((event) => {
     if (event.kind === 'bookmark') return [];
@@ -95,21 +96,24 @@ async function convertBatch(
     if (predicate.isEverything || event.previous === undefined) return [source];
     return [source, sourceOf(event.previous)];
   });
-  const objects = await reader.readShared(sources, signal);
+  const objects = await reader.readShared(sources, signal, flow);
   const converted = new Map(sources.map(({ stored }, index) => [stored, objects[index]]));
-  return events.flatMap((event) => {
+  const convert = (event: StorageWatchEvent): StorageWatchEvent | undefined => {
     if (event.kind === 'bookmark') return event;
     const object = converted.get(event.object);
     assert(object !== undefined, 'each event was converted', { path: event.object.path });
     if (predicate.isEverything) return withObject(event, object);
     const doesMatch = reader.matches(object, predicate);
     const previous = event.previous && converted.get(event.previous);
-    if (previous === undefined) return doesMatch ? withObject(event, object) : [];
+    if (previous === undefined) return doesMatch ? withObject(event, object) : undefined;
     const kind = changeKind(reader.matches(previous, predicate), doesMatch);
-    if (kind === undefined) return [];
+    if (kind === undefined) return undefined;
     if (kind !== 'deleted') return sharedEvent(kind, object);
     return { kind, object: objectAtRevision(previous.object, object, reader.conversion.format) };
-  });
+  };
+  const seen: (StorageWatchEvent | undefined)[] = [];
+  await flow.each(events, (event) => seen.push(convert(event)), signal);
+  return seen.filter((event) => event !== undefined);
 }
 
 function stateOf({ kind }: ObjectEvent): SourceState {

@@ -3,6 +3,7 @@
  * long as the cache keeps it, watchers share a webhook call, and many objects go into one call.
  * An object that needs no change is returned itself and takes no space in the cache.
  */
+import { AT_ONCE, type Flow, type Work } from '../../base/async/scheduler';
 import { type Eventual } from '../../base/async/eventual';
 import { assert } from '../../base/assert';
 import { whenAborted } from '../../base/async/abortable';
@@ -11,6 +12,7 @@ import { inParallel } from '../../base/async/in-parallel';
 import type { KubernetesObject } from '../machinery/object';
 import {
   attributesOf,
+  jsonLengthOf,
   objectAtRevision,
   type ObjectAttributes,
   type SelectionPredicate,
@@ -69,22 +71,16 @@ export class VersionReader {
 
   /** Converts objects, in order. */
   async readAll(
-    sources: readonly Source[],
+    sources: Iterable<Source>,
     signal?: AbortSignal,
+    flow: Flow = AT_ONCE,
   ): Promise<readonly StoredObject[]> {
-    if (this.conversion.isIdle?.() === true) return sources.map(({ stored }) => stored);
-    if (this.conversion.webhook === undefined)
-      return sources.map((each) => this.#readLocally(each));
-    const results: Results = new Map();
-    const missing = this.#takeCached(sources, results);
-    await inParallel(batchesOf(missing), CONCURRENT_BATCHES, (batch) =>
-      this.#readBatch(batch, results, signal),
+    const results: StoredObject[] = [];
+    const batches = await flow.run(this.#readKnown(sources, results), signal);
+    await inParallel(batches, Math.min(batches.length, CONCURRENT_BATCHES), (batch) =>
+      this.#readBatch(batch, results, { signal, flow }),
     );
-    return sources.map((source) => {
-      const result = results.get(source);
-      assert(result !== undefined, 'each source has a result', { key: source.key });
-      return result;
-    });
+    return results;
   }
 
   /**
@@ -94,11 +90,24 @@ export class VersionReader {
   async readShared(
     sources: readonly Source[],
     signal: AbortSignal,
+    flow?: Flow,
   ): Promise<readonly StoredObject[]> {
     // Such a call may fail for its own reasons, so its result is only taken from the cache.
     const calls = new Set(sources.flatMap(({ key = '' }) => this.#inFlight.get(key) ?? []));
     if (calls.size > 0) await settledOrAborted(calls, signal);
-    return this.readAll(sources, signal);
+    const missing = sources.filter((source) => this.#cached(source) === undefined);
+    return this.#covering(missing, this.readAll(sources, signal, flow));
+  }
+
+  /** Lets watchers find a call that converts these objects. */
+  async #covering<T>(sources: readonly Source[], call: Promise<T>): Promise<T> {
+    const keys = sources.flatMap(({ key }) => key ?? []);
+    for (const key of keys) this.#inFlight.set(key, call);
+    try {
+      return await call;
+    } finally {
+      for (const key of keys) this.#inFlight.delete(key);
+    }
   }
 
   /** Converts an object of a resource without a webhook. */
@@ -119,50 +128,59 @@ export class VersionReader {
     return predicate.matchesAttributes(attributes);
   }
 
-  async #readBatch(
-    batch: readonly Source[],
-    results: Results,
-    signal?: AbortSignal,
-  ): Promise<void> {
-    const unconverted = new Map<Source, KubernetesObject>();
-    for (const source of this.#takeCached(batch, results)) {
+  /** Adds a result for each source. Those in the batches that it returns are still unconverted. */
+  *#readKnown(sources: Iterable<Source>, results: StoredObject[]): Work<readonly Batch[]> {
+    const isIdle = this.conversion.isIdle?.() === true;
+    const isLocal = this.conversion.webhook === undefined;
+    const batches: Missing[][] = [];
+    let bytes = Infinity;
+    for (const source of sources) {
+      const { stored } = source;
+      const known = isIdle ? stored : isLocal ? this.#readLocally(source) : this.#cached(source);
+      const index = results.push(known ?? stored) - 1;
+      if (known === undefined) {
+        if (bytes >= BATCH_BYTES) {
+          batches.push([]);
+          bytes = 0;
+        }
+        batches.at(-1)?.push({ source, index });
+        bytes += jsonLengthOf(stored);
+      }
+      yield;
+    }
+    return batches;
+  }
+
+  async #readBatch(batch: Batch, results: StoredObject[], caller: Caller): Promise<void> {
+    const unconverted = new Map<Missing, KubernetesObject>();
+    const prepare = (missing: Missing): void => {
+      const { source, index } = missing;
+      const cached = this.#cached(source);
+      if (cached !== undefined) {
+        results[index] = cached;
+        return;
+      }
       const object = this.conversion.fromStorage(source.stored.object);
-      if (object.apiVersion !== this.conversion.apiVersion) unconverted.set(source, object);
-      else results.set(source, this.#keepLocal(source, object));
-    }
+      if (object.apiVersion !== this.conversion.apiVersion) unconverted.set(missing, object);
+      else results[index] = this.#keepLocal(source, object);
+    };
+    await caller.flow.each(batch, prepare, caller.signal);
     if (unconverted.size === 0) return;
-    const keys = [...unconverted.keys()].flatMap(({ key }) => key ?? []);
-    const call = this.#callWebhook(unconverted, results, signal);
-    for (const key of keys) this.#inFlight.set(key, call);
-    try {
-      await call;
-    } finally {
-      for (const key of keys) this.#inFlight.delete(key);
-    }
+    const sources = Array.from(unconverted.keys(), ({ source }) => source);
+    await this.#covering(sources, this.#callWebhook(unconverted, results, caller));
   }
 
   async #callWebhook(
-    objects: ReadonlyMap<Source, KubernetesObject>,
-    results: Results,
-    signal?: AbortSignal,
+    objects: ReadonlyMap<Missing, KubernetesObject>,
+    results: StoredObject[],
+    { signal, flow }: Caller,
   ): Promise<void> {
     const converted = await this.conversion.webhook?.convert([...objects.values()], signal);
-    for (const [index, source] of [...objects.keys()].entries()) {
-      const object = converted?.[index];
-      assert(object !== undefined, 'a conversion returns every object', { index });
-      results.set(source, this.#keep(source, object));
-    }
-  }
-
-  /** Adds what is cached to `results`, and returns the other sources. */
-  #takeCached(sources: readonly Source[], results: Results): readonly Source[] {
-    const missing: Source[] = [];
-    for (const source of sources) {
-      const cached = this.#cached(source);
-      if (cached === undefined) missing.push(source);
-      else results.set(source, cached);
-    }
-    return missing;
+    await flow.each([...objects.keys()].entries(), ([place, { source, index }]) => {
+      const object = converted?.[place];
+      assert(object !== undefined, 'a conversion returns every object', { place });
+      results[index] = this.#keep(source, object);
+    });
   }
 
   #cached({ stored, key }: Source): StoredObject | undefined {
@@ -184,20 +202,17 @@ export class VersionReader {
   }
 }
 
-type Results = Map<Source, StoredObject>;
+/** An object that is not in the cache, and its place among the results. */
+interface Missing {
+  readonly source: Source;
+  readonly index: number;
+}
 
-function* batchesOf(sources: readonly Source[]): Generator<readonly Source[]> {
-  let batch: Source[] = [];
-  let bytes = 0;
-  for (const source of sources) {
-    batch.push(source);
-    bytes += source.stored.json.length;
-    if (bytes < BATCH_BYTES) continue;
-    yield batch;
-    batch = [];
-    bytes = 0;
-  }
-  if (batch.length > 0) yield batch;
+type Batch = readonly Missing[];
+
+interface Caller {
+  readonly signal: AbortSignal | undefined;
+  readonly flow: Flow;
 }
 
 async function settledOrAborted(

@@ -102,6 +102,14 @@ const FIELD_ANNOTATIONS: ReadonlyMap<string, RegExp> = new Map([
   ],
 ]);
 
+/** Whether the partial metadata of a kind may differ from its metadata. */
+export function hidesAnnotations(type: {
+  readonly apiVersion: string;
+  readonly kind: string;
+}): boolean {
+  return FIELD_ANNOTATIONS.has(`${type.apiVersion}/${type.kind}`);
+}
+
 /** Kubernetes takes partial metadata from its internal types, which do not have them. */
 function unversionedMetadata({
   apiVersion = '',

@@ -26,6 +26,7 @@ export async function deleteCollection(
   for (;;) {
     const gone = new Set<StoredObject>();
     await inParallel(page.items, DELETES_AT_ONCE, async (item) => {
+      await list.flow?.turn(list.signal);
       const { name = '', namespace = '' } = item.object.metadata;
       try {
         await deleteObject(parts, name, request, { ...context, namespace });
@@ -34,7 +35,7 @@ export async function deleteCollection(
         gone.add(item);
       }
     });
-    items.push(...page.items.filter((item) => !gone.has(item)));
+    for (const item of page.items) if (!gone.has(item)) items.push(item);
     if (page.continueToken === undefined || list.limit !== 0) {
       return { ...page, resourceVersion, items };
     }

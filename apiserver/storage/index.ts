@@ -13,10 +13,23 @@ export { continueExpired, translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { Encryption } from './encryption';
 export { parseEncryptionConfig } from './encryption-config';
-export { decodePair, isDecodeFailure, isDecryptFailure, type KvResource } from './kv-resource';
+export {
+  decodePair,
+  flowOf,
+  isDecodeFailure,
+  isDecryptFailure,
+  type KvResource,
+} from './kv-resource';
 export { changeKind, LAST_BOOKMARK_MS } from './kv-watch';
 export { storageMetrics, type StorageMetrics } from './metrics';
-export { decodeStored, EncodedObject, objectAtRevision, withoutKind } from './object-codec';
+export {
+  decodeStored,
+  EncodedObject,
+  jsonLengthOf,
+  metadataJson,
+  objectAtRevision,
+  withoutKind,
+} from './object-codec';
 export {
   comparePaths,
   isInScope,

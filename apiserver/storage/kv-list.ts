@@ -2,6 +2,7 @@
  * LIST straight from the store (K5, K11 to K13): pages over `Kv.list`, all at one revision. A page
  * of the API is cut after `limit` matching items; with a selector the reads grow until it is full.
  */
+import { startNow, type Work } from '../../base/async/scheduler';
 import { keyAfter } from '../../base/encoding/bytes';
 import {
   isStoreError,
@@ -11,7 +12,7 @@ import {
   type Revision,
 } from '../../store/index';
 import { expired, resourceVersionTooLarge } from '../machinery/status';
-import { decodePair, type KvResource } from './kv-resource';
+import { decodePair, flowOf, type KvResource } from './kv-resource';
 import { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
 import { continueExpired, LIST_TOO_OLD, toApiError, translated } from './errors';
 import type { Decoded, EncodedObject } from './object-codec';
@@ -19,8 +20,11 @@ import { isInScope, pointPath, scopePrefix } from './object-key';
 import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
 import type { ListRequest, StoredList } from './storage';
 
-/** The most pairs per read. The reads of a filtered page double up to this size (K11). */
-const PAGE_SIZE_MAX = 10_000;
+/**
+ * The most pairs per read, whose response arrives in one turn of the event loop. The reads of a
+ * filtered page double up to this size (K11).
+ */
+const PAGE_SIZE_MAX = 1000;
 /**
  * The first read of a filtered page. Starting at the limit, a page of two items among a hundred
  * would take six sequential reads, each of which may wait for its replica.
@@ -114,6 +118,7 @@ async function readPages(
   plan: Plan,
 ): Promise<StoredList> {
   const { limit, predicate } = request;
+  const flow = flowOf(resource, request);
   const items: EncodedObject[] = [];
   let { revision } = plan;
   let start = plan.range.start;
@@ -131,7 +136,11 @@ async function readPages(
       if (revision === NO_REVISION) revision = page.revision;
     }
     fetched += page.keyValues.length;
-    const isCut = takeMatching(resource, request, page, items);
+    const isCut = await startNow(
+      flow,
+      takeMatching(resource, request, page, items),
+      request.signal,
+    );
     const last = page.keyValues.at(-1);
     if (isCut || !page.more || last === undefined) {
       const hasMore = isCut || page.more;
@@ -146,16 +155,17 @@ async function readPages(
 }
 
 /** Adds the page's matching items; true if the limit was reached with pairs of the page left. */
-function takeMatching(
+function* takeMatching(
   resource: KvResource,
   request: ListRequest,
   page: ListResult,
   items: EncodedObject[],
-): boolean {
+): Work<boolean> {
   for (const pair of page.keyValues) {
     if (request.limit > 0 && items.length >= request.limit) return true;
     const item = decodePair(resource, pair);
     if (matches(request, item)) items.push(item.encoded);
+    yield;
   }
   return false;
 }

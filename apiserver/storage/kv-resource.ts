@@ -1,5 +1,5 @@
 /** What the parts of `KvStorage` share about one resource: names, keys and how to decode. */
-import type { Scheduler } from '../../base/async/scheduler';
+import type { Flow, Scheduler } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import type { KeyValue, Kv } from '../../store/index';
 import type { SelectableField } from '../machinery/field-selector';
@@ -56,6 +56,11 @@ export function kvResource(options: KvStorageOptions): KvResource {
   const { keyPrefix = '/registry', keySegment, transformer = plainValues } = options;
   const format = options.format ?? untypedFormat;
   return { ...options, transformer, format, keys: new ObjectKeys({ keyPrefix, keySegment }) };
+}
+
+/** The flow of a list or a watch. */
+export function flowOf(resource: KvResource, { flow }: { readonly flow?: Flow | undefined }): Flow {
+  return flow ?? resource.scheduler.background(resource.keySegment);
 }
 
 const UNDECODABLE = 'unable to decode the stored value of key';

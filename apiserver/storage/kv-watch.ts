@@ -12,7 +12,7 @@ import {
 import { expired } from '../machinery/status';
 import { toApiError, translated, WATCH_TOO_OLD } from './errors';
 import { listFromStore } from './kv-list';
-import { decodePair, type KvResource } from './kv-resource';
+import { decodePair, flowOf, type KvResource } from './kv-resource';
 import type { Decoded } from './object-codec';
 import { isInScope } from './object-key';
 import { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
@@ -43,7 +43,7 @@ export async function* watchStore(
     after = revisionOf(start.resourceVersion);
   } else if (start.kind === 'initialState') {
     const { freshness } = start;
-    const page = { limit: 0, continueToken: undefined };
+    const page = { limit: 0, continueToken: undefined, flow: request.flow };
     const list = await listFromStore(resource, { scope, predicate, freshness, signal, ...page });
     for (const object of list.items) yield { kind: 'added', object };
     const { resourceVersion } = list;
@@ -75,11 +75,13 @@ async function* eventsOf(
   watch: KvWatch,
   after: Revision,
 ): AsyncGenerator<StorageWatchEvent, void, undefined> {
+  const flow = flowOf(resource, request);
   for await (const batch of watch) {
     if (batch.kind === 'events') {
       for (const event of batch.events) {
         const { modRevision } = event.keyValue;
         if (modRevision <= after) continue;
+        await flow.shortTurn();
         const seen = seenThrough(resource, request, event, modRevision);
         if (seen !== undefined) yield seen;
       }

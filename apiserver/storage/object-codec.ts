@@ -10,8 +10,9 @@
 import { assert } from '../../base/assert';
 import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import type { Revision } from '../../store/index';
-import { canonicalJson } from '../machinery/json';
+import { canonicalJson, encodeJson } from '../machinery/json';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
+import { endOfObject } from './metadata-bytes';
 import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
 import { joinBytes, type SharedParts, type SplitBytes } from './shared-bytes';
 import type { StoredObject } from './storage';
@@ -51,6 +52,8 @@ export class EncodedObject implements StoredObject {
   readonly #format: ValueFormat;
   readonly #isCanonical: boolean;
   #parsed: WeakRef<KubernetesObject> | undefined;
+  /** How many bytes follow the metadata; 0 until that is needed. */
+  #afterMetadata = 0;
 
   constructor(path: string, revision: Revision, splice: Splice, origin: Origin) {
     this.path = path;
@@ -78,6 +81,17 @@ export class EncodedObject implements StoredObject {
     if (this.#bytes instanceof Uint8Array) return [this.#bytes.subarray(start)];
     const { own, at, shared } = this.#bytes;
     return [own.subarray(start, at), shared, own.subarray(at)];
+  }
+
+  /** The JSON of its metadata, in the same way. */
+  metadata(): readonly Uint8Array[] {
+    const bytes = this.#bytes;
+    const own = bytes instanceof Uint8Array ? bytes : bytes.own;
+    this.#afterMetadata ||= own.length - endOfObject(own, this.#offset);
+    const [start, end] = [this.#offset - 1, own.length - this.#afterMetadata];
+    // A template in the spec may have the longest `fieldsV1`.
+    if (bytes instanceof Uint8Array || bytes.at >= end) return [own.subarray(start, end)];
+    return [own.subarray(start, bytes.at), bytes.shared, own.subarray(bytes.at, end)];
   }
 
   /** Searches the JSON without copying or parsing it. May miss what is inside `fieldsV1`. */
@@ -243,6 +257,16 @@ function withoutResourceVersion(metadata: JsonObject): JsonObject {
   return metadata['resourceVersion'] === undefined
     ? metadata
     : { ...metadata, resourceVersion: undefined };
+}
+
+/** The length of an object's JSON, without joining its pieces. */
+export function jsonLengthOf(object: StoredObject): number {
+  return object instanceof EncodedObject ? object.jsonLength : object.json.length;
+}
+
+/** The JSON of an object's metadata, in pieces. */
+export function metadataJson(object: StoredObject): readonly Uint8Array[] {
+  return object instanceof EncodedObject ? object.metadata() : [encodeJson(object.object.metadata)];
 }
 
 /**

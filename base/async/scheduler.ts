@@ -62,6 +62,20 @@ export function finish<T>(work: Work<T>): T {
   }
 }
 
+/** For callers that have no flow, because their input is small. */
+export const AT_ONCE: Flow = {
+  turn: () => undefined,
+  shortTurn: () => undefined,
+  run: finish,
+  each: (items, visit) => finish(visiting(items, visit)),
+};
+
+/** As `flow.run`, but the first step does not wait: for work that usually has no second. */
+export function startNow<T>(flow: Flow, work: Work<T>, signal?: AbortSignal): Eventual<T> {
+  const first = work.next();
+  return first.done === true ? first.value : flow.run(work, signal);
+}
+
 interface FlowName {
   readonly level: Level;
   readonly flow: ShareName;

@@ -2,6 +2,7 @@
  * Encodes a list one item at a time, in each media type. The bytes are those of encoding the whole
  * document, but a client that does not read costs a few items and not the whole response (K20).
  */
+import type { Work } from '../../../base/async/scheduler';
 import { EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
 import { parseTrustedJson, stringifyJson } from '../../machinery/json';
 import type { Json, JsonObject } from '../../machinery/object';
@@ -73,13 +74,14 @@ export function yamlList(list: ListDocument): EncodedList {
 }
 
 /** Protobuf. Its envelope states the length first, so a first pass measures all items. */
-export function protobufList(list: ListDocument, types: BuiltinTypes): EncodedList {
+export function* protobufList(list: ListDocument, types: BuiltinTypes): Work<EncodedList> {
   const writer = protobufListWriter(types, list.head);
   const encode = (item: StoredObject): Uint8Array =>
     writer.item(itemValue(list, item) as JsonObject);
   const buffered: Uint8Array[] = [];
   let [bufferedBytes, itemsBytes] = [0, 0];
   for (const item of list.items) {
+    yield;
     const bytes = encode(item);
     itemsBytes += bytes.length;
     if (itemsBytes > PROTOBUF_BUFFER_BYTES) continue;

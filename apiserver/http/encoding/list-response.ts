@@ -1,7 +1,9 @@
 /** List responses: one buffer for a short list, otherwise a stream that the socket pulls. */
+import type { Eventual } from '../../../base/async/eventual';
+import type { Flow, Work } from '../../../base/async/scheduler';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { PROTOBUF_TYPE } from '../../schema';
-import { EncodedObject, type StoredObject } from '../../storage';
+import { jsonLengthOf, type StoredObject } from '../../storage';
 import type { RequestContext } from '../request-context';
 import {
   jsonList,
@@ -15,87 +17,99 @@ import { isPretty, type Representation } from './negotiate';
 
 /** Approximate chunk size. Batching avoids one socket write per object. */
 const CHUNK_BYTES = 64 * 1024;
-/** One is read ahead, one is being written, and one waits in the socket's queue. */
+/** The first is kept, one is being written, and one waits in the socket's queue. */
 const CHUNKS_HELD = 3;
+/** Measuring an object takes less time than a look at the clock. */
+const SIZES_PER_STEP = 1024;
 
 /** Responds with a list in the negotiated media type. */
 export function listResponse(
   context: RequestContext,
   representation: Representation,
   list: ListDocument,
-): ApiResponse {
-  const encoded = encode(context, representation, list);
-  const body = wholeOrStream(inChunks(encoded, list.items));
-  const response = { status: 200, headers: { 'content-type': representation.mediaType }, body };
-  if (body instanceof Uint8Array) return response;
-  const { total, largest } = sizesOf(list.items);
+): Eventual<ApiResponse> {
+  return context.flow.run(respond(context, representation, list), context.signal);
+}
+
+/** A single chunk becomes a buffer, which gets a Content-Length, and more become a stream. */
+function* respond(
+  context: RequestContext,
+  representation: Representation,
+  list: ListDocument,
+): Work<ApiResponse> {
+  const encoded = yield* encode(context, representation, list);
+  const chunks = new Chunks(encoded, list.items);
+  const first = yield* chunks.next();
+  const head = { status: 200, headers: { 'content-type': representation.mediaType } };
+  if (chunks.isOver) return { ...head, body: first };
+  const { total, largest } = yield* sizesOf(list.items);
   // Objects of the watch cache are in memory anyway.
   const ownBytes = context.record.servedFrom === 'cache' ? 0 : total;
   const heldBytes = ownBytes + (encoded.bufferedBytes ?? 0) + CHUNKS_HELD * (CHUNK_BYTES + largest);
-  return { ...response, heldBytes };
+  return { ...head, body: streamOf(first, chunks, context.flow), heldBytes };
 }
 
-function encode(
+function* encode(
   { request, types }: RequestContext,
   { mediaType, isIndented = false }: Representation,
   list: ListDocument,
-): EncodedList {
-  if (mediaType === PROTOBUF_TYPE) return protobufList(list, types);
+): Work<EncodedList> {
+  if (mediaType === PROTOBUF_TYPE) return yield* protobufList(list, types);
   if (mediaType === 'application/yaml') return yamlList(list);
   const pretty = isIndented || isPretty(request.query, request.headers['user-agent']);
   return pretty ? prettyJsonList(list) : jsonList(list);
 }
 
-function sizesOf(items: readonly StoredObject[]): { total: number; largest: number } {
-  let [total, largest] = [0, 0];
+function* sizesOf(items: readonly StoredObject[]): Work<{ total: number; largest: number }> {
+  let [total, largest, count] = [0, 0, 0];
   for (const item of items) {
-    const bytes = item instanceof EncodedObject ? item.jsonLength : item.json.length;
+    const bytes = jsonLengthOf(item);
     total += bytes;
     largest = Math.max(largest, bytes);
+    if (++count % SIZES_PER_STEP === 0) yield;
   }
   return { total, largest };
 }
 
-function* inChunks(
-  { start, separator, item, end }: EncodedList,
-  items: readonly StoredObject[],
-): Generator<Uint8Array, undefined> {
-  let pending = [start];
-  let pendingBytes = start.length;
-  for (let index = 0; index < items.length; index++) {
-    if (index > 0 && separator !== undefined) {
-      pending.push(separator);
-      pendingBytes += separator.length;
-    }
-    for (const piece of item(items[index] as StoredObject, index)) {
-      pending.push(piece);
-      pendingBytes += piece.length;
-    }
-    if (pendingBytes < CHUNK_BYTES) continue;
-    yield Buffer.concat(pending, pendingBytes);
-    pending = [];
-    pendingBytes = 0;
+/** The bytes of a list, a chunk at a time. */
+class Chunks {
+  readonly #list: EncodedList;
+  readonly #items: readonly StoredObject[];
+  #index = 0;
+
+  constructor(list: EncodedList, items: readonly StoredObject[]) {
+    this.#list = list;
+    this.#items = items;
   }
-  if (pendingBytes + end.length > 0) yield Buffer.concat([...pending, end]);
-  return undefined;
+
+  /** Meaningful after the first chunk. */
+  get isOver(): boolean {
+    return this.#index === this.#items.length;
+  }
+
+  *next(): Work<Uint8Array> {
+    const { start, separator, item, end } = this.#list;
+    const pieces = this.#index === 0 ? [start] : [];
+    for (let bytes = 0; bytes < CHUNK_BYTES && !this.isOver;) {
+      const index = this.#index++;
+      if (index > 0 && separator !== undefined) pieces.push(separator);
+      for (const piece of item(this.#items[index] as StoredObject, index)) {
+        pieces.push(piece);
+        bytes += piece.length;
+      }
+      yield;
+    }
+    if (this.isOver) pieces.push(end);
+    return Buffer.concat(pieces);
+  }
 }
 
-/** Returns a single chunk as a buffer, which gets a Content-Length, and more as a stream. */
-function wholeOrStream(chunks: Generator<Uint8Array, undefined>): ApiResponse['body'] {
-  const first = chunks.next();
-  let next = chunks.next();
-  if (first.done === true) return new Uint8Array();
-  if (next.done === true) return first.value;
-  let isFirst = true;
-  return {
-    [Symbol.asyncIterator]: () => ({
-      next: () => {
-        const result = isFirst ? first : next;
-        if (!isFirst) next = chunks.next();
-        isFirst = false;
-        return Promise.resolve(result);
-      },
-      return: () => Promise.resolve({ value: undefined, done: true }),
-    }),
-  };
+/** A consumer that stops asks for no further chunk, so no signal is needed. */
+async function* streamOf(
+  first: Uint8Array,
+  chunks: Chunks,
+  flow: Flow,
+): AsyncGenerator<Uint8Array> {
+  yield first;
+  while (!chunks.isOver) yield await flow.run(chunks.next());
 }

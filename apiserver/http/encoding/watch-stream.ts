@@ -7,6 +7,7 @@
  *
  * For a client that accepts only protobuf, each line is transcoded.
  */
+import type { Flow } from '../../../base/async/scheduler';
 import { type Eventual } from '../../../base/async/eventual';
 import { encodeJson, parseTrustedJson, stringifyJson } from '../../machinery/json';
 import { apiVersionOf, type JsonObject } from '../../machinery/object';
@@ -25,6 +26,7 @@ export interface FrameOptions {
   readonly includeObject: TableObjectPolicy;
   /** A WebSocket delimits messages itself, so there protobuf events have no length prefix. */
   readonly encoding: 'json' | 'protobufStream' | 'protobufMessages';
+  readonly flow: Flow;
 }
 
 const encoder = new TextEncoder();
@@ -101,6 +103,11 @@ export function watchFrames(
           return onFailure(error);
         }
       };
+      // One write may wake thousands of watchers, and one watcher may have thousands of events.
+      const inTurn = (
+        result: IteratorResult<StorageWatchEvent, unknown>,
+      ): ReturnType<typeof onResult> =>
+        options.flow.shortTurn()?.then(() => onResult(result)) ?? onResult(result);
       const onFailure = async (error: unknown): Promise<IteratorResult<Uint8Array, undefined>> => {
         isOver = true;
         await source.return?.();
@@ -109,7 +116,7 @@ export function watchFrames(
       return {
         next: () => {
           if (isOver) return Promise.resolve(end());
-          return source.next().then(onResult, onFailure);
+          return source.next().then(inTurn, onFailure);
         },
         return: async () => {
           // Abort the signal first: `return` blocks while a generator is waiting for an event.

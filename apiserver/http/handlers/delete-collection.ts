@@ -26,6 +26,7 @@ export async function handleDeleteCollection(
     // It always reads in pages, which makes a resourceVersion exact (K5).
     ...selectList({ ...listOptions, limit: 1 }),
     limit: listOptions.limit,
+    flow: context.flow,
     signal: context.signal,
   };
   // As in Kubernetes, no webhook or policy can block deleting the objects of a deleted CRD.

@@ -1,18 +1,20 @@
 /**
  * LIST (K5, K9, K11): from stored bytes, item by item. Plain JSON needs no parsing of the objects.
  */
+import type { Eventual } from '../../../base/async/eventual';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { selectList, type ListOptions } from '../../machinery/list-options';
 import { apiVersionOf } from '../../machinery/object';
 import { ApiError } from '../../machinery/status';
 import {
+  hidesAnnotations,
   partialObjectMetadata,
   tableHead,
   tableRow,
   type TableVersion,
 } from '../../machinery/table';
-import { withoutKind, type StoredList } from '../../storage';
+import { metadataJson, withoutKind, type StoredList } from '../../storage';
 import type { ListDocument } from '../encoding/list-encoders';
 import { listResponse } from '../encoding/list-response';
 import { ALL_FORMS, checkPartialKind, type Representation } from '../encoding/negotiate';
@@ -37,6 +39,7 @@ export async function handleList(
     ...selected,
     freshness: context.freshness ?? selected.freshness,
     trace: context.record,
+    flow: context.flow,
     signal: context.signal,
   });
   return showList(context, representation, { list, resource, parts });
@@ -58,7 +61,7 @@ export function showList(
     readonly resource: ServedResource;
     readonly parts: HandlerParts;
   },
-): ApiResponse {
+): Eventual<ApiResponse> {
   const { list, resource, parts } = answer;
   const { form } = representation;
   checkPartialKind(form, 'list');
@@ -66,7 +69,7 @@ export function showList(
     case 'object':
       return listResponse(context, representation, objectList(list, resource));
     case 'partial':
-      return listResponse(context, representation, metadataList(list, form.version));
+      return listResponse(context, representation, metadataList(list, resource, form.version));
     case 'table': {
       const table = {
         printer: resource.printer,
@@ -102,15 +105,26 @@ function objectList(list: StoredList, { definition }: ServedResource): ListDocum
   };
 }
 
-function metadataList(list: StoredList, version: TableVersion): ListDocument {
+const CLOSING_BRACE = encodeJson({}).subarray(1);
+
+/** The metadata is cut from the stored bytes, unless the kind has annotations to hide. */
+function metadataList(
+  list: StoredList,
+  { definition }: ServedResource,
+  version: TableVersion,
+): ListDocument {
+  const apiVersion = `meta.k8s.io/${version}`;
+  const head = { kind: 'PartialObjectMetadataList', apiVersion, metadata: listMetadata(list) };
+  const document = { head, itemsField: 'items', items: list.items } as const;
+  if (hidesAnnotations({ apiVersion: apiVersionOf(definition), kind: definition.kind })) {
+    return {
+      ...document,
+      itemJson: ({ object }) => [encodeJson(partialObjectMetadata(object, version))],
+    };
+  }
   return {
-    head: {
-      kind: 'PartialObjectMetadataList',
-      apiVersion: `meta.k8s.io/${version}`,
-      metadata: listMetadata(list),
-    },
-    itemsField: 'items',
-    items: list.items,
-    itemJson: ({ object }) => [encodeJson(partialObjectMetadata(object, version))],
+    ...document,
+    itemPrefix: `{"kind":"PartialObjectMetadata","apiVersion":"${apiVersion}","metadata":`,
+    itemJson: (item) => [...metadataJson(item), CLOSING_BRACE],
   };
 }

@@ -59,13 +59,19 @@ export async function handleWatch(
       ...selected,
       timeoutMs,
       trace: context.record,
+      flow: context.flow,
       signal: end.signal,
     });
     const events = context.tapWatch?.(source, end) ?? source;
     return {
       status: 200,
       headers: { 'content-type': encoding === 'json' ? mediaType : `${mediaType};stream=watch` },
-      body: watchFrames(events, { resource, form, includeObject, encoding }, parts, abort),
+      body: watchFrames(
+        events,
+        { resource, form, includeObject, encoding, flow: context.flow },
+        parts,
+        abort,
+      ),
       hasMessages: true,
     };
   } catch (error) {
