@@ -1,4 +1,5 @@
 /** The dependencies of admission plugins. */
+import type { Scheduler } from '../../base/async/scheduler';
 import type { MetricsRegistry } from '../../base/metrics';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -40,6 +41,7 @@ export interface AdmissionParts {
   /** Whether a `paramKind` is served in its version. Without it, any version counts as served. */
   readonly isKindServed?: (kind: JsonObject) => boolean;
   readonly logger?: Logger;
+  readonly scheduler?: Scheduler;
   readonly metrics?: MetricsRegistry;
   /** Without it, webhooks are skipped with a warning to the client. */
   readonly webhooks?: WebhookClient | undefined;

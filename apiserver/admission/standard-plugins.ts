@@ -78,7 +78,12 @@ function pluginsByName(parts: StandardPluginsParts): Record<PluginName, Admissio
     LimitRanger: new LimitRanger(storage('limitranges')),
     ServiceAccount: new ServiceAccount({ accounts: storage('serviceaccounts'), clock, random }),
     TaintNodesByCondition: taintNodesByCondition,
-    PodSecurity: new PodSecurity({ namespaces, pods: storage('pods'), gates: parts.gates }),
+    PodSecurity: new PodSecurity({
+      namespaces,
+      pods: storage('pods'),
+      gates: parts.gates,
+      scheduler: parts.scheduler,
+    }),
     Priority: new Priority(storage('priorityclasses', 'scheduling.k8s.io')),
     DefaultTolerationSeconds: defaultTolerationSeconds,
     DefaultStorageClass: new DefaultClass(DEFAULT_STORAGE_CLASS, storageClasses),

@@ -1,4 +1,5 @@
 /** Serves `/keelson/v1/`: requires cluster-admin, finds the route and encodes its result. */
+import type { Flow } from '../../base/async/scheduler';
 import { childSignal } from '../../base/async/child-signal';
 import { utf8 } from '../../base/encoding/bytes';
 import { WELL_KNOWN, type Authorizer, type UserInfo } from '../auth';
@@ -85,7 +86,7 @@ export class RouteTable {
     const input = { params, query: request.query, body, user, signal };
     try {
       if ('stream' in route) {
-        const lines = encodeLines(await route.stream(input), end);
+        const lines = encodeLines(await route.stream(input), context.flow, end);
         const headers = { 'content-type': 'application/x-ndjson' };
         return { status: 200, headers, body: lines, hasMessages: true };
       }
@@ -160,10 +161,14 @@ function encodeLine(document: object): Uint8Array {
 
 async function* encodeLines(
   documents: AsyncIterable<object>,
+  flow: Flow,
   onEnd: () => void,
 ): AsyncGenerator<Uint8Array> {
   try {
-    for await (const document of documents) yield encodeLine(document);
+    for await (const document of documents) {
+      await flow.turn();
+      yield encodeLine(document);
+    }
   } catch (error) {
     if (!isApiError(error)) throw error;
     yield encodeLine(error.status);

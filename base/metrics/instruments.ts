@@ -3,7 +3,7 @@
  * to plugins. Label values are positional, in the order of `labelNames`.
  */
 import * as prom from 'prom-client';
-import { readSeries, readText } from './sync-read';
+import { readSeries, readTexts } from './sync-read';
 
 /** Options common to all metric types. */
 export interface MetricOptions {
@@ -70,7 +70,12 @@ export class Counter {
   }
 
   expose(): string {
-    return readText(this.#metric);
+    return [...this.texts()].join('');
+  }
+
+  /** The same, one series at a time. */
+  texts(): Iterable<string> {
+    return readTexts(this.#metric);
   }
 }
 
@@ -104,8 +109,13 @@ export class Gauge {
   }
 
   expose(): string {
+    return [...this.texts()].join('');
+  }
+
+  /** The same, one series at a time. */
+  texts(): Iterable<string> {
     this.#collect?.(this);
-    return readText(this.#metric);
+    return readTexts(this.#metric);
   }
 }
 
@@ -155,7 +165,12 @@ export class Histogram {
   }
 
   expose(): string {
-    return readText(this.#metric);
+    return [...this.texts()].join('');
+  }
+
+  /** The same, one series at a time. */
+  texts(): Iterable<string> {
+    return readTexts(this.#metric);
   }
 }
 

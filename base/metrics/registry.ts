@@ -36,6 +36,11 @@ export class MetricsRegistry {
     return this.#metrics.map((metric) => metric.expose()).join('');
   }
 
+  /** The same, one series at a time, for a reader that must not hold the thread. */
+  *texts(): Generator<string> {
+    for (const metric of this.#metrics) yield* metric.texts();
+  }
+
   /** Removes the series that match. One that is used again restarts from zero. */
   removeSeries(matches: (name: string, series: StoredSeries) => boolean): void {
     for (const { name } of this.#registry.getMetricsAsArray()) {

@@ -36,30 +36,38 @@ export function readAllSeries(metric: Metric): readonly StoredSeries[] {
   return Object.values((metric as unknown as Internals).hashMap);
 }
 
-/** Returns a metric in the Prometheus text format. */
-export function readText(metric: Metric): string {
+/** Yields a metric in the Prometheus text format: its head, then one series at a time. */
+export function* readTexts(metric: Metric): Generator<string> {
   const { name, help, type, upperBounds, hashMap } = metric as unknown as Internals;
-  const samples = Object.values(hashMap).flatMap(({ labels, value, sum, count, bucketValues }) => {
-    if (upperBounds === undefined) return [sample(name, labels, value)];
-    let cumulative = 0;
-    const buckets = upperBounds.map((bound) => {
-      cumulative += bucketValues?.[bound] ?? 0;
-      return sample(`${name}_bucket`, { ...labels, le: String(bound) }, cumulative);
-    });
-    return [
-      ...buckets,
-      sample(`${name}_bucket`, { ...labels, le: '+Inf' }, count),
-      sample(`${name}_sum`, labels, sum),
-      sample(`${name}_count`, labels, count),
-    ];
-  });
-  return `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n${samples.join('')}`;
+  yield `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n`;
+  for (const series of Object.values(hashMap)) {
+    yield upperBounds === undefined
+      ? sample(name, pairsOf(series), series.value)
+      : histogramText(name, upperBounds, series);
+  }
 }
 
-function sample(name: string, labels: StoredSeries['labels'], value = 0): string {
-  const pairs = Object.entries(labels).map(
+function histogramText(name: string, upperBounds: readonly number[], series: StoredSeries): string {
+  const { sum, count, bucketValues } = series;
+  const pairs = pairsOf(series);
+  const bucket = (bound: number | string, value?: number): string =>
+    sample(`${name}_bucket`, [...pairs, `le="${bound}"`], value);
+  let cumulative = 0;
+  return [
+    ...upperBounds.map((bound) => bucket(bound, (cumulative += bucketValues?.[bound] ?? 0))),
+    bucket('+Inf', count),
+    sample(`${name}_sum`, pairs, sum),
+    sample(`${name}_count`, pairs, count),
+  ].join('');
+}
+
+function pairsOf({ labels }: StoredSeries): readonly string[] {
+  return Object.entries(labels).map(
     ([label, text]) => `${label}="${escapeText(text).replaceAll('"', '\\"')}"`,
   );
+}
+
+function sample(name: string, pairs: readonly string[], value = 0): string {
   return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}\n`;
 }
 

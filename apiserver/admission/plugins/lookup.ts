@@ -1,6 +1,6 @@
 /** Lookups for plugins, served from the watch cache. */
 import type { KubernetesObject } from '../../machinery/object';
-import { everything, type Storage } from '../../storage';
+import { everything, type Storage, type StoredList } from '../../storage';
 
 /**
  * The object at a path. The cache may lag behind a create that was just acknowledged, so a miss is
@@ -16,17 +16,21 @@ export function find(
   return storage.get(path, { kind: 'any' }).then((cached) => cached?.object ?? confirm());
 }
 
-/** All objects that the cache knows, in one namespace or everywhere. */
-export function findAll(
-  storage: Pick<Storage, 'list'>,
-  namespace?: string,
-): Promise<readonly KubernetesObject[]> {
-  const list = storage.list({
+/** All objects that the cache knows, in one namespace or everywhere, not yet parsed. */
+export function listAll(storage: Pick<Storage, 'list'>, namespace?: string): Promise<StoredList> {
+  return storage.list({
     scope: { namespace, name: undefined },
     freshness: { kind: 'any' },
     predicate: everything,
     limit: 0,
     continueToken: undefined,
   });
-  return list.then(({ items }) => items.map(({ object }) => object));
+}
+
+/** The same, parsed, for a resource with few objects. */
+export function findAll(
+  storage: Pick<Storage, 'list'>,
+  namespace?: string,
+): Promise<readonly KubernetesObject[]> {
+  return listAll(storage, namespace).then(({ items }) => items.map(({ object }) => object));
 }

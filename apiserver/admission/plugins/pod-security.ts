@@ -2,11 +2,12 @@
  * Enforces the Pod Security Standard that a namespace's labels name (K74). A violating pod is
  * rejected, and a workload that would create such pods gets a warning. k8s: PodSecurity.
  */
+import { AT_ONCE, type Scheduler, type Work } from '../../../base/async/scheduler';
 import type { FeatureGates, KubernetesVersion } from '../../features';
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
 import { groupResourceName, type JsonObject, type KubernetesObject } from '../../machinery/object';
 import { forbidden, invalid } from '../../machinery/status';
-import type { Storage } from '../../storage';
+import type { Storage, StoredObject } from '../../storage';
 import {
   LEVELS,
   policyOf,
@@ -18,7 +19,7 @@ import {
   type Standard,
 } from '../pod-security';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
-import { find, findAll } from './lookup';
+import { find, listAll } from './lookup';
 
 /** Where the template of a workload's pods is. */
 const TEMPLATES: ReadonlyMap<string, readonly string[]> = new Map([
@@ -44,6 +45,7 @@ export interface PodSecurityParts {
   readonly namespaces: Pick<Storage, 'get'>;
   readonly pods: Pick<Storage, 'list'>;
   readonly gates: FeatureGates;
+  readonly scheduler?: Scheduler | undefined;
 }
 
 /** The PodSecurity plugin. */
@@ -107,9 +109,11 @@ export class PodSecurity implements AdmissionPlugin {
     const isStricter = LEVELS.indexOf(now.level) > LEVELS.indexOf(before.level);
     const isOtherVersion = now.level !== 'privileged' && now.version !== before.version;
     if (oldObject === undefined || !(isStricter || isOtherVersion)) return;
-    const pods = await findAll(this.#parts.pods, name);
+    const { items } = await listAll(this.#parts.pods, name);
     const server = this.#parts.gates.kubernetesVersion;
-    for (const warning of warningsAbout(pods, now, name, server)) attributes.warn(warning);
+    const flow = this.#parts.scheduler?.background(this.name) ?? AT_ONCE;
+    for (const warning of await flow.run(warningsAbout(items, now, name, server)))
+      attributes.warn(warning);
   }
 }
 
@@ -144,22 +148,24 @@ function isOther(pod: KubernetesObject, old: KubernetesObject): boolean {
 }
 
 /** One warning for all pods that break a standard in the same way, with the first one's name. */
-function warningsAbout(
-  pods: readonly KubernetesObject[],
+function* warningsAbout(
+  pods: readonly StoredObject[],
   standard: Standard,
   namespace: string,
   server: KubernetesVersion,
-): readonly string[] {
-  const byReason = new Map<string, string[]>();
-  for (const pod of pods.slice(0, PODS_MAX)) {
+): Work<readonly string[]> {
+  const byReason = new Map<string, { readonly first: string; readonly others: number }>();
+  for (const { object: pod } of pods.slice(0, PODS_MAX)) {
+    yield;
     const reasons = reasonsText(violationsOf(standard, checkedPod(pod), server));
     if (reasons === '') continue;
-    byReason.set(reasons, [...(byReason.get(reasons) ?? []), pod.metadata.name ?? '']);
+    const { first = pod.metadata.name ?? '', others = -1 } = byReason.get(reasons) ?? {};
+    byReason.set(reasons, { first, others: others + 1 });
   }
   const which = `PodSecurity enforce level`;
-  const told = [...byReason].map(([reasons, [first = '', ...others]]) => {
-    const more = `${String(others.length)} other ${others.length === 1 ? 'pod' : 'pods'}`;
-    return `${first}${others.length === 0 ? '' : ` (and ${more})`}: ${reasons}`;
+  const told = [...byReason].map(([reasons, { first, others }]) => {
+    const more = `${String(others)} other ${others === 1 ? 'pod' : 'pods'}`;
+    return `${first}${others === 0 ? '' : ` (and ${more})`}: ${reasons}`;
   });
   const [most, all] = [String(PODS_MAX), String(pods.length)];
   return [

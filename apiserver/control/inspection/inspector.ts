@@ -1,5 +1,4 @@
 /** The handlers of the inspection routes. They may reject with store errors. */
-import { delay } from '../../../base/ports/clock';
 import { badRequest, expired, notFound } from '../../machinery/status';
 import { decodePair } from '../../storage';
 import { booleanQuery, rangeQuery, integerQuery } from '../query';
@@ -53,12 +52,12 @@ export class Inspector {
       signal,
     });
     const items: Change[] = [];
-    for (const stored of changes.toReversed()) {
-      const change = presentChange(stored, this.#dependencies.authors, reveal);
-      items.push(withDiff ? { ...change, diff: yamlDiff(change) } : change);
-      // A page of diffs would hold up other requests.
-      if (withDiff) await delay(this.#dependencies.clock, 0);
-    }
+    await this.#dependencies.scheduler
+      .background('inspection')
+      .each(changes.toReversed(), (stored) => {
+        const change = presentChange(stored, this.#dependencies.authors, reveal);
+        items.push(withDiff ? { ...change, diff: yamlDiff(change) } : change);
+      });
     return { ...refOf(location), items, next, compactRevision };
   }
 

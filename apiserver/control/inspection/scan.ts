@@ -1,5 +1,4 @@
 /** Visits the objects of a resource in slices, and lets other requests run in between. */
-import { delay } from '../../../base/ports/clock';
 import type { KeyValue } from '../../../store/index';
 import { isApiError, serviceUnavailable } from '../../machinery/status';
 import { decodePair, type EncodedObject, type KvResource, type Scope } from '../../storage';
@@ -22,7 +21,9 @@ export interface ScanContext extends InspectionSources {
 export type Scanned = Pick<EncodedObject, 'path' | 'jsonLength' | 'includes' | 'object'>;
 
 interface Slice {
-  readonly objects: readonly Scanned[];
+  readonly objects: Iterable<Scanned>;
+  /** The path of the last object. */
+  readonly last: string | undefined;
   readonly hasMore: boolean;
 }
 
@@ -33,23 +34,22 @@ const SLICE_OBJECTS = 1000;
  * name at most once. The watch cache serves it if it can, so it needs no quorum.
  */
 export async function scan(
-  context: Pick<ScanContext, 'clock' | 'storages' | 'signal'>,
+  context: Pick<ScanContext, 'scheduler' | 'storages' | 'signal'>,
   { resource, namespace }: { readonly resource: KvResource; readonly namespace: string },
   visit: (object: Scanned) => void,
 ): Promise<void> {
   const scope = { namespace, name: undefined };
+  const flow = context.scheduler.background('inspection');
   let start: string | undefined;
   while (!context.signal.aborted) {
     const cached = context.storages.cacheOf(resource)?.peek(scope, start, SLICE_OBJECTS);
-    const { objects, hasMore } =
+    const { objects, last, hasMore } =
       cached === undefined
         ? await readSlice(resource, scope, start)
-        : { objects: cached, hasMore: cached.length >= SLICE_OBJECTS };
-    for (const object of objects) visit(object);
-    const last = objects.at(-1);
+        : { objects: cached, last: cached.at(-1)?.path, hasMore: cached.length >= SLICE_OBJECTS };
+    await flow.each(objects, visit);
     if (!hasMore || last === undefined) return;
-    start = `${last.path}\0`;
-    await delay(context.clock, 0);
+    start = `${last}\0`;
   }
   throw serviceUnavailable('the request was cancelled');
 }
@@ -57,7 +57,13 @@ export async function scan(
 async function readSlice(resource: KvResource, scope: Scope, start?: string): Promise<Slice> {
   const range = resource.keys.rangeOf(scope, start);
   const { keyValues, more } = await resource.kv.list(range, { limit: SLICE_OBJECTS });
-  return { objects: keyValues.map((pair) => scannedOf(resource, pair)), hasMore: more };
+  const lastKey = keyValues.at(-1)?.key;
+  const last = lastKey && resource.keys.pathOf(lastKey);
+  return { objects: decoded(resource, keyValues), last, hasMore: more };
+}
+
+function* decoded(resource: KvResource, pairs: readonly KeyValue[]): Generator<Scanned> {
+  for (const pair of pairs) yield scannedOf(resource, pair);
 }
 
 /** An undecodable value still has a name and a size. */

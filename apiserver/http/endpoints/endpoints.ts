@@ -77,10 +77,12 @@ export function healthEndpoint(checks: readonly HealthCheck[]): NonResourceEndpo
 
 /** `/metrics` (K65). */
 export function metricsEndpoint(metrics: MetricsRegistry): NonResourceEndpoint {
-  return async ({ info }) => {
+  return async ({ info, flow, signal }) => {
     if (info.path !== '/metrics') return undefined;
     const type = 'text/plain; version=0.0.4; charset=utf-8';
-    return textResponse(200, await metrics.scrape(), { 'content-type': type });
+    const pieces: Uint8Array[] = [];
+    await flow.each(metrics.texts(), (text) => pieces.push(Buffer.from(text)), signal);
+    return { ...textResponse(200, '', { 'content-type': type }), body: Buffer.concat(pieces) };
   };
 }
 

@@ -4,8 +4,9 @@
  * generated from the v3 documents at build time. The part for custom resources is built on request,
  * one group version at a time, and appended. Clients cache the whole document by its ETag.
  */
+import type { Work } from '../../../base/async/scheduler';
 import { crc32 } from '../../../base/encoding/crc32';
-import { delay, type Clock } from '../../../base/ports/clock';
+import type { Clock } from '../../../base/ports/clock';
 import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import { methodNotAllowed, notAcceptable } from '../../machinery/status';
@@ -20,9 +21,12 @@ const askedProtobuf = /application\/com\.github\.proto-openapi\.spec\.v2[.@]v1\.
 
 type MediaType = 'application/json' | typeof protobufType;
 
+/** The members of each object, in JSON. */
+type EncodedPart = Readonly<Record<keyof OpenapiV2Part, Uint8Array>>;
+
 /** Dependencies of the OpenAPI v2 endpoint. */
 export interface OpenapiV2Options {
-  readonly clock: Clock;
+  readonly clock?: Clock;
   readonly readApiFile: ReadApiFile;
   /** Returns the currently served documents of custom resources. */
   readonly customDocuments: () => readonly CustomOpenapiDocument[];
@@ -31,7 +35,7 @@ export interface OpenapiV2Options {
 /** Serves the document as JSON or protobuf, with ETag and 304. */
 export function openapiV2Endpoint(options: OpenapiV2Options): NonResourceEndpoint {
   const document = new OpenapiV2(options);
-  return async ({ info, request }) => {
+  return async ({ info, request, flow, signal }) => {
     if (info.path !== '/openapi/v2') return undefined;
     if (request.method !== 'GET' && request.method !== 'HEAD') throw methodNotAllowed();
     const mediaType = mediaTypeFor(request.headers['accept']);
@@ -41,7 +45,11 @@ export function openapiV2Endpoint(options: OpenapiV2Options): NonResourceEndpoin
     if (request.headers['if-none-match'] === etag) {
       return { status: 304, headers, body: new Uint8Array(0) };
     }
-    return { status: 200, headers, body: await document.bytesOf(mediaType, custom) };
+    return {
+      status: 200,
+      headers,
+      body: await flow.run(document.bytesOf(mediaType, custom), signal),
+    };
   };
 }
 
@@ -53,31 +61,28 @@ function mediaTypeFor(accept: string | undefined): MediaType {
 }
 
 class OpenapiV2 {
-  readonly #clock: Clock;
   readonly #readApiFile: ReadApiFile;
-  readonly #builtin = new Map<MediaType, Buffer>();
+  readonly #builtin = new Map<MediaType, { readonly bytes: Buffer; readonly crc: number }>();
   /** Caches the protobuf encoding, which kubectl requests. */
   readonly #encoded = new WeakMap<CustomOpenapiDocument, Uint8Array>();
 
-  constructor({ clock, readApiFile }: OpenapiV2Options) {
-    this.#clock = clock;
+  constructor({ readApiFile }: OpenapiV2Options) {
     this.#readApiFile = readApiFile;
   }
 
   etagOf(mediaType: MediaType, custom: readonly CustomOpenapiDocument[]): string {
-    const hashes = [crc32(this.#builtinIn(mediaType)), ...custom.map(({ hash }) => hash)];
+    const hashes = [this.#builtinIn(mediaType).crc, ...custom.map(({ hash }) => hash)];
     return `"${crc32(Buffer.from(hashes.join(' '))).toString(16)}"`;
   }
 
-  async bytesOf(mediaType: MediaType, custom: readonly CustomOpenapiDocument[]): Promise<Buffer> {
-    const builtin = this.#builtinIn(mediaType);
-    const parts: OpenapiV2Part[] = [];
+  *bytesOf(mediaType: MediaType, custom: readonly CustomOpenapiDocument[]): Work<Buffer> {
+    const builtin = this.#builtinIn(mediaType).bytes;
+    const parts: EncodedPart[] = [];
     const encoded: Uint8Array[] = [];
     for (const document of custom) {
-      // Yield to the event loop between documents: a large one takes several milliseconds.
-      if (document !== custom[0]) await delay(this.#clock, 0);
       if (mediaType === protobufType) encoded.push(this.#encode(document));
-      else parts.push(document.readV2());
+      else parts.push(encodedPart(document.readV2()));
+      yield;
     }
     // Concatenating protobuf messages merges them.
     return mediaType === protobufType
@@ -92,13 +97,14 @@ class OpenapiV2 {
   }
 
   /** Generated files are text; protobuf is in base64 there. */
-  #builtinIn(mediaType: MediaType): Buffer {
+  #builtinIn(mediaType: MediaType): { readonly bytes: Buffer; readonly crc: number } {
     const known = this.#builtin.get(mediaType);
     if (known !== undefined) return known;
-    const read =
+    const bytes =
       mediaType === protobufType
         ? Buffer.from(this.#readApiFile('openapi/v2.protobuf.base64'), 'base64')
         : Buffer.from(this.#readApiFile('openapi/v2.json'));
+    const read = { bytes, crc: crc32(bytes) };
     this.#builtin.set(mediaType, read);
     return read;
   }
@@ -108,17 +114,21 @@ class OpenapiV2 {
  * Inserts paths before the built-in paths, and definitions after the built-in ones, which end the
  * file.
  */
-function joinJson(builtin: Buffer, parts: readonly OpenapiV2Part[]): Buffer {
+function joinJson(builtin: Buffer, parts: readonly EncodedPart[]): Buffer {
   const start = '"paths":{';
   const at = builtin.indexOf(start) + start.length;
   const comma = Buffer.from(',');
   return Buffer.concat([
     builtin.subarray(0, at),
-    ...parts.flatMap(({ paths }) => [membersOf(paths), comma]),
+    ...parts.flatMap(({ paths }) => [paths, comma]),
     builtin.subarray(at, -2),
-    ...parts.flatMap(({ definitions }) => [comma, membersOf(definitions)]),
+    ...parts.flatMap(({ definitions }) => [comma, definitions]),
     builtin.subarray(-2),
   ]);
+}
+
+function encodedPart({ paths, definitions }: OpenapiV2Part): EncodedPart {
+  return { paths: membersOf(paths), definitions: membersOf(definitions) };
 }
 
 /** An object's JSON without its braces. */
