@@ -6,6 +6,7 @@ import {
   nextConfState,
   type HardState,
   type Index,
+  type MemberId,
   type SnapshotMeta,
   type Term,
 } from '../core';
@@ -123,6 +124,26 @@ export function describeLoss({ run, runs, end, isEndIntact }: Assessment): strin
 
 function range([first, last]: readonly [number, number]): string {
   return first === last ? `${first}` : `${first} to ${last}`;
+}
+
+/** The members that readable entries add and `run` does not have, which its log would forget. */
+export function forgottenMembers({ run, runs }: Assessment, applied: SnapshotMeta): MemberId[] {
+  const kept = membersAfter([run], applied);
+  return [...membersAfter([run, ...runs], applied)].filter((id) => !kept.has(id));
+}
+
+/** Not by `nextConfState`, which may reject a change if a hole hides the one before. */
+function membersAfter(runs: readonly Run[], applied: SnapshotMeta): Set<MemberId> {
+  const members = new Set(membersOf(applied.confState));
+  const entries = runs
+    .flatMap((each) => each.entries)
+    .filter(({ kind, index }) => kind === 'confChange' && index > applied.index)
+    .sort((a, b) => a.index - b.index);
+  for (const { kind, memberId } of entries.flatMap(({ data }) => decodeConfChange(data).changes)) {
+    if (kind === 'remove') members.delete(memberId);
+    else members.add(memberId);
+  }
+  return members;
 }
 
 /** The number of members in the state, and after each readable change. */

@@ -225,6 +225,36 @@ t.test('entries from a time with peers do not count as committed', async (t) => 
   await t.rejects(open(machine, 1, SOLE), /--accept-loss/, 'entry 3 of term 1 is not the lost one');
 });
 
+t.test('accepting a loss forgets no member unless it is named', async (t) => {
+  const changes = [{ kind: 'addLearner' as const, memberId: PEER as MemberId }];
+  const data = encodeConfChange({ transition: 'auto', changes, context: new Uint8Array() });
+  const withHoles = async (holes: number[]): Promise<LogMachine> => {
+    const machine = new LogMachine('grown');
+    const wal = await machine.open();
+    for (let i = 1; i <= 9; i++) {
+      const each: Entry = i === 6 ? { ...entry(i), kind: 'confChange', data } : entry(i, 1, 600);
+      await machine.save(wal, [each], hardState(1, i - 1));
+    }
+    await machine.simulator.runUntilSettled(wal.close());
+    punch(machine, holes);
+    return machine;
+  };
+  const repair = (machine: LogMachine, extra = {}): Promise<RepairResult> =>
+    machine.simulator.runUntilSettled(repairLog({ ...optionsOf(machine, 2, SOLE), ...extra }));
+  const names = new RegExp(`--forget ${PEER}`);
+
+  const readable = await withHoles([4]);
+  await open(readable, 2, SOLE);
+  await t.rejects(repair(readable), names, 'the addition comes after the hole');
+  t.match(await repair(readable, { forget: [PEER] }), { lastIndex: 3 });
+
+  const hidden = await withHoles([4, 6]);
+  const disk = new SimDisk(hidden.simulator, 'b');
+  disk.restore((await withHoles([4])).disk.snapshot());
+  const from = [{ disk: disk.of(hidden.simulator.process('b')), location: '/b' }];
+  await t.rejects(repair(hidden, { from }), names, 'only another WAL shows it');
+});
+
 t.test('starts on a full disk leave one copy, and succeed once there is space', async (t) => {
   const { machine, wal: before } = await filled('full');
   punch(machine, [3]);

@@ -8,6 +8,7 @@ import { raftError, type RaftError } from '../errors';
 import {
   assessRemains,
   describeLoss,
+  forgottenMembers,
   hardStateOf,
   readAllRuns,
   type AllRuns,
@@ -29,6 +30,8 @@ export interface RepairOptions
   readonly from?: readonly { readonly disk: Disk; readonly location: string }[];
   /** False rejects a repair that would lose entries. Default true. */
   readonly isLossAccepted?: boolean;
+  /** The IDs of members that are gone for good, and whose addition may be lost. */
+  readonly forget?: readonly string[];
 }
 
 /** What {@link repairLog} kept and lost. */
@@ -62,8 +65,9 @@ export async function repairLog(options: RepairOptions): Promise<RepairResult> {
   return { keptAt, lastIndex, lostEntries, isComplete, hasPeers };
 }
 
-function checkLoss(found: Assessment, { isLossAccepted = true }: RepairOptions): void {
+function checkLoss(found: Assessment, options: RepairOptions): void {
   const { hasPeers, isEndIntact, lostEnd } = found;
+  const { isLossAccepted = true } = options;
   if (hasPeers && !isEndIntact) {
     throw rejected(
       'The end of the WAL is unreadable: this member may have voted, and its peers still have ' +
@@ -74,12 +78,26 @@ function checkLoss(found: Assessment, { isLossAccepted = true }: RepairOptions):
   if (hasPeers && lostEnd === undefined) {
     throw rejected('Nothing was changed. Start the member: its peers resend what it has lost');
   }
-  if (isLossAccepted) return;
+  if (isLossAccepted) {
+    checkMembers(found, options);
+    return;
+  }
   const first = hasPeers
     ? 'Name every other member with --from, and repair them first. If none has those entries and ' +
       'no leader is elected, pass'
     : 'To accept that, pass';
   throw rejected(`${describeLoss(found)}. Nothing was changed. ${first} --accept-loss`);
+}
+
+/** Members that this one forgets could go on with the lost entries, as a second cluster. */
+function checkMembers(found: Assessment, { applied, forget = [] }: RepairOptions): void {
+  const ids = forgottenMembers(found, applied).filter((id) => !forget.includes(id));
+  if (ids.length === 0) return;
+  throw rejected(
+    `Nothing was changed: the entries to give up add the members ${ids.join(', ')}. Name their ` +
+      'directories with --from. If that fills no hole, stop them and delete their data, and ' +
+      `pass --forget ${ids.join(' ')}`,
+  );
 }
 
 /** Stands for segments without any readable header. Their log ID is lost, so it has a new one. */

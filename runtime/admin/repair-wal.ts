@@ -13,7 +13,7 @@ import { withStoppedMember } from './offline-member';
 /** `from` has the directories of other members. They are only read. */
 export async function repairMemberWal(
   root: string,
-  options: { readonly from: readonly string[]; readonly isLossAccepted: boolean },
+  options: Omit<RepairChoices, 'from'> & { readonly from: readonly string[] },
   logger: Logger,
 ): Promise<RepairResult> {
   const from = options.from.map((location) => ({ location, disk: new RealDisk(location) }));

@@ -13,7 +13,7 @@ import { StateStore } from '../state';
 import { walOptions, type OfflineMember } from './offline-member';
 
 /** Where missing entries may come from, and whether they may be given up. */
-export type RepairChoices = Pick<RepairOptions, 'from' | 'isLossAccepted'>;
+export type RepairChoices = Pick<RepairOptions, 'from' | 'isLossAccepted' | 'forget'>;
 
 /** Changes nothing if the WAL is intact and reaches the position that `readApplied` returns. */
 export async function repairWal(

@@ -23,6 +23,7 @@ export function registerWal(program: Command): void {
     )
     .option('--from <dirs...>', 'fill holes from the WALs of these other members')
     .option('--accept-loss', 'give up the entries from the first hole on')
+    .option('--forget <ids...>', 'with --accept-loss, give up the addition of these members')
     .action(async (directory: string, flags: WalRepairFlags) =>
       tool().runWalRepair(directory, flags),
     );

@@ -14,6 +14,7 @@ import { warningLogger } from '../../output/warning-logger';
 export interface WalRepairFlags {
   readonly acceptLoss?: boolean;
   readonly from?: readonly string[];
+  readonly forget?: readonly string[];
 }
 
 /** Prints what a log holds; the exit code is 1 if it is damaged. */
@@ -35,7 +36,7 @@ export async function runWalInspect(directory: string): Promise<void> {
 export async function runWalRepair(directory: string, flags: WalRepairFlags): Promise<void> {
   const root = resolve(directory);
   const from = (flags.from ?? []).map((other) => resolve(other));
-  const options = { from, isLossAccepted: flags.acceptLoss === true };
+  const options = { from, isLossAccepted: flags.acceptLoss === true, forget: flags.forget ?? [] };
   const result = await repairMemberWal(root, options, warningLogger(root));
   process.stdout.write(
     `Repaired the WAL: its last index is ${result.lastIndex}. The old files are in ` +
@@ -54,6 +55,7 @@ function describeOutcome({ isComplete, hasPeers, lastIndex, lostEntries }: Repai
   return (
     `At least ${lostEntries} entries are lost: ${lastIndex + 1} to ${lastIndex + lostEntries}. ` +
     "A store's revisions will be reused, so restart all clients, including API servers." +
+    ' If those entries added a member, stop it and delete its data before you start this one.' +
     (hasPeers ? order : '')
   );
 }
