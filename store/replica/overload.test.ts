@@ -4,11 +4,12 @@
  */
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
+import { realCredentials } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import { isStoreError } from '../errors';
 import type { Revision } from '../kv';
 import { SimReplicas } from '../test-support/sim-replicas';
-import { createKvClient } from '../wire';
+import { createKvClient, withLogin } from '../wire';
 
 const VALUE = new Uint8Array(20_000);
 const NONE = 0 as Revision;
@@ -60,6 +61,42 @@ t.test(
     t.strictSame(cluster.failures, []);
   },
 );
+
+t.test('with authentication, a flood is also acknowledged or has no effect', async (t) => {
+  const cluster = new SimReplicas('authenticated', 3);
+  const { simulator } = cluster;
+  // A real hash is checked on another thread, for which virtual time does not wait.
+  cluster.credentials = { ...realCredentials(4), isPassword: (a, b) => Promise.resolve(a === b) };
+  await cluster.startAll();
+  const leader = await cluster.leader();
+  const follower = cluster.members.find((member) => member !== leader)!;
+  const run = <T>(work: Promise<T>): Promise<T> => simulator.runUntilSettled(work);
+  const { kv } = leader.replica!;
+  await run(kv.changeAuth({ kind: 'userAdd', user: 'root', passwordHash: 'word' }));
+  await run(kv.changeAuth({ kind: 'userGrantRole', user: 'root', role: 'root' }));
+  await run(kv.changeAuth({ kind: 'enable', tokenSecret: 'secret' }));
+  const process = simulator.process('flood');
+  const flood = createKvClient({
+    network: withLogin(cluster.network.of(process), { user: 'root', password: 'word' }),
+    clock: process.clock,
+    random: simulator.random.fork('flood'),
+    endpoints: [follower.address],
+    requestTimeoutMs: 2_000,
+  });
+  await run(flood.currentRevision());
+  follower.faults = (step) => (step === 'walBeforeWrite' ? delay(process.clock, 80) : undefined);
+  const put = (i: number) =>
+    flood.optimisticPut(utf8(`flood/${i}`), VALUE, NONE).then(
+      () => 'ok',
+      (error: unknown) => (isStoreError(error) ? `${error.code} ${error.outcome}` : String(error)),
+    );
+  const ends = await run(Promise.all(Array.from({ length: 1_500 }, (_, i) => put(i))));
+  await simulator.runFor(3_000);
+  t.strictSame([...new Set(ends)].sort(), ['STORE_OVERLOADED none', 'ok']);
+  const { count } = await run(flood.count({ start: utf8('flood/'), end: utf8('flood0') }));
+  t.equal(count, ends.filter((end) => end === 'ok').length);
+  t.equal(await cluster.leader(), leader);
+});
 
 t.test('a client whose member is stuck moves on, and loses no write', async (t) => {
   const cluster = new SimReplicas('stuck', 3);

@@ -2,6 +2,8 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
+import type { Http2Stream } from '../../../base/http';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { KV } from '../proto';
 import {
   errorOfTrailers,
@@ -13,6 +15,7 @@ import {
   parseTimeoutMs,
   trailersOf,
 } from '.';
+import { ServerCall, type ServerCallOptions } from './server-call';
 
 t.test('messages are reassembled, wherever the stream is split', (t) => {
   fc.assert(
@@ -105,3 +108,31 @@ t.test('timeouts have eight digits and a unit', (t) => {
   t.equal(formatTimeout(200_000_000), '200000S');
   t.end();
 });
+
+t.test(
+  "a rejection for overload slows its connection, unless the request's upload was late",
+  (t) => {
+    const toldAfter = (uploadMs: number, queuedMs: number, error: string): boolean[] => {
+      const clock = new ManualClock(0);
+      const told: boolean[] = [];
+      const options = {
+        clock,
+        gate: { rejected: (wasOld: boolean) => told.push(wasOld) },
+        isOverload: (each: unknown) => each === 'overload',
+        toGrpcError: () => new GrpcError('unavailable', error),
+      } as unknown as ServerCallOptions;
+      const stream = { end: () => undefined } as unknown as Http2Stream;
+      const call = new ServerCall(stream, { 'grpc-timeout': '1S' }, KV.put, options);
+      clock.advance(uploadMs);
+      call.received(1);
+      clock.advance(queuedMs);
+      call.end(error);
+      return told;
+    };
+    t.strictSame(toldAfter(10, 0, 'overload'), [false]);
+    t.strictSame(toldAfter(10, 900, 'overload'), [false], 'it expired in the queue');
+    t.strictSame(toldAfter(600, 0, 'overload'), [true]);
+    t.strictSame(toldAfter(10, 0, 'other'), []);
+    t.end();
+  },
+);

@@ -70,6 +70,26 @@ for (const call of ['optimisticPut', 'openSession'] as const) {
   });
 }
 
+t.test('a client pauses ever longer while its writes are rejected for overload', async (t) => {
+  const world = new World('backoff');
+  const { kv } = await world.store();
+  const arrivals: number[] = [];
+  const optimisticPut = () => {
+    arrivals.push(world.simulator.nowMs);
+    return Promise.reject(storeError('STORE_OVERLOADED', 'too many requests'));
+  };
+  await world.serve('a', double(kv, { optimisticPut }));
+  const client = world.client(['a']);
+  for (let i = 0; i < 5; i++) {
+    const write = client.optimisticPut(utf8('k'), utf8('1'), NONE);
+    await t.rejects(world.run(write), { code: 'STORE_OVERLOADED', outcome: 'none' });
+  }
+  t.same(
+    arrivals.slice(1).map((atMs, i) => atMs - arrivals[i]! >= 100 * 2 ** i),
+    [true, true, true, true],
+  );
+});
+
 t.test('an established connection outlives its dial timeout', async (t) => {
   const simulator = new Simulator('dial');
   const { clock } = simulator.process('client');
