@@ -87,8 +87,8 @@ interface KeyExchange {
 
 /** Decides on first contacts, where a log id cannot identify the peer yet. */
 interface PeerAdmission {
-  /** For this member's hellos. */
-  proof(): string;
+  /** For this member's hello to a peer. */
+  proof(peerId: string): string;
   /** `undialled`: the peer counts once this member has reached it at its address. */
   judge(hello: Hello, isDialled: boolean): 'admitted' | 'undialled' | 'unproven';
   /** Called for each accepted hello. */
@@ -128,7 +128,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
-    ...(own.admission && { proof: own.admission.proof() }),
+    ...(own.admission && { proof: own.admission.proof(peerId) }),
   };
 }
 

@@ -215,6 +215,9 @@ t.test('a new member that has no state yet answers only the members that it dial
   if (!t.passing()) return;
   await start(planned.slice(0, 1), 0);
   t.equal(await secretAt(joiner), '42');
+  await joiner.close();
+  const files = readdirSync(join(directory, 'empty'), { recursive: true, encoding: 'utf8' });
+  t.equal(files.filter((name) => name.endsWith('auth-seen.json')).length, 2, 'for a restart');
 });
 
 t.test('a password that the cluster does not need is no obstacle', async (t) => {

@@ -25,6 +25,7 @@ import { announcedFormat, formatGate } from './format-gate';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
+import type { AuthEvidence } from './membership/auth-evidence';
 import type { ClientUrls } from './membership/client-urls';
 import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
@@ -55,6 +56,7 @@ export interface Parts {
   readonly memberPeers: MemberPeers;
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
+  readonly evidence: AuthEvidence;
   readonly figures: () => ReplicaFigures;
   readonly jobs: MemberJobs;
   readonly failed: Promise<never>;
@@ -71,6 +73,7 @@ export interface Opened {
   readonly rebuiltMs: number;
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
+  readonly evidence: AuthEvidence;
 }
 
 /** Creates and connects the Raft node, transport, store, server and maintenance. */
@@ -89,14 +92,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const onApplication = (from: MemberId, data: Uint8Array): void =>
     jobs.comparison.receive(from, data);
   const onUnreachable = (id: MemberId): void => assembled.messagesLost(id);
-  const transport = makeTransport({
-    options,
-    opened,
-    settings,
-    ...{ leave, fail },
-    onApplication,
-    onUnreachable,
-  });
+  const admission = makeAdmission(options, opened, fail);
+  const callbacks = { leave, onApplication, onUnreachable };
+  const transport = makeTransport({ options, opened, settings, admission, ...callbacks });
   const node = makeNode({
     options,
     opened,
@@ -126,6 +124,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     transfer: (targetId) => transferLeadership(node, targetId),
     membership: (submit) => makeMembership({ options, opened, settings, node, proposer, submit }),
     onApplied: () => {
+      admission?.onApplied();
       memberPeers.update();
       jobs.comparison.applied();
     },
@@ -304,18 +303,27 @@ function makeMembership(parts: {
   });
 }
 
+function makeAdmission(
+  options: ReplicaOptions,
+  { state, wal, keys, evidence }: Opened,
+  fail: Parts['fail'],
+): MemberAdmission | undefined {
+  const { logId } = wal.identity;
+  return keys && new MemberAdmission({ options, state, keys, evidence, logId, fail });
+}
+
 function makeTransport(parts: {
   readonly options: ReplicaOptions;
   readonly opened: Opened;
   readonly settings: RaftSettings;
   readonly leave: () => void;
-  readonly fail: Parts['fail'];
+  readonly admission: MemberAdmission | undefined;
   readonly onApplication: NonNullable<PeerTransportOptions['onApplication']>;
   readonly onUnreachable: (id: MemberId) => void;
 }): PeerTransport {
   const { config, network, clock, random, logger = nullLogger } = parts.options;
   const { state, wal, keys } = parts.opened;
-  const { options, settings, leave, fail, onApplication, onUnreachable } = parts;
+  const { settings, leave, admission, onApplication, onUnreachable } = parts;
   const transport = new PeerTransport({
     network,
     // The replica listens, since it takes clients' links too.
@@ -326,7 +334,7 @@ function makeTransport(parts: {
     announcedName: config.announcedName,
     formerClusters: config.formerClusters,
     keys,
-    admission: keys && new MemberAdmission({ options, state, keys, fail }),
+    admission,
     identity: wal.identity,
     peers: peersOf(state.current.members(), config.peers),
     isRemovedMember: (id) => state.current.members().removed.has(id),

@@ -25,6 +25,7 @@ import type { Membership } from '../membership';
 import { ANY_ORIGIN, MemberKeys, type LeaderHealth, type ServedStore } from '../wire';
 import { DiskShortage } from './disk-shortage';
 import { joinParts, type Parts } from './join-parts';
+import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
 import { createDeferredLog } from './recovery/deferred-log';
@@ -74,7 +75,8 @@ export class Replica {
           id === config.memberId ? [] : id,
         );
       const keys = credentials && new MemberKeys(credentials, wal.identity, peerIds);
-      const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls, keys });
+      const evidence = await AuthEvidence.open(options);
+      const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls, keys, evidence });
       opened.parts = parts;
       // Opening the log added the snapshot's mark, if that was missing (R44).
       await state.installed();
@@ -189,6 +191,7 @@ export class Replica {
     await node.close();
     await this.#listener.close();
     await this.#parts.clientUrls.saved();
+    await this.#parts.evidence.saved();
     // An older release can open the state only without sweeps.
     if (this.#holdsFormat) await state.current.sweeper.finish();
     await this.#shortage.close(state);

@@ -1,24 +1,31 @@
 /** Whose first contact is admitted. `runtime/replica/joining.test.ts` has real members. */
 import t from 'tap';
-import { RealClock, realCredentials } from '../../../base/node';
+import { RealClock, realCredentials, RealDisk } from '../../../base/node';
 import type { Network } from '../../../base/ports/network';
 import type { Hello } from '../../../raft/transport/codec';
 import { EMPTY_AUTH_TABLE } from '../../auth';
 import { initialMemberTable } from '../../mvcc';
 import type { StateStore } from '../../state';
 import { MemberKeys } from '../../wire';
+import { AuthEvidence } from './auth-evidence';
 import { MemberAdmission } from './peer-admission';
 
 const peerOf = (memberId: string) => ({ memberId, name: memberId, address: `${memberId}:1` });
 
 /** A member whose table lists the voters a and b. An empty `secret` turns authentication off. */
-function member(memberId: string, secret: string) {
+function member(
+  memberId: string,
+  secret: string,
+  evidence: Pick<AuthEvidence, 'index' | 'note'> = { index: 0, note: () => undefined },
+) {
   const keys = new MemberKeys(realCredentials(), { memberId, incarnation: 1 }, () => ['a', 'b']);
   const table = initialMemberTable(['a', 'b'].map(peerOf));
+  const members = new Map(table.members).set('a', { ...table.members.get('a')!, logId: 'log-a' });
+  const now = { index: 9, secret };
   const state = {
-    auth: () => ({ ...EMPTY_AUTH_TABLE, isEnabled: secret !== '', tokenSecret: secret }),
-    members: () => table,
-    applied: () => ({ index: 9, confState: { voters: ['a', 'b'] } }),
+    auth: () => ({ ...EMPTY_AUTH_TABLE, isEnabled: now.secret !== '', tokenSecret: now.secret }),
+    members: () => ({ ...table, members }),
+    applied: () => ({ index: now.index, confState: { voters: ['a', 'b'] } }),
   } as unknown as StateStore;
   const config = { clusterId: 'c', ...peerOf(memberId), peers: [] };
   const options = { config, network: {} as Network, clock: new RealClock() };
@@ -26,10 +33,12 @@ function member(memberId: string, secret: string) {
     options,
     state: { current: state },
     keys,
+    evidence,
+    logId: `log-${memberId}`,
     fail: (error) => t.error(error),
   });
-  const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof() } as Hello;
-  return { admission, keys, hello };
+  const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof('b') } as Hello;
+  return { admission, keys, hello, now };
 }
 
 const ofOldRelease = (memberId: string) => ({ memberId, logId: `log-${memberId}` }) as Hello;
@@ -70,5 +79,53 @@ t.test('no proof is demanded while a listed peer runs an older release', (t) => 
   admission.onAccepted(member('b', 'secret').hello);
   t.equal(verdict(), 'unproven', 'after its upgrade');
   t.equal(admission.judge(ofOldRelease('unlisted'), false), 'admitted', 'the same log as before');
+  t.end();
+});
+
+t.test('a member that has seen authentication stays closed until it has caught up', async (t) => {
+  const disk = new RealDisk(t.testdir());
+  const open = (clusterId = 'c') => AuthEvidence.open({ disk, config: { clusterId } });
+  const stranger = member('new', '').hello;
+  const peer = member('b', 'secret');
+  peer.now.index = 20;
+  const evidence = await open();
+  const lagging = member('a', '', evidence).admission;
+  t.equal(lagging.judge(stranger, false), 'admitted', 'it cannot know yet');
+  lagging.onAccepted({ ...peer.hello, proof: peer.admission.proof('a') });
+  t.equal(lagging.judge(stranger, false), 'unproven');
+  await evidence.saved();
+  const reopened = await open();
+  const { admission, now } = member('a', '', reopened);
+  t.equal(admission.judge(stranger, false), 'unproven', 'after a restart');
+  t.equal(admission.judge(ofOldRelease('b'), true), 'admitted', 'a peer at its address');
+  now.index = 21;
+  t.equal(admission.judge(stranger, false), 'admitted', 'it was disabled again');
+  Object.assign(now, { index: 30, secret: 'secret' });
+  admission.onApplied();
+  await reopened.saved();
+  t.equal((await open()).index, 30, 'for a crash that undoes the batch');
+  t.equal((await open('other')).index, 0);
+});
+
+t.test('an old leader that this member does not list needs a peer that vouches', (t) => {
+  const [{ admission, keys }, witness] = [member('x', 'secret'), member('a', 'secret')];
+  // The witness lists b, which stands for the leader.
+  t.equal(admission.judge(ofOldRelease('b'), false), 'undialled');
+  witness.admission.onAccepted(ofOldRelease('b'));
+  keys.merge(witness.keys.announce());
+  t.equal(admission.judge(ofOldRelease('b'), false), 'admitted');
+  t.equal(admission.judge({ ...ofOldRelease('b'), logId: 'guess' }, false), 'undialled');
+  witness.admission.onAccepted(member('b', 'secret').hello);
+  t.notMatch(witness.keys.announce().join(), 'log-b', 'not after its upgrade');
+  t.end();
+});
+
+t.test("a new peer that knows this member's log ID needs no secret", (t) => {
+  const leader = member('new', '');
+  const hello = { ...leader.hello, proof: leader.admission.proof('a') };
+  const { admission } = member('a', 'secret');
+  t.equal(admission.judge(hello, false), 'admitted');
+  t.equal(admission.judge({ ...hello, memberId: 'other' }, false), 'unproven');
+  t.equal(member('b', 'secret').admission.judge(hello, false), 'unproven');
   t.end();
 });

@@ -5,10 +5,12 @@
  * A member that has started before is recognized by its log ID, which every release sends and no
  * client is shown. At its first contact a member needs a proof instead:
  *
- *   proof       ticket · space · signature
+ *   proof       ticket · space · signature · space · pass · space · index
  *   ticket      derived from the secret of the auth table. A new member asks for it, as root.
  *   signature   by the sender's key, which another peer may have passed on. It admits a new leader
  *               to a member that has missed a change of the secret.
+ *   pass        derived from the recipient's log ID. It admits one that no known peer is left for.
+ *   index       where the sender knows that authentication was enabled (`auth-evidence.ts`), or 0
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { PeerTransportOptions } from '../../../raft';
@@ -17,6 +19,7 @@ import { storeError } from '../../errors';
 import { askTicket, withLogin, type MemberKeys } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
 import type { StateStore } from '../../state';
+import type { AuthEvidence } from './auth-evidence';
 
 type PeerAdmission = NonNullable<PeerTransportOptions['admission']>;
 type Hello = Parameters<PeerAdmission['judge']>[0];
@@ -32,6 +35,9 @@ interface AdmissionParts {
   readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock'>;
   readonly state: { readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'> };
   readonly keys: MemberKeys;
+  readonly evidence: Pick<AuthEvidence, 'index' | 'note'>;
+  /** This member's own. */
+  readonly logId: string;
   readonly fail: (error: unknown) => void;
 }
 
@@ -43,18 +49,32 @@ export class MemberAdmission implements PeerAdmission {
   readonly #accepted = new Map<string, { readonly logId: string; readonly isOld: boolean }>();
   #granted: string | undefined;
   #isAsking = false;
+  #wasEnabled: boolean;
 
   constructor(parts: AdmissionParts) {
     this.#parts = parts;
+    this.#wasEnabled = parts.state.current.auth().isEnabled;
     this.#signature = parts.keys.sign(helloText(parts.options.config.memberId));
   }
 
-  proof(): string {
+  /** Call it after each applied batch. */
+  onApplied(): void {
+    const { state, evidence } = this.#parts;
+    const { isEnabled } = state.current.auth();
+    if (isEnabled && !this.#wasEnabled) evidence.note(state.current.applied().index);
+    this.#wasEnabled = isEnabled;
+  }
+
+  proof(peerId: string): string {
     const { options, state, keys } = this.#parts;
     const { memberId } = options.config;
     // While a new member replays the log, its own secret may be a former one.
     const granted = this.#isRecorded() ? undefined : this.#granted;
-    return `${granted ?? keys.ticket(memberId, state.current.auth()) ?? ''} ${this.#signature}`;
+    const ticket = granted ?? keys.ticket(memberId, state.current.auth()) ?? '';
+    const logId = state.current.members().members.get(peerId)?.logId ?? NO_ID;
+    const pass = logId === NO_ID ? '' : keys.pass(memberId, logId);
+    const own = state.current.auth().isEnabled ? state.current.applied().index : 0;
+    return [ticket, this.#signature, pass, Math.max(own, this.#parts.evidence.index)].join(' ');
   }
 
   judge(hello: Hello, isDialled: boolean): ReturnType<PeerAdmission['judge']> {
@@ -65,11 +85,15 @@ export class MemberAdmission implements PeerAdmission {
     const { isEnabled } = state.current.auth();
     if (!isEnabled && !this.#expectsAuthentication()) return 'admitted';
     if (this.#accepted.get(memberId)?.logId === logId || this.#hasOldPeer()) return 'admitted';
-    const [ticket = '', signature = ''] = proof.split(' ');
+    if (keys.isVouchedFor(memberId, logId)) return 'admitted';
+    const [ticket = '', signature = '', pass = ''] = proof.split(' ');
     if (keys.isTicket(ticket, memberId, state.current.auth())) return 'admitted';
     if (keys.isSigned(helloText(memberId), signature)) return 'admitted';
+    // A member without peers cannot lag, and its log ID is no credential anywhere else.
+    const mayLag = this.#peerIds().some((id) => id !== options.config.memberId);
+    if (mayLag && keys.isPass(pass, memberId, this.#parts.logId)) return 'admitted';
     // Only a founder votes before its first contact. It was listed before there were users.
-    // A new member cannot check tickets yet, and relies on the addresses that it was given.
+    // A member that is behind cannot check tickets yet, and relies on the addresses that it has.
     const trusted = isEnabled ? state.current.applied().confState.voters : this.#peerIds();
     if (!trusted.includes(memberId)) return 'unproven';
     return isDialled ? 'admitted' : 'undialled';
@@ -77,9 +101,15 @@ export class MemberAdmission implements PeerAdmission {
 
   onAccepted({ memberId, logId, proof }: Hello): void {
     this.#accepted.set(memberId, { logId, isOld: proof === undefined });
+    const { keys, evidence } = this.#parts;
+    keys.vouchFor(memberId, proof === undefined ? logId : undefined);
+    evidence.note(Number(proof?.split(' ')[3]));
     const listed = this.#peerIds();
     const unlisted = [...this.#accepted.keys()].filter((id) => !listed.includes(id));
-    for (const id of unlisted.slice(0, -UNLISTED_KEPT)) this.#accepted.delete(id);
+    for (const id of unlisted.slice(0, -UNLISTED_KEPT)) {
+      this.#accepted.delete(id);
+      keys.vouchFor(id, undefined);
+    }
   }
 
   onUnproven(address: string): boolean {
@@ -110,7 +140,9 @@ export class MemberAdmission implements PeerAdmission {
    * give its ticket away. Only a peer that admits it without a ticket shows that none is needed.
    */
   #expectsAuthentication(): boolean {
-    const { isJoining = false, joinLogin } = this.#parts.options.config;
+    const { options, state, evidence } = this.#parts;
+    if (state.current.applied().index < evidence.index) return true;
+    const { isJoining = false, joinLogin } = options.config;
     if (!isJoining || joinLogin === undefined || this.#isRecorded()) return false;
     return this.#granted !== undefined || this.#accepted.size === 0;
   }

@@ -6,6 +6,7 @@
  * thus outlives its issuer, and a restarted member learns its own earlier keys from its peers.
  *
  *   announced   member ID · space · incarnation · space · public key
+ *               or member ID · `=` · log ID, of a peer of 0.5.0 or older; those ignore it
  *   signature   the first characters of the public key · the signature proper
  */
 import type { Credentials, Signer } from '../../../base/ports/credentials';
@@ -36,6 +37,10 @@ export class MemberKeys {
   readonly #peerIds: () => readonly string[];
   /** By member ID, the newest first. */
   readonly #keys = new Map<string, readonly MemberKey[]>();
+  /** By member ID, of the peers whose own hello had no proof. */
+  readonly #oldLogIds = new Map<string, string>();
+  /** The last such log IDs that peers have announced. */
+  #vouched: readonly string[] = [];
 
   constructor(
     credentials: Credentials,
@@ -61,9 +66,21 @@ export class MemberKeys {
 
   /** The keys for a handshake. */
   announce(): readonly string[] {
-    return this.#memberIds().flatMap((id) =>
+    const keys = this.#memberIds().flatMap((id) =>
       (this.#keys.get(id) ?? []).map((key) => `${id} ${key.incarnation} ${key.publicKey}`),
     );
+    const old = this.#peerIds().filter((id) => this.#oldLogIds.has(id));
+    return [...keys, ...old.map((id) => `${id}=${this.#oldLogIds.get(id) ?? ''}`)];
+  }
+
+  /** Vouches to the other peers for one that cannot prove itself. Undefined once it can. */
+  vouchFor(peerId: string, logId: string | undefined): void {
+    if (logId === undefined) this.#oldLogIds.delete(peerId);
+    else this.#oldLogIds.set(peerId, logId);
+  }
+
+  isVouchedFor(memberId: string, logId: string): boolean {
+    return this.#vouched.includes(`${memberId}=${logId}`);
   }
 
   /** Takes the keys of a peer's handshake. */
@@ -78,6 +95,8 @@ export class MemberKeys {
       const [, id, incarnation, publicKey = ''] = /^(\w+) (\d+) (\S+)$/.exec(text) ?? [];
       if (id !== undefined) this.#add(id, { incarnation: Number(incarnation), publicKey });
     }
+    const vouched = announced.filter((text) => /^\w+=\S+$/.test(text));
+    this.#vouched = [...new Set([...vouched, ...this.#vouched])].slice(0, UNLISTED_KEPT);
     const listed = this.#memberIds();
     const unlisted = [...this.#keys.keys()].filter((id) => !listed.includes(id));
     for (const id of unlisted.slice(0, -UNLISTED_KEPT)) this.#keys.delete(id);
@@ -106,6 +125,15 @@ export class MemberKeys {
 
   isTicket(ticket: string, memberId: string, { isEnabled, tokenSecret }: AuthTable): boolean {
     return isEnabled && this.#credentials.isSigned(`ticket ${memberId}`, tokenSecret, ticket);
+  }
+
+  /** Shows a member that the sender knows its log ID, without revealing that. */
+  pass(senderId: string, logId: string): string {
+    return this.#credentials.sign(`pass ${senderId}`, logId);
+  }
+
+  isPass(pass: string, senderId: string, logId: string): boolean {
+    return this.#credentials.isSigned(`pass ${senderId}`, logId, pass);
   }
 
   #memberIds(): readonly string[] {

@@ -1,0 +1,52 @@
+/**
+ * `auth-seen.json`: the highest index at which this member or a peer had authentication enabled. A
+ * state before that index may show it as disabled, which must not admit strangers (S51). That is so
+ * for a member that lags, that replays the log to join, or whose last batches a crash has undone.
+ */
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import type { ReplicaOptions } from '../replica-options';
+
+const FILE = 'auth-seen.json';
+
+type Options = Pick<ReplicaOptions, 'disk' | 'logger'> & {
+  readonly config: { readonly clusterId: string };
+};
+
+/** What a member knows of authentication beyond its state. */
+export class AuthEvidence {
+  readonly #options: Options;
+  #index: number;
+  #saved = Promise.resolve();
+
+  private constructor(options: Options, index: number) {
+    this.#options = options;
+    this.#index = index;
+  }
+
+  /** Ignores the file of a cluster that a recovery has replaced. */
+  static async open(options: Options): Promise<AuthEvidence> {
+    const text = fromUtf8((await options.disk.readFile(FILE)) ?? new Uint8Array());
+    const [, clusterId, index] = /^\{"clusterId":"(\w+)","index":(\d+)\}\n$/.exec(text) ?? [];
+    return new AuthEvidence(options, clusterId === options.config.clusterId ? Number(index) : 0);
+  }
+
+  get index(): number {
+    return this.#index;
+  }
+
+  /** Records that authentication was enabled at `index`. */
+  note(index: number): void {
+    if (!Number.isSafeInteger(index) || index <= this.#index) return;
+    this.#index = index;
+    const { config, disk, logger } = this.#options;
+    const text = `${JSON.stringify({ clusterId: config.clusterId, index })}\n`;
+    this.#saved = this.#saved
+      .then(() => disk.replaceFile(FILE, utf8(text)))
+      .catch((error: unknown) => logger?.warn(`failed to write ${FILE}`, { error: String(error) }));
+  }
+
+  /** Resolves when the file is written. */
+  saved(): Promise<void> {
+    return this.#saved;
+  }
+}
