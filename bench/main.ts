@@ -8,6 +8,7 @@ import { benchInspection } from './inspection/inspection';
 import { benchKind } from './kind/kind';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchMaintenance } from './maintenance/maintenance';
+import { benchNodesFailover } from './nodes/failover';
 import { benchNodes, NODES_PARTS } from './nodes/nodes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
@@ -24,7 +25,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
                                     [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
-       npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N] [--node PATH]...
+       npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
+                              [--events N] [--failover] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing [--node PATH]...
@@ -66,6 +68,9 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes)
   --nodes N     how many Nodes send the load (default 5000)
   --pods N      how many Pods they share (default 15000)
+  --events N    add a flood of Events, with N creates in flight
+  --failover    kill and pause keelson's processes under that load, while a real
+                kube-controller-manager (from PATH) judges the Nodes
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for maintenance)
@@ -99,6 +104,7 @@ const NUMBERS = [
   'in-flight',
   'nodes',
   'pods',
+  'events',
 ] as const;
 const DEFAULT_SECONDS: Readonly<Record<string, string>> = { overload: '15', nodes: '20' };
 
@@ -115,6 +121,8 @@ const FLAGS = {
   puts: { type: 'string', default: '250' },
   nodes: { type: 'string', default: '5000' },
   pods: { type: 'string', default: '15000' },
+  events: { type: 'string' },
+  failover: { type: 'boolean', default: false },
   beside: { type: 'string', multiple: true },
   'in-flight': { type: 'string', default: '1' },
   functions: { type: 'boolean', default: false },
@@ -131,7 +139,7 @@ async function main(): Promise<number> {
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
   values.members ??= name === 'maintenance' ? '1' : '3';
   for (const flag of NUMBERS) {
-    if (Number(values[flag]) > 0) continue;
+    if (values[flag] === undefined || Number(values[flag]) > 0) continue;
     console.error(`Invalid --${flag} ${values[flag]}: a number above 0 is needed`);
     return 2;
   }
@@ -166,7 +174,13 @@ async function main(): Promise<number> {
     return parts === undefined ? 2 : benchKubernetes(parts, seconds, runtimes);
   } else if (name === 'nodes') {
     const parts = partsOf(NODES_PARTS, only);
-    const options = { nodes: Math.ceil(number('nodes')), pods: Math.ceil(number('pods')), seconds };
+    const options = {
+      nodes: Math.ceil(number('nodes')),
+      pods: Math.ceil(number('pods')),
+      seconds,
+      events: Math.ceil(Number(values.events ?? 0)),
+    };
+    if (values.failover) return benchNodesFailover(options, runtimes);
     return parts === undefined ? 2 : benchNodes(parts, options, runtimes);
   } else if (name === 'failover') {
     const parts = partsOf(FAILOVER_PARTS, only);

@@ -37,12 +37,15 @@ export interface ApiCluster {
 export async function startApiCluster(
   users: readonly BenchUser[],
   launch: Omit<ProcessClusterOptions, 'dataDir'> = { node: [process.execPath] },
-): Promise<ApiCluster & { readonly leader: () => Promise<number> }> {
+  flags: readonly string[] = [],
+): Promise<
+  ApiCluster & { readonly leader: () => Promise<number>; readonly processes: ProcessCluster }
+> {
   const workspace = new Workspace('bench');
   const { directory } = workspace;
   const tokens = join(directory, 'tokens');
   writeFileSync(tokens, tokenFileText(benchUsers(users)));
-  const cluster = await ProcessCluster.start(['--token-file', tokens], {
+  const cluster = await ProcessCluster.start(['--token-file', tokens, ...flags], {
     dataDir: directory,
     ...launch,
   });
@@ -53,6 +56,7 @@ export async function startApiCluster(
   const { processes } = cluster.upFile();
   return {
     directory,
+    processes: cluster,
     apiServer: Number(processes.find(({ role }) => role === 'apiserver')?.pid),
     pids: processes.map(({ pid }) => pid),
     supervisor: cluster.supervisorPid,

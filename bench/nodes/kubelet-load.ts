@@ -43,12 +43,13 @@ const RENEW_INTERVAL_MS = 10_000;
 const RENEW_ATTEMPTS = 5;
 const RENEWALS_PER_STATUS = 10;
 const SETUP_IN_FLIGHT = 50;
-const LEASES = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
+export const LEASES = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
 const PODS = '/api/v1/namespaces/default/pods';
 const METADATA_LIST =
   'application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
-const KUBELETS = Array.from({ length: CONNECTIONS }, (_, index) => `kubelet-${index}`);
+/** The users of the connections. */
+export const KUBELETS = Array.from({ length: CONNECTIONS }, (_, index) => `kubelet-${index}`);
 
 /** The users that the cluster must know. The group gives kubelets their priority levels. */
 export const LOAD_USERS: readonly TokenUser[] = [
@@ -58,7 +59,7 @@ export const LOAD_USERS: readonly TokenUser[] = [
 
 /** Call `fill`, `watch`, then `run` for each phase, and `close`. */
 export class KubeletLoad {
-  readonly watches: WatchCounts = { open: 0, closed: 0, relists: 0 };
+  readonly watches: WatchCounts = { open: 0, closed: 0, resumed: 0, relists: 0 };
   readonly #size: ClusterSize;
   readonly #root: Connection;
   readonly #controller: Connection;
@@ -68,6 +69,9 @@ export class KubeletLoad {
   readonly #written = new Map<string, number>();
   readonly #seen = new Map<string, number>();
   readonly #stop = new AbortController();
+  /** By Node, when its last renewal was acknowledged. */
+  readonly #renewedMs = new Map<number, number>();
+  #longestGapMs = 0;
   #renewals = 0;
 
   constructor(target: (user: string) => ApiTarget, size: ClusterSize) {
@@ -78,14 +82,15 @@ export class KubeletLoad {
   }
 
   /** Creates the Nodes, their Leases and the Pods. */
-  async fill(): Promise<void> {
+  async fill({ areNodesReady = false } = {}): Promise<void> {
     const { nodes, pods } = this.#size;
     // Only a controller would create it, and kube-apiserver has none.
     const account = { metadata: { name: 'default' } };
     await this.#root.send('POST', '/api/v1/namespaces/default/serviceaccounts', account);
     await times(nodes, async (node) => {
       const name = `n${node}`;
-      await this.#create('/api/v1/nodes', { metadata: { name, labels: { zone: `z${node % 3}` } } });
+      const metadata = { name, labels: { zone: `z${node % 3}` } };
+      await this.#create('/api/v1/nodes', areNodesReady ? readyNode(metadata) : { metadata });
       const spec = { holderIdentity: name, leaseDurationSeconds: 40, renewTime: microTime() };
       const created = await this.#create(LEASES, { metadata: { name }, spec });
       this.#leases[node] = JSON.parse(created) as Lease;
@@ -149,6 +154,15 @@ export class KubeletLoad {
     }
   }
 
+  /** The longest time between two renewals of a Node since the last call, or since its last one. */
+  takeLongestGapMs(): number {
+    let longestMs = this.#longestGapMs;
+    for (const ms of this.#renewedMs.values())
+      longestMs = Math.max(longestMs, performance.now() - ms);
+    this.#longestGapMs = 0;
+    return longestMs;
+  }
+
   close(): void {
     this.#stop.abort();
     for (const connection of [this.#root, this.#controller, ...this.#kubelets]) connection.close();
@@ -168,13 +182,20 @@ export class KubeletLoad {
   async #renew(node: number): Promise<boolean> {
     const connection = this.#connectionOf(node);
     const path = `${LEASES}/n${node}`;
-    for (let attempt = 0; attempt < RENEW_ATTEMPTS; attempt++) {
+    for (let attempt = 0; attempt < RENEW_ATTEMPTS && !this.#stop.signal.aborted; attempt++) {
       const lease = this.#leases[node] as Lease;
       const renewed = { ...lease, spec: { ...lease.spec, renewTime: microTime() } };
       const response = await connection.send('PUT', path, renewed);
       const latest = response.status === 409 ? await connection.send('GET', path) : response;
       if (latest.status === 200) this.#leases[node] = JSON.parse(latest.text) as Lease;
-      if (response.status === 200) return attempt === 0;
+      if (response.status !== 200) continue;
+      const nowMs = performance.now();
+      this.#longestGapMs = Math.max(
+        this.#longestGapMs,
+        nowMs - (this.#renewedMs.get(node) ?? nowMs),
+      );
+      this.#renewedMs.set(node, nowMs);
+      return attempt === 0;
     }
     return false;
   }
@@ -201,7 +222,17 @@ async function countFailures(outcomes: readonly Promise<boolean>[]): Promise<num
   return (await Promise.all(outcomes)).filter((hasSucceeded) => !hasSucceeded).length;
 }
 
-function microTime(): string {
+/** A Node as a kubelet registers it once it is ready. */
+export function readyNode(metadata: object): object {
+  const lastHeartbeatTime = new Date().toISOString();
+  return {
+    metadata,
+    status: { conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime }] },
+  };
+}
+
+/** The present time, as a Lease has it. */
+export function microTime(): string {
   return new Date().toISOString().replace('Z', '000Z');
 }
 

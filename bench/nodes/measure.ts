@@ -1,12 +1,15 @@
 /** Takes one cluster through the phases of the kubelets' load. */
 import type { ApiCluster } from '../harness/api-cluster';
 import { proportionalBytes, sumUsage } from '../harness/process-usage';
-import { KubeletLoad, type ClusterSize, type PhaseResult } from './kubelet-load';
+import { startEventFlood, type FloodResult } from './event-flood';
+import { KubeletLoad, KUBELETS, type ClusterSize, type PhaseResult } from './kubelet-load';
 import type { WatchCounts } from './pod-watch';
 
 /** The size of the cluster, and the length of each phase. */
 export interface NodesOptions extends ClusterSize {
   readonly seconds: number;
+  /** Creates of Events in flight; 0 for no flood. */
+  readonly events: number;
 }
 
 /** A phase, with the CPU time per second of all servers and of this process. */
@@ -21,7 +24,8 @@ export interface NodesResult {
   readonly watchSeconds: number;
   readonly steady: MeasuredPhase;
   readonly withLists: MeasuredPhase;
-  /** At the end, with the watches still open. */
+  readonly withEvents: (MeasuredPhase & FloodResult) | undefined;
+  /** Before the flood, with the watches still open. */
   readonly memoryBytes: number;
   readonly watches: WatchCounts;
   readonly stalePods: number;
@@ -29,7 +33,7 @@ export interface NodesResult {
 
 const LAST_EVENT_MS_MAX = 5_000;
 
-/** Fills the cluster, warms it up for one phase, and measures two more. */
+/** Fills the cluster, warms it up for one phase, and measures the others. */
 export async function measureNodes(
   cluster: ApiCluster,
   options: NodesOptions,
@@ -43,10 +47,27 @@ export async function measureNodes(
     await load.run(seconds);
     const steady = await measurePhase(pids, () => load.run(seconds));
     const withLists = await measurePhase(pids, () => load.run(seconds, { hasLists: true }));
-    const stalePods = await load.stalePods(LAST_EVENT_MS_MAX);
     const memoryBytes = pids.reduce((total, pid) => total + proportionalBytes(pid), 0);
+    let withEvents: NodesResult['withEvents'];
+    if (options.events > 0) {
+      const stopFlood = startEventFlood(KUBELETS.map(cluster.target), options.events);
+      withEvents = {
+        ...(await measurePhase(pids, () => load.run(seconds))),
+        ...(await stopFlood()),
+      };
+    }
+    const stalePods = await load.stalePods(LAST_EVENT_MS_MAX);
     const watches = { ...load.watches };
-    return { fillSeconds, watchSeconds, steady, withLists, memoryBytes, watches, stalePods };
+    return {
+      fillSeconds,
+      watchSeconds,
+      steady,
+      withLists,
+      withEvents,
+      memoryBytes,
+      watches,
+      stalePods,
+    };
   } finally {
     load.close();
   }

@@ -46,6 +46,15 @@ const ROWS: readonly (readonly [string, string, (result: NodesResult) => number]
   ['client, steady: p99 of its own delay', ' ms', ({ steady }) => steady.sendDelayMs],
 ];
 
+/** With `--events`. More Events per second are better. */
+const FLOOD_ROWS: typeof ROWS = [
+  ['renewal, in an Event flood: p50', ' ms', ({ withEvents }) => withEvents?.p50Ms ?? NaN],
+  ['renewal, in an Event flood: p99', ' ms', ({ withEvents }) => withEvents?.p99Ms ?? NaN],
+  ['failed renewals in the flood', '', ({ withEvents }) => withEvents?.failedRenewals ?? NaN],
+  ['Events created', '/s', ({ withEvents }) => withEvents?.perSecond ?? NaN],
+  ['Events that failed', '', ({ withEvents }) => withEvents?.failed ?? NaN],
+];
+
 /** Measures one side after the other, and prints the table. Returns the exit code. */
 export async function benchNodes(
   parts: readonly (keyof typeof NODES_PARTS)[],
@@ -70,7 +79,7 @@ export async function benchNodes(
     ...sides.flatMap(({ name }, side) => (hasShare(side) ? [name, 'share'] : [name])),
   ];
   console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
-  for (const [title, unit, pick] of ROWS) {
+  for (const [title, unit, pick] of [...ROWS, ...(options.events > 0 ? FLOOD_ROWS : [])]) {
     const values = results.map(pick);
     const cells = values.flatMap((value, side) => {
       const cell = formatFigure(value) + unit;

@@ -14,6 +14,8 @@ export interface WatchCounts {
   open: number;
   /** Watches that ended before the load did. */
   closed: number;
+  /** Watches that were opened again at their last position, and not rejected with 410. */
+  resumed: number;
   /** Lists that were repeated, because a watch could not resume. */
   relists: number;
 }
@@ -40,6 +42,9 @@ export class PodWatch {
   readonly #path: string;
   /** Undefined while a list is needed. */
   #resourceVersion: string | undefined;
+  /** Whether a watch has been open since the last list, and whether the open one resumed it. */
+  #hasWatched = false;
+  #isResumed = false;
 
   constructor(options: PodWatchOptions) {
     this.#options = options;
@@ -76,8 +81,12 @@ export class PodWatch {
       if (status === 410) this.#expire();
       if (status !== 200) return void stream.resume();
       counts.open += 1;
+      this.#isResumed = this.#hasWatched;
+      this.#hasWatched = true;
+      if (this.#isResumed) counts.resumed += 1;
       stream.on('close', () => {
         counts.open -= 1;
+        this.#isResumed = false;
         if (!signal.aborted) counts.closed += 1;
       });
       let partial = '';
@@ -103,6 +112,9 @@ export class PodWatch {
 
   #expire(): void {
     this.#resourceVersion = undefined;
+    this.#hasWatched = false;
     this.#options.counts.relists += 1;
+    // The 410 of a watch is its first event.
+    if (this.#isResumed) this.#options.counts.resumed -= 1;
   }
 }
