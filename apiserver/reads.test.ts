@@ -218,8 +218,8 @@ t.test(
     const first = await startTestApi(t);
     await first.post(CM, configMap('a'));
     await first.post(CM, configMap('b'));
-    // A server that starts later has no history from before its start.
-    const api = await startTestApi(t, { kv: first.kv });
+    // A server that starts later, and does not load the history from before its start.
+    const api = await startTestApi(t, { kv: first.kv, cacheLimits: { historyLoadMs: 0 } });
     const { answer, next, ended } = await api.watch(`${CM}?watch=1&resourceVersion=2`);
     t.equal(answer.status, 200);
     t.match(await next(), {

@@ -8,6 +8,12 @@ import type { Revision } from '../../store/index';
 import { LAST_BOOKMARK_MS } from '../storage/index';
 import type { CacheWatcher } from './cache-watcher';
 
+/**
+ * A watch that resumes this far behind gets a bookmark at once. After another minute without one,
+ * its position would be too old to resume a second time.
+ */
+export const LATE_RESUME_MS = 5_000;
+
 /** Sends bookmarks until cancelled. */
 export function startBookmarks(options: {
   readonly watcher: CacheWatcher;

@@ -41,6 +41,7 @@ import {
 import { pageOf, startPathOf } from './cache-list';
 import { decideGet, decideList, listFacts } from './delegation';
 import { FreshnessGate } from './freshness';
+import { HistoryLoader } from './history-loader';
 import { DEFAULT_CACHER_LIMITS, type CacherLimits } from './limits';
 import { ProgressRequester } from './progress-requester';
 import { Readiness } from './readiness';
@@ -70,6 +71,7 @@ export class Cacher implements Storage {
   readonly #reflector: Reflector;
   readonly #freshness: FreshnessGate;
   readonly #streams: WatchStreams;
+  readonly #loader: HistoryLoader;
   readonly #limits: CacherLimits;
   readonly #tokenAges: TokenAges;
 
@@ -86,6 +88,7 @@ export class Cacher implements Storage {
       cache: this.#cache,
       filled: () => {
         resource.metrics?.initializations.increment([this.resource.resource]);
+        this.#loader.open();
         this.#readiness.setReady();
       },
       lost: () => {
@@ -96,6 +99,7 @@ export class Cacher implements Storage {
     };
     const flow = resource.scheduler.flow(CACHE_LEVEL, groupResourceName(this.resource));
     this.#reflector = new Reflector({ resource, target, flow, clock, limits, logger, faultPoint });
+    this.#loader = new HistoryLoader({ resource, cache: this.#cache, flow, clock, limits });
     const progress = new ProgressRequester(() => this.#reflector.requestProgress());
     this.#freshness = new FreshnessGate({ cache: this.#cache, progress, clock, limits });
     const parts = { resource, cache: this.#cache, freshness: this.#freshness, clock, limits };
@@ -132,6 +136,7 @@ export class Cacher implements Storage {
 
   /** Forgets all history, so that every watch from an older revision gets 410 (K14). */
   forgetHistory(): void {
+    this.#loader.close();
     this.#cache.forgetHistory();
   }
 
@@ -237,10 +242,12 @@ export class Cacher implements Storage {
     return this.#storage.delete(path, preconditions, validate, options, this.#guess(path));
   }
 
-  watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
+  async watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
     if (request.trace !== undefined) request.trace.servedFrom = 'cache';
-    if (!this.isReady()) return Promise.reject(notReady());
-    return Promise.resolve(this.#streams.open(request));
+    if (!this.isReady()) throw notReady();
+    const { start } = request;
+    if (start.kind === 'from') await this.#loader.reach(revisionOf(start.resourceVersion));
+    return this.#streams.open(request);
   }
 
   #guess(path: string): ReturnType<WatchCache['guess']> {

@@ -9,6 +9,8 @@ export interface CacherLimits {
   readonly historyBytesMax: number;
   /** The ring doubles when full of events younger than this: the bookmark period plus 15 s. */
   readonly historyFreshMs: number;
+  /** For so long after it is filled, a cache loads earlier events if a watch needs them. */
+  readonly historyLoadMs: number;
   /** How long a read waits for the cache to reach a revision (K7, K8). */
   readonly freshnessWaitMs: number;
   /** The same for a single-object read, which then falls back to the store. */
@@ -48,6 +50,7 @@ export const DEFAULT_CACHER_LIMITS: CacherLimits = {
   historyEventsMax: 102_400,
   historyBytesMax: 128 * 1024 * 1024,
   historyFreshMs: 75_000,
+  historyLoadMs: 120_000,
   freshnessWaitMs: 3_000,
   objectWaitMs: 500,
   progressPeriodMs: 100,

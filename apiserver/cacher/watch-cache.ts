@@ -81,7 +81,10 @@ export class WatchCache {
     return this.#store.size;
   }
 
-  get history(): Pick<WatchHistory, 'capacity' | 'oldestDeliverable' | 'since' | 'size'> {
+  get history(): Pick<
+    WatchHistory,
+    'capacity' | 'oldestDeliverable' | 'prepend' | 'since' | 'size'
+  > {
     return this.#history;
   }
 
@@ -106,7 +109,7 @@ export class WatchCache {
   /** Whether an undecodable value can now be decoded, because its encryption key is back. */
   hasBecomeDecodable(): boolean {
     return [...this.#undecodable.values()].some(
-      ({ pair }) => this.#decode(pair) instanceof CacheEntry,
+      ({ pair }) => this.decode(pair) instanceof CacheEntry,
     );
   }
 
@@ -148,7 +151,7 @@ export class WatchCache {
 
   /** Adds one key-value pair from a list. */
   addListed(pair: KeyValue): void {
-    const decoded = this.#decode(pair);
+    const decoded = this.decode(pair);
     if (decoded instanceof CacheEntry) this.#store.set(decoded);
     else this.#undecodable.set(this.#resource.keys.pathOf(pair.key), { pair, error: decoded });
   }
@@ -219,7 +222,7 @@ export class WatchCache {
     this.#undecodable.delete(path);
     let current: CacheEntry | undefined;
     if (event.kind === 'put') {
-      const decoded = this.#decode(keyValue);
+      const decoded = this.decode(keyValue);
       if (!(decoded instanceof CacheEntry)) {
         this.#undecodable.set(path, { pair: keyValue, error: decoded });
         this.#store.delete(path);
@@ -235,7 +238,8 @@ export class WatchCache {
     return new ChangeEvent({ path, revision, current, previous, atMs: this.#clock.monotonicMs() });
   }
 
-  #decode(pair: KeyValue): CacheEntry | ApiError {
+  /** Decodes a pair without changing the cache. */
+  decode(pair: KeyValue): CacheEntry | ApiError {
     try {
       const { encoded, parsed } = decodePair(this.#resource, pair, this.#shared);
       return new CacheEntry(encoded, parsed, this.#schema);

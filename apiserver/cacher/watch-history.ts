@@ -2,8 +2,8 @@
  * The ring buffer of one resource's recent events, from which watches resume (K14). Within its
  * limits, it doubles when it cannot hold 75 s of events, and halves when a quarter of it would do.
  * The oldest events are dropped, whatever their age, when the byte limit is exceeded. A watch from
- * before its start is rejected even if the store still has that revision, so that clients' handling
- * of 410 can be tested.
+ * before a dropped event is rejected even if the store still has that revision, so that clients'
+ * handling of 410 can be tested.
  */
 import { assert } from '../../base/assert';
 import type { Revision } from '../../store/index';
@@ -59,6 +59,26 @@ export class WatchHistory {
     this.#size += 1;
     this.#bytes += weightOf(event);
     while (this.#bytes > this.#limits.historyBytesMax) this.#dropOldest();
+  }
+
+  /** Adds the events above `after`, up to `until`. False unless they adjoin the ring, and fit. */
+  prepend(past: {
+    readonly after: Revision;
+    readonly until: Revision;
+    readonly events: readonly ChangeEvent[];
+  }): boolean {
+    if (past.until !== this.#oldestDeliverable) return false;
+    const { historyEventsMax, historyBytesMax } = this.#limits;
+    const events = past.events.concat(this.since(past.until) ?? []);
+    const bytes = events.reduce((sum, event) => sum + weightOf(event), 0);
+    if (events.length > historyEventsMax || bytes > historyBytesMax) return false;
+    const capacity = Math.max(this.capacity, events.length);
+    this.#events = Array.from({ length: capacity }, (_, i) => events[i]);
+    this.#start = 0;
+    this.#size = events.length;
+    this.#bytes = bytes;
+    this.#oldestDeliverable = past.after;
+    return true;
   }
 
   /** The events above `revision` in order, or undefined if some of them are gone. */

@@ -18,7 +18,7 @@ import {
   type StorageWatchEvent,
   type WatchRequest,
 } from '../storage/index';
-import { startBookmarks } from './bookmarks';
+import { LATE_RESUME_MS, startBookmarks } from './bookmarks';
 import { CacheWatcher } from './cache-watcher';
 import type { ChangeEvent } from './change-event';
 import { Dispatcher } from './dispatch';
@@ -119,6 +119,14 @@ export class WatchStreams {
         if (isAborted(signal)) return undefined;
         const event = watcher.seen(change);
         if (event !== undefined) yield event;
+      }
+      const behindMs = openedMs - (beginning.backlog[0]?.atMs ?? openedMs);
+      if (request.bookmarks && behindMs >= LATE_RESUME_MS) {
+        yield {
+          kind: 'bookmark',
+          resourceVersion: resourceVersionOf(snapshotAt),
+          initialEventsEnd: false,
+        };
       }
       isBegun = true;
       return queue;

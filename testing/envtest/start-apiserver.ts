@@ -99,6 +99,8 @@ async function serveFromEtcd(
     overrides: {
       limits: options.limits,
       failAsKubernetes: true,
+      // After a restart, kube-apiserver makes its clients relist.
+      cacheLimits: { historyLoadMs: 0 },
       keyPrefix: options.etcdPrefix,
       control: { faults: true, members: storage.members },
     },

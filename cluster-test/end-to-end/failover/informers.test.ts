@@ -85,7 +85,10 @@ t.test('informers recover from a dead server, 410 and a new leader (K85, T9)', a
   };
 
   await t.test('the API server is killed, and their resourceVersion expires', async (t) => {
-    for (let i = 0; i < 20; i++) await write('other', String(i));
+    let last = first;
+    for (let i = 0; i < 20; i++) last = await write('other', String(i));
+    // Or the new server would load the history from the store.
+    t.match(await cluster.kv('compact', last), { exitCode: 0 });
     const server = cluster.upFile().processes.find(({ role }) => role === 'apiserver');
     process.kill(server?.pid ?? 0, 'SIGKILL');
     await showsRound('1');

@@ -1,0 +1,84 @@
+/** Watches that resume on a cache that was filled after their last event (K14, K15). */
+import t, { type Test } from 'tap';
+import type { Revision } from '../../store/index';
+import {
+  createPods,
+  deletePod,
+  failureOf,
+  replacePod,
+  selecting,
+  settled,
+  WatchReader,
+} from '../storage/conformance/harness';
+import type { CacherLimits } from './limits';
+import { makeCached } from './test-support/cached-subject';
+
+/** Writes revisions 2 to 7 through one cache, and then fills another. */
+async function restarted(t: Test, limits: Partial<CacherLimits> = {}) {
+  const subject = await makeCached({ limits });
+  t.teardown(subject.close);
+  const { storage, kv } = subject;
+  await createPods(storage, 'ns/a', 'ns/b');
+  await replacePod(storage, 'ns/a', { node: 'one' });
+  await replacePod(storage, 'ns/a', { node: 'two' });
+  await deletePod(storage, 'ns/b');
+  await createPods(storage, 'ns/c');
+  const other = subject.cacher();
+  subject.run(other);
+  await other.whenReady();
+  await settled();
+  const reads = t.capture(kv, 'watch', kv.watch);
+  const codeFrom = async (revision: string): Promise<unknown> =>
+    ((await failureOf((await WatchReader.from(other, revision)).next())) as { code: number }).code;
+  return { ...subject, other, reads, codeFrom };
+}
+
+t.test('they see what they would have seen on the first, and share the reads', async (t) => {
+  const { storage, other, reads } = await restarted(t);
+  await createPods(storage, 'ns/d');
+  const predicate = selecting('', 'spec.nodeName=one');
+  const [late, ...early] = await Promise.all(
+    ['4', '2', '3', '2'].map((from) => WatchReader.from(other, from, { predicate })),
+  );
+  t.same(await late?.arrived(), ['deleted ns/a 5']);
+  for (const each of early) t.same(await each.arrived(), ['added ns/a 4', 'deleted ns/a 5']);
+  t.equal(reads().length, 2, 'from 4, and from 2');
+  const all = await WatchReader.from(other, '1');
+  await createPods(storage, 'ns/e');
+  t.same(await all.texts(8), await (await WatchReader.from(storage, '1')).texts(8));
+});
+
+t.test('a watch that resumes late gets a bookmark, for the next failure', async (t) => {
+  const { storage, other, clock } = await restarted(t);
+  const request = { predicate: selecting('', 'spec.nodeName=idle'), bookmarks: true };
+  t.same(await (await WatchReader.from(other, '2', request)).arrived(), ['bookmark 7']);
+  t.same(await (await WatchReader.from(storage, '2', request)).arrived(), []);
+  clock.stall(5_000);
+  t.same(await (await WatchReader.from(storage, '2', request)).arrived(), ['bookmark 7']);
+});
+
+t.test('a compacted revision is 410, and does not spoil a later one', async (t) => {
+  const { kv, other, codeFrom } = await restarted(t);
+  await kv.compact(5 as Revision);
+  t.equal(await codeFrom('2'), 410);
+  t.same(await (await WatchReader.from(other, '6')).arrived(), ['added ns/c 7']);
+});
+
+t.test('so is one with more events than the history holds', async (t) => {
+  const { other, codeFrom, reads } = await restarted(t, {
+    historyEventsMin: 2,
+    historyEventsMax: 2,
+  });
+  t.same([await codeFrom('1'), await codeFrom('2')], [410, 410]);
+  t.equal(reads().length, 1);
+  t.same(await (await WatchReader.from(other, '5')).arrived(), ['deleted ns/b 6', 'added ns/c 7']);
+});
+
+t.test('nothing is loaded long after the start, or after history was forgotten', async (t) => {
+  const old = await restarted(t);
+  old.clock.stall(120_000);
+  t.equal(await old.codeFrom('6'), 410);
+  const forgetful = await restarted(t);
+  forgetful.other.forgetHistory();
+  t.equal(await forgetful.codeFrom('6'), 410);
+});
