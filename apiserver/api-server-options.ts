@@ -74,6 +74,8 @@ export interface ApiServerOptions extends FeatureSettings {
   /** Which routes under `/keelson/v1/` are served besides the read-only ones. */
   readonly control?: ControlOptions | undefined;
   readonly limits?: Partial<ApiServerLimits>;
+  /** Whether FlowSchemas and PriorityLevelConfigurations have an effect; true by default. */
+  readonly enablePriorityAndFairness?: boolean | undefined;
   readonly cacheLimits?: Partial<CacherLimits>;
   /** Key prefix of all objects (K76); `/registry` by default. */
   readonly keyPrefix?: string;

@@ -266,7 +266,9 @@ function createControllers(
     realClock: options.clock,
     random: options.random.fork('reconciles'),
     logger: options.logger,
-    names: options.controllers ?? CONTROLLER_NAMES,
+    names: (options.controllers ?? CONTROLLER_NAMES).filter(
+      (name) => name !== 'flow-control' || options.enablePriorityAndFairness !== false,
+    ),
     leadership: options.leadership,
     whenPopulated: options.whenPopulated,
     name: options.name ?? 'apiserver',

@@ -6,15 +6,18 @@
 export interface ApiServerLimits {
   /** The largest request body (K30). */
   readonly requestBodyBytesMax: number;
-  /** Reads served at once; long-running requests do not count (K71). */
+  /**
+   * The priority levels divide the sum of this and the next among them (K71). If any of these five
+   * is set, or priority and fairness is off, it also limits the reads served at once.
+   */
   readonly readRequestsInFlightMax: number;
-  /** Writes served at once (K71). */
+  /** The same for writes. */
   readonly writeRequestsInFlightMax: number;
-  /** Queued requests of one user, counted separately for reads and writes (K71). */
+  /** Queued requests of one flow in a default priority level, and of one user's reads or writes. */
   readonly requestsQueuedPerUserMax: number;
-  /** Queued requests of all users. */
+  /** Queued requests of all those flows, or users. */
   readonly requestsQueuedMax: number;
-  /** How long a request may wait in the queue. */
+  /** How long a request may wait for a seat. */
   readonly requestQueueWaitMsMax: number;
   /** How long a request that is not long-running may take; `timeout=` may ask for less (K41). */
   readonly requestTimeoutMs: number;

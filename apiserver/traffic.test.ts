@@ -4,76 +4,12 @@ import { nullLogger, type LogFields, type Logger } from '../base/ports/logger';
 import { parseAuditPolicy } from './audit';
 import type { AuthorizationAttributes, Authorizer } from './auth';
 import type { AuditLog } from './http';
-import { FairSeats, type Seating } from './http/filters/fair-seats';
-import { ManualClock } from '../base/test-support/manual-clock';
 import { startTestApi, type TestAnswer } from './test-support/test-api';
 
 const CM = '/api/v1/namespaces/default/configmaps';
-const NEVER = new AbortController().signal;
 
 /** Resolves once all pending promise callbacks have run. */
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
-const QUEUES = { waitingPerFlowMax: 10, waitingMax: 1_000, waitMsMax: 15_000 };
-
-t.test('a free seat goes to the user who holds the fewest (K71)', async (t) => {
-  // All arrive at once, one letter for each request of a user; then one after the other ends.
-  const table: readonly [seats: number, arrivals: string, served: string][] = [
-    [9, 'aab', 'aab'],
-    [1, 'aaaab', 'aabaa'],
-    [1, 'aaabbbc', 'aabcabb'],
-    [2, 'aaaaaabc', 'aabacaaa'],
-    [2, 'aaaabcab', 'aabacbaa'],
-    [3, 'aaaaabbb', 'aaababab'],
-  ];
-  for (const [seatsMax, arrivals, expected] of table) {
-    const seats = new FairSeats({ ...QUEUES, clock: new ManualClock(), seatsMax });
-    const served: string[] = [];
-    const releases: (() => void)[] = [];
-    const all = Array.from(arrivals, async (flow) => {
-      const seating = await seats.take(flow, NEVER);
-      served.push(flow);
-      if (seating.kind === 'seated') releases.push(seating.release);
-    });
-    await settle();
-    while (releases.length > 0) {
-      releases.shift()?.();
-      await settle();
-    }
-    await Promise.all(all);
-    t.equal(served.join(''), expected, `${arrivals} on ${seatsMax}`);
-    t.same([seats.taken, seats.waiting], [0, 0], 'nothing is left behind');
-  }
-});
-
-t.test(
-  'a queue is bounded in length and time, and a cancelled request leaves it (K71)',
-  async (t) => {
-    const clock = new ManualClock();
-    const seats = new FairSeats({ ...QUEUES, clock, seatsMax: 1, waitingPerFlowMax: 2 });
-    const first = await seats.take('a', NEVER);
-    const client = new AbortController();
-    const gone = seats.take('a', client.signal);
-    const late = seats.take('a', NEVER);
-    t.same(await seats.take('a', NEVER), { kind: 'refused', reason: 'queue-full' });
-    client.abort();
-    t.same(await gone, { kind: 'refused', reason: 'cancelled' });
-    t.same(await seats.take('b', client.signal), { kind: 'refused', reason: 'cancelled' });
-    clock.advance(14_999);
-    t.equal(seats.waiting, 1);
-    clock.advance(1);
-    t.same(await late, { kind: 'refused', reason: 'time-out' });
-    t.equal(clock.pending, 0);
-    const next = seats.take('b', NEVER);
-    (first as Seating & { release: () => void }).release();
-    t.equal((await next).kind, 'seated');
-
-    const small = new FairSeats({ ...QUEUES, clock, seatsMax: 1, waitingMax: 1 });
-    await small.take('a', NEVER);
-    void small.take('b', NEVER);
-    t.same(await small.take('c', NEVER), { kind: 'refused', reason: 'queue-full' }, 'of all users');
-  },
-);
 
 t.test('a quiet client is served next while another floods the server (K71)', async (t) => {
   const working: (() => void)[] = [];
@@ -130,7 +66,7 @@ t.test('a quiet client is served next while another floods the server (K71)', as
     headers: { 'retry-after': '1' },
   });
   const { text } = await api.get('/metrics');
-  const labels = 'priority_level="readOnly",flow_schema="readOnly",reason="queue-full"';
+  const labels = 'priority_level="global-default",flow_schema="global-default",reason="queue-full"';
   t.match(text, `apiserver_flowcontrol_rejected_requests_total{${labels}} 46\n`);
   t.match(text, 'apiserver_current_inqueue_requests{request_kind="readOnly"} 0\n');
 });

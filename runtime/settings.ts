@@ -77,6 +77,11 @@ export const FEATURE_SETTINGS = {
     help: 'allow `keelson fault`; for test clusters only',
     also: ['cluster'],
   },
+  enablePriorityAndFairness: {
+    kind: 'boolean',
+    help: 'limit requests by FlowSchemas and PriorityLevelConfigurations (default: true)',
+    also: ['kit', 'library'],
+  },
   allowUndecodable: {
     kind: 'switch',
     help: 'start although some stored objects cannot be decrypted; reads of those fail',

@@ -19,6 +19,7 @@ import { definitionNames } from './definition-names';
 import { definitionRemoval } from './definition-removal';
 import { disruptionBudgets } from './disruption/disruption-budgets';
 import { Election } from './election';
+import { flowControl } from './flow-control';
 import {
   Activity,
   runTerm,
@@ -66,6 +67,7 @@ const CONTROLLERS = {
   'storage-migration': storageMigration,
   'disruption-budgets': disruptionBudgets,
   'policy-status': policyStatus,
+  'flow-control': flowControl,
 } as const satisfies Readonly<Record<string, BuiltinController>>;
 
 export type ControllerName = keyof typeof CONTROLLERS;

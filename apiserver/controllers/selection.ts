@@ -1,11 +1,12 @@
 /** Reads `--controllers`, which has the syntax of kube-controller-manager's flag. */
 import { CONTROLLER_NAMES, type ControllerName } from './controllers';
 
-/** Kubernetes runs these inside kube-apiserver. Without them no CRD is established or deleted. */
+/** Kubernetes runs these inside kube-apiserver, and no controller manager replaces them. */
 const IMPLIED: readonly ControllerName[] = [
   'api-services',
   'definition-names',
   'definition-removal',
+  'flow-control',
 ];
 
 /**

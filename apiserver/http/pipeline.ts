@@ -3,10 +3,10 @@
  * failing stage produces its own error response, and no later stage runs.
  *
  *   measure → panic guard → audit id → request info → shutdown gate → deadline → compression
- *   → authentication → audit → impersonation → injected faults → rate limiting → the flow's turn
+ *   → authentication → audit → impersonation → injected faults → priority and fairness
  *   → authorization → router (decoding, admission, store)
  */
-import type { Flow, Level, Scheduler } from '../../base/async/scheduler';
+import type { Flow, Level } from '../../base/async/scheduler';
 import { parseDurationNanos } from '../../base/encoding/go-duration';
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
@@ -32,9 +32,9 @@ import { audited, type AuditLog } from './filters/audit-stage';
 import { authorizationAttributes, demand, refusal } from './filters/authorization';
 import { acceptsGzip, compressed } from './filters/compress';
 import { isProbe } from './endpoints/health';
-import { InFlight, type InFlightParts } from './filters/in-flight';
 import { RequestMeter, targetLabels } from './filters/measure';
 import { userLabel, type ApiMetrics } from './filters/metrics';
+import { FlowControl, type FlowControlParts } from './flow-control/flow-control';
 import { repairRequest } from './lenient-request';
 import { isLongRunning, requestInfoOf } from './request-info';
 import type { Handler, Interceptor, OpenContext, RequestContext } from './request-context';
@@ -44,9 +44,8 @@ import { StoreSilence } from './filters/store-silence';
 import { Warnings } from './encoding/warnings';
 
 /** Dependencies of the pipeline's stages. */
-export interface PipelineParts extends InFlightParts {
+export interface PipelineParts extends FlowControlParts {
   readonly clock: Clock;
-  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: ApiMetrics;
@@ -88,7 +87,7 @@ const UNCLASSIFIED: Level = { name: 'requests', weight: 100 };
 /** Builds the request pipeline, with `router` as its last stage. */
 export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   const meter = new RequestMeter(parts);
-  const inFlight = new InFlight(parts);
+  const flowControl = new FlowControl(parts);
   const { clock, limits, storeSilentMs } = parts;
   const timed = {
     ...parts,
@@ -103,8 +102,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
     ...(parts.auditLog === undefined ? [] : [audited]),
     impersonation,
     ({ interceptor }, context, next) => interceptor.intercept(context, next),
-    (_, context, next) => inFlight.serve(context, next),
-    flowsTurn,
+    (_, context, next) => flowControl.serve(context, next),
     authorization,
   ];
   const unclassified = parts.scheduler.flow(UNCLASSIFIED, '');
@@ -134,7 +132,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
 }
 
 function withCommonHeaders(
-  { auditId, warnings }: RequestContext,
+  { auditId, warnings, flowHeaders }: RequestContext,
   response: ApiResponse,
 ): ApiResponse {
   // The literal fields come first: on Node 20, adding fields after a leading spread is slow.
@@ -142,6 +140,7 @@ function withCommonHeaders(
     'audit-id': auditId,
     'cache-control': 'no-cache, private',
     ...response.headers,
+    ...flowHeaders,
   };
   const complete = { ...response, headers };
   const warning = warnings.headers();
@@ -167,6 +166,7 @@ function newContext(
     authorize: NOT_AUTHORIZED,
     signal: request.signal,
     flow,
+    flowHeaders: undefined,
     freshness: undefined,
     tapWatch: undefined,
     observeWrite: undefined,
@@ -227,6 +227,8 @@ function deadline(
     const expire = (): void => {
       const target = targetLabels(context.info, isKnown(context.info)).slice(0, 4);
       metrics.terminations.increment([...target, 'apiserver', '504']);
+      // As in Kubernetes, whose timeout filter discards the headers of later filters.
+      context.flowHeaders = undefined;
       end(reject, timeout());
       abort();
     };
@@ -317,11 +319,6 @@ async function impersonated(
   context.record.impersonatedUser = wanted.user;
   context.user = wanted.user;
   return next(context);
-}
-
-/** Without this wait, requests would be served in the order in which their sockets are read. */
-function flowsTurn(_: unknown, context: RequestContext, next: Handler): Promise<ApiResponse> {
-  return context.flow.turn(context.signal)?.then(() => next(context)) ?? next(context);
 }
 
 /** Denies any request that the authorizer does not allow (K72). */

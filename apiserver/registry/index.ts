@@ -8,7 +8,13 @@ export {
   builtinApiServices,
   customApiService,
 } from './bootstrap/api-services';
-export { BOOTSTRAP_FLOW_SCHEMAS, BOOTSTRAP_PRIORITY_LEVELS } from './bootstrap/flow-control';
+export {
+  AUTO_UPDATE_ANNOTATION,
+  BOOTSTRAP_FLOW_SCHEMAS,
+  BOOTSTRAP_PRIORITY_LEVELS,
+  hasSpecOf,
+  isMandatory,
+} from './bootstrap/flow-control';
 export {
   BOOTSTRAP_NAMESPACES,
   BOOTSTRAP_PRIORITY_CLASSES,

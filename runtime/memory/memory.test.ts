@@ -33,7 +33,7 @@ for (const kubernetesVersion of ['1.32', '1.36'] as const) {
     `the image of ${kubernetesVersion} equals a real bootstrap, with new uids and no credentials`,
     async (t) => {
       const store = await MemoryStore.open(context);
-      const controllers = ['cluster-role-aggregation'] as const;
+      const controllers = ['cluster-role-aggregation', 'flow-control'] as const;
       const api = createApiServer({
         ...context,
         kv: store.kv,

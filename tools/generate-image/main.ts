@@ -49,7 +49,7 @@ async function record(
 
 async function writeImage(version: KubernetesVersion): Promise<void> {
   const store = await MemoryStore.open(context);
-  const values = await record(store, version, []);
+  const values = await record(store, version, ['flow-control']);
   const after = await record(store, version, ['cluster-role-aggregation']);
   const changed = Object.entries(after).filter(([key, value]) => value !== values[key]);
   const image: BootstrapImage = { time: TIME, values, aggregated: Object.fromEntries(changed) };

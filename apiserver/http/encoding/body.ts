@@ -79,7 +79,7 @@ export async function readWrite(
   const { method, query } = context.request;
   const parse = parserFor(context, type);
   const options = parseWriteOptions(query, method === 'PUT' ? 'UpdateOptions' : 'CreateOptions');
-  const bytes = await context.request.readBody(bytesMax);
+  const bytes = await readBytes(context, bytesMax);
   const parsed = parse(bytes);
   if (parsed.kind === 'invalid') {
     throw badRequest(
@@ -91,6 +91,14 @@ export async function readWrite(
   checkKind(parsed.value, type);
   const { fieldValidation } = options;
   return { body: decodeObject(context, parsed, { fieldValidation, ...type }), options };
+}
+
+/** Bodies arrive after the turns of their requests, so their work needs another turn. */
+export async function readBytes(context: RequestContext, bytesMax: number): Promise<Uint8Array> {
+  const bytes = await context.request.readBody(bytesMax);
+  const turn = bytes.length === 0 ? undefined : context.flow.turn(context.signal);
+  if (turn !== undefined) await turn;
+  return bytes;
 }
 
 /** Decodes a request body, or the result of a patch, into the typed object. */
@@ -124,7 +132,7 @@ export async function readOptionalObject(
   bytesMax: number,
   options: ParseOptions,
 ): Promise<JsonObject | undefined> {
-  const bytes = await context.request.readBody(bytesMax);
+  const bytes = await readBytes(context, bytesMax);
   if (bytes.length === 0) return undefined;
   const parsed = parserFor(context, options)(bytes);
   if (parsed.kind === 'invalid') throw badRequest(`${parsed.message} (${summary(bytes)})`);

@@ -18,6 +18,7 @@ import { applyStrategicMergePatch, type BuiltinTypes } from '../../schema';
 import type { ResourceDefinition } from '../../registry';
 import type { RequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
+import { readBytes } from './body';
 
 /** A patch, parsed. */
 export type Patch = { readonly duplicateFields: readonly string[] } & (
@@ -53,7 +54,7 @@ export async function readPatch(
   definition: ResourceDefinition,
 ): Promise<Patch> {
   const type = patchTypeOf(context, definition);
-  const bytes = await context.request.readBody(parts.limits.requestBodyBytesMax);
+  const bytes = await readBytes(context, parts.limits.requestBodyBytesMax);
   // The other patches reach Go's decoder as text, where `2.0` is not an integer.
   const keepsNumberText = definition.custom === undefined && type !== STRATEGIC_TYPE;
   const parsed = parseJson(bytes, { keepsNumberText });

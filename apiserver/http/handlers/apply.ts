@@ -11,7 +11,7 @@ import { badRequest } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
 import type { ScalePaths } from '../../crd/schema';
 import { applyScale, SCALE_KIND } from '../../registry';
-import { decodeObject } from '../encoding/body';
+import { decodeObject, readBytes } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
 import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { parseWriteOptions, type FieldValidation } from '../encoding/write-options';
@@ -29,7 +29,7 @@ export async function handleApply(
   const { info, request } = context;
   const representation = writtenRepresentation(context);
   const options = parseWriteOptions(request.query, 'ApplyOptions');
-  const bytes = await request.readBody(parts.limits.requestBodyBytesMax);
+  const bytes = await readBytes(context, parts.limits.requestBodyBytesMax);
   const sent = readConfiguration(context, bytes, options.fieldValidation);
   const type = bodyTypeOf(definition);
   const { kind, custom } = type;

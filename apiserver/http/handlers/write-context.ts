@@ -3,16 +3,13 @@ import type { KubernetesObject } from '../../machinery/object';
 import { withMetadata, type ResourceDefinition, type WriteContext } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
 import { fieldManagerOf, type WriteOptions } from '../encoding/write-options';
-import { inertWarning } from './inert-kinds';
 
-/** Builds the registry's context for a write, and adds a warning if the kind is inert. */
+/** Builds the registry's context for a write. */
 export function writeContext(
   context: ResourceRequestContext,
   { isDryRun, sent }: Pick<WriteOptions, 'isDryRun' | 'sent'>,
 ): WriteContext {
   const { info, user, signal, warnings, record } = context;
-  const warning = info.verb.startsWith('delete') ? undefined : inertWarning(info);
-  if (warning !== undefined) warnings.add(warning);
   const isNamespace = info.group === '' && info.resource === 'namespaces';
   return {
     // A Namespace is cluster-scoped, although its requests carry a namespace for authorization

@@ -3,11 +3,28 @@
  * apis/flowcontrol/bootstrap.
  */
 import { onlyWith } from '../../features';
+import { objectAt, withoutFields } from '../../machinery/fields';
+import { sameJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 
 const API = 'flowcontrol.apiserver.k8s.io/v1';
-/** k8s: the server keeps these objects up to date unless the annotation is set to false. */
-const annotations = { 'apf.kubernetes.io/autoupdate-spec': 'true' };
+
+/** The server restores the spec of a default object unless this is set to false. */
+export const AUTO_UPDATE_ANNOTATION = 'apf.kubernetes.io/autoupdate-spec';
+const annotations = { [AUTO_UPDATE_ANNOTATION]: 'true' };
+
+/** Whether an object of either kind is one of the two whose spec is fixed. */
+export function isMandatory({ metadata: { name } }: KubernetesObject): boolean {
+  return name === 'exempt' || name === 'catch-all';
+}
+
+/** Compares with a default object. The shares of the exempt level are the administrator's. */
+export function hasSpecOf(wanted: KubernetesObject, found: KubernetesObject): boolean {
+  const [spec, other] = [wanted, found].map((each) =>
+    withoutFields(objectAt(each, 'spec'), 'exempt'),
+  );
+  return sameJson(spec, other);
+}
 
 /** A level's number of queues, and how many of them shuffle sharding assigns to a flow. */
 interface Queues {

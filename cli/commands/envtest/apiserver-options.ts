@@ -39,6 +39,7 @@ export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOp
     ...defined({
       advertiseAddress: ipAddress(flags, 'advertise-address'),
       apiserverCount: nonZero(flags.count('apiserver-count')),
+      enablePriorityAndFairness: flags.bool('enable-priority-and-fairness'),
       tlsCertFile: flags.text('tls-cert-file'),
       tlsPrivateKeyFile: flags.text('tls-private-key-file'),
       clientCaFile: flags.text('client-ca-file'),

@@ -6,12 +6,6 @@ const ABSENT = /^\(absent\)$/;
 
 const ALLOWED: readonly AllowedDifference[] = [
   {
-    reason: 'keelson warns that it stores these kinds without acting on them',
-    caseName: /^flowschema|^prioritylevel|flow control/,
-    aspects: ['warnings'],
-    at: /are stored but have no effect in keelson/,
-  },
-  {
     reason: 'keelson reads an empty list of items as absent, which warns of an overlap before 1.34',
     caseName: /^pod-files: .*projected\.sources\..*items empty$/,
     aspects: ['warnings'],

@@ -1,10 +1,11 @@
 /** FlowSchemas (k8s: flowcontrol/validation). */
 import { invalidField, unsupportedField } from '../../../machinery/field-error';
 import type { FieldName } from '../../../machinery/field-names';
-import { listAt, objectAt, textAt, textsAt, withoutFields } from '../../../machinery/fields';
-import { sameJson } from '../../../machinery/json';
+import { listAt, objectAt, textAt, textsAt } from '../../../machinery/fields';
 import { dnsLabelProblems } from '../../../machinery/name-validation';
+import type { KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
+import { BOOTSTRAP_FLOW_SCHEMAS, hasSpecOf, isMandatory } from '../../bootstrap/flow-control';
 import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import {
@@ -16,7 +17,7 @@ import {
   nameColumn,
   none,
 } from '../printers/columns';
-import { always, type ChangeCheck } from '../validation/change';
+import { always, validations, type Validation } from '../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -162,17 +163,16 @@ const notFirst = number(
   "only the schema named 'exempt' may have matchingPrecedence 1",
 );
 
-/** The objects `exempt` and `catch-all` are created at startup, and their specs are fixed. */
-export const mandatorySpecUnchanged: ChangeCheck = (found, old) => {
-  const { name } = found.metadata;
-  if (name !== 'exempt' && name !== 'catch-all') return [];
-  const [spec, before] = [found, old].map((version) =>
-    withoutFields(objectAt(version, 'spec'), 'exempt'),
-  );
-  return sameJson(spec, before)
-    ? []
-    : [invalidField('spec', spec, `spec of '${name}' must equal the fixed value`)];
-};
+/** The specs of `exempt` and `catch-all` are fixed. Earlier releases may have stored others. */
+export function mandatorySpec(defaults: readonly KubernetesObject[]): Validation {
+  return (found, old) => {
+    const { name = '' } = found.metadata;
+    const fixed = defaults.find((each) => isMandatory(each) && each.metadata.name === name);
+    if (fixed === undefined || hasSpecOf(fixed, found) || (old && hasSpecOf(old, found))) return [];
+    const spec = objectAt(found, 'spec');
+    return [invalidField('spec', spec, `spec of '${name}' must equal the fixed value`)];
+  };
+}
 
 /** The status of both flow control kinds. */
 export const flowControlStatus = fields({
@@ -204,14 +204,16 @@ export const flowSchemaKind: BuiltinKind = {
   kind: 'FlowSchema',
   generationFields: ['spec'],
   defaults: fill.inside('spec', fill.nonzero({ matchingPrecedence: 1000 })),
-  validate: always(
-    fields({ spec: schemaSpec }),
-    when(
-      (schema) => textAt(schema, 'metadata', 'name') !== 'exempt',
-      fields({ spec: fields({ matchingPrecedence: notFirst }) }),
+  validate: validations(
+    always(
+      fields({ spec: schemaSpec }),
+      when(
+        (schema) => textAt(schema, 'metadata', 'name') !== 'exempt',
+        fields({ spec: fields({ matchingPrecedence: notFirst }) }),
+      ),
     ),
+    mandatorySpec(BOOTSTRAP_FLOW_SCHEMAS),
   ),
-  validateUpdate: mandatorySpecUnchanged,
   validateStatusUpdate: always(flowControlStatus),
   statusKeepsMetadata: true,
   printer: schemaPrinter,

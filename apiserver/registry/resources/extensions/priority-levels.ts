@@ -3,10 +3,11 @@ import { invalidField } from '../../../machinery/field-error';
 import { numberAt, objectAt, textAt } from '../../../machinery/fields';
 import type { KubernetesObject } from '../../../machinery/object';
 import type { TableCells } from '../../../machinery/table';
+import { BOOTSTRAP_PRIORITY_LEVELS } from '../../bootstrap/flow-control';
 import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, none, printer } from '../printers/columns';
-import { always } from '../validation/change';
+import { always, validations } from '../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -20,7 +21,7 @@ import {
   type Check,
   type FieldErrors,
 } from '../validation/check';
-import { flowControlStatus, mandatorySpecUnchanged } from './flow-schemas';
+import { flowControlStatus, mandatorySpec } from './flow-schemas';
 
 /** Shuffle sharding deals a hand from this many bits of a hash. */
 const HASH_BITS = 60;
@@ -129,8 +130,10 @@ export const priorityLevelKind: BuiltinKind = {
       ),
     ),
   ),
-  validate: always(exemptByName, fields({ spec: levelSpec })),
-  validateUpdate: mandatorySpecUnchanged,
+  validate: validations(
+    always(exemptByName, fields({ spec: levelSpec })),
+    mandatorySpec(BOOTSTRAP_PRIORITY_LEVELS),
+  ),
   validateStatusUpdate: always(flowControlStatus),
   statusKeepsMetadata: true,
   printer: levelPrinter,

@@ -20,7 +20,16 @@ import { nullLogger } from '../../../../base/ports/logger';
 import { SeededRandom } from '../../../../base/ports/random';
 import { ISSUER } from '../../../launch/kube-apiserver';
 import { frontProxyPki } from './front-proxy';
-import { headersOf, readContent, USERS, type Request, type Response, type Server } from './server';
+import {
+  flowUidsOf,
+  headersOf,
+  readContent,
+  USERS,
+  type Request,
+  type Response,
+  type Server,
+  type ServerOptions,
+} from './server';
 
 /** Ends a watch that should have been rejected or timed out. */
 const WATCH_MS_MAX = 10_000;
@@ -33,7 +42,10 @@ const staticTokens: Authenticator = {
 };
 
 /** Starts an empty server with only the controllers that kube-apiserver itself runs. */
-export async function startKeelson(features: FeatureSettings = {}): Promise<Server> {
+export async function startKeelson(
+  features: FeatureSettings = {},
+  { hasFlowControl = false }: ServerOptions = {},
+): Promise<Server> {
   const clock = new RealClock();
   const signingKey = createSigningKey();
   const tokens = new ServiceAccountTokens({ issuer: ISSUER, signingKey, acceptedKeys: [] });
@@ -45,7 +57,8 @@ export async function startKeelson(features: FeatureSettings = {}): Promise<Serv
     logger: nullLogger,
     readApiFile,
     failAsKubernetes: true,
-    controllers: ['api-services', 'definition-names', 'definition-removal'],
+    controllers: ['api-services', 'definition-names', 'definition-removal', 'flow-control'],
+    enablePriorityAndFairness: hasFlowControl,
     authenticators: ({ storageOf }) => [
       staticTokens,
       new ServiceAccountAuthenticator({ tokens, storageOf, clock }),
@@ -83,5 +96,10 @@ async function send(handle: ApiHandler, request: Request): Promise<Response> {
   const content = await readContent(request.method === 'HEAD' ? [] : chunks, request, type);
   clearTimeout(deadline);
   connection.abort();
-  return { code: status, warnings: [headers['warning'] ?? []].flat(), ...content };
+  return {
+    code: status,
+    warnings: [headers['warning'] ?? []].flat(),
+    flowUids: flowUidsOf(headers),
+    ...content,
+  };
 }

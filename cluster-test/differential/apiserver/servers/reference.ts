@@ -11,7 +11,16 @@ import { whyUnusable } from '../../etcd/etcd-oracle';
 import { startEtcd } from '../../../launch/etcd-process';
 import { prepareKubeApiserver } from '../../../launch/kube-apiserver';
 import { writeFrontProxy } from './front-proxy';
-import { headersOf, readContent, USERS, type Request, type Response, type Server } from './server';
+import {
+  flowUidsOf,
+  headersOf,
+  readContent,
+  USERS,
+  type Request,
+  type Response,
+  type Server,
+  type ServerOptions,
+} from './server';
 
 /** By gate, the resources that are beta before keelson serves them, and their version then. */
 const BETAS = [
@@ -70,6 +79,7 @@ export function referenceVersion(command = ON_PATH): string | undefined {
 export async function startReference(
   featureGates: readonly string[],
   command = ON_PATH,
+  { hasFlowControl = false }: ServerOptions = {},
 ): Promise<Server> {
   const etcd = await startEtcd('etcd');
   const launch = await prepareKubeApiserver(USERS);
@@ -80,8 +90,7 @@ export async function startReference(
     '--allow-privileged',
     // A Service then resolves to its endpoints, so no cluster IP is ever dialled.
     '--enable-aggregator-routing',
-    // Its controller would write FlowSchema conditions between two steps.
-    '--enable-priority-and-fairness=false',
+    `--enable-priority-and-fairness=${String(hasFlowControl)}`,
     ...betas.map(([, , version]) => `--runtime-config=${version}=true`),
     ...(await writeFrontProxy(launch.workspace.directory)),
   ];
@@ -140,6 +149,7 @@ async function send(agent: Agent, target: Target, request: Request): Promise<Res
   return {
     code: response.statusCode ?? 0,
     warnings: response.headersDistinct['warning'] ?? [],
+    flowUids: flowUidsOf(response.headers),
     ...(await readContent(response, request, response.headers['content-type'])),
   };
 }

@@ -19,6 +19,8 @@ export interface Response {
   readonly warnings: readonly string[];
   readonly text: string;
   readonly contentType?: string;
+  /** Of the FlowSchema and the priority level. Compared only by the test of flow control. */
+  readonly flowUids?: readonly string[];
   /** What the suite's webhooks received meanwhile: a JSON list of method, URL and body. */
   readonly calls?: string;
 }
@@ -27,6 +29,18 @@ export interface Response {
 export interface Server {
   send(request: Request): Promise<Response>;
   close(): Promise<void>;
+}
+
+/** By default no controller writes the conditions of FlowSchemas between two steps. */
+export interface ServerOptions {
+  readonly hasFlowControl?: boolean;
+}
+
+/** The values of the `X-Kubernetes-PF-*` headers that a response has. */
+export function flowUidsOf(headers: Readonly<Record<string, unknown>>): readonly string[] {
+  return ['flowschema', 'prioritylevel']
+    .map((name) => headers[`x-kubernetes-pf-${name}-uid`])
+    .filter((uid) => typeof uid === 'string');
 }
 
 /** The users of both servers; a user's bearer token is its name. */

@@ -1,0 +1,221 @@
+/**
+ * The stage of API Priority and Fairness (K71).
+ *
+ *   classify → a seat of its level → a seat for reads or writes, if limited → its turn → execute
+ *
+ * The queue that matters is the event loop's, so the level and the flow decide whose turn is next,
+ * for exempt requests too. A request keeps its seat while it waits for its turn. A flood therefore
+ * fills its seats and then its queue, however cheap each request is.
+ *
+ * Some requests take no seat, and so are never rejected: long-running ones, which would hold it
+ * indefinitely (T30), and probes, whose failure would get a busy server restarted.
+ */
+import type { Eventual } from '../../../base/async/eventual';
+import type { Flow, Scheduler } from '../../../base/async/scheduler';
+import type { ApiServerLimits } from '../../limits';
+import type { ApiResponse } from '../../machinery/api-handler';
+import type { SlowCalls } from '../../webhook';
+import { textResponse } from '../encoding/respond';
+import { isProbe } from '../endpoints/health';
+import { targetLabels } from '../filters/measure';
+import type { ApiMetrics } from '../filters/metrics';
+import type { Handler, OpenContext, RequestContext } from '../request-context';
+import { isLongRunning } from '../request-info';
+import { Classifier, type ClassifierParts } from './classifier';
+import { fixedLevel, type FlowConfiguration, type FlowSchema } from './configuration';
+import { FlowMetrics, type RequestKind, type SchemaMeter } from './flow-metrics';
+import { Seats, type LevelLimits, type Seating } from './seats';
+
+/** Read-only verbs, and the read-only methods of non-resource paths. */
+const READS = new Set(['get', 'list', 'watch', 'head', 'options']);
+const COLLECTION_VERBS = new Set(['list', 'watch', 'deletecollection']);
+
+/** A caller who sets one of these gets the separate limits of reads and writes too. */
+const KIND_LIMITS: readonly (keyof ApiServerLimits)[] = [
+  'readRequestsInFlightMax',
+  'writeRequestsInFlightMax',
+  'requestsQueuedPerUserMax',
+  'requestsQueuedMax',
+  'requestQueueWaitMsMax',
+];
+
+const NO_SEAT: Seating = { kind: 'seated', release: () => undefined };
+
+/** Dependencies and settings of the stage. */
+export interface FlowControlParts extends ClassifierParts {
+  readonly scheduler: Scheduler;
+  readonly metrics: ApiMetrics;
+  readonly slowCalls: SlowCalls;
+  readonly isKnown: (info: RequestContext['info']) => boolean;
+  /** If false, stored objects have no effect, and priority levels no limits. */
+  readonly hasPriorityAndFairness: boolean;
+  /** Its default limits reject nothing, since a test's client need not retry. */
+  readonly isTestServer: boolean;
+  readonly givenLimits: Partial<ApiServerLimits>;
+}
+
+/** A classified request. */
+interface Ticket {
+  readonly context: RequestContext;
+  readonly schema: FlowSchema;
+  readonly flowName: string;
+  readonly kind: RequestKind;
+  readonly isLimited: boolean;
+}
+
+/** The flow control of one API server. */
+export class FlowControl {
+  readonly #parts: FlowControlParts;
+  readonly #classifier: Classifier;
+  readonly #metrics: FlowMetrics;
+  readonly #levelSeats: Seats;
+  readonly #kindSeats: Seats;
+  /** Empty if reads and writes have no limits of their own. */
+  readonly #kindLevels: readonly LevelLimits[];
+  /** Of the current configuration's schemas that have had a request. */
+  readonly #meters = new Map<FlowSchema, SchemaMeter>();
+
+  constructor(parts: FlowControlParts) {
+    this.#parts = parts;
+    this.#levelSeats = new Seats(parts.clock);
+    this.#kindSeats = new Seats(parts.clock);
+    this.#kindLevels = kindLevelsOf(parts);
+    this.#kindSeats.configure(this.#kindLevels);
+    this.#classifier = new Classifier(parts, (configuration) => this.#configure(configuration));
+    if (parts.hasPriorityAndFairness) this.#classifier.follow();
+    this.#metrics = new FlowMetrics(parts.metrics, () => [
+      ...this.#classifier.configuration.levels.map(
+        (level) => [level, this.#levelSeats.limitOf(level.name)] as const,
+      ),
+      ...this.#kindLevels.map((level) => [level, level.nominalSeats] as const),
+    ]);
+  }
+
+  /** Runs `next` in the request's turn, or responds with 429. */
+  serve(context: OpenContext, next: Handler): Promise<ApiResponse> {
+    const { info, request } = context;
+    const schema = this.#classifier.classify(context);
+    const flowName = `${schema.name}/${distinguisherOf(schema, context)}`;
+    context.flow = request.flow ?? this.#flowOf(schema, flowName, info.verb);
+    const isLong = isLongRunning(info);
+    if (isLong && info.verb !== 'watch') {
+      return context.flow.turn(context.signal)?.then(() => next(context)) ?? next(context);
+    }
+    context.flowHeaders = schema.headers;
+    const isLimited = !schema.level.isExempt && !isLong && !isProbe(info.path);
+    const kind = READS.has(info.verb) ? 'readOnly' : 'mutating';
+    return this.#serve({ context, schema, flowName, kind, isLimited }, next);
+  }
+
+  async #serve(ticket: Ticket, next: Handler): Promise<ApiResponse> {
+    const { clock, slowCalls } = this.#parts;
+    const { context, isLimited } = ticket;
+    const meter = this.#meterOf(ticket.schema);
+    const ofKind = isLimited ? this.#metrics.kinds[ticket.kind] : undefined;
+    const count = (state: 'waiting' | 'executing', change: number): void => {
+      meter[state] += change;
+      if (ofKind !== undefined) ofKind[state] += change;
+    };
+    const arrivedMs = clock.monotonicMs();
+    let startedMs: number | undefined;
+    count('waiting', 1);
+    const taken = isLimited ? this.#take(ticket) : NO_SEAT;
+    const seating = taken instanceof Promise ? await taken : taken;
+    if (seating.kind === 'rejected') {
+      count('waiting', -1);
+      meter.rejected(seating.reason, clock.monotonicMs() - arrivedMs);
+      return this.#rejection(context, seating.retryAfterSeconds);
+    }
+    const forget = isLimited ? slowCalls.hold(context.signal, seating.release) : undefined;
+    try {
+      const turn = context.flow.turn(context.signal);
+      if (turn !== undefined) await turn;
+      startedMs = turn === undefined && seating === taken ? arrivedMs : clock.monotonicMs();
+      count('waiting', -1);
+      count('executing', 1);
+      meter.dispatched(startedMs - arrivedMs);
+      return await next(context);
+    } finally {
+      count(startedMs === undefined ? 'waiting' : 'executing', -1);
+      if (startedMs !== undefined)
+        meter.executed(clock.monotonicMs() - startedMs, context.info.verb === 'watch');
+      forget?.();
+      seating.release();
+    }
+  }
+
+  #rejection({ info }: RequestContext, retryAfterSeconds: number): ApiResponse {
+    const { metrics, isKnown } = this.#parts;
+    const target = targetLabels(info, isKnown(info)).slice(0, 4);
+    metrics.terminations.increment([...target, 'apiserver', '429']);
+    const headers = { 'retry-after': String(retryAfterSeconds) };
+    return textResponse(429, 'Too many requests, please try again later.', headers);
+  }
+
+  /** A flow's lists take turns with its other requests, so it cannot delay its own Lease either. */
+  #flowOf({ level }: FlowSchema, flowName: string, verb: string): Flow {
+    return this.#parts.scheduler.flow(
+      level,
+      COLLECTION_VERBS.has(verb) ? `*${flowName}` : flowName,
+    );
+  }
+
+  #take({ context, schema: { level }, flowName, kind }: Ticket): Eventual<Seating> {
+    const { hasPriorityAndFairness, isTestServer } = this.#parts;
+    const { signal, user } = context;
+    const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isSuggested);
+    const ofLevel = hasLimit ? this.#levelSeats.take(level.name, flowName, signal) : NO_SEAT;
+    if (this.#kindLevels.length === 0) return ofLevel;
+    return both(ofLevel, () => this.#kindSeats.take(kind, user.name, signal));
+  }
+
+  #meterOf(schema: FlowSchema): SchemaMeter {
+    let meter = this.#meters.get(schema);
+    if (meter === undefined) {
+      meter = this.#metrics.meter(schema.level.name, schema.name);
+      this.#meters.set(schema, meter);
+    }
+    return meter;
+  }
+
+  #configure({ levels, schemas }: FlowConfiguration): void {
+    this.#levelSeats.configure(levels);
+    this.#meters.clear();
+    const names = new Set([
+      ...[...levels, ...this.#kindLevels].map(({ name }) => `${name}/`),
+      ...schemas.map(({ name, level }) => `${level.name}/${name}`),
+    ]);
+    this.#metrics.retain((level, schema = '') => names.has(`${level}/${schema}`));
+  }
+}
+
+function kindLevelsOf(parts: FlowControlParts): readonly LevelLimits[] {
+  const { limits, givenLimits, hasPriorityAndFairness, isTestServer } = parts;
+  const isGiven = KIND_LIMITS.some((name) => givenLimits[name] !== undefined);
+  if (!isGiven && (hasPriorityAndFairness || isTestServer)) return [];
+  return [
+    fixedLevel('readOnly', limits.readRequestsInFlightMax, limits),
+    fixedLevel('mutating', limits.writeRequestsInFlightMax, limits),
+  ];
+}
+
+function distinguisherOf({ distinguisher }: FlowSchema, { user, info }: RequestContext): string {
+  if (distinguisher === 'ByUser') return user.name;
+  return distinguisher === 'ByNamespace' && info.kind === 'resource' ? info.namespace : '';
+}
+
+/** Takes a second seat once the first is held. If that fails, the first is released. */
+async function both(taken: Eventual<Seating>, take: () => Eventual<Seating>): Promise<Seating> {
+  const first = await taken;
+  if (first.kind === 'rejected') return first;
+  const second = await take();
+  if (second.kind === 'rejected') {
+    first.release();
+    return second;
+  }
+  const release = (): void => {
+    second.release();
+    first.release();
+  };
+  return { kind: 'seated', release };
+}
