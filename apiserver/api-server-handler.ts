@@ -77,19 +77,15 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
   const readApiFile = openapiFilesOf(types, options.readApiFile);
   const openapi = new OpenapiEndpoint(types.openapi, readApiFile);
   const custom = customResourcesOf({
+    ...parts,
     definitions,
     storages,
     types,
-    clock,
-    logger,
     discovery,
     openapi,
     forStores,
     readApiFile,
     resources: assembly.resources,
-    scheduler: parts.scheduler,
-    metrics: parts.metrics,
-    webhooks: parts.webhooks,
     removedVersions: options.failAsKubernetes === true ? 'fail' : 'warn',
   });
   parts.runBeside((signal) => custom.run(signal), custom.whenLoaded);
@@ -209,7 +205,6 @@ function nonResourceEndpoints(
     discoveryEndpoint(discovery),
     openapiEndpoint(openapi),
     openapiV2Endpoint({
-      clock,
       readApiFile: openapiFilesOf(types, options.readApiFile),
       customDocuments: () => openapi.custom,
     }),

@@ -101,19 +101,16 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const watches = new OpenWatches();
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
-  const forControl = { ...parts, limits, kv, keyPrefix, storages, resources, loopback };
+  const served = { definitions, limits, storages, resources, loopback };
+  const forControl = { ...parts, ...served, kv, keyPrefix };
   const idle = (signal?: AbortSignal): Promise<void> => controllers.idle(signal);
   const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options, idle));
   const handle = assembleHandler(options, {
-    definitions,
-    resources,
+    ...served,
     types,
-    limits,
     parts,
-    storages,
     shutdown,
     watches,
-    loopback,
     control,
     clusterIpRanges,
     requestMetrics: apiMetrics(metrics),
@@ -126,7 +123,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const keptWith = (authorities = options.authorities ?? {}): readonly KeptObject[] =>
     keptObjectsOf({ ...options, authorities }, clusterIpRanges, definitions);
   const keptObjects = keptWith();
-  const toCreate = { ...options, ...forControl, steps: given.bootstrap, keptObjects, definitions };
+  const toCreate = { ...options, ...forControl, steps: given.bootstrap, keptObjects };
   const forControllers = { client: loopback, keptObjects, resources, types, scheduler };
   const controllers = createControllers(given, forControllers);
   return {

@@ -106,7 +106,7 @@ function autoUpdateOf({ metadata }: KubernetesObject): boolean | undefined {
 /** Without the annotation, a spec that has been edited is the administrator's. */
 function restoring(client: Client, stored: Lister<Stored>, wanted: KubernetesObject): Write[] {
   const found = stored.get(wanted.metadata.name ?? '');
-  if (found === undefined) return [() => client.create(stored.kind, wanted as Stored)];
+  if (found === undefined) return [() => client.create(stored.kind, wanted)];
   const isOurs = isMandatory(wanted) || (autoUpdateOf(found) ?? found.metadata.generation === 1);
   const spec = valueAt(isOurs && !hasSpecOf(wanted, found) ? wanted : found, 'spec');
   if (autoUpdateOf(found) === isOurs && sameJson(spec, valueAt(found, 'spec'))) return [];

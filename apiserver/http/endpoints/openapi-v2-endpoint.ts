@@ -6,7 +6,6 @@
  */
 import type { Work } from '../../../base/async/scheduler';
 import { crc32 } from '../../../base/encoding/crc32';
-import type { Clock } from '../../../base/ports/clock';
 import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import { methodNotAllowed, notAcceptable } from '../../machinery/status';
@@ -26,7 +25,6 @@ type EncodedPart = Readonly<Record<keyof OpenapiV2Part, Uint8Array>>;
 
 /** Dependencies of the OpenAPI v2 endpoint. */
 export interface OpenapiV2Options {
-  readonly clock?: Clock;
   readonly readApiFile: ReadApiFile;
   /** Returns the currently served documents of custom resources. */
   readonly customDocuments: () => readonly CustomOpenapiDocument[];
