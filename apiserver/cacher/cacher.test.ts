@@ -1,16 +1,22 @@
 /** The watch cache as a `Storage`, its standalone parts and its watchdog. */
 import t from 'tap';
+import { AT_ONCE, type Flow } from '../../base/async/scheduler';
 import { storeError, type Revision } from '../../store/index';
 import {
   at,
   CONSISTENT,
   createPods,
+  deletePod,
   failureOf,
+  pod,
+  replacePod,
+  selecting,
   listing,
   pathsOf,
   settled,
 } from '../storage/conformance/harness';
 import { conformReads, conformWatches, conformWrites } from '../storage/conformance/index';
+import { everything, type StorageWatchEvent, type StoredList } from '../storage/index';
 import { decideGet, decideList, type ListFacts } from './delegation';
 import { ProgressRequester } from './progress-requester';
 import { Readiness } from './readiness';
@@ -216,3 +222,73 @@ t.test(
     t.same(pathsOf(await storage.list(listing({ limit: 1, continueToken: later }))), ['a/2']);
   },
 );
+
+/** 1,000 Pods, and a flow that changes, deletes and creates one at each of its first pauses. */
+async function churning(t: { teardown(run: () => unknown): void }) {
+  const { storage, close } = await makeCached();
+  t.teardown(close);
+  const pathOf = (number: number): string => `ns/p${String(number).padStart(3, '0')}`;
+  for (let number = 0; number < 1000; number++) {
+    const labels = { group: String(number % 5) };
+    await storage.create(pathOf(number), pod(pathOf(number), { labels }));
+  }
+  const changes: string[] = [];
+  const churn = async (): Promise<void> => {
+    const number = 995 - 5 * changes.length;
+    const [changed, deleted, added] = [pathOf(number), pathOf(number - 5), `${pathOf(number)}+`];
+    await replacePod(storage, changed, { labels: { group: 'none' } });
+    await deletePod(storage, deleted);
+    await storage.create(added, pod(added, { labels: { group: '0' } }));
+    changes.push(`modified ${changed}`, `deleted ${deleted}`, `added ${added}`);
+    await storage.list(listing({ limit: 1 }));
+  };
+  const flow: Flow = {
+    ...AT_ONCE,
+    run: async (work) => {
+      for (let pauses = 0; ; pauses++) {
+        if (pauses < 3) await churn();
+        const step = work.next();
+        if (step.done === true) return step.value;
+      }
+    },
+  };
+  return { storage, flow, changes, churn };
+}
+
+t.test('a list keeps its revision while writes go on between its slices', async (t) => {
+  const { storage, flow, changes, churn } = await churning(t);
+  const summary = ({ items, ...rest }: StoredList) => ({
+    ...rest,
+    items: items.map(({ path, resourceVersion }) => `${path}@${resourceVersion}`).join(),
+  });
+  const requests = [{}, { limit: 600 }, { predicate: selecting('group=0') }];
+  for (const request of requests) {
+    const whole = await storage.list(listing(request));
+    const before = changes.length;
+    t.same(summary(await storage.list(listing({ ...request, flow }))), summary(whole));
+    t.ok(changes.length > before, 'it was paused');
+    await churn();
+    const freshness = at('exact', whole.resourceVersion);
+    t.same(summary(await storage.list(listing({ ...request, freshness, flow }))), summary(whole));
+  }
+});
+
+t.test('writes between the slices of initial events follow them, once and in order', async (t) => {
+  const { storage, flow, changes } = await churning(t);
+  const initial = await storage.list(listing());
+  const events = await storage.watch({
+    scope: { namespace: undefined, name: undefined },
+    start: { kind: 'initialState', freshness: CONSISTENT },
+    predicate: everything,
+    bookmarks: true,
+    initialEventsEnd: true,
+    flow,
+    signal: new AbortController().signal,
+  });
+  const textOf = (event: StorageWatchEvent): string =>
+    `${event.kind} ${event.kind === 'bookmark' ? event.resourceVersion : event.object.path}`;
+  const seen: string[] = [];
+  for await (const event of events) if (seen.push(textOf(event)) === 1000 + 1 + 9) break;
+  const added = pathsOf(initial).map((path) => `added ${path}`);
+  t.same(seen, [...added, `bookmark ${initial.resourceVersion}`, ...changes]);
+});
