@@ -169,7 +169,8 @@ t.test('every encoding of a list is streamed, in the bytes of the whole document
     ['application/yaml', '', stringifyYaml],
     [PROTOBUF_TYPE, '', (list) => encodeProtobuf(builtTypes, list)],
   ] as const satisfies [string, string, (list: JsonObject) => unknown][];
-  for (const kind of ['', 'Table', 'PartialObjectMetadataList']) {
+  // The second metadata list uses the sizes that the first has measured.
+  for (const kind of ['', 'Table', 'PartialObjectMetadataList', 'PartialObjectMetadataList']) {
     const as = kind === '' ? '' : `;as=${kind};g=meta.k8s.io;v=v1`;
     for (const selector of ['', 'absent']) {
       const url = `${CONFIG_MAPS}?labelSelector=${selector}`;
@@ -185,4 +186,22 @@ t.test('every encoding of a list is streamed, in the bytes of the whole document
       }
     }
   }
+});
+
+t.test('a metadata list has the metadata of the full list, shared field sets too', async (t) => {
+  const api = await startTestApi(t);
+  const annotations = { odd: '"}},"data":{\\' };
+  const large = Object.fromEntries(Array.from({ length: 100 }, (_, key) => [`key-${key}`, '}']));
+  for (const [name, data] of Object.entries({ a: large, b: large, c: {} }))
+    await api.post(CONFIG_MAPS, { metadata: { name, annotations }, data });
+  const metadataOf = ({ items }: JsonObject) =>
+    (items as JsonObject[]).map((item) => item['metadata']);
+  const full = metadataOf(JSON.parse((await api.get(CONFIG_MAPS)).text) as JsonObject);
+  const accept = acceptAs('PartialObjectMetadataList');
+  const { text } = await api.get(CONFIG_MAPS, {
+    accept: accept.replace(PROTOBUF_TYPE, 'application/json'),
+  });
+  t.strictSame(metadataOf(JSON.parse(text) as JsonObject), full);
+  const { body } = await api.send('GET', CONFIG_MAPS, { headers: { accept } });
+  t.same(body, encodeProtobuf(builtTypes, JSON.parse(text) as JsonObject));
 });

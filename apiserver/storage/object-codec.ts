@@ -11,8 +11,8 @@ import { assert } from '../../base/assert';
 import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import type { Revision } from '../../store/index';
 import { canonicalJson, encodeJson } from '../machinery/json';
+import { endOfValue } from '../machinery/json-bytes';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
-import { endOfObject } from './metadata-bytes';
 import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
 import { joinBytes, type SharedParts, type SplitBytes } from './shared-bytes';
 import type { StoredObject } from './storage';
@@ -87,7 +87,7 @@ export class EncodedObject implements StoredObject {
   metadata(): readonly Uint8Array[] {
     const bytes = this.#bytes;
     const own = bytes instanceof Uint8Array ? bytes : bytes.own;
-    this.#afterMetadata ||= own.length - endOfObject(own, this.#offset);
+    this.#afterMetadata ||= own.length - endOfValue(own, this.#offset - 1);
     const [start, end] = [this.#offset - 1, own.length - this.#afterMetadata];
     // A template in the spec may have the longest `fieldsV1`.
     if (bytes instanceof Uint8Array || bytes.at >= end) return [own.subarray(start, end)];

@@ -20,6 +20,8 @@ export interface ListDocument {
   readonly itemPrefix?: string;
   /** The compact JSON of one item, in pieces so that stored bytes are not copied. */
   readonly itemJson: (item: StoredObject) => readonly Uint8Array[];
+  /** Set if an item has nothing but metadata: the JSON of that. */
+  readonly metadataJson?: (item: StoredObject) => readonly Uint8Array[];
 }
 
 /** A list whose items are encoded on demand. */
@@ -34,6 +36,9 @@ export interface EncodedList {
 
 /** A protobuf list up to this size is encoded once; the items beyond it twice. */
 const PROTOBUF_BUFFER_BYTES = 2 * 1024 * 1024;
+
+/** The protobuf sizes of partial metadata, which spare the next list its first pass. */
+const metadataSizes = new WeakMap<StoredObject, number>();
 
 /** Compact JSON. */
 export function jsonList(list: ListDocument): EncodedList {
@@ -76,15 +81,24 @@ export function yamlList(list: ListDocument): EncodedList {
 /** Protobuf. Its envelope states the length first, so a first pass measures all items. */
 export function* protobufList(list: ListDocument, types: BuiltinTypes): Work<EncodedList> {
   const writer = protobufListWriter(types, list.head);
+  const { metadataJson } = list;
   const encode = (item: StoredObject): Uint8Array =>
+    (metadataJson && writer.metadataItem(metadataJson(item))) ??
     writer.item(itemValue(list, item) as JsonObject);
+  const sizes = metadataJson && metadataSizes;
   const buffered: Uint8Array[] = [];
   let [bufferedBytes, itemsBytes] = [0, 0];
   for (const item of list.items) {
     yield;
+    const knownBytes = itemsBytes > PROTOBUF_BUFFER_BYTES ? sizes?.get(item) : undefined;
+    itemsBytes += knownBytes ?? 0;
+    if (knownBytes !== undefined) continue;
     const bytes = encode(item);
     itemsBytes += bytes.length;
-    if (itemsBytes > PROTOBUF_BUFFER_BYTES) continue;
+    if (itemsBytes > PROTOBUF_BUFFER_BYTES) {
+      sizes?.set(item, bytes.length);
+      continue;
+    }
     buffered.push(bytes);
     bufferedBytes = itemsBytes;
   }

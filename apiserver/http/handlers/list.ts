@@ -126,5 +126,6 @@ function metadataList(
     ...document,
     itemPrefix: `{"kind":"PartialObjectMetadata","apiVersion":"${apiVersion}","metadata":`,
     itemJson: (item) => [...metadataJson(item), CLOSING_BRACE],
+    metadataJson,
   };
 }

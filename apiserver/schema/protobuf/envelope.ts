@@ -15,6 +15,7 @@ import type { BuiltinTypes, TypeMeta } from '../builtin-types';
 import type { StructType } from '../go-types';
 import { readMessage } from './read-message';
 import { FieldReader, FieldWriter } from './codec';
+import { transcode } from './transcode';
 import { writeMessage } from './write-message';
 
 /** The result of parsing an object. */
@@ -96,6 +97,8 @@ export interface ProtobufListWriter {
   /** What precedes the items, given their total size. */
   start(itemsBytes: number): Uint8Array;
   item(object: JsonObject): Uint8Array;
+  /** An item that has only metadata, from the stored JSON of that; undefined if it is unusual. */
+  metadataItem(json: readonly Uint8Array[]): Uint8Array | undefined;
   end(): Uint8Array;
 }
 
@@ -107,12 +110,23 @@ export function protobufListWriter(types: BuiltinTypes, head: JsonObject): Proto
     ...type,
     byNumber: new Map([...type.byNumber].filter(([, { name }]) => name === 'items')),
   };
+  const [itemsNumber, item] = structField(type, 'items');
+  const [metadataNumber, metadata] = structField(item, 'metadata');
   return {
     start: (itemsBytes) =>
       Buffer.concat([envelopeStart(head, withoutItems.length + itemsBytes), withoutItems]),
     item: (object) => writeMessage(itemsOnly, { items: [object] }),
+    metadataItem: (json) => transcode([itemsNumber, metadataNumber], metadata, json),
     end: () => ENVELOPE_END,
   };
+}
+
+/** The number and the type of a field that holds one struct or several. */
+function structField({ byNumber }: StructType, name: string): readonly [number, StructType] {
+  const [number, field] = [...byNumber].find(([, each]) => each.name === name) ?? [];
+  const type = field?.type.kind === 'slice' ? field.type.item : field?.type;
+  assert(number !== undefined && type?.kind === 'struct', 'a list has objects', { name });
+  return [number, type];
 }
 
 function typeOf(types: BuiltinTypes, object: JsonObject): StructType {

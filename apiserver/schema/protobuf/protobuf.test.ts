@@ -14,7 +14,7 @@ import {
 import { decodeTyped } from '../decode';
 import type { GoType, StructType } from '../go-types';
 import { builtTypes as types, builtTypesOf } from '../test-support/built-types';
-import { encodeProtobuf, parseProtobuf } from './envelope';
+import { encodeProtobuf, parseProtobuf, protobufListWriter } from './envelope';
 
 const kinds = {
   Pod: { group: '', version: 'v1', kind: 'Pod' },
@@ -334,3 +334,48 @@ function schemaInSchemas(depth: number): Uint8Array {
     EMPTY_BYTES,
   );
 }
+
+t.test('metadata is transcoded to the bytes that are written from its parsed form', (t) => {
+  const odd = fc.constantFrom('"', '\\', '<', '\u2028', '},', ']', 'é😀', 'x'.repeat(9000));
+  const text = fc.array(fc.oneof(fc.string(), odd), { maxLength: 2 }).map((all) => all.join(''));
+  const time = fc.constantFrom('2031-02-03T04:05:06Z', '2999-12-31T23:59:59Z');
+  const integer = fc.oneof(fc.integer({ min: 0, max: 1e14 }), fc.nat(300));
+  const some = (fields: Record<string, fc.Arbitrary<unknown>>) =>
+    fc.record(fields, { requiredKeys: [] });
+  const few = (item: fc.Arbitrary<unknown>) => fc.array(item, { maxLength: 3 });
+  const fieldsV1 = fc.dictionary(text, fc.constant({ '.': {} }), { maxKeys: 3 });
+  const metadata = some({
+    ...{ name: text, uid: text, unknown: few(text), generation: integer },
+    ...{ creationTimestamp: time, deletionTimestamp: time, deletionGracePeriodSeconds: integer },
+    annotations: fc.dictionary(text, text, { maxKeys: 3 }),
+    finalizers: few(text),
+    ownerReferences: few(some({ kind: text, apiVersion: text, controller: fc.boolean() })),
+    managedFields: few(some({ manager: text, time, fieldsV1 })),
+  });
+  for (const apiVersion of ['meta.k8s.io/v1', 'meta.k8s.io/v1beta1']) {
+    const writer = protobufListWriter(types, { kind: 'PartialObjectMetadataList', apiVersion });
+    const isSame = (value: object): boolean => {
+      const json = Buffer.from(canonicalJson(value as JsonObject));
+      const [from, to] = [json.indexOf('"fieldsV1":{') + 12, json.lastIndexOf('},"manager":')];
+      const isSplit = from >= 12 && to > from;
+      const pieces = isSplit
+        ? [json.subarray(0, from), json.subarray(from, to), json.subarray(to)]
+        : [json];
+      const written = Buffer.from(writer.item({ metadata: value as JsonObject }));
+      return [[json], pieces].every((each) => written.equals(writer.metadataItem(each)!));
+    };
+    t.doesNotThrow(() => fc.assert(fc.property(metadata, isSame), { numRuns: 200 }));
+    const unusual = [
+      '{ "name":"a"}',
+      '{"name" :"a"}',
+      '{"name": "a"}',
+      '{"labels":{"a":"b" }}',
+      '{"finalizers":["a" ,"b"]}',
+      '{"generation":-1}',
+      '{"creationTimestamp":null}',
+      '{"creationTimestamp":"1960-02-03T04:05:06Z"}',
+    ];
+    for (const json of unusual) t.equal(writer.metadataItem([Buffer.from(json)]), undefined, json);
+  }
+  t.end();
+});
