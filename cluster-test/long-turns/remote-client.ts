@@ -50,7 +50,7 @@ export class RemoteClient {
 
   constructor(target: Target) {
     this.#target = target;
-    this.#child = fork(join(__dirname, 'remote-client-process.js'));
+    this.#child = fork(join(__dirname, 'worker.js'));
     this.#child.on('message', ({ id, result }: { id: number; result: never }) => {
       this.#pending.get(id)?.(result);
       this.#pending.delete(id);

@@ -55,6 +55,7 @@ const LIST_ENCODINGS: Readonly<Record<string, Variant>> = {
   'Table with objects in YAML': sampled(as(YAML, 'Table'), 'includeObject=Object'),
   'metadata in JSON': { headers: { accept: as(JSON_TYPE, 'PartialObjectMetadataList') } },
   'metadata in protobuf': { headers: { accept: as(PROTOBUF, 'PartialObjectMetadataList') } },
+  'metadata in protobuf again': { headers: { accept: as(PROTOBUF, 'PartialObjectMetadataList') } },
   'metadata in YAML': sampled(as(YAML, 'PartialObjectMetadataList')),
 };
 
