@@ -50,6 +50,7 @@ function replicas(
     endpoints,
     followsMembers: true,
     waitsForInput: true,
+    groupsWrites: true,
     // Across machines a follower is the safer choice: it notices a partitioned leader sooner.
     prefersLeader: options.endpoints === undefined,
     requestTimeoutMs: REQUEST_TIMEOUT_MS,

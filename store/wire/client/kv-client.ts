@@ -41,6 +41,7 @@ import { askEndpoint, askMembers, type EndpointStatus } from './endpoint-status'
 import { LeaderAffinity } from './leader-affinity';
 import { WireLeases } from '../lease-calls';
 import type { ClientBody, ServerBody, WireRead } from '../messages';
+import { WriteGroups } from './write-groups';
 
 /** The endpoints, dependencies and routing preferences of a client. */
 export interface KvClientOptions extends ChannelOptions {
@@ -52,6 +53,8 @@ export interface KvClientOptions extends ChannelOptions {
   readonly followsMembers?: boolean;
   /** Moves to the leader under sustained writes. Default false. */
   readonly prefersLeader?: boolean;
+  /** Holds a steady stream of writes for a few milliseconds, to share commits. Default false. */
+  readonly groupsWrites?: boolean;
 }
 
 /** `TxnKv` and membership calls, plus operations on specific endpoints. */
@@ -88,6 +91,7 @@ class WireClient implements AbortableKvClient {
   readonly #options: KvClientOptions;
   readonly #channel: ClientChannel;
   readonly #affinity: LeaderAffinity;
+  readonly #groups: WriteGroups | undefined;
   readonly #leases = new WireLeases((...asked) => this.#ask(...asked), false);
   readonly atLeader = new WireLeases((...asked) => this.#ask(...asked), true);
   readonly #signal: AbortSignal | undefined;
@@ -99,6 +103,7 @@ class WireClient implements AbortableKvClient {
     if (parent !== undefined) {
       this.#channel = parent.#channel;
       this.#affinity = parent.#affinity;
+      this.#groups = parent.#groups;
       return;
     }
     this.#channel = new ClientChannel(options, {
@@ -106,6 +111,7 @@ class WireClient implements AbortableKvClient {
       onMembers: (list) => this.#follow(list),
     });
     this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.selector);
+    this.#groups = options.groupsWrites === true ? new WriteGroups(options.clock) : undefined;
   }
 
   withSignal(signal: AbortSignal | undefined): KvClient {
@@ -294,7 +300,9 @@ class WireClient implements AbortableKvClient {
   }
 
   #write(body: ClientBody): Promise<ServerBody> {
-    const response = this.#channel.requests.request(body, 'write', this.#signal);
+    const send = (): Promise<ServerBody> =>
+      this.#channel.requests.request(body, 'write', this.#signal);
+    const response = this.#groups?.send(send) ?? send();
     if (this.#options.prefersLeader !== true) return response;
     return response.then((answer) => {
       this.#affinity.noteWrite();
