@@ -1,7 +1,7 @@
 /**
- * Limits the garbage that V8 lets a replica accumulate. A replica has about 30 MiB of live objects,
- * but V8 sizes its heap for the machine: under load, Node.js 24 grows the young generation to 128
- * MiB, and both 20 and 24 grow the old one to four times what is live.
+ * Limits the garbage that V8 lets a replica or an API server accumulate. A replica has about 30 MiB
+ * of live objects, but V8 sizes its heap for the machine: under load, Node.js 24 grows the young
+ * generation to 128 MiB, and both 20 and 24 grow the old one to four times what is live.
  *
  * A running process cannot set a maximum size, but V8 reads its growth factors each time it grows.
  * They change only under load, because any V8 flag invalidates the code caches that a start uses.
@@ -13,7 +13,7 @@ import type { ResourceLimits } from 'node:worker_threads';
 const MIB = 1024 * 1024;
 /** A semi-space doubles until it has this size, so it usually ends at 16 MiB. */
 const SEMI_SPACE_BYTES = 12 * MIB;
-/** Half of this would save another 10 MiB, for 4 % more CPU under puts. */
+/** For a replica. Half of this would save another 10 MiB, for 4 % more CPU under puts. */
 const OLD_GROWTH_PERCENT = 100;
 
 /**
@@ -35,7 +35,7 @@ export function replicaThreadLimits(): ResourceLimits {
  * Applies the limits to this process, which must not be a user's program. A generation that the
  * user has sized with a flag of Node.js is left alone.
  */
-export function limitHeapGrowth(): void {
+export function limitHeapGrowth(oldGrowthPercent = OLD_GROWTH_PERCENT): void {
   const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
   const limitsYoung = !/semi[-_]space|new[-_]space|max[-_]heap[-_]size/.test(given);
   const limitsOld = !/heap[-_]growing/.test(given);
@@ -46,7 +46,7 @@ export function limitHeapGrowth(): void {
     if (isGrown === wasGrown) return;
     wasGrown = isGrown;
     if (limitsYoung) setFlagsFromString(`--semi-space-growth-factor=${isGrown ? 1 : 2}`);
-    if (limitsOld) setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
+    if (limitsOld) setFlagsFromString(`--heap-growing-percent=${oldGrowthPercent}`);
   }).observe({ type: 'gc' });
 }
 
