@@ -21,7 +21,8 @@ export interface Grant {
 export class RbacPolicy {
   readonly #roles = new Map<string, readonly PolicyRule[]>();
   readonly #bindings = new Map<string, Binding>();
-  readonly #bySubject = new Map<string, Set<Binding>>();
+  /** The bindings of a subject, each with the first of its entries that names the subject. */
+  readonly #bySubject = new Map<string, Map<Binding, Subject>>();
 
   /** Stores a Role or ClusterRole, or removes it if undefined. */
   setRole(path: string, role: KubernetesObject | undefined): void {
@@ -33,7 +34,7 @@ export class RbacPolicy {
   setBinding(path: string, object: KubernetesObject | undefined): void {
     const old = this.#bindings.get(path);
     if (old !== undefined) {
-      for (const key of keysOf(old)) {
+      for (const key of subjectsOf(old).keys()) {
         const bindings = this.#bySubject.get(key);
         bindings?.delete(old);
         if (bindings?.size === 0) this.#bySubject.delete(key);
@@ -43,9 +44,9 @@ export class RbacPolicy {
     if (object === undefined) return;
     const binding = bindingOf(object);
     this.#bindings.set(path, binding);
-    for (const key of keysOf(binding)) {
-      const bindings = this.#bySubject.get(key) ?? new Set();
-      this.#bySubject.set(key, bindings.add(binding));
+    for (const [key, subject] of subjectsOf(binding)) {
+      const bindings = this.#bySubject.get(key) ?? new Map<Binding, Subject>();
+      this.#bySubject.set(key, bindings.set(binding, subject));
     }
   }
 
@@ -54,10 +55,9 @@ export class RbacPolicy {
     const seen = new Set<Binding>();
     for (const place of namespace === '' ? [''] : ['', namespace]) {
       for (const who of [userKey(user.name), ...user.groups.map(groupKey)]) {
-        for (const binding of this.#bySubject.get(`${place}/${who}`) ?? []) {
+        for (const [binding, subject] of this.#bySubject.get(`${place}/${who}`) ?? []) {
           if (seen.has(binding)) continue;
           seen.add(binding);
-          const subject = binding.subjects.find((each) => subjectKey(each, binding) === who);
           yield { binding, subject, rules: this.#rulesOf(binding) };
         }
       }
@@ -71,14 +71,16 @@ export class RbacPolicy {
   }
 }
 
-/** The index keys of a binding. */
-function keysOf(binding: Binding): ReadonlySet<string> {
-  const keys = new Set<string>();
+/** The subjects of a binding, by their index keys. */
+function subjectsOf(binding: Binding): ReadonlyMap<string, Subject> {
+  const subjects = new Map<string, Subject>();
   for (const subject of binding.subjects) {
     const key = subjectKey(subject, binding);
-    if (key !== undefined) keys.add(`${binding.namespace}/${key}`);
+    if (key === undefined) continue;
+    const indexKey = `${binding.namespace}/${key}`;
+    if (!subjects.has(indexKey)) subjects.set(indexKey, subject);
   }
-  return keys;
+  return subjects;
 }
 
 /** A service account is keyed by its user name. Its namespace defaults to the binding's. */

@@ -295,6 +295,10 @@ t.test('times are UTC in whole seconds, micro times have six digits', (t) => {
   t.equal(canonicalTime('2024-02-29T23:59:59.999Z'), '2024-02-29T23:59:59Z');
   t.equal(canonicalTime('2020-01-01T01:02:03+02:00'), '2019-12-31T23:02:03Z');
   t.equal(canonicalMicroTime('2020-01-01T00:00:00,500000Z'), '2020-01-01T00:00:00.500000Z');
+  t.equal(canonicalMicroTime('2020-12-31T23:59:59.000001Z'), '2020-12-31T23:59:59.000001Z');
+  t.equal(canonicalMicroTime('2023-04-31T00:00:00.000000Z'), undefined);
+  t.equal(canonicalMicroTime('2023-04-30T24:00:00.000000Z'), undefined);
+  t.equal(canonicalMicroTime('2023-04-30T00:00:00.00000Z'), undefined);
   t.equal(canonicalTime('2023-04-31T00:00:00Z'), undefined);
   t.equal(canonicalTime('9999-12-31T23:59:59-01:00'), undefined);
   t.equal(canonicalTime('2023-02-29T00:00:00Z'), undefined);

@@ -69,6 +69,7 @@ export function parseTime(text: string): number | undefined {
 const plainDate =
   /^\d{4}-(?!02-29|02-3|(?:0[469]|11)-31)(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])T/;
 const plainClock = /^.{11}(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\dZ$/;
+const plainMicroClock = /^.{11}(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d\.\d{6}Z$/;
 
 /** The form in which k8s `metav1.Time` is stored: UTC, whole seconds. */
 export function canonicalTime(text: string): string | undefined {
@@ -79,6 +80,7 @@ export function canonicalTime(text: string): string | undefined {
 
 /** The form in which k8s `metav1.MicroTime` is stored: UTC. It must have six fractional digits. */
 export function canonicalMicroTime(text: string): string | undefined {
+  if (plainDate.test(text) && plainMicroClock.test(text)) return text;
   const time = /[.,]\d{6}[Z+-]/.test(text) ? parseTimestamp(text) : undefined;
   return time && withinYears(formatMicroTime(time.wallMs, time.micros));
 }

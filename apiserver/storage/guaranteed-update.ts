@@ -38,6 +38,14 @@ async function read(resource: KvResource, path: string): Promise<Known> {
   return { current, isFresh: true };
 }
 
+/**
+ * Copies the cache's object, which its history keeps for minutes. What is parsed from that one
+ * would survive until a full garbage collection, because young collections ignore weak references.
+ */
+function guessed(guess: EncodedObject): Known {
+  return { current: guess.withRevision(guess.revision), isFresh: false };
+}
+
 /** The state after a lost race. The value that the failed write returned counts as a fresh read. */
 function found(resource: KvResource, result: OptimisticResult & { succeeded: false }): Known {
   const { keyValue } = result;
@@ -148,8 +156,7 @@ export async function guaranteedUpdate(
     options.observe?.({ resource, path, revision: current.revision, previous, current });
     return current;
   };
-  let known: Known =
-    guess === undefined ? await read(resource, path) : { current: guess, isFresh: false };
+  let known = guess === undefined ? await read(resource, path) : guessed(guess);
   for (;;) {
     checkAlive(options.signal);
     const { current } = known;
@@ -210,8 +217,7 @@ export async function deleteObject(
 ): Promise<StoredObject> {
   const { path, preconditions, validate, options, guess } = request;
   const key = resource.keys.keyOf(path);
-  let known: Known =
-    guess === undefined ? await read(resource, path) : { current: guess, isFresh: false };
+  let known = guess === undefined ? await read(resource, path) : guessed(guess);
   for (;;) {
     checkAlive(options.signal);
     const { current } = known;
