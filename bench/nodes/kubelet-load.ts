@@ -71,6 +71,7 @@ export class KubeletLoad {
   readonly #stop = new AbortController();
   /** By Node, when its last renewal was acknowledged. */
   readonly #renewedMs = new Map<number, number>();
+  readonly #renewing = new Map<number, Promise<boolean>>();
   #longestGapMs = 0;
   #renewals = 0;
 
@@ -125,7 +126,9 @@ export class KubeletLoad {
       delaysMs.push(performance.now() - dueMs);
       const turn = this.#renewals++;
       renewals.push(
-        this.#renew(turn % nodes).finally(() => latenciesMs.push(performance.now() - dueMs)),
+        this.#renewUnlessBusy(turn % nodes).finally(() =>
+          latenciesMs.push(performance.now() - dueMs),
+        ),
       );
       if (turn % RENEWALS_PER_STATUS === 0) changes.push(this.#change(turn / RENEWALS_PER_STATUS));
       if (hasLists && step % nodes === 0) lists.push(this.#listMetadata());
@@ -176,6 +179,15 @@ export class KubeletLoad {
     const { status, text } = await this.#root.send('POST', path, object);
     if (status !== 201) throw new Error(`POST ${path} returned status ${status}: ${text}`);
     return text;
+  }
+
+  /** A kubelet has one renewal under way. One that is due meanwhile ends with it, as a failure. */
+  #renewUnlessBusy(node: number): Promise<boolean> {
+    const running = this.#renewing.get(node);
+    if (running !== undefined) return running.then(() => false);
+    const renewal = this.#renew(node).finally(() => this.#renewing.delete(node));
+    this.#renewing.set(node, renewal);
+    return renewal;
   }
 
   /** Retries as a kubelet does. Resolves with whether the first attempt succeeded. */
