@@ -7,6 +7,7 @@ import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { LAST_BOOKMARK_MS } from '../storage/index';
 import type { CacheWatcher } from './cache-watcher';
+import type { FreshnessGate } from './freshness';
 
 /**
  * A watch that resumes this far behind gets a bookmark at once. After another minute without one,
@@ -19,31 +20,32 @@ export function startBookmarks(options: {
   readonly watcher: CacheWatcher;
   readonly clock: Clock;
   readonly periodMs: number;
-  /** Tries to bring the cache up to the store's revision. */
-  readonly refresh: () => Promise<unknown>;
+  readonly freshness: Pick<FreshnessGate, 'consistent' | 'recent'>;
   /** The cache's. It is read as the bookmark is queued, or later events could get ahead of it. */
   readonly revision: () => Revision;
 }): Cancel {
-  const { watcher, clock, periodMs, refresh, revision } = options;
+  const { watcher, clock, periodMs, freshness, revision } = options;
   const { bookmarks, timeoutMs } = watcher.request;
   if (!bookmarks) return () => undefined;
   let isOver = false;
   let cancelNext: Cancel = () => undefined;
-  const send = (): void => {
+  const send = (refresh: Promise<boolean>): void => {
     // `refresh` never fails: if the store is unreachable, the revision stays unchanged.
-    void refresh().then(() => {
+    void refresh.then(() => {
       if (!isOver) watcher.bookmark(revision());
     });
   };
   const arm = (): void => {
     cancelNext = clock.after(periodMs, () => {
-      send();
+      // With a request each, 5,000 watches would ask the store 83 times a second.
+      send(freshness.recent());
       arm();
     });
   };
   arm();
   const lastMs = timeoutMs === undefined ? 0 : timeoutMs - LAST_BOOKMARK_MS;
-  const cancelLast = lastMs > 0 ? clock.after(lastMs, send) : () => undefined;
+  const cancelLast =
+    lastMs > 0 ? clock.after(lastMs, () => send(freshness.consistent())) : () => undefined;
   return () => {
     isOver = true;
     cancelNext();

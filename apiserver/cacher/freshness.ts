@@ -12,6 +12,8 @@ import type { CacherLimits } from './limits';
 import type { ProgressRequester } from './progress-requester';
 import type { WatchCache } from './watch-cache';
 
+const RECENT_MS = 1_000;
+
 /** The freshness of one cache. */
 export class FreshnessGate {
   readonly #cache: WatchCache;
@@ -23,6 +25,7 @@ export class FreshnessGate {
   #hasReached = Promise.resolve(false);
   /** Whether the last such request failed or timed out. */
   #isBehind = false;
+  #recent: { readonly atMs: number; readonly isFresh: Promise<boolean> } | undefined;
   #waiting = 0;
   #isPolling = false;
 
@@ -55,6 +58,15 @@ export class FreshnessGate {
       this.#hasReached = this.#reachesSoon(asked);
     }
     return this.#isBehind ? Promise.resolve(false) : this.#hasReached;
+  }
+
+  /** Like `consistent`, but the callers of one second share the request of the first. */
+  recent(): Promise<boolean> {
+    const atMs = this.#clock.monotonicMs();
+    if (this.#recent === undefined || atMs - this.#recent.atMs >= RECENT_MS) {
+      this.#recent = { atMs, isFresh: this.consistent() };
+    }
+    return this.#recent.isFresh;
   }
 
   /** Waits for a revision. Throws "Too large resource version" on timeout (K8). */

@@ -1,4 +1,4 @@
-/** Watches that resume on a cache that was filled after their last event (K14, K15). */
+/** Watches that resume on a cache that was filled after their last event, and bookmarks (K14, K15). */
 import t, { type Test } from 'tap';
 import type { Revision } from '../../store/index';
 import {
@@ -81,4 +81,21 @@ t.test('nothing is loaded long after the start, or after history was forgotten',
   const forgetful = await restarted(t);
   forgetful.other.forgetHistory();
   t.equal(await forgetful.codeFrom('6'), 410);
+});
+
+t.test('the periodic bookmarks of one second share a request to the store', async (t) => {
+  const { other, clock, kv } = await restarted(t, { bookmarkPeriodMs: 2_000 });
+  const watches: WatchReader[] = [];
+  for (let i = 0; i < 5; i++) {
+    watches.push(await WatchReader.from(other, '7', { bookmarks: true }));
+    await watches.at(-1)?.arrived();
+    clock.advance(100);
+  }
+  const before = kv.calls.progress;
+  clock.advance(1_400);
+  for (const watch of watches) {
+    clock.advance(100);
+    t.same(await watch.arrived(), ['bookmark 7']);
+  }
+  t.equal(kv.calls.progress - before, 1);
 });

@@ -16,7 +16,7 @@ import { ChangeEvent } from './change-event';
 import type { CacherLimits } from './limits';
 import type { WatchCache } from './watch-cache';
 
-const READ_MS_MAX = 20_000;
+const READ_MS_MAX = 60_000;
 const WHOLE = { namespace: undefined, name: undefined };
 
 interface Parts {

@@ -153,7 +153,7 @@ export class WatchStreams {
       watcher,
       clock,
       periodMs: limits.bookmarkPeriodMs,
-      refresh: () => freshness.consistent(),
+      freshness,
       revision: () => cache.revision,
     });
     return watcher;
