@@ -96,7 +96,9 @@ export class KubeletLoad {
       const created = await this.#create(LEASES, { metadata: { name }, spec });
       this.#leases[node] = JSON.parse(created) as Lease;
     });
-    await times(pods, async (pod) => void (await this.#create(PODS, podOf(pod, nodes))));
+    await times(pods, async (pod) => {
+      await this.#create(PODS, podOf(pod, nodes));
+    });
   }
 
   /** Resolves when every Node watches its Pods. */

@@ -1,4 +1,5 @@
 /** A kubelet's view of its Pods: a list, then a watch that resumes at its last resourceVersion. */
+import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from './connection';
 
@@ -60,7 +61,7 @@ export class PodWatch {
     while (!this.#options.signal.aborted) {
       this.#resourceVersion ??= await this.#list();
       if (this.#resourceVersion !== undefined) await this.#watch(this.#resourceVersion, onOpen);
-      await sleep(RETRY_MS * (1 + Math.random()), undefined, { ref: false });
+      await sleep(RETRY_MS + randomInt(RETRY_MS), undefined, { ref: false });
     }
   }
 
