@@ -234,7 +234,7 @@ t.test('an eviction marks the pod, and an empty selector covers it (K46)', async
   ]);
 });
 
-t.test('the log of a pod is empty until it is bound (K46)', async (t) => {
+t.test('the log of a pod is empty until it is bound, and then unsupported (K46, K91)', async (t) => {
   const api = await startTestApi(t);
   await run(api, 'a');
   for (const [path, status] of [
