@@ -16,6 +16,8 @@ import type { WriteSessions } from './write-sessions';
 
 const SWEEP_INTERVAL_MS = 250;
 const RETRY_DELAY_MS = 50;
+/** An attempt that the deadline cuts off would hide the full disk, and leave the outcome unknown. */
+const NO_SPACE_MARGIN_MS = 2_000;
 /** A client's writes are sent in the order of its calls. */
 const IN_ORDER = { flow: 'client' };
 
@@ -146,15 +148,14 @@ export class ClientRequests {
     const pending = this.#sent.get(id);
     if (pending?.connection !== connection) return false;
     this.#sent.delete(id);
-    const { clock, sessions } = this.#host;
+    const { sessions } = this.#host;
     const isExpired = error.code === 'STORE_SESSION_EXPIRED';
     if (isExpired && pending.session !== undefined) sessions.expired(pending.session);
-    const hasTime = isExpired || clock.monotonicMs() + RETRY_DELAY_MS < pending.start.deadlineMs;
-    const isRetried = pending.failed(error, clock.monotonicMs()) && hasTime;
+    const isRetried = pending.failed(error) && (isExpired || this.#hasTime(pending, error));
     if (!isRetried) pending.reject(error);
     else if (isExpired) this.#send(pending);
     else this.#waiting.add(pending);
-    if (!isRetried && pending.start.body.kind === 'openSession') this.#sessionFailed(error);
+    if (pending.start.body.kind === 'openSession') this.#sessionFailed(error);
     // A rejection for overload overtakes earlier writes, and must not make room for more.
     if (error.code === 'STORE_OVERLOADED' && pending.ticket) this.#admission.backOff();
     else if (!isRetried) this.#served(pending);
@@ -271,15 +272,18 @@ export class ClientRequests {
     return true;
   }
 
+  /** Whether another attempt can end before the deadline. */
+  #hasTime(pending: PendingRequest, error: StoreError): boolean {
+    const { clock, timeoutMs } = this.#host;
+    const isFull = error.code === 'RAFT_NO_SPACE' && !pending.isInDoubt;
+    const marginMs = isFull ? Math.min(NO_SPACE_MARGIN_MS, timeoutMs / 2) : RETRY_DELAY_MS;
+    return clock.monotonicMs() + marginMs < pending.start.deadlineMs;
+  }
+
   /** Opening a session is a write, so a full disk is also why those that wait for one fail. */
   #sessionFailed(error: StoreError): void {
     if (error.code !== 'RAFT_NO_SPACE') return;
-    for (const pending of [...this.#waiting]) {
-      if (!pending.needsSession) continue;
-      this.#waiting.delete(pending);
-      pending.giveUp(error);
-      this.#served(pending);
-    }
+    for (const pending of this.#waiting) if (pending.needsSession) pending.lastError = error;
   }
 
   /** Delayed, so that a replica that rejects quickly is not retried in a tight loop. */

@@ -56,17 +56,28 @@ t.test('a repeat that meets corruption leaves the outcome unknown', async (t) =>
 });
 
 for (const call of ['optimisticPut', 'openSession'] as const) {
-  t.test(`a full disk that rejects ${call} ends a write early, with its cause`, async (t) => {
+  t.test(`a full disk that rejects ${call} fails a write with its cause`, async (t) => {
     const world = new World('full');
     const { kv } = await world.store();
     const full = double(kv, { [call]: () => Promise.reject(storeError('RAFT_NO_SPACE', 'full')) });
     await Promise.all([world.serve('a', full), world.serve('b', full), world.serve('c', kv)]);
     const put = (endpoints: string[]) =>
       world.run(world.client(endpoints).optimisticPut(utf8('k'), utf8('1'), NONE));
-    const startMs = world.simulator.nowMs;
     await t.rejects(put(['a', 'b']), { code: 'RAFT_NO_SPACE', outcome: 'none' });
-    t.ok(world.simulator.nowMs - startMs < 4_000);
     await t.resolves(put(['a', 'b', 'c']), 'a member with space takes it');
+  });
+
+  t.test(`a write succeeds if the disk stops rejecting ${call} within its timeout`, async (t) => {
+    const world = new World('freed');
+    const { kv } = await world.store();
+    const freedMs = world.simulator.nowMs + 6_000;
+    const original = kv[call].bind(kv) as (...args: unknown[]) => Promise<never>;
+    const onceFreed = (...args: unknown[]) =>
+      world.simulator.nowMs < freedMs
+        ? Promise.reject(storeError('RAFT_NO_SPACE', 'full'))
+        : original(...args);
+    await world.serve('a', double(kv, { [call]: onceFreed }));
+    await t.resolves(world.run(world.client(['a']).optimisticPut(utf8('k'), utf8('1'), NONE)));
   });
 }
 

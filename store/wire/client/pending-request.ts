@@ -47,9 +47,6 @@ const MEMBER_CHANGES: ReadonlySet<ClientBody['kind']> = new Set([
 /** A table so busy that it evicts each new session before its first write must not block writes. */
 const SESSIONS_PER_WRITE_MAX = 2;
 
-/** Long enough to find a member with space. A full disk rarely ends within a timeout. */
-const NO_SPACE_RETRY_MS = 2_000;
-
 /** The most that the wire's field holds. */
 const TIMEOUT_MS_MAX = 2 ** 32 - 1;
 
@@ -86,7 +83,6 @@ export class PendingRequest {
   #session: OpenSession | undefined;
   #sequence = 0;
   #sessions = 0;
-  #noSpaceSinceMs: number | undefined;
   #stopListening: (() => void) | undefined;
 
   constructor(start: RequestStart) {
@@ -150,12 +146,9 @@ export class PendingRequest {
   }
 
   /** Its current attempt has failed. Returns whether another may succeed. */
-  failed(error: StoreError, nowMs: number): boolean {
+  failed(error: StoreError): boolean {
     this.lastError = error;
     this.abandon(UNDECIDED.has(error.code));
-    if (error.code === 'RAFT_NO_SPACE' && !this.#isInDoubt) {
-      return nowMs < (this.#noSpaceSinceMs ??= nowMs) + NO_SPACE_RETRY_MS;
-    }
     if (NOT_SERVED.has(error.code)) return true;
     if (UNDECIDED.has(error.code)) return this.isRepeatable;
     if (error.code === 'STORE_OVERLOADED') return this.#isInDoubt;
