@@ -91,8 +91,8 @@ function checkLoss(found: Assessment, options: RepairOptions): void {
 
 /** Members that this one forgets could go on with the lost entries, as a second cluster. */
 function checkMembers(found: Assessment, { applied, forget = [] }: RepairOptions): void {
-  const ids = forgottenMembers(found, applied).filter((id) => !forget.includes(id));
-  if (ids.length === 0) return;
+  const ids = forgottenMembers(found, applied);
+  if (ids.every((id) => forget.includes(id))) return;
   throw rejected(
     `Nothing was changed: the entries to give up add the members ${ids.join(', ')}. Name their ` +
       'directories with --from. If that fills no hole, stop them and delete their data, and ' +

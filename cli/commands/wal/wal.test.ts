@@ -2,6 +2,7 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Command } from 'commander';
 import t from 'tap';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
@@ -16,12 +17,15 @@ import {
   type SnapshotMeta,
   type Term,
 } from '../../../raft';
+import { encodeConfChange } from '../../../raft/core';
+import { openOrHealWal } from '../../../raft/wal/heal';
 import { LevelHome } from '../../../store/engine/level-home';
 import { StateStore } from '../../../store/state';
 import { punchHoles } from '../../../raft/test-support/holes';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
 import { reserveAddress } from '../../../base/test-support/free-ports';
+import { registerWal } from './command';
 import { runWalInspect, runWalRepair } from './wal';
 
 const CLUSTER = '00000000000000c1';
@@ -35,9 +39,10 @@ function meta(index: number, voters: readonly MemberId[] = [MEMBER]): SnapshotMe
 }
 
 /** A member's directory with entries 1 to 10 in its log, a batch each. */
-async function memberDirectory(t: {
-  teardown(run: () => Promise<void>): void;
-}): Promise<{ root: string; disk: RealDisk }> {
+async function memberDirectory(
+  t: { teardown(run: () => Promise<void>): void },
+  entryAt = (index: number) => entry(index),
+): Promise<{ root: string; disk: RealDisk }> {
   const root = mkdtempSync(join(tmpdir(), 'keelson-wal-'));
   const disk = new RealDisk(root);
   t.teardown(async () => {
@@ -47,7 +52,7 @@ async function memberDirectory(t: {
   const wal = await openWal(walOptions(disk));
   for (let i = 1; i <= 10; i++) {
     await new Promise<void>((resolve) => {
-      const saved = { hardState: hardState(1, i - 1, MEMBER), entries: [entry(i)] };
+      const saved = { hardState: hardState(1, i - 1, MEMBER), entries: [entryAt(i)] };
       wal.save({ ...saved, mustSync: true, onDurable: resolve });
     });
   }
@@ -152,6 +157,19 @@ t.test('a member of a larger cluster gives up nothing that its peers may have (R
   );
 });
 
+/** Makes it the directory of a store that has applied entry 1. */
+async function addState(root: string, disk: RealDisk): Promise<void> {
+  const identity = JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER });
+  writeFileSync(join(root, 'member.json'), identity);
+  const home = new LevelHome({ disk, root });
+  const engine = await home.open();
+  const state = await StateStore.open({ engine, clusterId: CLUSTER });
+  const entries = [{ index: 1, term: 1, kind: 'normal' as const, data: new Uint8Array(0) }];
+  await state.apply(entries as never, simpleConfState([MEMBER]));
+  await state.close();
+  await home.close();
+}
+
 t.test('the command asks for consent, a member, damage and a store that knows it', async (t) => {
   const { root, disk } = await memberDirectory(t);
   const repair = (): Promise<string> => run(() => runWalRepair(root, { acceptLoss: true }));
@@ -161,13 +179,7 @@ t.test('the command asks for consent, a member, damage and a store that knows it
     JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER }),
   );
   t.match(await repair(), /state\/ is missing/);
-  const home = new LevelHome({ disk, root });
-  const engine = await home.open();
-  const state = await StateStore.open({ engine, clusterId: CLUSTER });
-  const entries = [{ index: 1, term: 1, kind: 'normal' as const, data: new Uint8Array(0) }];
-  await state.apply(entries as never, simpleConfState([MEMBER]));
-  await state.close();
-  await home.close();
+  await addState(root, disk);
   t.match(await repair(), /No corruption found/);
   await damageEntry(root, disk, 6);
   t.match(await run(() => runWalRepair(root, {})), /loses index 6 to 10.*pass --accept-loss/);
@@ -179,6 +191,31 @@ t.test('the command asks for consent, a member, damage and a store that knows it
   await disk.makeDirectory('wal.new');
   t.match(await repair(), /last index is 5.*At least 5 entries are lost/s);
   t.match(await run(() => runWalInspect(root)), /no corruption/);
+});
+
+t.test('--forget takes the IDs that the rejection names', async (t) => {
+  const added = ['00000000000000a2', '00000000000000a3'] as MemberId[];
+  const { root, disk } = await memberDirectory(t, (index) => {
+    const memberId = added[index - 8];
+    if (memberId === undefined) return entry(index);
+    const changes = [{ kind: 'addLearner' as const, memberId }];
+    const data = encodeConfChange({ transition: 'auto', changes, context: new Uint8Array() });
+    return { ...entry(index), kind: 'confChange', data };
+  });
+  await addState(root, disk);
+  punch(root, 6);
+  const owner = { location: root, applied: meta(1) };
+  await (await openOrHealWal(walOptions(disk), owner)).close();
+  const repair = (...flags: string[]): Promise<string> =>
+    run(async () => {
+      const program = new Command().exitOverride();
+      registerWal(program);
+      await program.parseAsync(['wal', 'repair', root, ...flags], { from: 'user' });
+    });
+  t.match(await repair('--accept-loss'), `pass --forget ${added.join(' ')}`);
+  t.match(await repair('--accept-loss', '--forget', added[0]!), `pass --forget ${added.join(' ')}`);
+  t.match(await repair('--forget', ...added), 'Nothing was changed');
+  t.match(await repair('--forget', ...added, '--accept-loss'), 'last index is 5');
 });
 
 /** Erases an entry from the log in a member's directory. */
