@@ -45,6 +45,7 @@ export const SLOW: readonly string[] = [
   'store/replica/snapshots/snapshot-cluster.test.ts',
   'workloads/apps/deployment.test.ts',
   'store/replica/cluster.test.ts',
+  'store/replica/overload.test.ts',
   'store/etcd/every-call.test.ts',
   'workloads/batch/batch.test.ts',
   'runtime/replica/member-keys.test.ts',
