@@ -87,6 +87,7 @@ export class EtcdFace implements WebHandler {
       memberId,
       health: replica.health,
       knowsLeader: () => replica.knowsLeader,
+      isBehindAuthentication: () => replica.isBehindAuthentication,
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,
       scheme,

@@ -78,6 +78,7 @@ async function serve(
   const peerIds = [idOf(2)];
   const members = {
     keys: new MemberKeys(credentials, { ...SERVED, incarnation: 1 }, () => peerIds),
+    isBehindAuthentication: () => false,
     hasOldMember: (): boolean => false,
     isRebuilder: () => Promise.resolve(false),
   };

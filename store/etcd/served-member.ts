@@ -47,6 +47,8 @@ export interface ServedMember {
   readonly health: LeaderHealth;
   /** Unlike `health`, this turns false as soon as an election starts. */
   readonly knowsLeader: () => boolean;
+  /** Whether it knows of an `auth enable` that it has yet to apply. */
+  readonly isBehindAuthentication: () => boolean;
   readonly term: () => number;
   readonly quotaBytes: number;
   /** The scheme of member URLs: `http` or `https`. */

@@ -185,7 +185,7 @@ function makeServer(
     readonly transport: PeerTransport;
     readonly electionTimeoutMs: number;
   },
-  { keys }: Opened,
+  { keys, state, evidence }: Opened,
 ): KvServer {
   const { options, assembled, health, proposer, transport, electionTimeoutMs } = parts;
   const { config, credentials, logger = nullLogger } = options;
@@ -195,6 +195,7 @@ function makeServer(
     onChange: (tell) => proposer.onLeadershipChange(tell),
   };
   const { clusterId, memberId } = config;
+  const isBehindAuthentication = (): boolean => evidence.isAheadOf(state.current);
   return new KvServer({
     store: assembled.store,
     clusterId,
@@ -202,7 +203,7 @@ function makeServer(
     health,
     elections,
     credentials,
-    members: keys && knownMembers(options, transport, keys),
+    members: keys && knownMembers(options, transport, { keys, isBehindAuthentication }),
     logger,
   });
 }

@@ -130,6 +130,11 @@ export class Replica {
     return this.#parts.keys;
   }
 
+  /** Whether it knows of an `auth enable` that it has yet to apply. */
+  get isBehindAuthentication(): boolean {
+    return this.#parts.evidence.isAheadOf(this.#parts.state.current);
+  }
+
   /** The term that this member is in. */
   get term(): number {
     return this.#parts.node.leadership().term;

@@ -17,6 +17,7 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
   const member = {
     hasQuorum: true,
     knowsLeader: true,
+    isBehindAuthentication: false,
     isListed: true,
     appliedIndex: 1,
     commitIndex: 4,
@@ -38,6 +39,7 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
     store,
     membership,
     knowsLeader: () => member.knowsLeader,
+    isBehindAuthentication: () => member.isBehindAuthentication,
   });
   for (const name of ['root', 'eve']) await caller.ask(Auth.userAdd, { name, password: name });
   await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
@@ -60,7 +62,9 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
   t.equal(member.appliedIndex, 4, 'after the replay of its log');
   await t.rejects(save(eve.token), /permission denied/);
   await t.rejects(save(), /user name is empty/);
-  member.isListed = false;
+  member.isBehindAuthentication = true;
+  await t.rejects(save(root.token), /no leader/, 'a member that cannot tell who is root');
+  Object.assign(member, { isBehindAuthentication: false, isListed: false });
   await t.rejects(save(root.token), /no leader/, 'a member that is joining');
   Object.assign(member, { isListed: true, commitIndex: 0 });
   await t.rejects(save(root.token), /no leader/, 'a founder without data');

@@ -19,6 +19,7 @@ export async function* streamSnapshot(
   if (mayBeStale) await applyCommitted(member, signal);
   // A member that is still joining lacks data, and may not know that authentication is on.
   if (mayBeStale && !(await hasJoined(member))) throw refusal('noLeader');
+  if (mayBeStale && member.isBehindAuthentication()) throw refusal('noLeader');
   await store.requireRootLocally();
   const header = headerOf(member);
   const open = () => store.openSnapshot({ serializable: true });

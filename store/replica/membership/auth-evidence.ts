@@ -4,6 +4,7 @@
  * for a member that lags, that replays the log to join, or whose last batches a crash has undone.
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import type { StateStore } from '../../state';
 import type { ReplicaOptions } from '../replica-options';
 
 const FILE = 'auth-seen.json';
@@ -32,6 +33,11 @@ export class AuthEvidence {
 
   get index(): number {
     return this.#index;
+  }
+
+  /** Whether `state` lacks an `auth enable`, and so takes any caller for root. */
+  isAheadOf(state: Pick<StateStore, 'auth' | 'applied'>): boolean {
+    return !state.auth().isEnabled && state.applied().index < this.#index;
   }
 
   /** Records that authentication was enabled at `index`. */

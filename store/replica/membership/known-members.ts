@@ -1,7 +1,7 @@
 /** What the native server needs to recognize the other members. */
 import type { PeerTransport } from '../../../raft';
 import { SESSION_SCHEMA_VERSION } from '../../mvcc';
-import { askEndpoint, withLogin, type KnownMembers, type MemberKeys } from '../../wire';
+import { askEndpoint, withLogin, type KnownMembers } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
 
 /** Well below the time that a rebuilding member waits for its snapshot. */
@@ -10,10 +10,10 @@ const STATUS_TIMEOUT_MS = 3_000;
 export function knownMembers(
   { network, clock }: Pick<ReplicaOptions, 'network' | 'clock'>,
   transport: PeerTransport,
-  keys: MemberKeys,
+  own: Pick<KnownMembers, 'keys' | 'isBehindAuthentication'>,
 ): KnownMembers {
   return {
-    keys,
+    ...own,
     hasOldMember: () =>
       transport
         .peers()

@@ -98,6 +98,12 @@ t.test('a member that has seen authentication stays closed until it has caught u
   const { admission, now } = member('a', '', reopened);
   t.equal(admission.judge(stranger, false), 'unproven', 'after a restart');
   t.equal(admission.judge(ofOldRelease('b'), true), 'admitted', 'a peer at its address');
+  const at = (index: number, isEnabled = false) =>
+    reopened.isAheadOf({
+      applied: () => ({ index }),
+      auth: () => ({ isEnabled }),
+    } as unknown as StateStore);
+  t.strictSame([at(19), at(19, true), at(20)], [true, false, false]);
   now.index = 21;
   t.equal(admission.judge(stranger, false), 'admitted', 'it was disabled again');
   Object.assign(now, { index: 30, secret: 'secret' });

@@ -87,10 +87,14 @@ export class ConnectionAccess {
   /** Like {@link storeFor}, but also admits a member that rebuilds its state. */
   snapshotsFor(body: ClientBody): SnapshotSource {
     const store = this.storeFor(body);
-    if (store === this.#store || !this.#store.auth().isEnabled) return store;
+    const lacksUsers = this.#lacksUsers();
+    if (store === this.#store || !(this.#store.auth().isEnabled || lacksUsers)) return store;
     return {
-      openSnapshot: async (request) =>
-        ((await this.#peer.isRebuilder(body)) ? this.#store : store).openSnapshot(request),
+      openSnapshot: async (request) => {
+        if (await this.#peer.isRebuilder(body)) return this.#store.openSnapshot(request);
+        // A snapshot has the log IDs, so the member must catch up to know who may have it.
+        return store.openSnapshot(lacksUsers ? { ...request, serializable: false } : request);
+      },
     };
   }
 
@@ -106,7 +110,8 @@ export class ConnectionAccess {
    */
   shownMembers(list: MemberList): MemberList {
     const own = list.members.find(({ memberId }) => memberId === list.memberId);
-    const knowsUsers = this.#store.auth().isEnabled || own?.logId !== undefined;
+    const knowsUsers =
+      this.#store.auth().isEnabled || (own?.logId !== undefined && !this.#lacksUsers());
     if (this.user === undefined || (knowsUsers && this.user.isRoot())) return list;
     const members = list.members.map((each) => ({ ...each, logId: each.logId && HIDDEN_LOG_ID }));
     return { ...list, members };
@@ -149,5 +154,10 @@ export class ConnectionAccess {
       this.#mask = { secret, bits: Buffer.from(signature, 'base64url').readUInt32BE() };
     }
     return (token ^ this.#mask.bits) >>> 0;
+  }
+
+  /** Whether a peer has authentication enabled, while this member would take anyone for root. */
+  #lacksUsers(): boolean {
+    return this.#authentication?.members?.isBehindAuthentication() === true;
   }
 }

@@ -10,6 +10,8 @@ import { isPeerCall, type LinkOrigin } from './link-origin';
 /** What a server knows of the other members. */
 export interface KnownMembers {
   readonly keys: MemberKeys;
+  /** Whether this member knows of an `auth enable` that it has yet to apply. */
+  readonly isBehindAuthentication: () => boolean;
   /** Whether a connected member may be of a release that sends no login. */
   hasOldMember(): boolean;
   /**
