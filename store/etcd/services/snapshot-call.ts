@@ -18,8 +18,7 @@ export async function* streamSnapshot(
   const mayBeStale = !(await catchUp(member));
   if (mayBeStale) await applyCommitted(member, signal);
   // A member that is still joining lacks data, and may not know that authentication is on.
-  if (mayBeStale && !(await hasJoined(member))) throw refusal('noLeader');
-  if (mayBeStale && member.isBehindAuthentication()) throw refusal('noLeader');
+  if (mayBeStale && !(await knowsUsers(member))) throw refusal('noLeader');
   await store.requireRootLocally();
   const header = headerOf(member);
   const open = () => store.openSnapshot({ serializable: true });
@@ -55,6 +54,10 @@ async function applyCommitted({ store, clock }: ServedMember, signal: AbortSigna
     signal.throwIfAborted();
   }
   throw refusal('timedOut');
+}
+
+async function knowsUsers(member: ServedMember): Promise<boolean> {
+  return (await hasJoined(member)) && !member.isBehindAuthentication();
 }
 
 async function hasJoined({ store, membership, memberId }: ServedMember): Promise<boolean> {

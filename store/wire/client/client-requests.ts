@@ -16,7 +16,7 @@ import type { WriteSessions } from './write-sessions';
 
 const SWEEP_INTERVAL_MS = 250;
 const RETRY_DELAY_MS = 50;
-/** An attempt that the deadline cuts off would hide the full disk, and leave the outcome unknown. */
+/** An attempt that the deadline cuts off would hide the full disk and the outcome. */
 const NO_SPACE_MARGIN_MS = 2_000;
 /** A client's writes are sent in the order of its calls. */
 const IN_ORDER = { flow: 'client' };
