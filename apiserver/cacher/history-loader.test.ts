@@ -27,7 +27,7 @@ async function restarted(t: Test, limits: Partial<CacherLimits> = {}) {
   subject.run(other);
   await other.whenReady();
   await settled();
-  const reads = t.capture(kv, 'watch', kv.watch);
+  const reads = t.capture(kv, 'watch', kv.watch.bind(kv));
   const codeFrom = async (revision: string): Promise<unknown> =>
     ((await failureOf((await WatchReader.from(other, revision)).next())) as { code: number }).code;
   return { ...subject, other, reads, codeFrom };

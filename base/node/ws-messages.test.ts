@@ -1,5 +1,6 @@
 /** What a client that does not read can make a WebSocket hold. */
-import type { IncomingMessage } from 'node:http';
+import { IncomingMessage } from 'node:http';
+import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import t from 'tap';
@@ -19,7 +20,7 @@ t.test('pongs do not pile up, and the last ping gets one', async (t) => {
     'sec-websocket-key': Buffer.alloc(16).toString('base64'),
     'sec-websocket-version': '13',
   };
-  const request = { method: 'GET', headers } as IncomingMessage;
+  const request = Object.assign(new IncomingMessage(new Socket()), { method: 'GET', headers });
   const terms = { protocol: '', headerLines: [], isBinary: true, incomingBytesMax: 100 };
   await acceptWebSocket({ request, socket, head: Buffer.of() }, terms);
   written.length = 0;
