@@ -36,7 +36,7 @@ function parseOrReport(table: FlagTable, args: readonly string[]): GoFlags | und
   }
 }
 
-function checked({ program }: FlagTable, flags: GoFlags): GoFlags {
+function checked({ program, reasons }: FlagTable, flags: GoFlags): GoFlags {
   const rejected = flags.unmet('rejected');
   if (rejected.length > 0) {
     throw new CommandError(
@@ -44,7 +44,10 @@ function checked({ program }: FlagTable, flags: GoFlags): GoFlags {
         `${rejected.join(', ')}, and ignoring that would weaken security. See ${program} --help.`,
     );
   }
-  const ignored = flags.unmet('ignored');
+  const ignored = flags.unmet('ignored').map((flag) => {
+    const reason = reasons?.[flag.slice(2)];
+    return reason === undefined ? flag : `${flag} (${reason})`;
+  });
   if (ignored.length > 0) warn(`${program} flags without effect: ${ignored.join(', ')}`);
   return flags;
 }

@@ -17,6 +17,8 @@ export interface FlagTable {
   readonly ignored: FlagTypes;
   /** Values of rejected and ignored flags that pass silently: keelson satisfies them anyway. */
   readonly equivalents: Readonly<Record<string, readonly string[] | undefined>>;
+  /** Why an ignored flag is not needed, where a user may doubt that. */
+  readonly reasons?: Readonly<Record<string, string | undefined>>;
   /** Of honoured flags. */
   readonly defaults?: Readonly<Record<string, string | undefined>>;
 }
@@ -63,6 +65,8 @@ export function helpText(
       const usage = type === 'bool' ? `--${name}` : `--${name} ${type}`;
       const byDefault = table.defaults?.[name];
       if (byDefault !== undefined) return `  ${usage} (default: ${byDefault})`;
+      const reason = table.reasons?.[name];
+      if (reason !== undefined) return `  ${usage} (${reason})`;
       const values = table.equivalents[name]?.join(', ') ?? '';
       return values === '' ? `  ${usage}` : `  ${usage} (accepted: ${values})`;
     });

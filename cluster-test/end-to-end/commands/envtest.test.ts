@@ -93,8 +93,15 @@ t.test('the stand-ins serve from memory, and fail clearly where that is not enou
   const policy = join(assets, '..', 'policy.yaml');
   writeFileSync(policy, '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata}]}');
   const audit = ['--audit-log-path=-', `--audit-policy-file=${policy}`];
-  const server = await start.apiServer('--event-ttl=1m', ...audit);
-  t.match(server.log, 'flags without effect: --event-ttl\n');
+  const server = await start.apiServer(
+    '--event-ttl=1m',
+    '--etcd-servers-overrides=/events#http://127.0.0.1:1',
+    ...audit,
+  );
+  t.match(
+    server.log,
+    /flags without effect: --etcd-servers-overrides \(one store.*\), --event-ttl\n/,
+  );
   t.equal(await send('POST', `${DEFAULT}/serviceaccounts`, { metadata: { name: 'default' } }), 201);
   t.equal(await send('GET', `${DEFAULT}/services/kubernetes`), 200);
   t.equal(await send('POST', '/keelson/v1/faults', { action: 'error', code: 503 }), 201);

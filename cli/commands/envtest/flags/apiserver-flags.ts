@@ -191,6 +191,10 @@ export const APISERVER_FLAGS: FlagTable = {
     vmodule: 'string',
     'watch-cache-sizes': 'strings',
   },
+  reasons: {
+    'etcd-servers-overrides':
+      'one store holds all resources, and Events and Leases have different priority levels',
+  },
   equivalents: {
     'aggregator-reject-forwarding-redirect': ['true'],
     'allow-privileged': ['true'],
