@@ -37,6 +37,7 @@ export const SLOW: readonly string[] = [
   'store/wire/watch-wire.test.ts',
   'runtime/library/raft/start-raft-node.test.ts',
   'apiserver/http/server/slow-clients.test.ts',
+  'apiserver/http/flow-control/flow-control.test.ts',
   'workloads/versions.test.ts',
   'workloads/kubelet/replicas.test.ts',
   'runtime/admin/rotation.test.ts',
