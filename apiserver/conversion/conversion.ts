@@ -1,4 +1,5 @@
 /** What a resource supplies to have its stored objects served in one version. */
+import type { Flow } from '../../base/async/scheduler';
 import type { KubernetesObject } from '../machinery/object';
 import { ApiError } from '../machinery/status';
 import type { SelectableField, ValueFormat } from '../storage';
@@ -31,7 +32,8 @@ export interface WebhookConversion {
   /** Converts to the served version, in order. Rejects with a {@link ConversionError}. */
   convert(
     objects: readonly KubernetesObject[],
-    signal?: AbortSignal,
+    signal: AbortSignal | undefined,
+    flow: Flow,
   ): Promise<readonly KubernetesObject[]>;
 }
 

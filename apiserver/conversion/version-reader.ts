@@ -175,7 +175,7 @@ export class VersionReader {
     results: StoredObject[],
     { signal, flow }: Caller,
   ): Promise<void> {
-    const converted = await this.conversion.webhook?.convert([...objects.values()], signal);
+    const converted = await this.conversion.webhook?.convert([...objects.values()], signal, flow);
     await flow.each([...objects.keys()].entries(), ([place, { source, index }]) => {
       const object = converted?.[place];
       assert(object !== undefined, 'a conversion returns every object', { place });

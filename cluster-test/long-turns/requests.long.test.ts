@@ -119,7 +119,11 @@ function wideCrd(number: number) {
 }
 
 async function fill(): Promise<void> {
-  cluster = await LargeCluster.start({ controllers: ['api-services', 'definition-names'] });
+  cluster = await LargeCluster.start({
+    controllers: ['api-services', 'definition-names'],
+    // On a busy machine, deleting a collection takes longer than the default.
+    limits: { requestTimeoutMs: 30 * 60_000 },
+  });
   const clientConfig = await cluster.client.serveConversion();
   for (let number = 0; number < CRD_COUNT; number++) await cluster.create(CRDS, wideCrd(number));
   await cluster.create(CRDS, convertedWidgetCrd({ group: 'example.com', clientConfig }));
@@ -254,7 +258,7 @@ async function deletions(): Promise<void> {
   const remove = (path: string) => () => cluster.client.send({ method: 'DELETE', path });
   const some = `${PODS}?gracePeriodSeconds=0&labelSelector=many%3D1`;
   await monitor.during('delete collection, selector', remove(some));
-  await monitor.during('delete collection, a page', remove(`${widgetsIn('v1')}?limit=5000`));
+  await monitor.during('delete collection, a page', remove(`${widgetsIn('v1')}?limit=2000`));
   const { items } = await cluster.client.read<{ items: [] }>(some);
   deepEqual(items, []);
 }

@@ -1,4 +1,5 @@
 /** ConversionReview: the request, and the checks of a response with Kubernetes' messages. Pure. */
+import type { Work } from '../../../base/async/scheduler';
 import { ConversionError } from '../../conversion';
 import { fieldErrorsText } from '../../machinery/field-error';
 import { textAt, valueAt } from '../../machinery/fields';
@@ -52,7 +53,10 @@ export function errorSubject(object: JsonObject | undefined): string {
 }
 
 /** The objects of a response. Throws a {@link ReviewError}. */
-export function convertedObjects(review: Review, body: JsonObject): readonly KubernetesObject[] {
+export function* convertedObjects(
+  review: Review,
+  body: JsonObject,
+): Work<readonly KubernetesObject[]> {
   const { objects, desiredApiVersion } = review;
   const subject = errorSubject(objects[0]);
   const problem = responseProblem(review, body);
@@ -65,9 +69,12 @@ export function convertedObjects(review: Review, body: JsonObject): readonly Kub
     const message = `${subject} returned ${converted.length} objects, expected ${objects.length}`;
     throw new ReviewError('partial_response', message);
   }
-  return objects.map((original, index) =>
-    convertedObject(original, converted[index] ?? null, desiredApiVersion),
-  );
+  const checked: KubernetesObject[] = [];
+  for (const [index, original] of objects.entries()) {
+    checked.push(convertedObject(original, converted[index] ?? null, desiredApiVersion));
+    yield;
+  }
+  return checked;
 }
 
 function responseProblem({ version, uid }: Review, body: JsonObject): string | undefined {

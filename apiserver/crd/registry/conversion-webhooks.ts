@@ -1,4 +1,5 @@
 /** Calls the conversion webhooks of CRDs, and measures the calls. */
+import { AT_ONCE, type Flow } from '../../../base/async/scheduler';
 import type { Counter, Histogram, MetricsRegistry } from '../../../base/metrics';
 import type { Clock } from '../../../base/ports/clock';
 import { HttpsError } from '../../../base/ports/https-client';
@@ -25,6 +26,8 @@ export interface ConversionRequest {
   readonly objects: readonly KubernetesObject[];
   readonly apiVersion: string;
   readonly signal: AbortSignal | undefined;
+  /** For a batch. */
+  readonly flow?: Flow;
 }
 
 interface Dependencies {
@@ -88,14 +91,15 @@ export class ConversionWebhooks {
 
   async #review(request: ConversionRequest): Promise<readonly KubernetesObject[]> {
     const { clock, random } = this.#dependencies;
-    const { crd, objects, apiVersion } = request;
+    const { crd, objects, apiVersion, flow = AT_ONCE } = request;
     const accepted = textsAt(crd.webhook, 'conversionReviewVersions');
     const version = accepted.find((each) => REVIEW_VERSIONS.includes(each));
     if (version === undefined) throw new ConversionError('no supported conversion review versions');
     const review = { version, uid: newUid(random), objects, desiredApiVersion: apiVersion };
     const startMs = clock.monotonicMs();
     try {
-      const converted = convertedObjects(review, await this.#post(request, review));
+      const body = await this.#post(request, review);
+      const converted = await flow.run(convertedObjects(review, body));
       this.#observe(request, startMs);
       return converted;
     } catch (error) {

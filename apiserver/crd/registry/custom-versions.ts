@@ -83,9 +83,12 @@ export class CustomVersions implements ResourceVersions {
       },
       webhook: webhook && {
         selectable: selectableFieldsOf({ isNamespaced, declared }),
-        convert: async (objects, signal) => {
+        convert: async (objects, signal, flow) => {
           const request = { crd: this.#crd, objects: objects.map(asStored), apiVersion, signal };
-          return (await this.#webhooks.convert(request)).map((each) => this.#pruned(each));
+          const converted = await this.#webhooks.convert({ ...request, flow });
+          const pruned: KubernetesObject[] = [];
+          await flow.each(converted, (each) => pruned.push(this.#pruned(each)));
+          return pruned;
         },
       },
     };
