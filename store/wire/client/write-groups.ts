@@ -24,7 +24,7 @@ export class WriteGroups {
   /** Writes are held while this is above 0. */
   #credit = 0;
   #inFlight = 0;
-  /** A group was sent in this turn of the event loop, and other writes can still share its frame. */
+  /** A group was sent in this turn of the event loop, so other writes can share its frame. */
   #isSending = false;
   #pausedUntilMs = 0;
   #burst = { endMs: 0, writes: 0 };
