@@ -85,3 +85,18 @@ t.test('if the first dependent goes before it is checked, the others are checked
   }
   t.end();
 });
+
+t.test('a dependent that appears during a foreground deletion is collected too', async (t) => {
+  const api = await startTestApi(t, { controllers: ['garbage-collection'] });
+  const { uid } = (await api.post(CONFIG_MAPS, { metadata: { name: 'owner' } })).json.metadata;
+  const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid };
+  const ownerReferences = [{ ...owner, blockOwnerDeletion: true }];
+  const create = (name: string, finalizers: string[] = []) =>
+    api.post(CONFIG_MAPS, { metadata: { name, finalizers, ownerReferences } });
+  await create('slow', ['example.com/hold']);
+  await create('first');
+  await api.delete(`${CONFIG_MAPS}/owner`, { propagationPolicy: 'Foreground' });
+  await api.untilGone(`${CONFIG_MAPS}/first`);
+  await create('late');
+  await t.resolves(api.untilGone(`${CONFIG_MAPS}/late`));
+});

@@ -40,6 +40,8 @@ export class GarbageCollector implements Controller, Observer {
   readonly #graph = new OwnerGraph();
   /** The kinds of owners that could not be checked, because they were not served. */
   readonly #unserved = new Set<string>();
+  /** Owners in foreground deletion whose dependents are queued. `changed` queues later ones. */
+  readonly #preceded = new WeakSet<GraphNode>();
 
   constructor(context: ControllerContext) {
     this.#context = context;
@@ -61,7 +63,9 @@ export class GarbageCollector implements Controller, Observer {
     const owners = deletionTimestamp === undefined ? node.owners : [];
     this.#passOnChecks(previous, owners);
     const ownersToCheck = owners.filter((each) => this.#graph.mustCheck(each, namespace));
-    if (ownersToCheck.length > 0 || deletionTimestamp !== undefined) this.#queue.add(node.uid);
+    const isAwaited = owners.some(({ uid }) => blocks(node, uid) && this.#isInForeground(uid));
+    if (ownersToCheck.length > 0 || isAwaited || deletionTimestamp !== undefined)
+      this.#queue.add(node.uid);
   }
 
   deleted(_resource: ResourceDefinition, { metadata }: KubernetesObject): void {
@@ -100,11 +104,13 @@ export class GarbageCollector implements Controller, Observer {
   /** Requeues the owners whose foreground deletion waits for this dependent. */
   #wakeOwners(dependent: GraphNode | undefined): void {
     for (const { uid } of dependent?.owners ?? []) {
-      const owner = this.#graph.node(uid);
-      if (owner !== undefined && waitsFor(owner.metadata, 'foregroundDeletion')) {
-        this.#queue.add(uid);
-      }
+      if (this.#isInForeground(uid)) this.#queue.add(uid);
     }
+  }
+
+  #isInForeground(uid: string): boolean {
+    const owner = this.#graph.node(uid);
+    return owner !== undefined && waitsFor(owner.metadata, 'foregroundDeletion');
   }
 
   /** Others may rely on this dependent's checks, which it now makes only for the `kept` owners. */
@@ -144,17 +150,16 @@ export class GarbageCollector implements Controller, Observer {
 
   /** Foreground deletion: queues the blocking dependents, or removes the finalizer if none. */
   async #precede(owner: GraphNode): Promise<void> {
-    const dependents = [...this.#graph.dependentsOf(owner.uid)];
-    const isBlocking = ({ uid, owners }: GraphNode): boolean =>
-      uid !== owner.uid &&
-      owners.some((each) => each.uid === owner.uid && each.blockOwnerDeletion === true);
-    if (!dependents.some(isBlocking)) return this.#removeFinalizer(owner, 'foregroundDeletion');
-    const { flow, signal } = this.#context;
+    const dependents = this.#graph.dependentsOf(owner.uid);
+    if (!isBlocked(owner, dependents)) return this.#removeFinalizer(owner, 'foregroundDeletion');
+    // Each dependent that goes wakes the owner, so reading all of them each time is quadratic.
+    if (this.#preceded.has(owner)) return;
+    this.#preceded.add(owner);
     const visit = (each: GraphNode): void => {
-      if (each.metadata.deletionTimestamp === undefined && isBlocking(each))
+      if (each.metadata.deletionTimestamp === undefined && blocks(each, owner.uid))
         this.#queue.add(each.uid);
     };
-    await flow.each(dependents, visit, signal);
+    await this.#context.flow.each([...dependents], visit, this.#context.signal);
   }
 
   /** Deletes an object if none of its owners is left, or else drops the dangling references. */
@@ -247,6 +252,19 @@ export class GarbageCollector implements Controller, Observer {
       body,
     });
   }
+}
+
+/** Whether the foreground deletion of an owner waits for this dependent. */
+function blocks({ uid, owners }: GraphNode, ownerUid: string): boolean {
+  return (
+    uid !== ownerUid &&
+    owners.some((each) => each.uid === ownerUid && each.blockOwnerDeletion === true)
+  );
+}
+
+function isBlocked(owner: GraphNode, dependents: Iterable<GraphNode>): boolean {
+  for (const each of dependents) if (blocks(each, owner.uid)) return true;
+  return false;
 }
 
 /** Keeps only the metadata that the collector needs, because annotations can be large. */
