@@ -3,6 +3,7 @@
  * Each one first fetches the store's current revision, so that the watch of an idle resource
  * advances too and its position is not compacted away.
  */
+import type { Flow } from '../../base/async/scheduler';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { LAST_BOOKMARK_MS } from '../storage/index';
@@ -18,20 +19,23 @@ export const LATE_RESUME_MS = 5_000;
 /** Sends bookmarks until cancelled. */
 export function startBookmarks(options: {
   readonly watcher: CacheWatcher;
+  readonly flow: Flow;
   readonly clock: Clock;
   readonly periodMs: number;
   readonly freshness: Pick<FreshnessGate, 'consistent' | 'recent'>;
   /** The cache's. It is read as the bookmark is queued, or later events could get ahead of it. */
   readonly revision: () => Revision;
 }): Cancel {
-  const { watcher, clock, periodMs, freshness, revision } = options;
+  const { watcher, flow, clock, periodMs, freshness, revision } = options;
   const { bookmarks, timeoutMs } = watcher.request;
   if (!bookmarks) return () => undefined;
   let isOver = false;
   let cancelNext: Cancel = () => undefined;
   const send = (refresh: Promise<boolean>): void => {
     // `refresh` never fails: if the store is unreachable, the revision stays unchanged.
-    void refresh.then(() => {
+    void refresh.then(async () => {
+      // Watches that resumed together after a failover keep their timers in step.
+      await flow.shortTurn();
       if (!isOver) watcher.bookmark(revision());
     });
   };

@@ -33,6 +33,7 @@ export class CacheWatcher {
   readonly #limits: CacherLimits;
   readonly #onSlow: () => void;
   #grace: Cancel | undefined;
+  #hasEnded = false;
 
   constructor(options: {
     readonly request: WatchRequest;
@@ -80,7 +81,7 @@ export class CacheWatcher {
   /** Queues a bookmark of a revision that was dispatched completely (K15, K19). */
   bookmark(revision: Revision): void {
     // A watch of a future revision stays silent until that is passed (T29).
-    if (revision < this.#after) return;
+    if (revision < this.#after || this.#hasEnded) return;
     const resourceVersion = resourceVersionOf(revision);
     // Bookmarks are optional, so they must not help fill a queue.
     if (this.queue.length >= this.#limits.watcherQueueSoft) return;
@@ -90,7 +91,12 @@ export class CacheWatcher {
   /** Ends the stream after what is queued; with an error as the ERROR event (K10). */
   end(error?: ApiError): void {
     this.#grace?.();
-    this.queue.end(error);
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    // A relist ends thousands at once. Meanwhile, a bookmark would skip events that were not queued.
+    const turn = this.request.flow?.shortTurn();
+    if (turn === undefined) this.queue.end(error);
+    else void turn.then(() => this.queue.end(error));
   }
 
   #push(event: StorageWatchEvent): void {

@@ -166,6 +166,8 @@ export class Reflector {
     let revision: Revision | undefined;
     target.cache.beginReplace();
     for (;;) {
+      // All caches begin together, and an in-memory store reads the page in this thread.
+      await flow.turn(signal);
       const page: ListResult = await resource.kv.list(
         { start, end: range.end },
         { limit: limits.listPageSize, signal, ...(revision === undefined ? {} : { revision }) },

@@ -151,6 +151,7 @@ export class WatchStreams {
     this.#dispatcher.add(watcher);
     const stopBookmarks = startBookmarks({
       watcher,
+      flow: flowOf(this.#parts.resource, request),
       clock,
       periodMs: limits.bookmarkPeriodMs,
       freshness,
