@@ -19,7 +19,7 @@ export interface VersionForm {
 export interface OwnedKind {
   /** If the version no longer exists it throws, or is undefined to have its entries dropped. */
   version(apiVersion: string): VersionForm | undefined;
-  /** Whether an apply makes all of Kubernetes' conversions, so that it fails if one of them does. */
+  /** Whether an apply makes all of Kubernetes' conversions, and so fails if one of them does. */
   readonly convertsAsKubernetes?: boolean | undefined;
   /** Whether the request can write a field of the object at all (K46): `status`, for instance. */
   writes(field: string): boolean;

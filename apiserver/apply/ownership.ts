@@ -184,7 +184,7 @@ export async function applyConfiguration(
   return { kind: 'applied', object, entries: owners };
 }
 
-/** Before it compares, Kubernetes converts to every manager's version, whether it needs to or not. */
+/** Before it compares, Kubernetes converts to every manager's version, needed or not. */
 async function tryConversions(
   { kind, entries }: OwnedWrite,
   previous: ManagedEntry | undefined,

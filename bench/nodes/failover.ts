@@ -113,7 +113,7 @@ export async function measureFailover(plan: FailoverPlan): Promise<FailoverResul
   }
 }
 
-/** Resolves at the end of the last stage, whose slow renewals may still be under way. */
+/** Resolves at the end of the last stage, whose slow renewals may still be in flight. */
 async function runStages(
   stages: readonly Stage[],
   {

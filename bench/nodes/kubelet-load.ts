@@ -183,7 +183,7 @@ export class KubeletLoad {
     return text;
   }
 
-  /** A kubelet has one renewal under way. One that is due meanwhile ends with it, as a failure. */
+  /** A kubelet has one renewal in flight. One that is due meanwhile ends with it, as a failure. */
   #renewUnlessBusy(node: number): Promise<boolean> {
     const running = this.#renewing.get(node);
     if (running !== undefined) return running.then(() => false);

@@ -1,6 +1,6 @@
 /**
  * A real kube-controller-manager, and its verdict on the Nodes. One more Node stops renewing its
- * Lease when told to, so that "no Node became NotReady" cannot mean that nobody was judging.
+ * Lease when told to, so that "no Node became NotReady" cannot mean that it was not judging.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -66,7 +66,7 @@ export class NodeJudge {
     return status === 200 && !isReady(JSON.parse(text) as Node);
   }
 
-  /** Counts the other Nodes. No client posts their status again, so one that was NotReady still is. */
+  /** Counts the other Nodes. No client posts their status again, so NotReady would have stayed. */
   async notReadyNodes(): Promise<number> {
     const text = await eventually('the Nodes are listed', async () => {
       const response = await this.#root.send('GET', NODES);

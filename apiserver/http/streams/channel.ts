@@ -17,7 +17,7 @@ const PIECE_BYTES_MAX = 32 * 1024;
 /** About what a piece costs beside its bytes. A client may send one byte per frame. */
 const PIECE_OVERHEAD_BYTES = 256;
 
-/** What the channels of one connection have received, and nobody has read. */
+/** What the channels of one connection have received, and no reader has taken. */
 export class UnreadInput {
   bytes = 0;
   readonly shrunk = new Condition();
