@@ -1,5 +1,6 @@
 import t from 'tap';
 import { startTestApi } from '../../test-support/test-api';
+import type { JsonObject } from '../../machinery/object';
 import type { ResourceDefinition } from '../../registry';
 import { GarbageCollector } from './garbage-collector';
 
@@ -99,4 +100,34 @@ t.test('a dependent that appears during a foreground deletion is collected too',
   await api.untilGone(`${CONFIG_MAPS}/first`);
   await create('late');
   await t.resolves(api.untilGone(`${CONFIG_MAPS}/late`));
+});
+
+t.test('a dependent that is observed after its owner has orphaned it stays', async (t) => {
+  const sent: unknown[] = [];
+  const send = ({ method, body }: { method: string; body: { metadata?: JsonObject } }) => {
+    sent.push([method, body.metadata?.['ownerReferences']]);
+    return Promise.resolve({});
+  };
+  const queue = { add: () => undefined, moveToLane: () => undefined };
+  const collector = new GarbageCollector({ queue, client: { send } } as never);
+  const resource = { group: '', version: 'v1', resource: 'configmaps' } as ResourceDefinition;
+  const marked = { deletionTimestamp: 'now', finalizers: ['orphan'], resourceVersion: '10' };
+  const owner = { metadata: { name: 'absent', uid: 'gone', ...marked } };
+  collector.changed(resource, owner);
+  await collector.reconcile('gone');
+  collector.deleted(resource, owner);
+  sent.length = 0;
+  const observe = (uid: string, resourceVersion: string) =>
+    collector.changed(resource, {
+      metadata: { ...ownedByAbsent(uid).metadata, uid, resourceVersion },
+    });
+  observe('earlier', '9');
+  observe('earlier', '12');
+  observe('later', '13');
+  await collector.reconcile('earlier');
+  await collector.reconcile('later');
+  t.same(sent, [
+    ['PATCH', []],
+    ['DELETE', undefined],
+  ]);
 });
