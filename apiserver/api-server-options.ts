@@ -50,6 +50,8 @@ export type Loop = (signal: AbortSignal) => Promise<void>;
 
 export interface ApiServerOptions extends FeatureSettings {
   readonly kv: Kv;
+  /** A request then waits for the server's reaction to earlier writes, unless that is large. */
+  readonly isStoreInMemory?: boolean;
   readonly clock: Clock;
   /**
    * The cluster's time, for timestamps, token expiry and controllers; `clock` by default. Timeouts

@@ -82,6 +82,11 @@ interface Beside {
   readonly whenLoaded: Promise<void>;
 }
 
+/** How much of its own work an in-memory server does ahead of a request: about a second's. */
+const OWN_STEPS_MAX = 10_000;
+/** A simulated rollout is large, and clients expect to follow it. */
+const OWN_STEPS_MAX_WITH_WORKLOADS = 1_000;
+
 /** Assembles a server; nothing runs before `start`. */
 export function createApiServer(given: ApiServerOptions): ApiServer {
   const options = { ...given, clock: requestClock(given) };
@@ -127,7 +132,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const forControllers = { client: loopback, keptObjects, resources, types, scheduler };
   const controllers = createControllers(given, forControllers);
   return {
-    handle,
+    handle: forClients(handle, scheduler, options),
     metrics,
     limits,
     isReady: () => state.isStarted && !shutdown.hasBegun && areReady(storages),
@@ -152,6 +157,21 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
       await background.close();
     },
   };
+}
+
+/**
+ * With a store in memory, a test may rely on the effects of its previous request: a new CRD is
+ * established, a new namespace has its objects, and a deleted owner's dependents are gone.
+ */
+function forClients(
+  handle: ApiHandler,
+  scheduler: Scheduler,
+  { isStoreInMemory, workloads }: ApiServerOptions,
+): ApiHandler {
+  if (isStoreInMemory !== true) return handle;
+  const stepsMax = workloads === undefined ? OWN_STEPS_MAX : OWN_STEPS_MAX_WITH_WORKLOADS;
+  return (request) =>
+    scheduler.afterOwnWork(stepsMax)?.then(() => handle(request)) ?? handle(request);
 }
 
 /** Leaves the controllers to the servers of a later version, once the cluster has moved to it. */

@@ -153,6 +153,7 @@ export class ApiServiceMonitor {
     }
     const body = withAvailability(entry.object, result.availability, formatTime(clock.wallMs()));
     const path = `/apis/${API_SERVICES.group}/v1/apiservices/${name}/status`;
-    if (body !== undefined) await loopback.send({ method: 'PUT', path, body, signal });
+    const flow = this.#options.scheduler.background('aggregation');
+    if (body !== undefined) await loopback.send({ method: 'PUT', path, body, flow, signal });
   }
 }

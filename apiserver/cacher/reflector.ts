@@ -40,7 +40,7 @@ export interface ReflectorTarget {
 }
 
 /** Above any client's share: consistent reads, admission and authorization wait for the caches. */
-export const CACHE_LEVEL: Level = { name: 'watch-caches', weight: 200 };
+export const CACHE_LEVEL: Level = { name: 'watch-caches', weight: 200, isOwn: true };
 
 /**
  * How much a cache applies before it waits for its turn, in bytes to decode: about a millisecond.

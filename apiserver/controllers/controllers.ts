@@ -76,7 +76,7 @@ export type ControllerName = keyof typeof CONTROLLERS;
 export const CONTROLLER_NAMES = Object.keys(CONTROLLERS) as readonly ControllerName[];
 
 /** The Lease is renewed in a level of its own, so it waits behind no controller and no client. */
-const ELECTION_LEVEL: Level = { name: 'controller-election', weight: 100 };
+const ELECTION_LEVEL: Level = { name: 'controller-election', weight: 100, isOwn: true };
 
 /** Decides when an API server runs the controllers. */
 export interface Leadership {

@@ -9,6 +9,7 @@ import { widgetDefinition } from '../crd/schema/test-support/definitions';
 import { ModelKv } from '../storage/test-support/model-kv';
 import { EMPTY_WORKLOADS, YieldingClock } from '../test-support/controlled-api';
 import { TestApi } from '../test-support/test-api';
+import { CONTROLLER_NAMES } from './controllers';
 import { CONFIG_MAPS, type ControllerFactory } from './framework';
 
 const COUNT = 600;
@@ -143,4 +144,29 @@ t.test('a server starts only once it serves every stored CRD', async (t) => {
   };
   await serverOn(t, kv, { ...running(counter), leadership: LEADING, bootstrap: [] }).server.start();
   t.equal(groups, 30);
+});
+
+t.test('in memory, a request sees the effects of the last one on any machine', async (t) => {
+  const api = serverOn(t, new ModelKv(), {
+    // Every budget has ended by its first check.
+    sliceClock: steppingClock(3),
+    isStoreInMemory: true,
+    controllers: CONTROLLER_NAMES,
+    leadership: LEADING,
+  });
+  await api.server.start();
+  // A client's next request arrives through a socket.
+  const statusOf = (path: string) => nextTurn().then(async () => (await api.get(path)).status);
+  await api.server.idle();
+  await api.post('/api/v1/namespaces', { metadata: { name: 'team' } });
+  t.equal(await statusOf('/api/v1/namespaces/team/serviceaccounts/default'), 200);
+  await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', widgetDefinition([{}]));
+  t.equal(await statusOf('/apis/example.com/v1/widgets'), 200);
+  const { uid } = (await api.post(MAPS, { metadata: { name: 'owner' } })).json.metadata;
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid }];
+  await api.post(MAPS, { metadata: { name: 'dependent', ownerReferences } });
+  await api.delete(`${MAPS}/owner`);
+  t.equal(await statusOf(`${MAPS}/dependent`), 404);
+  await api.delete('/api/v1/namespaces/team');
+  t.equal(await statusOf('/api/v1/namespaces/team'), 404);
 });

@@ -156,3 +156,27 @@ t.test('an abort or a failure ends its work only', async (t) => {
   t.equal(cleanUp.calls.length, 1);
   t.throws(() => flow.turn(stop.signal), { message: 'stopped' });
 });
+
+t.test('a caller can wait for own work, however slow, unless it has too many steps', async (t) => {
+  const thread = new Thread();
+  const { scheduler } = thread;
+  const own = scheduler.background('a');
+  const request = scheduler.flow(LEVEL, 'client').run(thread.work('client', 5000));
+  const steps = (): number => thread.used.filter((name) => name === 'own').length;
+  t.equal(scheduler.afterOwnWork(100), undefined, 'a request is not own work');
+
+  void thread.chain(own, 'own', 50).then(() => thread.chain(scheduler.background('b'), 'own', 40));
+  await scheduler.afterOwnWork(100);
+  t.equal(steps(), 90);
+
+  const large = thread.chain(own, 'own', 500);
+  await scheduler.afterOwnWork(100);
+  t.ok(steps() >= 190 && steps() < 200, `${steps()}`);
+  t.equal(scheduler.afterOwnWork(100), undefined, 'large work delays callers once');
+  await large;
+  await setImmediate();
+  void thread.chain(own, 'own', 10);
+  await scheduler.afterOwnWork(100);
+  t.equal(steps(), 600);
+  await request;
+});

@@ -14,6 +14,7 @@
 import type { Clock } from '../ports/clock';
 import type { Eventual } from './eventual';
 import { FairShares, type Served, type ShareName } from './fair-shares';
+import { OwnWork } from './own-work';
 
 /** A request needs several turns, so its latency is a multiple of their length. */
 const TURN_MS = 5;
@@ -28,10 +29,13 @@ const UNTIMED_STEPS_MAX = 8;
 /** Short steps count as one in this number, and share a slot. */
 const SHORT_STEPS = 32;
 
-const BACKGROUND: Level = { name: 'background', weight: 20 };
+const BACKGROUND: Level = { name: 'background', weight: 20, isOwn: true };
 
 /** Flows with one share of the time. Weights are on the scale of `nominalConcurrencyShares`. */
-export type Level = ShareName;
+export interface Level extends ShareName {
+  /** Its work is the server's own, such as a reaction to a write, and not a client's request. */
+  readonly isOwn?: boolean;
+}
 
 /** Synchronous work that may be paused at each `yield`, where any other code may run. */
 export type Work<T> = Generator<undefined, T, undefined>;
@@ -83,6 +87,7 @@ interface FlowName {
 
 interface Waiter extends FlowName {
   readonly resume: () => void;
+  readonly isOwn: boolean;
 }
 
 /** The slots of one turn that have yet to run. */
@@ -94,6 +99,7 @@ interface Slots {
 export class Scheduler {
   readonly #clock: SliceClock;
   readonly #shares = new FairShares<Waiter>();
+  readonly #own = new OwnWork();
   #waiting = 0;
   /** Undefined until the budget of this turn is first used. */
   #turnEndMs: number | undefined;
@@ -128,17 +134,27 @@ export class Scheduler {
     return this.flow(BACKGROUND, key);
   }
 
+  /**
+   * Resolves once no slice of an own level and no short step waits, or once these have taken
+   * `stepsMax` steps. Undefined if none waits, or if that limit was reached since they last ended.
+   */
+  afterOwnWork(stepsMax: number): Promise<void> | undefined {
+    return this.#own.whenEnded(stepsMax);
+  }
+
   #turn(name: FlowName, signal: AbortSignal | undefined): Promise<void> | undefined {
     signal?.throwIfAborted();
+    if (name.level.isOwn === true) this.#own.count(1);
     if (this.#admits(name, 1)) return undefined;
     return this.#slot(name).then(() => signal?.throwIfAborted());
   }
 
   #shortTurn(name: FlowName): Promise<void> | undefined {
+    this.#own.count(1 / SHORT_STEPS);
     if (this.#admits(name, 1 / SHORT_STEPS)) return undefined;
     let shared = this.#shared;
     if (shared === undefined || shared.steps === SHORT_STEPS || !isSame(shared.name, name))
-      shared = this.#shared = { name, slot: this.#slot(name), steps: 0 };
+      shared = this.#shared = { name, slot: this.#slot(name, true), steps: 0 };
     shared.steps++;
     return shared.slot;
   }
@@ -155,7 +171,7 @@ export class Scheduler {
   #run<T>(name: FlowName, work: Work<T>, signal: AbortSignal | undefined): Eventual<T> {
     signal?.throwIfAborted();
     const endMs = this.#endMs(name);
-    const step = this.#clock.monotonicMs() < endMs ? this.#advance(work, endMs) : undefined;
+    const step = this.#clock.monotonicMs() < endMs ? this.#advance(name, work, endMs) : undefined;
     return step === undefined ? this.#resume(name, work, signal) : step.value;
   }
 
@@ -166,14 +182,15 @@ export class Scheduler {
         work.return(undefined as T);
         signal.throwIfAborted();
       }
-      const step = this.#advance(work, this.#endMs(name));
+      const step = this.#advance(name, work, this.#endMs(name));
       if (step !== undefined) return step.value;
     }
   }
 
   /** Takes at least one step. Undefined if the time ended before the work. */
-  #advance<T>(work: Work<T>, endMs: number): IteratorReturnResult<T> | undefined {
+  #advance<T>(name: FlowName, work: Work<T>, endMs: number): IteratorReturnResult<T> | undefined {
     do {
+      if (name.level.isOwn === true) this.#own.count(1 / SHORT_STEPS);
       const step = work.next();
       if (step.done === true) return step;
     } while (this.#clock.monotonicMs() < endMs);
@@ -207,10 +224,11 @@ export class Scheduler {
     return this.#nextSlots;
   }
 
-  #slot({ level, flow }: FlowName): Promise<void> {
+  #slot({ level, flow }: FlowName, isOwn = level.isOwn === true): Promise<void> {
     return new Promise((resume) => {
-      this.#shares.child(level).child(flow).push({ level, flow, resume });
+      this.#shares.child(level).child(flow).push({ level, flow, resume, isOwn });
       this.#waiting++;
+      if (isOwn) this.#own.waiting++;
       this.#addSlots();
     });
   }
@@ -226,6 +244,7 @@ export class Scheduler {
     const ended = this.#slice;
     this.#slice = undefined;
     ended?.charge(Math.min(Math.max(nowMs - ended.startMs, CHARGE_MS_MIN), CHARGE_MS_MAX));
+    this.#own.check();
     if (--slots.count === 0) {
       if (this.#waiting > 0) this.#addSlots();
       return;
@@ -233,6 +252,7 @@ export class Scheduler {
     const served = nowMs < this.#useTurn() ? this.#shares.shift() : undefined;
     if (served === undefined) return;
     this.#waiting--;
+    if (served.value.isOwn) this.#own.waiting--;
     this.#shared = undefined;
     this.#slice = { value: served.value, charge: served.charge, startMs: nowMs };
     served.value.resume();

@@ -72,7 +72,7 @@ export interface InformerParts {
 }
 
 /** Twice the share of all reconciles, which would otherwise work from ever older listers. */
-const INFORMER_LEVEL: Level = { name: 'informers', weight: 40 };
+const INFORMER_LEVEL: Level = { name: 'informers', weight: 40, isOwn: true };
 /** Objects per list page, which is parsed in one step. */
 const PAGE_SIZE = 128;
 /** The kinds without a lister include those whose objects can have a megabyte each. */

@@ -23,6 +23,7 @@ import { simulatedWorkloads } from '../../../workloads';
 import { readVersion, recordVersion } from '../../apiserver/stored-version';
 import { serviceAccountTokens } from '../../memory/start-memory-server';
 import { listen, type Endpoint, type EndpointOptions } from './listen';
+import { MEMORY_KVS } from './open-memory-store';
 import { readOptions, type CreateApiServerOptions } from './options';
 
 /** An API server that can open its own ports. `close` closes them. */
@@ -109,6 +110,7 @@ function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions
     clock,
     // Requests must not wait for a caller who moves its clock by hand.
     sliceClock: new RealClock(),
+    isStoreInMemory: MEMORY_KVS.has(given.kv),
     workloads: workloads ? simulatedWorkloads(workloads === true ? {} : workloads) : undefined,
     random: given.random ?? systemRandom().random,
     logger: given.logger ?? nullLogger,

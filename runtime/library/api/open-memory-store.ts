@@ -4,6 +4,9 @@ import { nullLogger } from '../../../base/ports/logger';
 import type { Kv } from '../../../store';
 import { MemoryStore } from '../../memory/memory-store';
 
+/** Tells `createApiServer` which stores are in memory, without adding to their interface. */
+export const MEMORY_KVS = new WeakSet<object>();
+
 /** An MVCC store in this process. Its data ends with it. */
 export interface InMemoryStore {
   readonly kv: Kv;
@@ -15,6 +18,7 @@ export interface InMemoryStore {
 export async function openMemoryStore(): Promise<InMemoryStore> {
   const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
   const store = await MemoryStore.open(context);
+  MEMORY_KVS.add(store.kv);
   const close = (): Promise<void> => store.close();
   return { kv: store.kv, close, [Symbol.asyncDispose]: close };
 }

@@ -21,7 +21,10 @@ import { offeredBy, rulesOf } from '../../../base/arguments/settings';
 import type { WorkloadOptions } from '../../../workloads';
 import { API_SETTINGS } from '../../settings';
 
-export interface ApiServerOptions extends Omit<Parts, 'workloads' | 'sliceClock'> {
+export interface ApiServerOptions extends Omit<
+  Parts,
+  'workloads' | 'sliceClock' | 'isStoreInMemory'
+> {
   /** Runs the simulated controllers, scheduler and kubelet too; false by default. */
   readonly workloads?: boolean | WorkloadOptions | undefined;
 }
