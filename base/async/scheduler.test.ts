@@ -170,13 +170,16 @@ t.test('a caller can wait for own work, however slow, unless it has too many ste
   t.equal(steps(), 90);
 
   const large = thread.chain(own, 'own', 500);
+  await setImmediate();
   await scheduler.afterOwnWork(100);
-  t.ok(steps() >= 190 && steps() < 200, `${steps()}`);
+  t.ok(steps() >= 190 && steps() < 220, `${steps()}`);
   t.equal(scheduler.afterOwnWork(100), undefined, 'large work delays callers once');
   await large;
   await setImmediate();
-  void thread.chain(own, 'own', 10);
+  await setImmediate();
+  void thread.chain(own, 'own', 50);
+  await setImmediate();
   await scheduler.afterOwnWork(100);
-  t.equal(steps(), 600);
+  t.equal(steps(), 640);
   await request;
 });

@@ -115,15 +115,15 @@ t.test('a dependent that is observed after its owner has orphaned it stays', asy
   const owner = { metadata: { name: 'absent', uid: 'gone', ...marked } };
   collector.changed(resource, owner);
   await collector.reconcile('gone');
-  collector.deleted(resource, owner);
   sent.length = 0;
   const observe = (uid: string, resourceVersion: string) =>
     collector.changed(resource, {
       metadata: { ...ownedByAbsent(uid).metadata, uid, resourceVersion },
     });
+  observe('later', '11');
+  collector.deleted(resource, owner);
   observe('earlier', '9');
   observe('earlier', '12');
-  observe('later', '13');
   await collector.reconcile('earlier');
   await collector.reconcile('later');
   t.same(sent, [
