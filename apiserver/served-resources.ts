@@ -141,9 +141,11 @@ export class Storages {
   /** Opens the storage of a resource. The caller must run its cache. */
   open(definition: ResourceDefinition, selectable: readonly SelectableField[]): Cacher | KvStorage {
     const { resource, keySegment } = definition;
-    const { clock, logger, withoutCache, cacheLimits: limits } = this.#options;
+    const { clock, logger, withoutCache, cacheLimits } = this.#options;
     const storage = this.uncached(definition, selectable);
     if (withoutCache) return storage;
+    // A changed CRD may select other objects without any event, so its clients must relist.
+    const limits = { ...cacheLimits, ...(this.#opened.has(keySegment) && { historyLoadMs: 0 }) };
     const cache = new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
     this.#opened.set(keySegment, new WeakRef(cache));
     return cache;

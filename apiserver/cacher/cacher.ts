@@ -93,6 +93,7 @@ export class Cacher implements Storage {
       },
       lost: () => {
         this.#readiness.setPending();
+        this.#loader.close();
         this.#streams.endAll();
       },
       changed: this.#changed.bind(this),
@@ -112,6 +113,7 @@ export class Cacher implements Storage {
       await this.#reflector.run(signal);
     } finally {
       this.#readiness.stop();
+      this.#loader.close();
       this.#streams.endAll();
     }
   }
@@ -245,8 +247,8 @@ export class Cacher implements Storage {
   async watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
     if (request.trace !== undefined) request.trace.servedFrom = 'cache';
     if (!this.isReady()) throw notReady();
-    const { start } = request;
-    if (start.kind === 'from') await this.#loader.reach(revisionOf(start.resourceVersion));
+    const { start, signal } = request;
+    if (start.kind === 'from') await this.#loader.reach(revisionOf(start.resourceVersion), signal);
     return this.#streams.open(request);
   }
 

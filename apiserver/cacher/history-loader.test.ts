@@ -1,15 +1,18 @@
 /** Watches that resume on a cache that was filled after their last event, and bookmarks (K14, K15). */
 import t, { type Test } from 'tap';
-import type { Revision } from '../../store/index';
+import type { KeyRange, Revision } from '../../store/index';
 import {
   createPods,
   deletePod,
   failureOf,
+  pod,
   replacePod,
   selecting,
   settled,
   WatchReader,
 } from '../storage/conformance/harness';
+import { everything } from '../storage/index';
+import { WatchCache } from './watch-cache';
 import type { CacherLimits } from './limits';
 import { makeCached } from './test-support/cached-subject';
 
@@ -72,6 +75,48 @@ t.test('so is one with more events than the history holds', async (t) => {
   t.same([await codeFrom('1'), await codeFrom('2')], [410, 410]);
   t.equal(reads().length, 1);
   t.same(await (await WatchReader.from(other, '5')).arrived(), ['deleted ns/b 6', 'added ns/c 7']);
+});
+
+t.test('deleted objects count against the bytes that a load may hold', async (t) => {
+  const subject = await makeCached({ limits: { historyBytesMax: 2_500 } });
+  t.teardown(subject.close);
+  const paths = Array.from({ length: 10 }, (_, i) => `ns/${i}`);
+  for (const path of paths) await subject.storage.create(path, pod(path, { uid: 'x'.repeat(1e3) }));
+  for (const path of paths) await deletePod(subject.storage, path);
+  const other = await subject.another();
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- the capture passes `this` on
+  const decoded = t.capture(WatchCache.prototype, 'decodePast', WatchCache.prototype.decodePast);
+  t.match(await failureOf((await WatchReader.from(other, '11')).next()), { code: 410 });
+  t.equal(decoded().length, 3);
+});
+
+t.test('a silent store holds up neither a watch that ends, nor a cache that stops', async (t) => {
+  const { other, kv, close } = await restarted(t);
+  const watch = kv.watch.bind(kv);
+  t.capture(kv, 'watch', (range: KeyRange) =>
+    Object.assign(watch(range), { requestProgress: () => new Promise(() => undefined) }),
+  );
+  const ended: string[] = [];
+  const client = new AbortController();
+  void WatchReader.from(other, '2').then(() => ended.push('stays'));
+  void other
+    .watch({
+      scope: { namespace: undefined, name: undefined },
+      start: { kind: 'from', resourceVersion: '2' },
+      predicate: everything,
+      bookmarks: false,
+      initialEventsEnd: false,
+      signal: client.signal,
+    })
+    .then(() => ended.push('leaves'));
+  await settled();
+  t.same(ended, []);
+  client.abort();
+  await settled();
+  t.same(ended, ['leaves']);
+  await close();
+  await settled();
+  t.same(ended, ['leaves', 'stays']);
 });
 
 t.test('nothing is loaded long after the start, or after history was forgotten', async (t) => {

@@ -6,6 +6,7 @@
  * Nothing is read until a watch asks for it. Watches that ask meanwhile wait for the same read.
  */
 import { InvariantError } from '../../base/assert';
+import { whenAborted } from '../../base/async/abortable';
 import type { Flow } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import type { KvWatch, Revision, WatchEvent } from '../../store/index';
@@ -35,6 +36,7 @@ export class HistoryLoader {
   /** No load starts at or below this revision, because one has failed. */
   #floor = 0;
   #loading: Promise<void> | undefined;
+  #watch: KvWatch | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -48,16 +50,20 @@ export class HistoryLoader {
     this.#floor = 0;
   }
 
-  /** Loads nothing more until the cache is filled again. */
+  /** Ends a read, and loads nothing more until the cache is filled again. */
   close(): void {
     this.#openUntilMs = -Infinity;
+    this.#watch?.close();
   }
 
-  /** Resolves when the history has every event above `after`, or cannot get them. */
-  async reach(after: Revision): Promise<void> {
+  /** Resolves when the history has every event above `after`, cannot get them, or on abort. */
+  async reach(after: Revision, signal: AbortSignal): Promise<void> {
     const { history } = this.#parts.cache;
+    let aborted: Promise<void> | undefined;
     while (after < history.oldestDeliverable && after > this.#floor && this.#isOpen()) {
-      await (this.#loading ??= this.#load(after).finally(() => (this.#loading = undefined)));
+      if (signal.aborted) return;
+      this.#loading ??= this.#load(after).finally(() => (this.#loading = undefined));
+      await Promise.race([this.#loading, (aborted ??= whenAborted(signal))]);
     }
   }
 
@@ -74,10 +80,8 @@ export class HistoryLoader {
     const until = cache.history.oldestDeliverable;
     const startRevision = revisionAfter(after);
     const watch = resource.kv.watch(resource.keys.rangeOf(WHOLE), { startRevision });
-    const cancel = clock.after(READ_MS_MAX, () => {
-      this.close();
-      watch.close();
-    });
+    this.#watch = watch;
+    const cancel = clock.after(READ_MS_MAX, () => this.close());
     try {
       // Ends the read even if the resource is idle. A failure also shows in the stream.
       watch.requestProgress().catch(() => undefined);
@@ -92,6 +96,7 @@ export class HistoryLoader {
       this.#floor = after;
     } finally {
       cancel();
+      this.#watch = undefined;
       watch.close();
     }
   }
@@ -107,7 +112,8 @@ export class HistoryLoader {
         if (event.keyValue.modRevision > until) break;
         await flow.turn();
         const change = this.#decode(event, latest);
-        bytes += event.keyValue.value.length;
+        // A deletion has no value, and keeps the state that it removed.
+        bytes += Math.max(event.keyValue.value.length, event.previous?.value.length ?? 0);
         if (change === undefined || bytes > limits.historyBytesMax) return undefined;
         if (changes.push(change) > limits.historyEventsMax) return undefined;
       }
@@ -125,8 +131,8 @@ export class HistoryLoader {
     // etcd omits a previous state that it has compacted.
     if (before === undefined && (kind === 'delete' || keyValue.version > 1)) return undefined;
     const path = resource.keys.pathOf(keyValue.key);
-    const previous = latest.get(path) ?? (before && cache.decode(before));
-    const current = kind === 'put' ? cache.decode(keyValue) : undefined;
+    const previous = latest.get(path) ?? (before && cache.decodePast(before));
+    const current = kind === 'put' ? cache.decodePast(keyValue) : undefined;
     if (!isDecoded(previous) || !isDecoded(current)) return undefined;
     latest.set(path, current);
     // The store keeps no times. A watch that needs this event is a late one.

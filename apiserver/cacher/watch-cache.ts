@@ -109,7 +109,7 @@ export class WatchCache {
   /** Whether an undecodable value can now be decoded, because its encryption key is back. */
   hasBecomeDecodable(): boolean {
     return [...this.#undecodable.values()].some(
-      ({ pair }) => this.decode(pair) instanceof CacheEntry,
+      ({ pair }) => this.#decode(pair) instanceof CacheEntry,
     );
   }
 
@@ -151,7 +151,7 @@ export class WatchCache {
 
   /** Adds one key-value pair from a list. */
   addListed(pair: KeyValue): void {
-    const decoded = this.decode(pair);
+    const decoded = this.#decode(pair);
     if (decoded instanceof CacheEntry) this.#store.set(decoded);
     else this.#undecodable.set(this.#resource.keys.pathOf(pair.key), { pair, error: decoded });
   }
@@ -222,7 +222,7 @@ export class WatchCache {
     this.#undecodable.delete(path);
     let current: CacheEntry | undefined;
     if (event.kind === 'put') {
-      const decoded = this.decode(keyValue);
+      const decoded = this.#decode(keyValue);
       if (!(decoded instanceof CacheEntry)) {
         this.#undecodable.set(path, { pair: keyValue, error: decoded });
         this.#store.delete(path);
@@ -238,10 +238,14 @@ export class WatchCache {
     return new ChangeEvent({ path, revision, current, previous, atMs: this.#clock.monotonicMs() });
   }
 
-  /** Decodes a pair without changing the cache. */
-  decode(pair: KeyValue): CacheEntry | ApiError {
+  /** Logs no warning: its advice, such as to delete the key, would hit the present value. */
+  decodePast(pair: KeyValue): CacheEntry | ApiError {
+    return this.#decode(pair, { ...this.#resource, warnings: undefined });
+  }
+
+  #decode(pair: KeyValue, resource = this.#resource): CacheEntry | ApiError {
     try {
-      const { encoded, parsed } = decodePair(this.#resource, pair, this.#shared);
+      const { encoded, parsed } = decodePair(resource, pair, this.#shared);
       return new CacheEntry(encoded, parsed, this.#schema);
     } catch (error) {
       if (!isApiError(error)) throw error;

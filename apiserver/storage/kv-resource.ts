@@ -37,7 +37,7 @@ export interface KvStorageOptions {
   /** For writes with a time to live; one for all resources of an API server. */
   readonly leases: ObjectLeases;
   readonly metrics?: StorageMetrics;
-  readonly warnings?: ReadWarnings;
+  readonly warnings?: ReadWarnings | undefined;
   /** Encrypts values at rest. By default they are stored unchanged. */
   readonly transformer?: ValueTransformer;
   /** Set for built-in resources. */

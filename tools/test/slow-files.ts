@@ -77,6 +77,7 @@ export const SLOW: readonly string[] = [
   'base/http/http2.test.ts',
   'apiserver/crd/serving/versions.test.ts',
   'apiserver/encryption.test.ts',
+  'apiserver/resumed-watches.test.ts',
   'store/replica/commit-path.test.ts',
   'store/client/lock.test.ts',
 ];
