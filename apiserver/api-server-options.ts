@@ -35,8 +35,8 @@ export interface ApiServerParts {
   /** The objects of a built-in resource, through the watch cache; fails for an unknown one. */
   readonly storageOf: (resource: GroupResource) => Storage;
   /**
-   * Runs a loop from when the storages are ready until the server closes. The controllers start, and
-   * the server becomes ready, only after `whenLoaded`.
+   * Runs a loop from when the storages are ready until the server closes. The controllers start,
+   * and the server becomes ready, only after `whenLoaded`.
    */
   readonly runBeside: (loop: Loop, whenLoaded?: Promise<void>) => void;
   readonly services: ServiceResolver;

@@ -93,7 +93,8 @@ export class CacheWatcher {
     this.#grace?.();
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    // A relist ends thousands at once. Meanwhile, a bookmark would skip events that were not queued.
+    // A relist ends thousands at once. Meanwhile, a bookmark would skip events that were not
+    // queued.
     const turn = this.request.flow?.shortTurn();
     if (turn === undefined) this.queue.end(error);
     else void turn.then(() => this.queue.end(error));

@@ -125,7 +125,9 @@ export class WatchCache {
     return this.#store.get(path);
   }
 
-  /** Selects from the state at this call. Throws a 500 if the scope has an undecodable value (K81). */
+  /**
+   * Selects from the state at this call. Throws a 500 if the scope has an undecodable value (K81).
+   */
   select(selection: Selection): Work<Found> {
     this.checkDecodable(selection.scope);
     return this.#store.select(selection);

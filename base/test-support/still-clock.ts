@@ -11,7 +11,9 @@ export const STILL_CLOCK: SliceClock = {
   },
 };
 
-/** Each reading takes `stepMs`, so work is paused as often as on a slow machine, yet reproducibly. */
+/**
+ * Each reading takes `stepMs`, so work is paused as often as on a slow machine, yet reproducibly.
+ */
 export function steppingClock(stepMs = 0.05): SliceClock {
   let readings = 0;
   return { ...STILL_CLOCK, monotonicMs: () => readings++ * stepMs };

@@ -32,7 +32,10 @@ export interface PatchTarget {
   readonly fieldManager?: string;
 }
 
-/** A page is parsed in one step, and an object can have 1.5 MiB. The registry deletes this many at once. */
+/**
+ * A page is parsed in one step, and an object can have 1.5 MiB. The registry deletes this many at
+ * once.
+ */
 const PAGE_SIZE = 64;
 
 /** Reads and writes objects through the API. */

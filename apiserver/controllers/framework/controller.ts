@@ -23,7 +23,9 @@ export interface ControllerContext {
   /** Records Events whose source is this component. */
   readonly recorder: (component: string) => EventRecorder;
   readonly queue: Pick<WorkQueue, 'add' | 'addAfter' | 'moveToLane'>;
-  /** For a loop over very many objects. Reconciles and requests wait for their turn by themselves. */
+  /**
+   * For a loop over very many objects. Reconciles and requests wait for their turn by themselves.
+   */
   readonly flow: Flow;
   readonly resources: ResourceTable;
   /** The cluster's time, which tests may advance. */

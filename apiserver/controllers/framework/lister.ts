@@ -19,8 +19,8 @@ export interface Lister<T extends StoredObject> {
   /** By `spec.nodeName`. The empty name gives those that are not scheduled. */
   onNode(nodeName: string): T[];
   /**
-   * Returns the lookup function of an index. All controllers share one index per name. Call it while
-   * creating the controller: on a filled cache, it indexes all objects without a pause.
+   * Returns the lookup function of an index. All controllers share one index per name. Call it
+   * while creating the controller: on a filled cache, it indexes all objects without a pause.
    */
   index(name: string, valuesOf: (object: T) => Iterable<string>): (value: string) => T[];
 }

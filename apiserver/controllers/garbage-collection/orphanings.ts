@@ -1,6 +1,6 @@
 /**
- * Remembers the owners that were deleted with the Orphan policy. Each resource has its own watch, so
- * the collector may first see a dependent when its owner has gone, and must not delete it then.
+ * Remembers the owners that were deleted with the Orphan policy. Each resource has its own watch,
+ * so the collector may first see a dependent when its owner has gone, and must not delete it then.
  */
 import type { GraphNode } from './owner-graph';
 
