@@ -7,6 +7,7 @@
  *   own                              ^ shared, then own again
  */
 import { equalBytes } from '../../base/encoding/bytes';
+import { endOfValue } from '../machinery/json-bytes';
 
 /** An object's bytes, split into its own part and a part that other objects may share. */
 export interface SplitBytes {
@@ -20,6 +21,7 @@ export interface SplitBytes {
 const start = Buffer.from('"fieldsV1":{');
 /**
  * `manager` follows `fieldsV1` in sorted order, and cannot occur in it, where names are prefixed.
+ * This is only a guess: an entry may lack its manager, and a custom resource may use both names.
  */
 const end = Buffer.from('},"manager":');
 
@@ -52,16 +54,21 @@ export class SharedParts {
       if (to - from > length) [at, length] = [from, to - from];
     }
     if (length < sharedBytesMin) return undefined;
+    const shared = this.#shared(json, at, length);
+    if (shared === undefined) return undefined;
     const own = new Uint8Array(json.length - length);
     own.set(json.subarray(0, at));
     own.set(json.subarray(at + length), at);
-    return { own, at, shared: this.#shared(json.subarray(at, at + length)) };
+    return { own, at, shared };
   }
 
-  #shared(bytes: Uint8Array): Uint8Array {
+  /** Undefined unless the part is the whole inside of one object. */
+  #shared(json: Uint8Array, at: number, length: number): Uint8Array | undefined {
+    const bytes = json.subarray(at, at + length);
     const place = hashOf(bytes) % placesMax;
     const known = this.#places.get(place);
     if (known !== undefined && equalBytes(known, bytes)) return known;
+    if (endOfValue(json, at - 1) !== at + length + 1) return undefined;
     const copy = bytes.slice();
     this.#places.set(place, copy);
     return copy;

@@ -13,6 +13,7 @@ import { decodeContinueToken, encodeContinueToken } from './continue-token';
 import { KvStorage } from './kv-storage';
 import { decodeStored } from './object-codec';
 import { ObjectLeases } from './object-lease';
+import { NO_REVISION } from './resource-version';
 import { joinBytes, SharedParts } from './shared-bytes';
 import { ModelKv } from './test-support/model-kv';
 
@@ -97,6 +98,23 @@ t.test('identical managed fields are stored once (K54)', (t) => {
   t.match(parsed, { metadata: { name: 'one', managedFields: [Object, { fieldsV1: Object }] } });
   t.same([kept.isStoredAs(one), kept.isStoredAs(two)], [true, false]);
   t.equal(kept.jsonLength, kept.json.length);
+  t.end();
+});
+
+t.test('an object is read whole, wherever it has the names of managed fields (K54)', (t) => {
+  const long = `{"f:${'x'.repeat(600)}":{}}`;
+  const objects = [
+    [`{"managedFields":[{"fieldsV1":${long}}],"name":"a"}`, '{"limits":{},"manager":"b"}'],
+    ['{"name":"a"}', `{"copy":{"fieldsV1":${long}},"limits":{},"manager":"b"}`],
+    ['{"name":"a"}', `{"fieldsV1":{},"limits":${long},"manager":"b"}`],
+  ];
+  for (const [metadata, spec] of objects) {
+    const json = `{"kind":"Team","apiVersion":"a.b/v1","metadata":${metadata},"spec":${spec}}`;
+    const shared = new SharedParts();
+    const { encoded, parsed } = decodeStored('ns/a', utf8(json), NO_REVISION, { shared });
+    t.same(parsed, JSON.parse(json));
+    t.equal(fromUtf8(Buffer.concat(encoded.metadata())), metadata);
+  }
   t.end();
 });
 
