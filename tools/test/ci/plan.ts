@@ -25,7 +25,11 @@ const FIRST = 'cluster-test/upgrade/samples.long.test.ts';
 
 /** These wrap parts of Node.js that differ between versions. */
 const ON_BOTH = ['base/', 'apiserver/http/server/'];
-const LONG_ON_NEW = ['cluster-test/differential/', 'cluster-test/upgrade/'];
+const LONG_ON_NEW = [
+  'cluster-test/differential/',
+  'cluster-test/long-turns/',
+  'cluster-test/upgrade/',
+];
 
 /** The files of a run, each list in the order in which they start. */
 export interface Plan {
