@@ -1,6 +1,6 @@
 /**
  * LIST straight from the store (K5, K11 to K13): pages over `Kv.list`, all at one revision. A page
- * of the API is cut after `limit` matching items; with a selector the reads grow until it is full.
+ * of the API is cut after `limit` matching items; with a selector the reads go on until it is full.
  */
 import { startNow, type Work } from '../../base/async/scheduler';
 import { keyAfter } from '../../base/encoding/bytes';
@@ -21,15 +21,10 @@ import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
 import type { ListRequest, StoredList } from './storage';
 
 /**
- * The most pairs per read, whose response arrives in one turn of the event loop. The reads of a
- * filtered page double up to this size (K11).
+ * The pairs per read, whose response arrives in one turn of the event loop. A filtered page reads
+ * as many whatever its limit, because each read may wait for its replica (K11).
  */
-const PAGE_SIZE_MAX = 1000;
-/**
- * The first read of a filtered page. Starting at the limit, a page of two items among a hundred
- * would take six sequential reads, each of which may wait for its replica.
- */
-const FILTERED_PAGE_SIZE_MIN = 500;
+const PAGE_SIZE = 500;
 
 /** A list request translated for the store. */
 interface Plan {
@@ -122,8 +117,7 @@ async function readPages(
   const items: EncodedObject[] = [];
   let { revision } = plan;
   let start = plan.range.start;
-  const wanted = predicate.isEverything ? limit : Math.max(limit, FILTERED_PAGE_SIZE_MIN);
-  let pageSize = limit > 0 ? Math.min(wanted, PAGE_SIZE_MAX) : PAGE_SIZE_MAX;
+  const pageSize = limit > 0 && predicate.isEverything ? Math.min(limit, PAGE_SIZE) : PAGE_SIZE;
   let count: number | undefined;
   let fetched = 0;
   for (;;) {
@@ -150,7 +144,6 @@ async function readPages(
       return answer(resource, request, { items, fetched, revision, count, hasMore: true });
     }
     start = keyAfter(last.key);
-    if (!predicate.isEverything) pageSize = Math.min(pageSize * 2, PAGE_SIZE_MAX);
   }
 }
 
