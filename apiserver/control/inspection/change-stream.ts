@@ -4,6 +4,7 @@
  */
 import { Condition } from '../../../base/async/condition';
 import { childSignal } from '../../../base/async/child-signal';
+import type { Work } from '../../../base/async/scheduler';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { delay } from '../../../base/ports/clock';
 import type { KvWatch, Revision, WatchBatch, WatchEvent } from '../../../store/index';
@@ -20,7 +21,7 @@ import type { WriteAuthors } from './write-authors';
 /** What a stream reports, and from where. */
 export interface ChangeStreamOptions extends Pick<
   ControlDependencies,
-  'kv' | 'clock' | 'keyPrefix'
+  'kv' | 'clock' | 'keyPrefix' | 'scheduler'
 > {
   readonly catalog: Catalog;
   readonly authors: WriteAuthors;
@@ -102,14 +103,14 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
    * watcher first, so on an overloaded server a lagging stream would starve the watch caches.
    */
   async #watch(): Promise<void> {
-    const { kv, keyPrefix } = this.#options;
+    const { kv, keyPrefix, scheduler } = this.#options;
     const start = utf8(`${keyPrefix}/`);
     for (;;) {
       const { signal, end } = childSignal(this.#options.signal);
       const options = { startRevision: (this.#revision + 1) as Revision, fragments: true, signal };
       const watch = kv.watch({ start, end: prefixRangeEnd(start) }, options);
-      const reading = consume(watch, (batch) => {
-        if (!signal.aborted) this.#receive(batch);
+      const reading = consume(watch, async (batch) => {
+        await scheduler.background('inspection').run(this.#receive(batch, signal));
         this.#changed.notify();
         return true;
       });
@@ -136,13 +137,18 @@ export class ChangeStream implements AsyncIterable<ChangeLine> {
     }
   }
 
-  #receive(batch: WatchBatch): void {
+  *#receive(batch: WatchBatch, signal: AbortSignal): Work<void> {
     let complete: number = batch.revision;
     if (batch.kind === 'events') {
-      for (const event of batch.events) this.#add(event);
+      for (const event of batch.events) {
+        this.#revision = Math.max(this.#revision, event.keyValue.modRevision - 1);
+        yield;
+        if (signal.aborted) return;
+        this.#add(event);
+      }
       complete = (batch.events.at(-1)?.keyValue.modRevision ?? 0) - (batch.more === true ? 1 : 0);
     }
-    this.#revision = Math.max(this.#revision, complete);
+    if (!signal.aborted) this.#revision = Math.max(this.#revision, complete);
   }
 
   #add({ kind, keyValue, previous }: WatchEvent): void {

@@ -1,4 +1,5 @@
 /** Reads of the store's past. They use only `Kv`, so they work on etcd too. */
+import type { Eventual } from '../../../base/async/eventual';
 import { utf8 } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
 import type { KeyValue, Kv, KvWatch, Revision, WatchBatch } from '../../../store/index';
@@ -48,10 +49,10 @@ export async function stateAt(
  */
 export async function consume(
   watch: KvWatch,
-  onBatch: (batch: WatchBatch) => boolean,
+  onBatch: (batch: WatchBatch) => Eventual<boolean>,
 ): Promise<void> {
   const read = async (): Promise<void> => {
-    for await (const batch of watch) if (!onBatch(batch)) return;
+    for await (const batch of watch) if (!(await onBatch(batch))) return;
   };
   let isOpen = true;
   // The request times out while a long catch-up is ahead of it.
