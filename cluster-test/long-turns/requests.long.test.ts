@@ -256,7 +256,7 @@ async function writes(): Promise<void> {
 
 async function deletions(): Promise<void> {
   const remove = (path: string) => () => cluster.client.send({ method: 'DELETE', path });
-  const some = `${PODS}?gracePeriodSeconds=0&labelSelector=many%3D1`;
+  const some = `${PODS}?gracePeriodSeconds=0&labelSelector=many%3D1,few%3C1000`;
   await monitor.during('delete collection, selector', remove(some));
   await monitor.during('delete collection, a page', remove(`${widgetsIn('v1')}?limit=2000`));
   const { items } = await cluster.client.read<{ items: [] }>(some);
