@@ -132,6 +132,7 @@ export async function serveApi(
         ...(shared.workloads === undefined ? [] : [certManagerHint(parts)]),
       ],
       failAsKubernetes: backend.isInMemory,
+      isStoreInMemory: backend.isInMemory === true,
       ...backend.overrides,
       control: { ...shared.control, ...backend.overrides?.control },
     });

@@ -172,7 +172,6 @@ async function assemble(
     overrides: {
       limits: { ...LIMITS, ...options.limits },
       cacheLimits: CACHE_LIMITS,
-      isStoreInMemory: true,
       clusterClock,
       leadership: leader,
       whenPopulated: store.whenPopulated,
