@@ -13,9 +13,9 @@ export interface ApiServerLimits {
   readonly readRequestsInFlightMax: number;
   /** The same for writes. */
   readonly writeRequestsInFlightMax: number;
-  /** Queued requests of one flow in a default priority level, and of one user's reads or writes. */
+  /** Queued reads, or writes, of one user. If set, also of one flow in a default priority level. */
   readonly requestsQueuedPerUserMax: number;
-  /** Queued requests of all those flows, or users. */
+  /** The same for all those users, or flows. */
   readonly requestsQueuedMax: number;
   /** How long a request may wait for a seat. */
   readonly requestQueueWaitMsMax: number;

@@ -42,6 +42,30 @@ t.test('a reset without changes writes nothing', async (t) => {
   t.equal(await revision(), before);
 });
 
+t.test('a reset brings back the default FlowSchemas, and requests go by them', async (t) => {
+  const schemas = '/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas';
+  const classified = async () =>
+    (await k.fetch(NAMESPACES, { headers: { 'impersonate-user': 'a' } })).headers.get(
+      'x-kubernetes-pf-flowschema-uid',
+    );
+  const stored = async () =>
+    (await send(k, 'GET', schemas)).items.map((each) => ({
+      ...each,
+      metadata: { ...each.metadata, resourceVersion: '' },
+    }));
+  const before = await stored();
+  const { uid } = (await send(k, 'GET', `${schemas}/global-default`)).metadata;
+  await send(k, 'DELETE', `${schemas}/global-default`);
+  await send(k, 'PATCH', `${schemas}/probes`, { spec: { matchingPrecedence: 7 } });
+  t.not(await classified(), uid);
+  await k.reset();
+  t.equal(await classified(), uid);
+  t.strictSame(await stored(), before);
+  const restored = await revision();
+  await k.reset();
+  t.equal(await revision(), restored, 'the controller has nothing to write');
+});
+
 t.test('a watch gets the difference, as events that a real cluster could send', async (t) => {
   for (const name of ['changed', 'deleted', 'recreated', 'same']) await configMap(name);
   await configMap('terminating', { finalizers });

@@ -20,11 +20,13 @@ const SEATS_MAX = 1e9;
 const FLOW_SEATS_PER_FREE_SEAT = 8;
 
 /** A priority level. */
-export interface PriorityLevel extends Level, LevelLimits {
+export interface PriorityLevel extends LevelLimits {
   readonly uid: string;
+  /** Its part of the thread. */
+  readonly share: Level;
   readonly isExempt: boolean;
-  /** Whether it is one of the default levels that queue, with its default spec. */
-  readonly isSuggested: boolean;
+  /** Whether it is one of the default levels, with its default spec. */
+  readonly isDefault: boolean;
 }
 
 /** A FlowSchema whose priority level exists. */
@@ -53,7 +55,7 @@ export interface FlowObjects {
   readonly schemas: readonly KubernetesObject[];
 }
 
-/** Mandatory objects apply although they are deleted, so administrators are never locked out. */
+/** The fixed specs apply whatever is stored, so administrators are never locked out. */
 export function flowConfiguration(
   objects: FlowObjects,
   limits: ApiServerLimits,
@@ -89,9 +91,13 @@ function withMandatory(
   objects: readonly KubernetesObject[],
   defaults: readonly KubernetesObject[],
 ): KubernetesObject[] {
-  const isMissing = (wanted: KubernetesObject): boolean =>
-    isMandatory(wanted) && !objects.some((object) => nameOf(object) === nameOf(wanted));
-  return [...objects, ...defaults.filter(isMissing)];
+  const byName = new Map(objects.map((object) => [nameOf(object), object]));
+  for (const fixed of defaults.filter(isMandatory)) {
+    const found = byName.get(nameOf(fixed)) ?? fixed;
+    if (found === fixed || !hasSpecOf(fixed, found))
+      byName.set(nameOf(fixed), { ...fixed, metadata: found.metadata });
+  }
+  return [...byName.values()];
 }
 
 function flowSchema(object: KubernetesObject, level: PriorityLevel): FlowSchema {
@@ -121,25 +127,28 @@ function priorityLevel(
   const name = nameOf(object);
   const spec = settingsOf(object);
   const shares = sharesOf(object);
-  const isExempt = name === 'exempt';
-  const isSuggested =
-    !isMandatory(object) &&
-    BOOTSTRAP_PRIORITY_LEVELS.some((level) => nameOf(level) === name && hasSpecOf(level, object));
+  const isExempt = isExemptLevel(object);
+  const isDefault = BOOTSTRAP_PRIORITY_LEVELS.some(
+    (level) => nameOf(level) === name && hasSpecOf(level, object),
+  );
+  const isSuggested = isDefault && !isMandatory(object);
   const seats = Math.min(
     limits.readRequestsInFlightMax + limits.writeRequestsInFlightMax,
     SEATS_MAX,
   );
   const nominalSeats = Math.ceil((seats * shares) / Math.max(allShares, 1));
-  const part = (percent: number): number => Math.round((nominalSeats * percent) / 100);
+  // The first releases stored these objects without validation.
+  const part = (percent: number): number => Math.round((nominalSeats * Math.max(percent, 0)) / 100);
   const borrowingPercent = numberAt(spec, 'borrowingLimitPercent');
   return {
     name,
     uid: object.metadata.uid ?? '',
-    weight: Math.max(shares, isExempt ? EXEMPT_WEIGHT_MIN : 1),
+    // The prefix keeps it apart from the server's own levels, such as `background`.
+    share: { name: `priority/${name}`, weight: Math.max(shares, isExempt ? EXEMPT_WEIGHT_MIN : 1) },
     isExempt,
-    isSuggested,
+    isDefault,
     nominalSeats,
-    reservedSeats: nominalSeats - part(numberAt(spec, 'lendablePercent') ?? 0),
+    reservedSeats: nominalSeats - part(Math.min(numberAt(spec, 'lendablePercent') ?? 0, 100)),
     seatsMax: nominalSeats + (borrowingPercent === undefined ? seats : part(borrowingPercent)),
     borrowsAtOnce: isSuggested,
     queue: isSuggested ? defaultQueue(limits) : queueOf(spec, limits),
@@ -167,8 +176,12 @@ function queueOf(spec: JsonObject, limits: ApiServerLimits): LevelLimits['queue'
   };
 }
 
+function isExemptLevel(level: KubernetesObject): boolean {
+  return textAt(level, 'spec', 'type') === 'Exempt';
+}
+
 function settingsOf(level: KubernetesObject): JsonObject {
-  return objectAt(level, 'spec', nameOf(level) === 'exempt' ? 'exempt' : 'limited');
+  return objectAt(level, 'spec', isExemptLevel(level) ? 'exempt' : 'limited');
 }
 
 function sharesOf(level: KubernetesObject): number {
@@ -176,6 +189,7 @@ function sharesOf(level: KubernetesObject): number {
 }
 
 function precedenceOf(schema: KubernetesObject): number {
+  if (nameOf(schema) === 'exempt') return -Infinity;
   return numberAt(schema, 'spec', 'matchingPrecedence') ?? 1_000;
 }
 

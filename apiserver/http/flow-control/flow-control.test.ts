@@ -1,13 +1,14 @@
 /** API Priority and Fairness in a whole server (K71). The counts are those of kube-apiserver. */
 import t from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { STILL_CLOCK } from '../../../base/test-support/still-clock';
 import type { ApiServerOptions } from '../../api-server';
 import type { Authorizer } from '../../auth';
 import {
   MASTER,
   startTestApi,
+  TestApi,
   type TestAnswer,
-  type TestApi,
   type TestBody,
 } from '../../test-support/test-api';
 
@@ -133,7 +134,7 @@ t.test('a flood of cached lists is rejected, except on a test server or if exemp
   for (const [options, user, isRejected] of table) {
     const api = await startTestApi(t, options);
     await settle();
-    const flood = times(800, () => api.get(CACHED, as(user)));
+    const flood = times(1_300, () => api.get(CACHED, as(user)));
     const [probe, watch] = [
       api.get('/livez', as(user)),
       api.watch(`${CM}?watch=1`, { headers: as(user) }),
@@ -141,11 +142,34 @@ t.test('a flood of cached lists is rejected, except on a test server or if exemp
     const answers = await Promise.all(flood);
     const title = `${user} with ${JSON.stringify(options)}`;
     t.equal(countOf(answers, 429) > 0, isRejected, title);
-    t.equal(countOf(answers, 429) + countOf(answers, 200), 800);
+    t.equal(countOf(answers, 429) + countOf(answers, 200), 1_300);
     t.same([(await probe).status, (await watch).answer.status], [200, 200], 'never rejected (T30)');
     const hasHeaders = answers.every(({ headers }) => 'x-kubernetes-pf-flowschema-uid' in headers);
     t.equal(hasHeaders, options.enablePriorityAndFairness ?? true);
     await (await watch).close();
+  }
+});
+
+t.test('a default level accepts as many as the limits of reads and writes would', async (t) => {
+  const api = await startTestApi(t);
+  const write = { body: { metadata: { name: 'a' } }, headers: as('person') };
+  const answers = await Promise.all([
+    ...times(400 + 300, () => api.get(CACHED, as('person'))),
+    ...times(200 + 300, () => api.call('POST', `${CM}?dryRun=All`, write)),
+  ]);
+  t.same([countOf(answers, 200), countOf(answers, 201)], [700, 500]);
+});
+
+t.test('catch-all rejects a burst, except on a test server', async (t) => {
+  for (const failAsKubernetes of [false, true]) {
+    const api = await startTestApi(t, { failAsKubernetes });
+    await api.delete(SCHEMAS);
+    await api.until(async () => {
+      const { headers } = await api.get(CACHED);
+      return headers['x-kubernetes-pf-flowschema-uid'] === '';
+    });
+    const answers = await Promise.all(times(50, () => api.get(CACHED)));
+    t.equal(countOf(answers, 200), failAsKubernetes ? 50 : 2 * 13);
   }
 });
 
@@ -259,4 +283,36 @@ t.test('the controller sets Dangling, and restores the defaults after a minute',
     spec: { exempt: { nominalConcurrencyShares: 7 } },
   });
   t.equal((await read(`${SCHEMAS}/system-node-high`)).metadata.generation, 1);
+});
+
+t.test('data of a release without flow control gets its conditions and fixed specs', async (t) => {
+  // That release set no conditions, and accepted any spec for a new object named exempt.
+  const old = await startTestApi(t);
+  await confine(old, 'jail', { nominalConcurrencyShares: 0, borrowingLimitPercent: 0, ...REJECT });
+  const key = utf8('/registry/flowschemas/exempt');
+  const stored = fromUtf8((await old.kv.get(key)).keyValue!.value);
+  const reference = '"priorityLevelConfiguration":{"name":';
+  const value = utf8(stored.replace(`${reference}"exempt"`, `${reference}"jail"`));
+  await old.kv.commit([{ key, value }]);
+  const read = async (): Promise<TestAnswer> => old.get(SCHEMAS, as(MASTER));
+  const before = await read();
+  t.notMatch(before.text, 'Dangling');
+
+  const api = new TestApi({ controllers: ['flow-control'] }, old.clock, old.kv);
+  await api.server.start();
+  t.teardown(() => api.close());
+  await api.until(async () =>
+    (await read()).json.items.every(({ status }) => status.conditions?.length === 1),
+  );
+  const specs = ({ json }: TestAnswer): unknown[] =>
+    json.items.map(({ metadata, spec }) => [metadata.uid, metadata.generation, spec]);
+  t.strictSame(specs(await read()), specs(before));
+  const levelOfExempt = async (): Promise<unknown> =>
+    (await api.get(`${SCHEMAS}/exempt`)).json.spec['priorityLevelConfiguration'];
+  t.same(await levelOfExempt(), { name: 'jail' });
+  const answers = await Promise.all(times(20, () => api.get(CACHED, as(MASTER))));
+  t.equal(countOf(answers, 200), 20, 'administrators are exempt all the same');
+
+  api.clock.advance(60_000);
+  await api.until(async () => JSON.stringify(await levelOfExempt()) === '{"name":"exempt"}');
 });

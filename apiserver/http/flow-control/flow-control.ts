@@ -81,7 +81,9 @@ export class FlowControl {
     this.#kindSeats = new Seats(parts.clock);
     this.#kindLevels = kindLevelsOf(parts);
     this.#kindSeats.configure(this.#kindLevels);
-    this.#classifier = new Classifier(parts, (configuration) => this.#configure(configuration));
+    this.#classifier = new Classifier({ ...parts, limits: levelLimitsOf(parts) }, (configuration) =>
+      this.#configure(configuration),
+    );
     if (parts.hasPriorityAndFairness) this.#classifier.follow();
     this.#metrics = new FlowMetrics(parts.metrics, () => [
       ...this.#classifier.configuration.levels.map(
@@ -155,7 +157,7 @@ export class FlowControl {
   /** A flow's lists take turns with its other requests, so it cannot delay its own Lease either. */
   #flowOf({ level }: FlowSchema, flowName: string, verb: string): Flow {
     return this.#parts.scheduler.flow(
-      level,
+      level.share,
       COLLECTION_VERBS.has(verb) ? `*${flowName}` : flowName,
     );
   }
@@ -163,7 +165,7 @@ export class FlowControl {
   #take({ context, schema: { level }, flowName, kind }: Ticket): Eventual<Seating> {
     const { hasPriorityAndFairness, isTestServer } = this.#parts;
     const { signal, user } = context;
-    const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isSuggested);
+    const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isDefault);
     const ofLevel = hasLimit ? this.#levelSeats.take(level.name, flowName, signal) : NO_SEAT;
     if (this.#kindLevels.length === 0) return ofLevel;
     return both(ofLevel, () => this.#kindSeats.take(kind, user.name, signal));
@@ -187,6 +189,15 @@ export class FlowControl {
     ]);
     this.#metrics.retain((level, schema = '') => names.has(`${level}/${schema}`));
   }
+}
+
+/**
+ * A default level has one queue for reads and writes, and only part of the seats. Its queues are
+ * longer, so that it accepts every burst that the separate limits of reads and writes accept.
+ */
+function levelLimitsOf({ limits, givenLimits }: FlowControlParts): ApiServerLimits {
+  const { requestsQueuedPerUserMax = 900, requestsQueuedMax = 6_400 } = givenLimits;
+  return { ...limits, requestsQueuedPerUserMax, requestsQueuedMax };
 }
 
 function kindLevelsOf(parts: FlowControlParts): readonly LevelLimits[] {

@@ -3,6 +3,7 @@ import t from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { DEFAULT_API_SERVER_LIMITS } from '../../limits';
+import type { JsonObject } from '../../machinery/object';
 import { BOOTSTRAP_FLOW_SCHEMAS, BOOTSTRAP_PRIORITY_LEVELS } from '../../registry';
 import { flowConfiguration } from './configuration';
 import { Seats, type LevelLimits, type Seating } from './seats';
@@ -168,6 +169,38 @@ t.test('the default levels have the seats that kube-apiserver reports', (t) => {
       ...['leader-election 25 25', 'workload-high 49 98', 'workload-low 24 245'],
       'global-default 24 49',
     ],
+  );
+  t.end();
+});
+
+t.test("a level does not share the server's own share of the same name", (t) => {
+  const background = { ...BOOTSTRAP_PRIORITY_LEVELS.at(-1)!, metadata: { name: 'background' } };
+  const objects = { levels: [background], schemas: [] };
+  const [level] = flowConfiguration(objects, DEFAULT_API_SERVER_LIMITS).levels;
+  t.strictSame(level?.share, { name: 'priority/background', weight: 20 });
+  t.end();
+});
+
+t.test('objects that were stored without validation do not harm the others', (t) => {
+  const named = (name: string, spec: JsonObject) => ({ metadata: { name }, spec });
+  const odd = (name: string, percent: number) =>
+    named(name, {
+      type: 'Limited',
+      limited: { nominalConcurrencyShares: 5, lendablePercent: percent, borrowingLimitPercent: -9 },
+    });
+  const objects = {
+    levels: [odd('over', 900), odd('under', -900), named('free', { type: 'Exempt' })],
+    schemas: [named('a', { matchingPrecedence: -1, priorityLevelConfiguration: { name: 'over' } })],
+  };
+  const { levels, schemas } = flowConfiguration(objects, DEFAULT_API_SERVER_LIMITS);
+  t.match(levels, [
+    { nominalSeats: 200, reservedSeats: 0, seatsMax: 200 },
+    { nominalSeats: 200, reservedSeats: 200, seatsMax: 200 },
+    { name: 'free', isExempt: true },
+  ]);
+  t.strictSame(
+    schemas.map(({ name }) => name),
+    ['exempt', 'a', 'catch-all'],
   );
   t.end();
 });
