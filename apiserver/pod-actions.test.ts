@@ -234,19 +234,22 @@ t.test('an eviction marks the pod, and an empty selector covers it (K46)', async
   ]);
 });
 
-t.test('the log of a pod is empty until it is bound, and then unsupported (K46, K91)', async (t) => {
-  const api = await startTestApi(t);
-  await run(api, 'a');
-  for (const [path, status] of [
-    ['a/log', 204],
-    ['a/log?container=c&tailLines=0', 204],
-    ['a/log?container=d', 400],
-    ['a/log?tailLines=x', 400],
-    ['a/log?limitBytes=0', 422],
-    ['b/log', 404],
-  ] as const) {
-    t.equal((await api.get(`${PODS}/${path}`)).status, status, path);
-  }
-  await api.post(`${PODS}/a/binding`, { metadata: { name: 'a' }, target: { name: 'node' } });
-  t.equal((await api.get(`${PODS}/a/log`)).status, 501);
-});
+t.test(
+  'the log of a pod is empty until it is bound, and then unsupported (K46, K91)',
+  async (t) => {
+    const api = await startTestApi(t);
+    await run(api, 'a');
+    for (const [path, status] of [
+      ['a/log', 204],
+      ['a/log?container=c&tailLines=0', 204],
+      ['a/log?container=d', 400],
+      ['a/log?tailLines=x', 400],
+      ['a/log?limitBytes=0', 422],
+      ['b/log', 404],
+    ] as const) {
+      t.equal((await api.get(`${PODS}/${path}`)).status, status, path);
+    }
+    await api.post(`${PODS}/a/binding`, { metadata: { name: 'a' }, target: { name: 'node' } });
+    t.equal((await api.get(`${PODS}/a/log`)).status, 501);
+  },
+);
