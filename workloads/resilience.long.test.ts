@@ -124,6 +124,7 @@ for (const seed of SEEDS) {
       server: { controllers: ['kept-objects'] },
     });
     const random = new SeededRandom(`restarts ${seed}`);
+    const revision = () => sim.api.kv.currentRevision();
     let restarts = 0;
     await rollOut(t, sim, async () => {
       const options = {
@@ -140,8 +141,9 @@ for (const seed of SEEDS) {
       };
       const api = new TestApi(options, sim.clock, sim.api.kv);
       await api.server.start();
-      // A turn admits a few dozen steps of the controllers.
-      for (let turns = 5 + random.below(10); turns > 0; turns--) await turn(sim);
+      // It stops in the middle of its work, or when it has found nothing to do.
+      const last = (await revision()) + 10 + random.below(30);
+      for (let turns = 0; turns < 300 && (await revision()) < last; turns++) await turn(sim);
       await api.close();
       sim.clock.advance(1_000);
     });
