@@ -50,6 +50,7 @@ t.test('plugins and controllers are selected by name', (t) => {
     'definition-names',
     'definition-removal',
     'node-taints',
+    'flow-control',
   ]);
   t.equal(selectControllers(['*', '-node-taints']).length, selectControllers(['*']).length - 1);
   t.end();
