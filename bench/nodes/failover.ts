@@ -26,6 +26,8 @@ export interface FailoverPlan extends Omit<NodesOptions, 'seconds'> {
   readonly execPath: string;
   readonly controllerManagerFlags: readonly string[];
   readonly stages: readonly Stage[];
+  /** Called as each step begins. */
+  readonly onStep?: (name: string) => void;
 }
 
 /** What the kubelets saw from one fault to the next. */
@@ -83,8 +85,10 @@ export async function measureFailover(plan: FailoverPlan): Promise<FailoverResul
   const judge = new NodeJudge(api);
   const undos: (() => unknown)[] = [];
   try {
+    plan.onStep?.('creating the objects');
     await load.fill({ areNodesReady: true });
     await load.watch();
+    plan.onStep?.('starting the controller manager');
     // Renewals go on while the controller manager starts.
     let hasStarted = false;
     const starting = judge.start(plan.controllerManagerFlags).finally(() => (hasStarted = true));
@@ -93,7 +97,8 @@ export async function measureFailover(plan: FailoverPlan): Promise<FailoverResul
     const stopFlood =
       plan.events > 0 ? startEventFlood(KUBELETS.map(api.target), plan.events) : undefined;
     if (stopFlood !== undefined) undos.push(stopFlood);
-    const stages = await runStages(plan.stages, { load, cluster: api.processes, undos });
+    const stages = await runStages(plan, { load, cluster: api.processes, undos });
+    plan.onStep?.('one Node stops renewing its Lease');
     judge.abandonControlNode();
     const wasJudging = await runUntil(load, () => judge.isControlNodeNotReady());
     return {
@@ -115,7 +120,7 @@ export async function measureFailover(plan: FailoverPlan): Promise<FailoverResul
 
 /** Resolves at the end of the last stage, whose slow renewals may still be in flight. */
 async function runStages(
-  stages: readonly Stage[],
+  { stages, onStep }: FailoverPlan,
   {
     load,
     cluster,
@@ -126,6 +131,7 @@ async function runStages(
   const hasRestarted = (): boolean => count('is running again') >= count('killed by SIGKILL');
   const results: Promise<StageResult>[] = [];
   for (const { name, seconds, inject } of stages) {
+    onStep?.(name);
     const before = { ...load.watches };
     // The next stage does not wait for this one's slow renewals, or the load would pause.
     const [phase, over] = [load.run(seconds), sleep(seconds * 1000)];
@@ -196,7 +202,11 @@ export async function benchNodesFailover(
   for (const { execPath, version } of runtimes) {
     // keelson's own controller publishes the CA, which this one is not given.
     const controllerManagerFlags = ['--controllers=*,-root-ca-certificate-publisher-controller'];
-    const result = await measureFailover({ ...options, execPath, controllerManagerFlags, stages });
+    const startMs = performance.now();
+    const onStep = (name: string): void =>
+      console.error(`${Math.round((performance.now() - startMs) / 1000)} s: ${name}`);
+    const plan = { ...options, execPath, controllerManagerFlags, stages, onStep };
+    const result = await measureFailover(plan);
     print(
       `${formatValue(options.nodes)} Nodes, ${formatValue(options.pods)} Pods, Node.js ${version}`,
       result,

@@ -124,7 +124,9 @@ export class KubeletLoad {
     const startMs = performance.now();
     for (let step = 0; step * gapMs < seconds * 1000; step++) {
       const dueMs = startMs + step * gapMs;
-      while (performance.now() < dueMs) await sleep(Math.ceil(dueMs - performance.now()));
+      for (let nowMs = performance.now(); nowMs < dueMs; nowMs = performance.now()) {
+        await sleep(Math.ceil(dueMs - nowMs));
+      }
       delaysMs.push(performance.now() - dueMs);
       const turn = this.#renewals++;
       renewals.push(
