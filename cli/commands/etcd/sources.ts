@@ -19,6 +19,9 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** Images and install scripts often set `ETCD_VERSION` for their own use. */
 const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && name !== 'version');
 
+/** It counts beside a file too: a format that has moved cannot move back. */
+const HOLD = 'hold-format';
+
 /** Throws a `UsageError` or, for a bad file, a `CommandError`. */
 export function readSettings(args: readonly string[], environment: Environment): GivenSettings {
   const flags = new GoFlags(MEMBER_FLAGS, args);
@@ -33,7 +36,10 @@ export function readSettings(args: readonly string[], environment: Environment):
     const { readConfigFile } = require('./config-file') as typeof import('./config-file');
     const { flags: fromFile, unknownKeys, warnings: fileWarnings } = readConfigFile(file);
     const replaced = [...NAMES.filter((name) => flags.has(name)).map(flagOf), ...variables];
-    const unread = replaced.filter((each) => !['--config-file', 'ETCD_CONFIG_FILE'].includes(each));
+    const read = ['config-file', HOLD].flatMap((name) => [flagOf(name), variableOf(name)]);
+    const unread = replaced.filter((each) => !read.includes(each));
+    const hold = flags.text(HOLD) ?? environment[variableOf(HOLD)] ?? '';
+    if (hold !== '' && fromFile.bool(HOLD) !== true) fromFile.add(HOLD, hold, flagOf(HOLD));
     return { flags: fromFile, isFromFile: true, unread: [...unread, ...unknownKeys], fileWarnings };
   }
   const unread: string[] = [];
