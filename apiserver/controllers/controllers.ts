@@ -33,6 +33,7 @@ import { keptObjects } from './kept-objects';
 import { NamespaceDeletion } from './namespace-deletion/namespace-deletion';
 import { nodeTaints } from './node-taints';
 import { podRemoval } from './pod-removal';
+import { POD_SUMMARIES } from './pod-summary';
 import { policyStatus } from './policy-status/policy-status';
 import { quotaUsage } from './quota-usage';
 import type { ResourceTable } from './resource-table';
@@ -174,6 +175,7 @@ export class Controllers {
       const create: BuiltinController = CONTROLLERS[name];
       factories.set(name, (context) => create(context, options));
     }
-    await runTerm(factories, { ...options, loopback, activity: this.#activity }, signal);
+    const summaries = (simulated?.size ?? 0) === 0 ? [POD_SUMMARIES] : [];
+    await runTerm(factories, { ...options, loopback, summaries, activity: this.#activity }, signal);
   }
 }

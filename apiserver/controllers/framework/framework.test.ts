@@ -14,6 +14,7 @@ import {
   startControlledApi,
   type ControlledApi,
 } from '../../test-support/controlled-api';
+import { POD_SUMMARIES } from '../pod-summary';
 import { ResourceTable } from '../resource-table';
 import {
   Activity,
@@ -32,6 +33,7 @@ import {
   watch,
   type ControllerContext,
   type ControllerFactory,
+  type Kind,
   type Pod,
   type ReplicaSet,
 } from '.';
@@ -70,6 +72,7 @@ async function start(
   factory: ControllerFactory,
   wrap = (handle: ApiHandler): ApiHandler => handle,
   logger = nullLogger,
+  summaries: readonly Kind[] = [],
 ): Promise<ControlledApi & { context: ControllerContext }> {
   const sim = await startControlledApi(t, { workloads: EMPTY_WORKLOADS });
   const { clock } = sim;
@@ -81,7 +84,7 @@ async function start(
   let context!: ControllerContext;
   const parts = {
     ...{ loopback, resources, activity, clock, realClock: clock, logger },
-    ...{ random: new SeededRandom('framework'), scheduler },
+    ...{ random: new SeededRandom('framework'), scheduler, summaries },
   };
   const factories = new Map<string, ControllerFactory>([['own', (c) => factory((context = c))]]);
   const running = runTerm(factories, parts, stop.signal);
@@ -210,6 +213,22 @@ t.test('each write is in the lister and its indexes when it resolves', async (t)
   await createOrphan(sim, 'a');
   t.equal(await client.delete(PODS, pod), false, 'a later Pod of that name is spared');
   t.throws(() => lister(CONFIG_MAPS), /requested too late/);
+});
+
+t.test('a lister keeps only the summary that its term names', async (t) => {
+  const factory: ControllerFactory = ({ lister }) => (
+    lister(PODS),
+    { reconcile: () => Promise.resolve() }
+  );
+  const { client, lister } = (await start(t, factory, undefined, undefined, [POD_SUMMARIES]))
+    .context;
+  const metadata = { namespace: 'default', name: 'a', labels };
+  const created = await client.create(PODS, { metadata, spec: { ...spec, nodeName: 'node' } });
+  const [kept] = lister(PODS).onNode('node');
+  t.strictSame(kept?.metadata, created.metadata);
+  t.equal(kept?.status.phase, 'Pending');
+  t.equal(kept?.spec.containers, undefined);
+  t.equal(created.spec.containers.length, 1, 'the client returns whole objects');
 });
 
 t.test('a requeue stands until the next reconcile, and a failure is retried', async (t) => {

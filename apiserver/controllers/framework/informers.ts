@@ -23,15 +23,17 @@ interface Running {
 export class Informers {
   readonly #parts: InformerParts;
   readonly #resources: ResourceTable;
+  readonly #summaries: readonly Kind[];
   readonly #observers: Observer[] = [];
   /** These two by `plural.group`. */
   readonly #cached = new Map<string, CachedKind>();
   readonly #feeding = new Map<string, Informer>();
   readonly #running = new Map<ResourceDefinition, Running>();
 
-  constructor(parts: InformerParts, resources: ResourceTable) {
+  constructor(parts: InformerParts, resources: ResourceTable, summaries: readonly Kind[] = []) {
     this.#parts = parts;
     this.#resources = resources;
+    this.#summaries = summaries;
   }
 
   /** The shared lister of a built-in kind. The first call for a kind must precede `start`. */
@@ -77,7 +79,8 @@ export class Informers {
     const known = this.#cached.get(name);
     if (known !== undefined) return known;
     if (this.#running.size > 0) throw new Error(`The lister of ${name} was requested too late`);
-    const cached = { cache: new ObjectCache(kind), handlers: [] };
+    const kept = this.#summaries.find((each) => groupResourceName(each) === name) ?? kind;
+    const cached = { cache: new ObjectCache(kept), handlers: [] };
     this.#cached.set(name, cached);
     return cached;
   }

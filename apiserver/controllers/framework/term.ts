@@ -10,6 +10,7 @@ import { EventWriter } from './event-recorder';
 import type { InformerParts } from './informer';
 import { Informers } from './informers';
 import { keyOf } from './keys';
+import type { Kind } from './kinds';
 import { watch, watchOwned, type Watch } from './watches';
 import { WorkQueue, type ReconcileResult } from './work-queue';
 
@@ -19,6 +20,8 @@ export interface TermParts extends InformerParts {
   /** The cluster's time, which tests may advance. */
   readonly clock: Clock;
   readonly random: Random;
+  /** Listers use these in place of the kinds that controllers name, to keep less of each object. */
+  readonly summaries?: readonly Kind[];
 }
 
 interface Term extends TermParts {
@@ -34,7 +37,7 @@ export async function runTerm(
   parts: TermParts,
   signal: AbortSignal,
 ): Promise<void> {
-  const informers = new Informers(parts, parts.resources);
+  const informers = new Informers(parts, parts.resources, parts.summaries);
   const events = new EventWriter(
     { ...parts, flow: parts.scheduler.background('events') },
     parts.random,
