@@ -1,5 +1,5 @@
 /**
- * Keeps a watch cache in sync with the store: one list at revision R, then one watch from R + 1.
+ * Keeps a watch cache in sync with the store: one fill up to revision R, then one watch from R + 1.
  * The store's watch survives leader and replica changes by itself. If it ends anyway, the reflector
  * resumes from the last known revision. It relists if that revision is compacted or the watch
  * stalls, and the cache is not ready in the meantime (K21).
@@ -13,17 +13,11 @@ import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { InvariantError } from '../../base/assert';
 import { hasCode } from '../../base/error';
 import type { FaultPoint } from '../../base/ports/fault-point';
-import { keyAfter } from '../../base/encoding/bytes';
 import type { Logger } from '../../base/ports/logger';
-import {
-  storeError,
-  type KvWatch,
-  type ListResult,
-  type Revision,
-  type WatchEvent,
-} from '../../store/index';
+import { storeError, type KvWatch, type Revision, type WatchEvent } from '../../store/index';
 import { groupResourceName } from '../machinery/object';
 import { revisionAfter, type KvResource } from '../storage/index';
+import { fillCache, WHOLE } from './cache-fill';
 import type { CacherLimits } from './limits';
 import type { Processed, WatchCache } from './watch-cache';
 import { startWatchdog } from './watchdog';
@@ -50,8 +44,6 @@ const UNPAUSED_BYTES_MAX = 128 * 1024;
 /** The other work, as the bytes that take as long to decode. */
 const EVENT_BYTES = 2 * 1024;
 const DELIVERY_BYTES = 128;
-
-const WHOLE = { namespace: undefined, name: undefined };
 
 /** The resource, target and dependencies of a reflector. */
 export interface ReflectorOptions {
@@ -101,12 +93,12 @@ export class Reflector {
   }
 
   async #listAndWatch(signal: AbortSignal): Promise<void> {
-    const { target, clock, limits, logger, resource } = this.#options;
+    const { target, flow, clock, limits, logger, resource } = this.#options;
     let retryMs = limits.retryMsMin;
     while (!signal.aborted) {
       try {
         if (this.#mustList) {
-          await this.#list(signal);
+          await fillCache({ resource, cache: target.cache, flow, clock, limits, signal });
           if (isAborted(signal)) return;
           this.#mustList = false;
           this.#stopWatchdog = this.#startWatchdog();
@@ -156,29 +148,6 @@ export class Reflector {
     this.#stopWatchdog?.();
     this.#watch?.close();
     this.#options.target.lost();
-  }
-
-  /** Reads the whole resource at one revision, page by page. */
-  async #list(signal: AbortSignal): Promise<void> {
-    const { resource, target, limits, flow } = this.#options;
-    const range = resource.keys.rangeOf(WHOLE);
-    let { start } = range;
-    let revision: Revision | undefined;
-    target.cache.beginReplace();
-    for (;;) {
-      // All caches begin together, and an in-memory store reads the page in this thread.
-      await flow.turn(signal);
-      const page: ListResult = await resource.kv.list(
-        { start, end: range.end },
-        { limit: limits.listPageSize, signal, ...(revision === undefined ? {} : { revision }) },
-      );
-      revision ??= page.revision;
-      await flow.each(page.keyValues, (pair) => target.cache.addListed(pair), signal);
-      const last = page.keyValues.at(-1);
-      if (!page.more || last === undefined) break;
-      start = keyAfter(last.key);
-    }
-    target.cache.endReplace(revision);
   }
 
   async #follow(signal: AbortSignal, onProgress: () => void): Promise<void> {

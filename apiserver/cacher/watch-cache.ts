@@ -158,6 +158,12 @@ export class WatchCache {
     else this.#undecodable.set(this.#resource.keys.pathOf(pair.key), { pair, error: decoded });
   }
 
+  /** Removes what {@link addListed} added for a path. */
+  removeListed(path: string): void {
+    this.#store.delete(path);
+    this.#undecodable.delete(path);
+  }
+
   /** Completes a list. History starts after its revision. */
   endReplace(revision: Revision): void {
     assert(revision >= this.#revision, 'the store never goes back', {

@@ -2,7 +2,7 @@
  * Drops all history while the `noSpace` alarm is raised (S27), however compaction is configured.
  * A deleted value takes space until it is compacted, and a full store writes no revisions that
  * would push it out of the retained history. The last seconds are kept: a cache that lost
- * its watch during the deletes would list everything again, and lose that too.
+ * its watch during the deletes would have to list everything again.
  */
 import { hasCode } from '../../../base/error';
 import type { Logger } from '../../../base/ports/logger';
