@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { TokenUser } from '../../cluster-test/launch/kube-apiserver';
 import type { ApiTarget } from '../harness/api-cluster';
 import { percentile, runLoad } from '../harness/workload';
-import { Connection } from './connection';
+import { Connection, WRITE_TIMEOUT_MS } from './connection';
 import { PodWatch, type Pod, type WatchCounts } from './pod-watch';
 
 /** How many objects the cluster has. */
@@ -197,11 +197,14 @@ export class KubeletLoad {
   /** Retries as a kubelet does. Resolves with whether the first attempt succeeded. */
   async #renew(node: number): Promise<boolean> {
     const connection = this.#connectionOf(node);
-    const path = `${LEASES}/n${node}`;
+    const path = `${LEASES}/n${node}?timeout=${WRITE_TIMEOUT_MS / 1000}s`;
     for (let attempt = 0; attempt < RENEW_ATTEMPTS && !this.#stop.signal.aborted; attempt++) {
       const lease = this.#leases[node] as Lease;
       const renewed = { ...lease, spec: { ...lease.spec, renewTime: microTime() } };
+      const endMs = performance.now() + WRITE_TIMEOUT_MS;
       const response = await connection.send('PUT', path, renewed);
+      const waitMs = Math.min(response.retryAfterMs, endMs - performance.now());
+      if (waitMs > 0) await sleep(waitMs);
       const latest = response.status === 409 ? await connection.send('GET', path) : response;
       if (latest.status === 200) this.#leases[node] = JSON.parse(latest.text) as Lease;
       if (response.status !== 200) continue;
