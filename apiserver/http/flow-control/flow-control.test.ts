@@ -122,19 +122,19 @@ t.test('busy levels divide the thread by their shares', async (t) => {
   t.ok(Math.abs(ofPerson - 30) <= 3, `20 shares against 100 got ${ofPerson} of 180`);
 });
 
-t.test('a flood of cached lists is rejected, except on a test server or if exempt', async (t) => {
+t.test('a flood of writes is rejected, except on a test server or if exempt', async (t) => {
   const table: readonly [Partial<ApiServerOptions>, user: string, isRejected: boolean][] = [
     [{}, ACCOUNT, true],
     [{}, MASTER, false],
     [{ enablePriorityAndFairness: false }, ACCOUNT, true],
     [{ failAsKubernetes: true }, ACCOUNT, false],
     [{ failAsKubernetes: true, enablePriorityAndFairness: false }, ACCOUNT, false],
-    [{ failAsKubernetes: true, limits: { readRequestsInFlightMax: 100 } }, ACCOUNT, true],
+    [{ failAsKubernetes: true, limits: { writeRequestsInFlightMax: 100 } }, ACCOUNT, true],
   ];
   for (const [options, user, isRejected] of table) {
     const api = await startTestApi(t, options);
     await settle();
-    const flood = times(1_300, () => api.get(CACHED, as(user)));
+    const flood = times(1_300, () => api.call('DELETE', `${CM}/a`, { headers: as(user) }));
     const [probe, watch] = [
       api.get('/livez', as(user)),
       api.watch(`${CM}?watch=1`, { headers: as(user) }),
@@ -142,11 +142,48 @@ t.test('a flood of cached lists is rejected, except on a test server or if exemp
     const answers = await Promise.all(flood);
     const title = `${user} with ${JSON.stringify(options)}`;
     t.equal(countOf(answers, 429) > 0, isRejected, title);
-    t.equal(countOf(answers, 429) + countOf(answers, 200), 1_300);
+    t.equal(countOf(answers, 429) + countOf(answers, 404), 1_300);
     t.same([(await probe).status, (await watch).answer.status], [200, 200], 'never rejected (T30)');
     const hasHeaders = answers.every(({ headers }) => 'x-kubernetes-pf-flowschema-uid' in headers);
     t.equal(hasHeaders, options.enablePriorityAndFairness ?? true);
     await (await watch).close();
+  }
+});
+
+t.test('a burst of cached reads is served, unless the length of the queue was set', async (t) => {
+  const table: readonly [Partial<ApiServerOptions>, isServed: boolean][] = [
+    [{}, true],
+    [{ enablePriorityAndFairness: false }, true],
+    [{ limits: { readRequestsInFlightMax: 100 } }, true],
+    [{ limits: { requestsQueuedPerUserMax: 900 } }, false],
+  ];
+  for (const [options, isServed] of table) {
+    const api = await startTestApi(t, options);
+    const answers = await Promise.all(times(1_500, () => api.get(CACHED, as(ACCOUNT))));
+    t.equal(countOf(answers, 200) === 1_500, isServed, JSON.stringify(options));
+  }
+});
+
+t.test('reads and writes are counted under their released labels too', async (t) => {
+  const api = await startTestApi(t);
+  await Promise.all([api.get(CACHED), api.get(CACHED), api.post(CM, { metadata: { name: 'a' } })]);
+  await api.call('DELETE', `${LEVELS}/system`, { headers: as(MASTER) });
+  await api.until(async () => !(await api.get('/metrics', as(MASTER))).text.includes('"system"'));
+  const { text } = await api.get('/metrics', as(MASTER));
+  for (const [kind, count, seats] of [
+    ['readOnly', 2, 400],
+    ['mutating', 1, 200],
+  ]) {
+    const labels = `priority_level="${kind}",flow_schema="${kind}"`;
+    for (const line of [
+      `dispatched_requests_total{${labels}} ${count}`,
+      `request_wait_duration_seconds_count{${labels},execute="true"} ${count}`,
+      `request_execution_seconds_count{${labels},type=""} ${count}`,
+      `current_executing_requests{${labels}} 0`,
+      `current_inqueue_requests{${labels}} 0`,
+      `nominal_limit_seats{priority_level="${kind}"} ${seats}`,
+    ])
+      t.match(text, `apiserver_flowcontrol_${line}\n`);
   }
 });
 
@@ -208,6 +245,37 @@ t.test("an administrator's levels limit requests, on a test server too", async (
     release();
     t.equal(countOf(await Promise.all(flood), 200), served, `${name}, although it was deleted`);
   }
+});
+
+t.test('a request waits for a seat for a quarter of its timeout', async (t) => {
+  let release = (): void => undefined;
+  const held = new Promise<void>((resolve) => (release = resolve));
+  const authorize: Authorizer['authorize'] = async ({ user }) => {
+    if (user.name === 'slow') await held;
+    return { isAllowed: true, reason: '' };
+  };
+  const limits = { readRequestsInFlightMax: 1 };
+  const api = await startTestApi(t, { limits, authorizer: () => ({ authorize }) });
+  const seated = api.get(CACHED, as('slow'));
+  await settle();
+  const ended: string[] = [];
+  for (const timeout of ['10s', '5m'])
+    void api
+      .get(`${CACHED}&timeout=${timeout}`)
+      .then(({ status }) => ended.push(`${timeout} ${status}`));
+  for (const [ms, expected] of [
+    [2_499, []],
+    [1, ['10s 429']],
+    [12_499, []],
+    [1, ['5m 429']],
+  ] as const) {
+    await settle();
+    api.clock.advance(ms);
+    await settle();
+    t.same(ended.splice(0), expected);
+  }
+  release();
+  t.equal((await seated).status, 200);
 });
 
 t.test('a request that leaves while it waits for its turn frees its seat', async (t) => {

@@ -21,6 +21,7 @@ import { targetLabels } from '../filters/measure';
 import type { ApiMetrics } from '../filters/metrics';
 import type { Handler, OpenContext, RequestContext } from '../request-context';
 import { isLongRunning } from '../request-info';
+import { requestedTimeoutMs } from '../requested-timeout';
 import { Classifier, type ClassifierParts } from './classifier';
 import { fixedLevel, type FlowConfiguration, type FlowSchema } from './configuration';
 import { FlowMetrics, type RequestKind, type SchemaMeter } from './flow-metrics';
@@ -38,6 +39,12 @@ const KIND_LIMITS: readonly (keyof ApiServerLimits)[] = [
   'requestsQueuedMax',
   'requestQueueWaitMsMax',
 ];
+
+/**
+ * The reads of a level that may wait beyond its default queues. The thread serves as many cached
+ * reads in a few seconds. Writes get no such room, because each holds a body.
+ */
+const EXCESS_READS_MAX = 20_000;
 
 const NO_SEAT: Seating = { kind: 'seated', release: () => undefined };
 
@@ -85,12 +92,11 @@ export class FlowControl {
       this.#configure(configuration),
     );
     if (parts.hasPriorityAndFairness) this.#classifier.follow();
-    this.#metrics = new FlowMetrics(parts.metrics, () => [
-      ...this.#classifier.configuration.levels.map(
+    this.#metrics = new FlowMetrics(parts.metrics, parts.limits, () =>
+      this.#classifier.configuration.levels.map(
         (level) => [level, this.#levelSeats.limitOf(level.name)] as const,
       ),
-      ...this.#kindLevels.map((level) => [level, level.nominalSeats] as const),
-    ]);
+    );
   }
 
   /** Runs `next` in the request's turn, or responds with 429. */
@@ -112,11 +118,10 @@ export class FlowControl {
   async #serve(ticket: Ticket, next: Handler): Promise<ApiResponse> {
     const { clock, slowCalls } = this.#parts;
     const { context, isLimited } = ticket;
-    const meter = this.#meterOf(ticket.schema);
-    const ofKind = isLimited ? this.#metrics.kinds[ticket.kind] : undefined;
+    const ofSchema = this.#meterOf(ticket.schema);
+    const meters = isLimited ? [ofSchema, this.#metrics.kinds[ticket.kind]] : [ofSchema];
     const count = (state: 'waiting' | 'executing', change: number): void => {
-      meter[state] += change;
-      if (ofKind !== undefined) ofKind[state] += change;
+      for (const meter of meters) meter[state] += change;
     };
     const arrivedMs = clock.monotonicMs();
     let startedMs: number | undefined;
@@ -125,7 +130,7 @@ export class FlowControl {
     const seating = taken instanceof Promise ? await taken : taken;
     if (seating.kind === 'rejected') {
       count('waiting', -1);
-      meter.rejected(seating.reason, clock.monotonicMs() - arrivedMs);
+      for (const meter of meters) meter.rejected(seating.reason, clock.monotonicMs() - arrivedMs);
       return this.#rejection(context, seating.retryAfterSeconds);
     }
     const forget = isLimited ? slowCalls.hold(context.signal, seating.release) : undefined;
@@ -135,12 +140,14 @@ export class FlowControl {
       startedMs = turn === undefined && seating === taken ? arrivedMs : clock.monotonicMs();
       count('waiting', -1);
       count('executing', 1);
-      meter.dispatched(startedMs - arrivedMs);
+      for (const meter of meters) meter.dispatched(startedMs - arrivedMs);
       return await next(context);
     } finally {
       count(startedMs === undefined ? 'waiting' : 'executing', -1);
-      if (startedMs !== undefined)
-        meter.executed(clock.monotonicMs() - startedMs, context.info.verb === 'watch');
+      if (startedMs !== undefined) {
+        const ms = clock.monotonicMs() - startedMs;
+        for (const meter of meters) meter.executed(ms, context.info.verb === 'watch');
+      }
       forget?.();
       seating.release();
     }
@@ -163,12 +170,23 @@ export class FlowControl {
   }
 
   #take({ context, schema: { level }, flowName, kind }: Ticket): Eventual<Seating> {
-    const { hasPriorityAndFairness, isTestServer } = this.#parts;
+    const { hasPriorityAndFairness, isTestServer, givenLimits } = this.#parts;
     const { signal, user } = context;
     const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isDefault);
-    const ofLevel = hasLimit ? this.#levelSeats.take(level.name, flowName, signal) : NO_SEAT;
+    const givenLength = givenLimits.requestsQueuedPerUserMax ?? givenLimits.requestsQueuedMax;
+    const excessMax = kind === 'readOnly' && givenLength === undefined ? EXCESS_READS_MAX : 0;
+    // k8s: a request that has waited for most of its timeout would be executed in vain.
+    const waitMsMax = (requestedTimeoutMs(context) ?? Infinity) / 4;
+    const ofLevel = hasLimit
+      ? this.#levelSeats.take(level.name, flowName, signal, {
+          waitMsMax,
+          excessMax: level.isDefault ? excessMax : 0,
+        })
+      : NO_SEAT;
     if (this.#kindLevels.length === 0) return ofLevel;
-    return both(ofLevel, () => this.#kindSeats.take(kind, user.name, signal));
+    return both(ofLevel, () =>
+      this.#kindSeats.take(kind, user.name, signal, { waitMsMax, excessMax }),
+    );
   }
 
   #meterOf(schema: FlowSchema): SchemaMeter {
@@ -184,7 +202,7 @@ export class FlowControl {
     this.#levelSeats.configure(levels);
     this.#meters.clear();
     const names = new Set([
-      ...[...levels, ...this.#kindLevels].map(({ name }) => `${name}/`),
+      ...levels.map(({ name }) => `${name}/`),
       ...schemas.map(({ name, level }) => `${level.name}/${name}`),
     ]);
     this.#metrics.retain((level, schema = '') => names.has(`${level}/${schema}`));

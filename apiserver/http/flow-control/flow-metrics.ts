@@ -1,5 +1,9 @@
-/** Flow control metrics, under Kubernetes' names (K65, K71). */
+/**
+ * Flow control metrics, under Kubernetes' names (K65, K71). A request that takes a seat is counted
+ * twice: by its FlowSchema, and as `readOnly` or `mutating`, the label values of released servers.
+ */
 import type { Gauge, MetricOptions } from '../../../base/metrics';
+import type { ApiServerLimits } from '../../limits';
 import type { ApiMetrics } from '../filters/metrics';
 import type { LevelLimits } from './seats';
 
@@ -27,26 +31,31 @@ export interface SchemaMeter extends Counts {
 /** The flow control metrics of one API server. */
 export class FlowMetrics {
   /** Of the requests that count against a limit. */
-  readonly kinds: Readonly<Record<RequestKind, Counts>> = {
-    readOnly: { waiting: 0, executing: 0 },
-    mutating: { waiting: 0, executing: 0 },
-  };
+  readonly kinds: Readonly<Record<RequestKind, SchemaMeter>>;
   readonly #registry: ApiMetrics['registry'];
   readonly #instruments: ReturnType<typeof instrumentsOf>;
   readonly #meters = new Map<string, SchemaMeter>();
 
   /** `levels` gives each level with its current limit. */
-  constructor(metrics: ApiMetrics, levels: () => readonly (readonly [LevelLimits, number])[]) {
+  constructor(
+    metrics: ApiMetrics,
+    limits: ApiServerLimits,
+    levels: () => readonly (readonly [LevelLimits, number])[],
+  ) {
     const { registry } = metrics;
     this.#registry = registry;
     this.#instruments = instrumentsOf(registry);
+    // Prometheus ignores an empty label, and these series were released without `type`.
+    const ofKind = (kind: RequestKind): SchemaMeter => this.#newMeter([kind, kind], '');
+    this.kinds = { readOnly: ofKind('readOnly'), mutating: ofKind('mutating') };
     const byKind = (gauge: Gauge, count: keyof Counts): void =>
       gauge.onExpose(() => {
         for (const [kind, counts] of Object.entries(this.kinds)) gauge.set([kind], counts[count]);
       });
     const bySchema = (name: string, help: string, count: keyof Counts): void =>
       registry.gauge(described(name, help)).onExpose((gauge) => {
-        for (const meter of this.#meters.values()) gauge.set(meter.labels, meter[count]);
+        for (const meter of [...this.#meters.values(), ...Object.values(this.kinds)])
+          gauge.set(meter.labels, meter[count]);
       });
     const byLevel = (name: string, help: string, field?: keyof LevelLimits): void =>
       registry
@@ -54,6 +63,9 @@ export class FlowMetrics {
         .onExpose((gauge) => {
           for (const [level, current] of levels())
             gauge.set([level.name], field === undefined ? current : Number(level[field]));
+          if (field !== 'nominalSeats') return;
+          gauge.set(['readOnly'], limits.readRequestsInFlightMax);
+          gauge.set(['mutating'], limits.writeRequestsInFlightMax);
         });
     byKind(metrics.inFlight, 'executing');
     byKind(metrics.inQueue, 'waiting');
@@ -69,14 +81,17 @@ export class FlowMetrics {
   /** The meter of a schema, whose series are exposed from now on. */
   meter(level: string, schema: string): SchemaMeter {
     const key = `${level}/${schema}`;
-    const known = this.#meters.get(key);
-    if (known !== undefined) return known;
+    const meter = this.#meters.get(key) ?? this.#newMeter([level, schema], 'regular');
+    this.#meters.set(key, meter);
+    return meter;
+  }
+
+  #newMeter(labels: SchemaMeter['labels'], type: string): SchemaMeter {
     const { waits, executions, dispatched, rejected } = this.#instruments;
-    const labels = [level, schema] as const;
     const starts = dispatched.series(labels);
     const served = waits.series([...labels, 'true']);
-    const durations = executions.series([...labels, 'regular']);
-    const meter: SchemaMeter = {
+    const durations = executions.series([...labels, type]);
+    return {
       labels,
       waiting: 0,
       executing: 0,
@@ -93,16 +108,14 @@ export class FlowMetrics {
         waits.observe([...labels, 'false'], waitedMs / 1000);
       },
     };
-    this.#meters.set(key, meter);
-    return meter;
   }
 
   /** Removes the series of deleted objects. Those of a level alone have no schema. */
   retain(exists: (level: string, schema: string | undefined) => boolean): void {
     for (const [key, { labels }] of this.#meters) if (!exists(...labels)) this.#meters.delete(key);
     this.#registry.removeSeries(
-      (name, { labels }) =>
-        name.startsWith(PREFIX) && !exists(labels['priority_level'] ?? '', labels['flow_schema']),
+      (name, { labels: { priority_level: level = '', flow_schema: schema } }) =>
+        name.startsWith(PREFIX) && !Object.hasOwn(this.kinds, level) && !exists(level, schema),
     );
   }
 }

@@ -30,7 +30,7 @@ class Hall {
     this.seats.configure(levels);
   }
 
-  async send(name: string, count = 1, signal = NEVER): Promise<void> {
+  async send(name: string, count = 1, signal = NEVER, excessMax = 0): Promise<void> {
     const note = (seating: Seating): void => {
       if (seating.kind === 'rejected') this.rejected.push(seating.reason);
       else this.held.push({ name, release: seating.release });
@@ -38,7 +38,7 @@ class Hall {
     };
     const [levelName = '', flow = ''] = name.split('.');
     for (let i = 0; i < count; i++)
-      void Promise.resolve(this.seats.take(levelName, flow, signal)).then(note);
+      void Promise.resolve(this.seats.take(levelName, flow, signal, { excessMax })).then(note);
     await settle();
   }
 
@@ -93,6 +93,25 @@ t.test('a queue is bounded in length and time, and a cancelled request leaves it
   await hall.end();
   t.same([hall.rejected, hall.seated, hall.clock.pending], [['time-out', 'time-out'], ['l.a'], 0]);
 });
+
+t.test(
+  'a burst may exceed a queue until it waits long, and leaves others their room',
+  async (t) => {
+    const hall = new Hall(level('l', 1, { queue: { ...QUEUE, perFlowMax: 2, lengthMax: 3 } }));
+    await hall.send('l.a', 1 + 2 + 5 + 1, NEVER, 5);
+    t.same(hall.rejected.splice(0), ['queue-full'], 'the excess is bounded');
+    hall.clock.advance(4_999);
+    await hall.send('l.a', 1, NEVER, 50);
+    hall.clock.advance(1);
+    await hall.send('l.b');
+    t.same(hall.rejected, []);
+    await hall.send('l.a', 1, NEVER, 50);
+    t.same(hall.rejected.splice(0), ['queue-full'], 'the oldest has waited 5 s');
+    await hall.end();
+    await hall.send('l.a', 8, NEVER, 5);
+    t.same([hall.seated.length, hall.rejected], [11, []]);
+  },
+);
 
 t.test('a level lends what it does not reserve, and is repaid first', async (t) => {
   const hall = new Hall(

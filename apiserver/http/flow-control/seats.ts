@@ -9,6 +9,9 @@
  * draw from. A freed seat goes to the level that holds the smallest part of its nominal seats, so a
  * lender is repaid first. The flows of a level take turns, those without a seat first.
  *
+ * A caller may let a request exceed a full queue, for as long as such requests are served quickly.
+ * They do not count against the level's length, so one flow's burst leaves the others their room.
+ *
  * Invariant: no waiting request may take a seat.
  */
 import type { Eventual } from '../../../base/async/eventual';
@@ -17,6 +20,8 @@ import type { Clock } from '../../../base/ports/clock';
 /** k8s: borrowing follows the demand of the last period of this length. */
 const BORROWING_PERIOD_MS = 10_000;
 const RETRY_AFTER_SECONDS_MAX = 32;
+/** Once a request beyond a full queue has waited this long, the burst is an overload. */
+const EXCESS_WAIT_MS_MAX = 5_000;
 
 /** The seats and the queue of one level. */
 export interface LevelLimits {
@@ -51,6 +56,14 @@ export type Seating =
   | { readonly kind: 'seated'; readonly release: () => void }
   | { readonly kind: 'rejected'; readonly reason: Reason; readonly retryAfterSeconds: number };
 
+/** What one request changes about the limits of its queue. */
+export interface Patience {
+  /** How many of the level's requests may wait beyond full queues. */
+  readonly excessMax?: number;
+  /** Applies if it is shorter than the queue's. */
+  readonly waitMsMax?: number;
+}
+
 type Settle = (seating: Seating) => void;
 
 interface Flow {
@@ -65,6 +78,8 @@ interface Level {
   limits: LevelLimits;
   seats: number;
   waiting: number;
+  /** The waiting requests that found their queue full, in the order and with the time of arrival. */
+  readonly excess: Map<Settle, number>;
   /** Those that hold a seat or wait for one. */
   readonly flows: Map<string, Flow>;
   /** Those that wait, in the order of their turns: first without a seat, then with one. */
@@ -112,17 +127,29 @@ export class Seats {
   }
 
   /** Takes a seat of a configured level, or waits for one until the signal aborts. */
-  take(levelName: string, name: string, signal: AbortSignal): Eventual<Seating> {
+  take(
+    levelName: string,
+    name: string,
+    signal: AbortSignal,
+    { excessMax = 0, waitMsMax = Infinity }: Patience = {},
+  ): Eventual<Seating> {
     const level = this.#levels.get(levelName) as Level;
     if (!level.limits.borrowsAtOnce) this.#noteDemand(level);
     const flow = level.flows.get(name) ?? { name, level, seats: 0, waiting: undefined };
     if (maySit(flow, this.#freeSeats(level))) return this.#seat(flow);
     const { queue } = level.limits;
     if (queue === undefined) return this.#reject(level, 'concurrency-limit');
-    if ((flow.waiting?.size ?? 0) >= queue.perFlowMax || level.waiting >= queue.lengthMax) {
-      return this.#reject(level, 'queue-full');
-    }
-    return this.#wait(flow, queue.waitMsMax, signal);
+    const isExcess =
+      (flow.waiting?.size ?? 0) >= queue.perFlowMax ||
+      level.waiting - level.excess.size >= queue.lengthMax;
+    if (isExcess && !this.#mayExceed(level, excessMax)) return this.#reject(level, 'queue-full');
+    return this.#wait(flow, { waitMsMax: Math.min(waitMsMax, queue.waitMsMax), isExcess }, signal);
+  }
+
+  #mayExceed({ excess }: Level, excessMax: number): boolean {
+    if (excess.size >= excessMax) return false;
+    const [oldestMs = Infinity] = excess.values();
+    return this.#clock.monotonicMs() - oldestMs < EXCESS_WAIT_MS_MAX;
   }
 
   /** As in Kubernetes, a level without any seat still serves one request at a time. */
@@ -162,7 +189,11 @@ export class Seats {
     return { kind: 'seated', release };
   }
 
-  #wait(flow: Flow, waitMsMax: number, signal: AbortSignal): Promise<Seating> {
+  #wait(
+    flow: Flow,
+    { waitMsMax, isExcess }: { waitMsMax: number; isExcess: boolean },
+    signal: AbortSignal,
+  ): Promise<Seating> {
     const { level } = flow;
     const waiting = (flow.waiting ??= new Set());
     return new Promise((resolve) => {
@@ -171,6 +202,7 @@ export class Seats {
         signal.removeEventListener('abort', onAbort);
         waiting.delete(settle);
         if (waiting.size === 0 || seating.kind === 'seated') requeue(flow);
+        level.excess.delete(settle);
         level.waiting -= 1;
         this.#waiting -= 1;
         resolve(seating);
@@ -180,6 +212,7 @@ export class Seats {
       waiting.add(settle);
       level.flows.set(flow.name, flow);
       if (waiting.size === 1) requeue(flow);
+      if (isExcess) level.excess.set(settle, this.#clock.monotonicMs());
       level.waiting += 1;
       this.#waiting += 1;
       signal.addEventListener('abort', onAbort, { once: true });
@@ -229,6 +262,7 @@ function newLevel(limits: LevelLimits): Level {
     limits,
     seats: 0,
     waiting: 0,
+    excess: new Map(),
     flows: new Map(),
     turns: [new Set(), new Set()],
     demand: { peak: 0, lastPeak: 0, endMs: -Infinity },

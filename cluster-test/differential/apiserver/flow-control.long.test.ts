@@ -131,7 +131,9 @@ async function addCustom(server: Server): Promise<void> {
 async function limitsOf(server: Server): Promise<readonly string[]> {
   const headers = { accept: '*/*' };
   const { text } = await server.send({ method: 'GET', path: '/metrics', headers, body: '' });
-  return (text.match(/^apiserver_flowcontrol_(nominal|lower|upper)_limit_seats.*/gm) ?? []).sort();
+  const lines = text.match(/^apiserver_flowcontrol_(nominal|lower|upper)_limit_seats.*/gm) ?? [];
+  // These two are keelson's own series, and no priority levels.
+  return lines.filter((line) => !/"(readOnly|mutating)"/.test(line)).sort();
 }
 
 /** One line for each request, with the names of the objects that its response's headers give. */
