@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../base/encoding/bytes';
 import { nullLogger, type Logger } from '../base/ports/logger';
 import { versionWithSpec, widgetDefinition } from './crd/schema/test-support/definitions';
+import type { ApiServerOptions } from './api-server';
 import { configMap } from './test-support/bodies';
 import { startTestApi, TestApi, type TestAnswer } from './test-support/test-api';
 
@@ -14,8 +15,12 @@ const EXPIRED = { type: 'ERROR', object: { code: 410 } };
 const from = ({ json }: TestAnswer): string =>
   `watch=1&resourceVersion=${json.metadata.resourceVersion}`;
 
-async function startAnother(t: Test, { kv, clock }: TestApi, logger = nullLogger) {
-  const other = new TestApi({ name: 'other', logger }, clock, kv);
+async function startAnother(
+  t: Test,
+  { kv, clock }: TestApi,
+  options: Partial<ApiServerOptions> = {},
+) {
+  const other = new TestApi({ name: 'other', ...options }, clock, kv);
   t.teardown(() => other.close());
   await other.server.start();
   return other;
@@ -59,7 +64,7 @@ t.test('a corrupt value that was repaired is 410, without the advice to delete i
   await api.kv.commit([{ key, value: keyValue?.value }]);
   const warnings: string[] = [];
   const logger: Logger = { ...nullLogger, warn: (text) => warnings.push(text), with: () => logger };
-  const { next } = await (await startAnother(t, api, logger)).watch(`${CM}?${from(created)}`);
+  const { next } = await (await startAnother(t, api, { logger })).watch(`${CM}?${from(created)}`);
   t.match(await next(), EXPIRED);
   t.same(warnings, []);
 });
@@ -85,7 +90,16 @@ t.test('a new default of a selectable field makes clients relist', async (t) => 
   const { spec } = widgetDefinition(versionsWith('red'));
   await api.patch(`${CRDS}/widgets.example.com`, 'merge', { spec });
   await api.until(async () => (await api.get(red)).text.includes('"name":"a"'));
-  const { next } = await api.watch(`${red}&${from(listed)}`);
+  const relisted = await api.get(red);
   await api.post(WIDGETS, { ...widget, metadata: { name: 'b' } });
-  t.match(await next(), EXPIRED);
+  const first = async (server: TestApi, url: string) => (await server.watch(url)).next();
+  const added = { type: 'ADDED', object: { metadata: { name: 'b' } } };
+  t.match(await first(api, `${red}&${from(listed)}`), EXPIRED);
+  for (const withoutCache of [false, true]) {
+    const other = await startAnother(t, api, { withoutCache });
+    const byName = `${WIDGETS}?fieldSelector=metadata.name%3Db`;
+    t.match(await first(other, `${byName}&${from(listed)}`), added, 'no default changes a name');
+    t.match(await first(other, `${red}&${from(listed)}`), EXPIRED, 'on a later server too');
+    t.match(await first(other, `${red}&${from(relisted)}`), added);
+  }
 });

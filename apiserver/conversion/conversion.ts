@@ -23,6 +23,8 @@ export interface StorageConversion {
   readonly toStorage?:
     ((object: KubernetesObject, signal?: AbortSignal) => Promise<KubernetesObject>) | undefined;
   readonly webhook?: WebhookConversion | undefined;
+  /** Before this resourceVersion, selectable fields may have had other defaults. */
+  readonly defaultsSince?: string;
 }
 
 /** Conversion by a webhook, which may change labels and move selectable fields. */

@@ -2,10 +2,12 @@
 import { AT_ONCE } from '../../base/async/scheduler';
 import { andThen, type Eventual } from '../../base/async/eventual';
 import { assert } from '../../base/assert';
+import { expired } from '../machinery/status';
 import {
   changeKind,
   everything,
   objectAtRevision,
+  revisionOf,
   type SelectionPredicate,
   type Storage,
   type StorageWatchEvent,
@@ -31,6 +33,10 @@ export interface ConvertedWatch {
 /** Watches, converts and selects. A failed conversion ends the watch with that error. */
 export async function convertedWatch(storage: Storage, watch: ConvertedWatch): Promise<Events> {
   const { request, reader } = watch;
+  const failure = outdatedSelection(request, reader().conversion.defaultsSince);
+  if (failure !== undefined) {
+    return { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(failure) }) };
+  }
   if (reader().conversion.webhook === undefined) {
     return convertedLocally(await storage.watch(request), reader);
   }
@@ -39,6 +45,14 @@ export async function convertedWatch(storage: Storage, watch: ConvertedWatch): P
   }
   const all = await storage.watch({ ...request, predicate: everything });
   return convertedInBatches(all, watch, request.predicate);
+}
+
+/** A new default changes what a field selects without any event, so the client must relist. */
+function outdatedSelection({ start, predicate }: WatchRequest, since = '0'): Error | undefined {
+  if (start.kind !== 'from' || predicate.fields.every(({ field }) => field.startsWith('metadata.')))
+    return undefined;
+  if (revisionOf(start.resourceVersion) >= revisionOf(since)) return undefined;
+  return expired(`too old resource version: ${start.resourceVersion} (${since})`);
 }
 
 /** Not a generator, which would cost each event of each watcher several more turns. */

@@ -40,6 +40,8 @@ export interface CustomResourceParts {
 /** A resource's storage, and the settings that it was opened with. */
 interface OpenStorage {
   readonly key: JsonObject;
+  /** The resourceVersion of the first CRD that this server saw with these settings. */
+  readonly since: string;
   readonly storage: Storage;
   readonly close: () => Promise<void>;
 }
@@ -94,11 +96,12 @@ export class CustomResource {
       return;
     }
     const versions = new CustomVersions(definition, all, this.#parts);
-    const shared = this.#storageFor(first, served, versions).storage;
+    const { resourceVersion = '0' } = object.metadata;
+    const { storage: shared, since } = this.#storageFor(first, served, versions, resourceVersion);
     const before = this.#versions;
     const opened = served.map((resource) => {
       const shape = shapeOf(object, resource);
-      const conversion = versions.storageConversion(resource);
+      const conversion = { ...versions.storageConversion(resource), defaultsSince: since };
       const known = before.get(resource.version);
       // Watchers must come back to learn of objects that the lost version leaves unreadable.
       if (known === undefined || hasLostVersion || !sameJson(known.shape, shape)) {
@@ -135,6 +138,7 @@ export class CustomResource {
     resource: ResourceDefinition,
     served: readonly ResourceDefinition[],
     versions: CustomVersions,
+    since: string,
   ): OpenStorage {
     const fields = served.flatMap(({ custom }) => custom?.selectableFields ?? []);
     // The cache computed these fields when it was filled, with the defaults of that time.
@@ -149,7 +153,7 @@ export class CustomResource {
     void this.#open?.close();
     this.#versions = new Map();
     const storage = this.#parts.open(resource, served, (object) => versions.defaulted(object));
-    this.#open = { key, storage, close: this.#run(storage) };
+    this.#open = { key, since, storage, close: this.#run(storage) };
     return this.#open;
   }
 
