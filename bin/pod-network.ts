@@ -3,6 +3,7 @@ import type { SendHandle } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { connect, createServer, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
+import { ignoreStraySignals } from '../base/node/stray-signals';
 import type { SocketReply, SocketRequest } from '../testing/images/network/socket-maker';
 
 function reply(message: SocketReply, handle?: SendHandle, onSent?: () => void): void {
@@ -25,6 +26,7 @@ function relay(outer: Socket): void {
   });
 }
 
+ignoreStraySignals();
 process.on('message', ({ id, kind, host, port }: SocketRequest) => {
   const fail = ({ code = 'EINVAL' }: NodeJS.ErrnoException): void => reply({ id, code });
   if (kind === 'connect') {

@@ -1,11 +1,14 @@
 /** Runs what the command line says; a failure is one sentence. */
 import { CommandError } from '../base/failure';
 import { systemCode } from '../base/node';
+import { ignoreStraySignals } from '../base/node/stray-signals';
 import { reportFailure } from './output/failure';
 import { buildProgram } from './program';
 
 /** These print before they know their exit code, so an early end would report a success. */
 const OUTLIVE_READER = ['verify', 'cluster-test', 'up'];
+
+ignoreStraySignals();
 
 process.stdout.on('error', (error: Error) => {
   if (systemCode(error) !== 'EPIPE') {
