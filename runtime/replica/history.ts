@@ -4,9 +4,10 @@ import { CommandError } from '../../base/failure';
 import type { ReplicaConfig } from '../../store/replica';
 import type { RetentionOptions } from '../options';
 
-type History = Pick<ReplicaConfig, 'historyKeptMs' | 'historyKeptRevisions'>;
+type History = Pick<ReplicaConfig, 'historyKeptMs' | 'historyKeptRevisions' | 'compactEveryMs'>;
 
 const HOUR_MS = 3_600_000;
+const REVISION_MODE_EVERY_MS = 300_000;
 /** The compactor wakes ten times per period. */
 const KEPT_MS_MIN = 1_000;
 
@@ -30,12 +31,15 @@ export function historyOf(options: RetentionOptions): History {
   const count = /^\d{1,15}$/.test(retention) ? Number(retention) : undefined;
   if (count === 0) return { historyKeptMs: 0 };
   if (mode === 'revision') {
-    if (count !== undefined) return { historyKeptRevisions: count };
+    if (count !== undefined)
+      return { historyKeptRevisions: count, compactEveryMs: REVISION_MODE_EVERY_MS };
     throw invalid('a number of revisions in the mode revision', retention);
   }
   const ms = count === undefined ? Number(parseDurationNanos(retention)) / 1e6 : count * HOUR_MS;
   if (!(ms >= 0)) throw invalid('a number of hours or a time such as 30m', retention);
-  return { historyKeptMs: ms === 0 ? 0 : Math.max(ms, KEPT_MS_MIN) };
+  if (ms === 0) return { historyKeptMs: 0 };
+  const historyKeptMs = Math.max(ms, KEPT_MS_MIN);
+  return { historyKeptMs, compactEveryMs: Math.min(historyKeptMs, HOUR_MS) };
 }
 
 function invalid(expected: string, retention: string): CommandError {

@@ -48,6 +48,7 @@ export interface AssemblyOptions {
   readonly historyKeptRevisionsMin?: number | undefined;
   /** In place of `historyKeptMs`. */
   readonly historyKeptRevisions?: number | undefined;
+  readonly compactEveryMs?: number | undefined;
   /** Interval between progress notifications to idle watches. Default 10 min. */
   readonly watchProgressMs?: number;
   /** Interval between checkpoints of long leases (S41). Default 5 min. */
@@ -277,6 +278,7 @@ function compactorOf(options: AssemblyOptions, store: ReplicatedStore): AutoComp
     clock,
     keptMs: historyKeptMs,
     keptRevisions: historyKeptRevisions,
+    everyMs: options.compactEveryMs,
     keptRevisionsMin: options.historyKeptRevisionsMin,
     logger,
     isLeader: () => proposer.leadership().isLeader,

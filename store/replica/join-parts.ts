@@ -271,6 +271,7 @@ function storeSettingsOf(
   return {
     historyKeptMs,
     historyKeptRevisions,
+    compactEveryMs: config.compactEveryMs,
     sessionsMax,
     limits: config.limits,
     ...(watchProgressMs !== undefined && { watchProgressMs }),

@@ -56,6 +56,8 @@ export interface ReplicaConfig {
   readonly historyKeptMs?: number;
   /** Instead of `historyKeptMs`: the number of revisions to keep before the current one. */
   readonly historyKeptRevisions?: number;
+  /** The time between compactions, if history is to outlast its retention as in etcd. */
+  readonly compactEveryMs?: number;
   /** Above this state size, a member makes the cluster reject growth. Default 2 GiB. */
   readonly quotaBytes?: number;
   /** What this member accepts from its clients. Default: etcd's limits. */

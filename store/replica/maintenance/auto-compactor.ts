@@ -17,6 +17,8 @@ export interface AutoCompactorOptions {
   readonly keptRevisions?: number | undefined;
   /** With `keptMs`: this many revisions stay whatever their age. */
   readonly keptRevisionsMin?: number | undefined;
+  /** The time between compactions. Default: a tenth of `keptMs`, or 10 s with `keptRevisions`. */
+  readonly everyMs?: number | undefined;
   readonly logger: Logger;
   readonly isLeader: () => boolean;
   readonly revision: () => Revision;
@@ -26,9 +28,9 @@ export interface AutoCompactorOptions {
   readonly fail: (error: unknown) => void;
 }
 
-/** Notes per kept period: history is kept for between 1 and 1.1 periods. */
+/** Notes per `everyMs`, or else per kept period, which history outlasts by about a tenth. */
 const NOTES_PER_PERIOD = 10;
-/** How often revisions are counted. */
+/** How often revisions are counted by default. */
 const COUNT_EVERY_MS = 10_000;
 
 /** Proposes compactions. */
@@ -37,9 +39,12 @@ export class AutoCompactor {
   #notes: { readonly atMs: number; readonly revision: Revision }[] = [];
   #cancel: Cancel | undefined;
   #isProposing = false;
+  #dueMs = 0;
 
   constructor(options: AutoCompactorOptions) {
     this.#options = options;
+    // As in etcd, the first compaction then comes one period after the start.
+    if (options.everyMs !== undefined) this.#look();
     this.#schedule();
   }
 
@@ -48,9 +53,12 @@ export class AutoCompactor {
   }
 
   #schedule(): void {
-    const { clock, keptMs, keptRevisions } = this.#options;
+    const { clock, keptMs, keptRevisions, everyMs } = this.#options;
     const isCounting = keptRevisions !== undefined;
-    this.#cancel = clock.after(isCounting ? COUNT_EVERY_MS : keptMs / NOTES_PER_PERIOD, () => {
+    const waitMs = isCounting
+      ? (everyMs ?? COUNT_EVERY_MS)
+      : (everyMs ?? keptMs) / NOTES_PER_PERIOD;
+    this.#cancel = clock.after(waitMs, () => {
       if (isCounting) this.#count(keptRevisions);
       else this.#look();
       this.#schedule();
@@ -74,8 +82,8 @@ export class AutoCompactor {
     const { keptRevisionsMin = 0 } = this.#options;
     const newest = revision() - keptRevisionsMin;
     const target = Math.min(last.revision, newest) as Revision;
-    if (target <= compactRevision() || !isLeader()) {
-      // Keep the sample, so that this member can compact there once it becomes the leader.
+    if (target <= compactRevision() || !isLeader() || nowMs < this.#dueMs) {
+      // Keep the sample, to compact there once this member is the leader and that is due.
       if (target > compactRevision()) this.#notes.unshift(last);
       return;
     }
@@ -85,9 +93,11 @@ export class AutoCompactor {
   async #propose(target: Revision): Promise<void> {
     if (this.#isProposing) return;
     this.#isProposing = true;
-    const { logger } = this.#options;
+    const { logger, clock, everyMs = 0 } = this.#options;
+    const startMs = clock.monotonicMs();
     try {
       await this.#options.compact(target);
+      this.#dueMs = startMs + everyMs;
       logger.debug('compacted', { revision: target });
     } catch (error) {
       if (!isStoreError(error)) this.#options.fail(error);
