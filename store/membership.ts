@@ -30,7 +30,8 @@ export interface MemberInfo {
 
 /** The `host:port` at which a member serves clients; empty if that is not known. */
 export function clientAddressOf({ address, clientUrls }: MemberInfo): string {
-  return clientUrls === undefined ? address : (clientUrls[0] ?? '').replace(/^https?:\/\//, '');
+  if (clientUrls === undefined) return address;
+  return (clientUrls.find((url) => !url.startsWith('unix')) ?? '').replace(/^https?:\/\//, '');
 }
 
 /** The cluster as one member knows it. */

@@ -47,7 +47,7 @@ export function listenError(address: string, error: unknown): KeelsonError {
   const why =
     code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND'
       ? 'address not available on this host'
-      : code === 'EACCES'
+      : code === 'EACCES' && parseAddress(address) !== undefined
         ? 'permission denied (ports below 1024 often need privileges)'
         : message;
   return nodeError('NETWORK_ADDRESS_UNUSABLE', `Cannot listen on ${address}: ${why}`, {

@@ -3,12 +3,14 @@
  * too, and an optional one for health and metrics. The Kubernetes API has a server of its own
  * (`apiserver/http/server/server.ts`).
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../socket-options';
 import { formatAddress, listenError, parseAddress } from './address';
 import type { ConnectionLimit } from './connection-limit';
 import { nodeError } from './errors';
 import { createTlsServer, replaceServerTls, type ServerTls } from './https-server';
+import { freeSocketPath, socketPathOf } from './unix-socket';
 
 /** A server that is listening. */
 export interface HttpListener {
@@ -28,11 +30,31 @@ export interface HttpAnswer {
 
 /** Timeout for a client's first bytes. Busy machines take seconds for a handshake. */
 const HANDSHAKE_MS = 15_000;
+
+/** Node treats any `Upgrade` as one. Java's client offers `h2c` by default, which Go ignores. */
+class WebSocketRequest extends IncomingMessage {
+  get upgrade(): boolean {
+    const { connection = '', upgrade = '' } = this.headers;
+    return upgrade.toLowerCase() === 'websocket' && /\bupgrade\b/i.test(connection);
+  }
+
+  set upgrade(_isOffered: boolean) {
+    // Node assigns its own decision here.
+  }
+}
+
 /**
- * TCP keepalive. Without it, a client whose machine lost power would keep its watches forever:
- * WebSockets have their own pings, but other connections do not.
+ * As in etcd, an idle connection stays open, and so does a request body, which for a JSON watch or
+ * lease renewal is a stream. Node would end the first after 5 s, and the second after 5 minutes.
  */
-const SIGNS_OF_LIFE = { keepAlive: true, keepAliveInitialDelay: 30_000 } as const;
+const HTTP1_OPTIONS = {
+  ...TCP_KEEPALIVE,
+  IncomingMessage: WebSocketRequest,
+  keepAliveTimeout: 0,
+  requestTimeout: 0,
+  headersTimeout: 300_000,
+  maxHeaderSize: 1024 * 1024,
+} as const;
 
 const NOT_FOUND: HttpAnswer = {
   status: 404,
@@ -67,13 +89,13 @@ export function createUpgradeServer(
   const answer = (request: IncomingMessage, response: ServerResponse): void =>
     (web ?? UPGRADE_REQUIRED).onRequest(request, response);
   if (tls === undefined) {
-    const server = createServer(SIGNS_OF_LIFE, answer);
+    const server = createServer(HTTP1_OPTIONS, answer);
     if (web !== undefined) separateHttp2(server, 'connection', web);
     return server;
   }
   const ALPNProtocols = web === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
   return createTlsServer(tls, answer, {
-    ...SIGNS_OF_LIFE,
+    ...HTTP1_OPTIONS,
     handshakeTimeout: HANDSHAKE_MS,
     ALPNProtocols,
     route: (server) => web && separateHttp2(server, 'secureConnection', web),
@@ -173,25 +195,31 @@ export function closerOf(server: Server): () => Promise<void> {
     });
 }
 
-/** Listens on `host:port`; resolves with the address really bound. */
-export function listenOn(
+/** Listens on `host:port` or `unix://PATH`; resolves with the address really bound. */
+export async function listenOn(
   server: Server,
   address: string,
   limit?: ConnectionLimit,
 ): Promise<string> {
-  const wanted = parseAddress(address);
+  const path = socketPathOf(address);
+  const wanted = path === undefined ? parseAddress(address) : { path };
   if (wanted === undefined) {
     const message = `Invalid listen address ${JSON.stringify(address)}: expected host:port`;
-    return Promise.reject(nodeError('NETWORK_ADDRESS_UNUSABLE', message));
+    throw nodeError('NETWORK_ADDRESS_UNUSABLE', message);
+  }
+  if (path !== undefined) {
+    await freeSocketPath(path).catch((error: unknown) =>
+      Promise.reject(listenError(address, error)),
+    );
   }
   return new Promise((resolve, reject) => {
     server.once('error', (error) => reject(listenError(address, error)));
-    server.listen(wanted.port, wanted.host, () => {
+    server.listen({ ...wanted, backlog: LISTEN_BACKLOG }, () => {
       server.removeAllListeners('error');
       server.on('error', () => undefined);
       limit?.guard(server);
-      const bound = server.address() as AddressInfo;
-      resolve(formatAddress({ host: wanted.host, port: bound.port }));
+      const { port } = server.address() as AddressInfo;
+      resolve('host' in wanted ? formatAddress({ host: wanted.host, port }) : address);
     });
   });
 }
@@ -218,8 +246,8 @@ export async function startHttpListener(
   };
   const server =
     tls === undefined
-      ? createServer(serve)
-      : createTlsServer(tls, serve, { handshakeTimeout: HANDSHAKE_MS });
+      ? createServer(HTTP1_OPTIONS, serve)
+      : createTlsServer(tls, serve, { ...HTTP1_OPTIONS, handshakeTimeout: HANDSHAKE_MS });
   const close = closerOf(server);
   return {
     address: await listenOn(server, address, limit),

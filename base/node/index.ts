@@ -39,5 +39,6 @@ export { createSigningKey, publicKeyOf } from './signing-key';
 export { droppedLine, LOG_LEVELS, StderrLogger } from './stderr-logger';
 export type { ServerTls, TlsIdentity, TlsRules } from './https-server';
 export { type Traffic } from './traffic';
+export { socketPathOf } from './unix-socket';
 export { acceptWebSocket } from './ws-messages';
 export { WsNetwork, type WsNetworkOptions } from './ws-network';

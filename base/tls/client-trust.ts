@@ -28,7 +28,9 @@ export class ClientTrust {
       if (!socket.authorized) return;
       this.#verified.add(socket);
       socket.once('close', () => this.#verified.delete(socket));
-      if (this.#predating.delete(keyOf(socket))) this.#verify(socket);
+      // Connections to a Unix socket have no address that would tell them apart.
+      const mayPredate = socket.remoteAddress === undefined && this.#anchors.length > 0;
+      if (this.#predating.delete(keyOf(socket)) || mayPredate) this.#verify(socket);
     });
   }
 

@@ -5,6 +5,7 @@
  * one goes to another.
  */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../../base/socket-options';
 import {
   formatAddress,
   listenError,
@@ -36,13 +37,18 @@ const CONNECT_TIMEOUT_MS = 1_000;
 /** Starts handing out connections, to each API server in turn. */
 export function openFrontPort(options: FrontPortOptions): Promise<FrontPort> {
   const balancer = new Balancer(options);
-  const server = createServer({ pauseOnConnect: true, allowHalfOpen: true, noDelay: true });
+  const server = createServer({
+    pauseOnConnect: true,
+    allowHalfOpen: true,
+    noDelay: true,
+    ...TCP_KEEPALIVE,
+  });
   server.maxConnections = CONNECTIONS_MAX;
   server.on('connection', (client) => balancer.accept(client));
   return new Promise((resolve, reject) => {
     const wanted = formatAddress(options.listen);
     server.once('error', (error) => reject(listenError(wanted, error)));
-    server.listen(options.listen.port, options.listen.host, () => {
+    server.listen(options.listen.port, options.listen.host, LISTEN_BACKLOG, () => {
       server.removeAllListeners('error');
       // Accepting may fail for want of descriptors: that connection is lost, the port is not.
       server.on('error', () => undefined);

@@ -1,11 +1,11 @@
 /** The URLs at which a member listens, or which it advertises. */
 import { CommandError } from '../../base/failure';
-import { parseAddress } from '../../base/node';
+import { parseAddress, socketPathOf } from '../../base/node';
 
 /** As in etcd, it has a port and no path. */
 export interface PortUrl {
   readonly scheme: 'http' | 'https';
-  /** `host:port`. */
+  /** `host:port`, or `unix://PATH` for a Unix socket. */
   readonly address: string;
 }
 
@@ -20,7 +20,19 @@ export function parseUrl(url: string, source: string): PortUrl {
   return { scheme: scheme.toLowerCase() === 'https' ? 'https' : 'http', address };
 }
 
-/** The inverse of {@link parseUrl}. */
+/** Also accepts a Unix socket, as `unix://PATH`, or with TLS as `unixs://PATH`. */
+export function parseClientUrl(url: string, source: string): PortUrl {
+  const [, tls, path] = /^unix(s?):(?:\/\/|(?=\/))([^?#]*)$/i.exec(url.trim()) ?? [];
+  if (path === undefined) return parseUrl(url, source);
+  if (path === '') throw new CommandError(`${source} needs the path of a socket, got "${url}".`);
+  // Node would take a bare number for a port.
+  const file = Number.isNaN(Number(path)) ? path : `./${path}`;
+  return { scheme: tls === '' ? 'http' : 'https', address: `unix://${file}` };
+}
+
+/** The inverse of {@link parseUrl} and {@link parseClientUrl}. */
 export function formatUrl({ scheme, address }: PortUrl): string {
-  return `${scheme}://${address}`;
+  const path = socketPathOf(address);
+  if (path === undefined) return `${scheme}://${address}`;
+  return `${scheme === 'https' ? 'unixs' : 'unix'}://${path}`;
 }

@@ -17,7 +17,7 @@ import type { ServiceContext } from '../service';
 import { clientPortRule } from './certificate-rule';
 import type { MemberNetwork, StartListener } from './member-network';
 import { checkPeerSource, ReloadedTls } from './port-tls';
-import { formatUrl, parseUrl, type PortUrl } from './port-url';
+import { formatUrl, parseClientUrl, parseUrl, type PortUrl } from './port-url';
 import type { PortTls, ReplicaPorts } from './ports';
 import { rejectionLog } from './rejection-log';
 
@@ -53,8 +53,9 @@ export class SeparatePorts implements MemberNetwork {
 
   constructor({ peer, client, metricsUrls = [] }: ReplicaPorts, parts: Parts) {
     this.holderOf = clientPortRule(parts.clusterId ?? '', client.tls);
-    const parse = (url: string): PortUrl => parseUrl(url, 'A member');
-    const [peers, clients] = [peer.listenUrls.map(parse), client.listenUrls.map(parse)];
+    const parse = (url: string): PortUrl => parseClientUrl(url, 'A member');
+    const peers = peer.listenUrls.map((url) => parseUrl(url, 'A member'));
+    const clients = client.listenUrls.map(parse);
     this.#demandsPeerCertificate = peer.tls?.ca !== undefined || peer.tls?.clientCertAuth === true;
     this.#metrics = metricsUrls.map(parse);
     this.#advertised = (client.advertiseUrls ?? []).map(parse).map(formatUrl);

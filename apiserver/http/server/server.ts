@@ -4,6 +4,7 @@
  * disconnect aborts its request. Shutdown lets responses finish and asks clients to reconnect
  * (GOAWAY, `Connection: close`, K41).
  */
+import { constants } from 'node:crypto';
 import { ServerResponse, type IncomingMessage } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
@@ -12,6 +13,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
 import { HEADER_BYTES_MAX } from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
+import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../../../base/socket-options';
 import { ClientTrust, trustAnchors } from '../../../base/tls';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
@@ -51,6 +53,12 @@ export interface ListenOptions {
   readonly port: number;
 }
 
+/** As in Go. A client is identified once, and TLS 1.2 could bring another certificate later. */
+const TLS_OPTIONS = {
+  minVersion: 'TLSv1.2',
+  secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+} as const;
+
 /** A listening API server. */
 export class ApiHttpServer {
   readonly #options: ApiHttpServerOptions;
@@ -84,7 +92,8 @@ export class ApiHttpServer {
         // Checked per request: without a certificate a token may apply, and a bad one gets 401
         // (K67).
         rejectUnauthorized: false,
-        minVersion: 'TLSv1.2',
+        ...TLS_OPTIONS,
+        ...TCP_KEEPALIVE,
         handshakeTimeout: options.limits.requestHeadersMsMax,
       },
       (request, response) => void this.#serve(request, response),
@@ -104,7 +113,7 @@ export class ApiHttpServer {
   listen({ host, port }: ListenOptions): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', reject);
-      this.#server.listen(port, host, () => {
+      this.#server.listen(port, host, LISTEN_BACKLOG, () => {
         this.#server.off('error', reject);
         this.#options.connections?.guard(this.#server);
         resolve((this.#server.address() as AddressInfo).port);
@@ -116,7 +125,7 @@ export class ApiHttpServer {
   renew(certificates: Pick<ApiHttpServerOptions, 'certificate' | 'key' | 'clientCa'>): void {
     const { certificate: cert, key, clientCa } = certificates;
     const ca = trustAnchors(clientCa, this.#options.clock.wallMs());
-    this.#server.setSecureContext({ cert, key, ca, minVersion: 'TLSv1.2' });
+    this.#server.setSecureContext({ cert, key, ca, ...TLS_OPTIONS });
     this.#clientTrust.replaceAuthority(clientCa);
   }
 
@@ -148,6 +157,8 @@ export class ApiHttpServer {
       headersTimeout: requestHeadersMsMax,
       requestTimeout: requestTimeoutMs,
       keepAliveTimeout: idleConnectionMsMax,
+      // Node would silently drop all after the first 1,000, such as impersonated groups.
+      maxHeadersCount: 0,
       connectionsCheckingInterval: requestHeadersMsMax / 4,
     });
   }

@@ -1,7 +1,6 @@
 /** Translates etcd's URL and TLS settings into the ports of a member. */
 import { CommandError } from '../../../base/failure';
-import { parseUrls } from '../../../runtime/etcd/member/identity';
-import { formatUrl } from '../../../runtime/replica/port-url';
+import { formatUrl, parseClientUrl, parseUrl } from '../../../runtime/replica/port-url';
 import type { ReplicaPorts } from '../../../runtime/replica/ports';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { tlsOf } from './tls-options';
@@ -38,10 +37,10 @@ export function portsOf(flags: GoFlags): ReplicaPorts {
 /** Go binds `localhost` to IPv4, whereas Node.js may choose `::1`. */
 function listenUrlsOf(flags: GoFlags, ...names: string[]): readonly string[] {
   const urls = names.flatMap((name) => urlsOf(flags, name));
-  return [...new Set(urls.map((url) => url.replace('//localhost:', '//127.0.0.1:')))];
+  return [...new Set(urls.map((url) => url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')))];
 }
 
 function urlsOf(flags: GoFlags, name: string): readonly string[] {
-  const text = flags.text(name);
-  return text === undefined ? [] : parseUrls(name, text).map(formatUrl);
+  const parse = name.includes('peer') ? parseUrl : parseClientUrl;
+  return (flags.text(name)?.split(',') ?? []).map((url) => formatUrl(parse(url, `--${name}`)));
 }

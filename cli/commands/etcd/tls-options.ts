@@ -38,7 +38,7 @@ type Side = (typeof SIDES)[number];
 
 /** Undefined without an `https` URL. Throws a `CommandError` that names the setting. */
 export function tlsOf(flags: GoFlags, side: Side, urls: readonly string[]): PortTls | undefined {
-  const secure = urls.find((url) => url.startsWith('https:'));
+  const secure = urls.find((url) => /^(https|unixs):/.test(url));
   if (secure === undefined) return undefined;
   const names = TLS_FLAGS[side];
   const [cert, key] = [flags.text(names.cert), flags.text(names.key)];
@@ -69,7 +69,7 @@ export function tlsWarnings(flags: GoFlags, ports: ReplicaPorts): readonly strin
     const { clientCertAuth, ca } = TLS_FLAGS[side];
     const demand = [clientCertAuth, ca].find((name) => isSet(flags, name));
     if (demand === undefined) return [];
-    const open = ports[side].listenUrls.filter((url) => url.startsWith('http:'));
+    const open = ports[side].listenUrls.filter((url) => /^(http|unix):/.test(url));
     return open.map((url) => `${url} has no TLS, so --${demand} does not protect it`);
   });
 }

@@ -30,7 +30,8 @@ export async function prepareCertificates(
 async function maybeSelfSign(ports: ClientPorts, nowMs: number): Promise<void> {
   const { tls, listenUrls, advertiseUrls = [] } = ports;
   if (tls?.selfSignedDays === undefined || [tls.cert, tls.key].every(existsSync)) return;
-  const urls = [...listenUrls, ...advertiseUrls];
+  // Clients verify a Unix socket by its file name.
+  const urls = [...listenUrls, ...advertiseUrls].map((url) => url.replace(/^unix.*\//, ''));
   const hosts = [...new Set(urls.map((url) => url.replace(/^.*\/\/\[?|]?:\d+$/g, '')))];
   if (hosts.includes('127.0.0.1') && !hosts.includes('localhost')) hosts.push('localhost');
   const spec = {
