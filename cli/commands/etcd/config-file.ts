@@ -1,8 +1,10 @@
 /** Reads etcd's `--config-file`: YAML whose keys are the flags' names, except for TLS. */
+import { existsSync } from 'node:fs';
 import { parseDocument } from 'yaml';
 import { parseYaml } from '../../../apiserver/machinery/yaml';
 import { utf8 } from '../../../base/encoding/bytes';
 import { loadConfigFile } from '../../../runtime/apiserver/config-file';
+import { etcdPaths } from '../../../runtime/etcd/member/identity';
 import { typeOfFlag } from '../../flags/go/flag-table';
 import { GoFlags } from '../../flags/go/go-flags';
 import { commaList } from '../../flags/parsers';
@@ -60,10 +62,11 @@ export function readConfigFile(file: string): ConfigFile {
     const flags = new GoFlags(MEMBER_FLAGS, []);
     const unknownKeys: string[] = [];
     const warnings: string[] = [];
-    for (const [key, value] of new Map(settingsOf(parsed.value))) {
+    const settings = new Map(settingsOf(parsed.value));
+    warnings.push(...keepAsWritten(text, settings));
+    for (const [key, value] of settings) {
       const name = flagOf(key);
       if (RESTRICTING_GO_FIELD.test(key)) throw new Error(`${key} is not supported.`);
-      if (IDENTIFYING.includes(key)) warnings.push(...misreadNumber(text, key, value));
       // In a file, zero selects the default.
       if (key === 'self-signed-cert-validity' && value === 0) continue;
       if (name === undefined) unknownKeys.push(key);
@@ -109,12 +112,29 @@ function flagOf(key: string): string | undefined {
   return isFlag ? key : (FLAG_OF_TLS_KEY.get(key) ?? FLAG_OF_GO_FIELD.get(key));
 }
 
-/** YAML reads `007` as 7 and `1.10` as 1.1. etcd rejects any number in place of a text. */
-function misreadNumber(text: string, key: string, value: unknown): readonly string[] {
-  if (typeof value !== 'number' && typeof value !== 'bigint') return [];
-  const written = parseDocument(text, { schema: 'failsafe' }).get(key);
-  if (typeof written !== 'string' || written === String(value)) return [];
-  return [`${key}: ${written} is a number in YAML, and is read as "${value}"`];
+/**
+ * YAML reads `007` as 7 and `1.10` as 1.1. Releases up to 0.5.0 took that number, so a member whose
+ * directory is named after it stays there, with a warning.
+ */
+function keepAsWritten(text: string, settings: Map<string, unknown>): readonly string[] {
+  const numbers = IDENTIFYING.filter((key) => /number|bigint/.test(typeof settings.get(key)));
+  if (numbers.length === 0) return [];
+  const pathsNow = (): ReturnType<typeof etcdPaths> => {
+    const [name, dataDir] = ['name', 'data-dir'].map((key) =>
+      settings.has(key) ? textOf(key, key, settings.get(key)) : undefined,
+    );
+    return etcdPaths({ name, dataDir });
+  };
+  const before = pathsNow();
+  const written = new Map(
+    settingsOf(parseDocument(text, { schema: 'failsafe', merge: true }).toJS()),
+  );
+  for (const key of numbers) settings.set(key, written.get(key) ?? settings.get(key));
+  if (!existsSync(before.directory) || existsSync(pathsNow().directory)) return [];
+  settings.set('data-dir', before.dataDir);
+  return [
+    `the data is in ${before.dataDir}, where an earlier release put it: set data-dir to that`,
+  ];
 }
 
 /** Only a common name can contain a comma. */

@@ -91,7 +91,9 @@ export class GoFlags {
       const value = this.text(name);
       return value !== undefined && this.#table.equivalents[name]?.includes(value) !== true;
     });
-    return names.map((name) => `--${name}`);
+    // Without its value, a rejected `--name=false` would read as the opposite.
+    const isOff = (name: string): boolean => kind === 'rejected' && this.text(name) === 'false';
+    return names.map((name) => (isOff(name) ? `--${name}=false` : `--${name}`));
   }
 }
 

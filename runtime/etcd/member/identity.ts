@@ -112,8 +112,8 @@ function checkOwnEntry(
 ): void {
   const own = cluster.get(name);
   if (own === undefined) {
-    const names = [...cluster.keys()].join(', ');
-    throw new CommandError(`--name is ${name}, but --initial-cluster lists only: ${names}.`);
+    const names = [...cluster.keys()].map((each) => `"${each}"`).join(', ');
+    throw new CommandError(`--name is "${name}", but --initial-cluster lists only: ${names}.`);
   }
   if (own.length === advertised.length && own.every((a) => advertised.some((b) => mayMatch(a, b))))
     return;

@@ -35,7 +35,7 @@ t.test('all members derive the same ids from --initial-cluster and its token', (
 
 t.test('bootstrap flags that contradict each other are errors', (t) => {
   const cases: readonly (readonly [BootstrapFlags, RegExp])[] = [
-    [{ name: 'c' }, /--name is c, but --initial-cluster lists only: a, b/],
+    [{ name: 'c' }, /--name is "c", but --initial-cluster lists only: "a", "b"/],
     [{ initialAdvertisePeerUrls: B }, /They must match/],
     [{ initialAdvertisePeerUrls: 'http://10.0.0.1:2380' }, /They must match/],
     [{ initialCluster: `a=${A},b=${A}` }, /10.0.0.1:2380 twice/],
@@ -54,9 +54,9 @@ t.test('history is kept by time, by revisions or forever, as etcd reads the sett
   t.strictSame(of('0'), { historyKeptMs: 0 });
   t.strictSame(of('0s'), { historyKeptMs: 0 });
   t.strictSame(of('0', 'revision'), { historyKeptMs: 0 });
-  t.strictSame(of('2'), { historyKeptMs: 7_200_000 });
-  t.strictSame(of('1m30s', 'periodic'), { historyKeptMs: 90_000 });
-  t.strictSame(of('1000', 'revision'), { historyKeptRevisions: 1000 });
+  t.strictSame(of('2'), { historyKeptMs: 7_200_000, compactEveryMs: 3_600_000 });
+  t.strictSame(of('1m30s', 'periodic'), { historyKeptMs: 90_000, compactEveryMs: 90_000 });
+  t.strictSame(of('1000', 'revision'), { historyKeptRevisions: 1000, compactEveryMs: 300_000 });
   for (const text of ['-1', '-1h', '1d', '']) t.throws(() => of(text), /number of hours/, text);
   t.throws(() => of('1h', 'revision'), /number of revisions/);
   t.throws(() => historyOf({ autoCompactionMode: 'revision' }), /requires/);
