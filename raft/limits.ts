@@ -14,8 +14,10 @@ export const RAFT_LIMITS = {
   appendsPerReadyMax: 16,
   /** Reads waiting on one member for the leader's response, and on the leader for a round. */
   pendingReadsMax: 65_536,
-  /** Command of one entry; a request of the store with its header is below it. */
-  entryBytesMax: 2 * 1024 * 1024,
+  /** Command of one entry; the largest request of the store with its header is below it. */
+  entryBytesMax: 12 * 1024 * 1024,
+  /** The same for members of releases up to 0.5.0. */
+  oldEntryBytesMax: 2 * 1024 * 1024,
   /** One frame between peers (`maxPayload`). */
   frameBytesMax: 16 * 1024 * 1024,
   /** Messages of one frame. */

@@ -4,7 +4,10 @@ export const STORE_LIMITS = {
   operationsPerTxnMax: 128,
   /** Levels of transactions inside a transaction. The log's codec reads no more. */
   txnDepthMax: 128,
-  /** Operations in all branches together. Bounds each member's work; etcd has no such limit. */
+  /**
+   * Operations in all branches together, or twice a raised `operationsPerTxnMax`. Bounds each
+   * member's work; etcd has no such limit.
+   */
   operationsInAllMax: 1_024,
   /** Keys that a transaction that writes may compare, read, or delete with their values. */
   rangeKeysPerTxnMax: 500_000,
@@ -12,7 +15,7 @@ export const STORE_LIMITS = {
   readBytesPerTxnMax: 256 * 1024 * 1024,
   /** What it may return, and what it may overwrite. Every member holds that in memory. */
   heldBytesPerTxnMax: 64 * 1024 * 1024,
-  /** The total size of one request, including keys and values. */
+  /** By default, the total size of one request, including keys and values. */
   requestBytesMax: 1_572_864,
   keyBytesMax: 64 * 1024,
   /** A list response is truncated at this size, and sets `more`. */
@@ -32,3 +35,9 @@ export interface RequestLimits {
   readonly requestBytesMax: number;
   readonly operationsPerTxnMax: number;
 }
+
+/** The most that a member may set. Every member can apply and store this much. */
+export const HIGHEST_LIMITS: RequestLimits = {
+  requestBytesMax: 10 * 1024 * 1024,
+  operationsPerTxnMax: 10_000,
+};

@@ -30,7 +30,8 @@ export interface WsNetworkLimits {
 
 /** The default limits. */
 export const WS_NETWORK_LIMITS: WsNetworkLimits = {
-  frameBytesMax: 16 * 1024 * 1024,
+  // A watch event of the store has two values of up to 10.5 MiB.
+  frameBytesMax: 24 * 1024 * 1024,
   bufferedBytesMax: 64 * 1024 * 1024,
   connectTimeoutMs: 2_000,
   handshakeTimeoutMs: 10_000,

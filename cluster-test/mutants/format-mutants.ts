@@ -40,9 +40,10 @@ export const FORMAT_MUTANTS: readonly Mutant[] = [
   ]),
   mutant('an exempt entry leaves the state as it is', 'S59', [
     'store/state/apply/stage-batch.ts',
-    'staged.schema = LATEST_SCHEMA_VERSION',
-    'void LATEST_SCHEMA_VERSION',
+    '? DELETION_SCHEMA_VERSION : 0',
+    '? 0 : 0',
   ]),
+  mutant('a large request passes the gate', 'S25', [WRITES, 'isLargeTxn(body.txn)', 'false']),
   mutant('a step of a deletion may add any amount', 'S59', [EXEMPTION, '= 4 * 1024', '= Infinity']),
   mutant('small steps add up without limit', 'S59', [EXEMPTION, '= 16 * 1024', '= Infinity']),
 ];

@@ -14,7 +14,7 @@ import { decodeFencedProposal, encodeFencedProposal } from '../service';
 const KINDS = ['command', 'logId'] as const;
 
 /** The largest encoded value that fits into an entry with its header. */
-export const VALUE_BYTES_MAX: number = RAFT_LIMITS.entryBytesMax - 64;
+export const VALUE_BYTES_MAX: number = RAFT_LIMITS.oldEntryBytesMax - 64;
 
 /** The content of a normal entry. */
 export interface ProposalEntry {

@@ -25,7 +25,14 @@ import {
 import type { Random } from '../../base/ports/random';
 import type { MemberId, Message } from '../core';
 import { RAFT_LIMITS } from '../limits';
-import { decodeBatch, decodeHello, encodeApplication, encodeBatch, encodeHello } from './codec';
+import {
+  decodeBatch,
+  decodeHello,
+  encodeApplication,
+  encodeBatch,
+  messageBytes,
+  encodeHello,
+} from './codec';
 import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';
 import { isBulk, OutboundQueue } from './outbound-queue';
 import type { PeerStatus, TransportReceiver } from './transport';
@@ -59,9 +66,8 @@ const LOG_EVERY_MS = 60_000;
 const PEER_GONE: readonly number[] = [CLOSE_CODES.stopping, CLOSE_CODES.replaced];
 /** Above this much unsent on the link, messages wait in the queue, where they can be dropped. */
 const LINK_BUFFER_BYTES_MAX = 1024 * 1024;
+/** Only a single message makes a larger frame. */
 const FRAME_BYTES_SOFT = 4 * 1024 * 1024;
-/** Bulk messages in one frame: with 2 MiB each at most, they stay below a frame's limit. */
-const BULK_PER_FRAME_MAX = 6;
 
 /** The links and send queue for one other member. */
 export class Peer {
@@ -231,20 +237,19 @@ export class Peer {
   }
 
   #sendFrames(link: Link, messages: readonly Message[]): void {
-    if (messages.length <= BULK_PER_FRAME_MAX) {
-      this.#sendFrame(link, messages);
-      return;
-    }
     let frame: Message[] = [];
-    let bulk = 0;
+    let bytes = 0;
     for (const message of messages) {
-      if (isBulk(message)) bulk += 1;
-      if (bulk > BULK_PER_FRAME_MAX || frame.length >= RAFT_LIMITS.messagesPerFrameMax) {
+      const size = messageBytes(message);
+      const isFull =
+        bytes + size > FRAME_BYTES_SOFT || frame.length >= RAFT_LIMITS.messagesPerFrameMax;
+      if (isFull && frame.length > 0) {
         this.#sendFrame(link, frame);
         frame = [];
-        bulk = isBulk(message) ? 1 : 0;
+        bytes = 0;
       }
       frame.push(message);
+      bytes += size;
     }
     if (frame.length > 0) this.#sendFrame(link, frame);
   }

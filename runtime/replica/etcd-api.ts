@@ -18,7 +18,7 @@ export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
 /** What the face speaks for. */
 export interface EtcdFaceOptions extends DownloadParts {
   readonly replica: Replica;
-  readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId'>;
+  readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId' | 'limits'>;
   readonly login?: LoginOptions | undefined;
   /** Without certificates `http`. */
   readonly scheme: 'http' | 'https';
@@ -90,6 +90,7 @@ export class EtcdFace implements WebHandler {
       isBehindAuthentication: () => replica.isBehindAuthentication,
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,
+      requestBytesMax: config.limits?.requestBytesMax,
       scheme,
       membership: replica.membership,
       snapshotFile: (download) => downloads.file(download),

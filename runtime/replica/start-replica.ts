@@ -148,7 +148,16 @@ async function assemble(
   const scrape = metrics.attach({ replica, traffic, connections, residentBytes });
   const shown = { replica, scrape: backups.extendScrape(scrape) };
   const pages = replicaPages(shown);
-  etcd.begin({ replica, config, scheme, holderOf, login, pages, disk, ...context });
+  etcd.begin({
+    replica,
+    config: { ...config, ...tuning },
+    scheme,
+    holderOf,
+    login,
+    pages,
+    disk,
+    ...context,
+  });
   const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
   return {
     replica,

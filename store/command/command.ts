@@ -42,8 +42,14 @@ export type CommandBody =
       readonly withPrevious: boolean;
     }
   | { readonly kind: 'deleteRange'; readonly range: KeyRange; readonly withPrevious: boolean }
-  /** `isQuotaExempt` passes the `noSpace` alarm, and moves the state to format 3 (S59). */
-  | { readonly kind: 'txn'; readonly txn: Txn; readonly isQuotaExempt?: true }
+  | {
+      readonly kind: 'txn';
+      readonly txn: Txn;
+      /** Passes the `noSpace` alarm, and moves the state to format 3 (S59). */
+      readonly isQuotaExempt?: true;
+      /** Moves the state to format 4. An older member stops at it, instead of diverging (S25). */
+      readonly isLarge?: true;
+    }
   /** Only sets the compact revision. The compactor removes the records later. */
   | { readonly kind: 'compact'; readonly revision: Revision }
   /** The proposer picks a random 63-bit ID, and picks another after `STORE_LEASE_EXISTS`. */

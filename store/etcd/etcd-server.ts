@@ -4,7 +4,6 @@
  */
 import type { Socket } from 'node:net';
 import { hasCode } from '../../base/error';
-import { STORE_LIMITS } from '../limits';
 import { Access } from './access';
 import { authCalls } from './services/auth-calls';
 import { clusterCalls } from './services/cluster-calls';
@@ -18,12 +17,10 @@ import { leaseCalls } from './services/lease-calls';
 import { maintenanceCalls } from './services/maintenance-calls';
 import { refusal, toGrpcError } from './refusals';
 import { withLeaderCheck } from './require-leader';
-import type { ServedMember } from './served-member';
+import { messageBytesMaxOf, type ServedMember } from './served-member';
 import { watchCalls } from './services/watch-calls';
 import { webPages } from './gateway/web-pages';
 
-/** The allowance for a message beyond keys and values, as in etcd. */
-const OVERHEAD_BYTES = 512 * 1024;
 const STOP_GRACE_MS = 1_000;
 
 /** The etcd API server of one member. */
@@ -45,7 +42,7 @@ export class EtcdServer {
       ...healthCalls(),
     ].map((each) => withLeaderCheck(member, each));
     const { clock, meterCall } = member;
-    const messageBytesMax = STORE_LIMITS.requestBytesMax + OVERHEAD_BYTES;
+    const messageBytesMax = messageBytesMaxOf(member);
     this.#gateway = new Gateway({
       clock,
       implementations,

@@ -119,7 +119,14 @@ export function refusal(name: Refusal): GrpcError {
  */
 export function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
-  if (isStoreError(error)) return refusal(refusalOf(error));
+  if (isStoreError(error)) {
+    const known = refusal(refusalOf(error));
+    // etcd would accept this request, so its text alone would leave an operator guessing.
+    const { obstacle } = error.details;
+    return typeof obstacle === 'string'
+      ? new GrpcError(known.code, `${known.message}: ${obstacle}`)
+      : known;
+  }
   if (error instanceof InvariantError) throw error;
   return new GrpcError('unknown', String(error), { cause: error });
 }

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Credentials, JwtKey } from '../../base/ports/credentials';
 import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
+import { STORE_LIMITS } from '../limits';
 import type { Membership } from '../membership';
 import type {
   CertificateRule,
@@ -51,6 +52,8 @@ export interface ServedMember {
   readonly isBehindAuthentication: () => boolean;
   readonly term: () => number;
   readonly quotaBytes: number;
+  /** The member's own limit, if it has one. */
+  readonly requestBytesMax?: number | undefined;
   /** The scheme of member URLs: `http` or `https`. */
   readonly scheme: string;
   /** The members as this one knows them. Changes are forwarded to the leader. */
@@ -71,6 +74,11 @@ export interface ServedMember {
   readonly jwt?: JwtOptions | undefined;
   /** Default: a certificate's common name is the user. */
   readonly holderOf?: CertificateRule | undefined;
+}
+
+/** The largest request, and fragment of a watch. As in etcd, it leaves 512 KiB for the encoding. */
+export function messageBytesMaxOf(member: ServedMember): number {
+  return (member.requestBytesMax ?? STORE_LIMITS.requestBytesMax) + 512 * 1024;
 }
 
 /** Builds a response header, by default with the current local revision. */

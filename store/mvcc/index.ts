@@ -58,6 +58,7 @@ export {
   decodeFlushed,
   decodeInstalled,
   decodeMetaCounter,
+  DELETION_SCHEMA_VERSION,
   EMPTY_CONFIGURATION,
   emptyApplied,
   FIRST_REVISION,
@@ -102,6 +103,6 @@ export {
 } from './sweep-queue';
 export { evaluateTxn, leaseNotFound, type TxnSource, type Verdict } from './txn';
 export type { TxnChange } from './txn-changes';
-export { checkKey, checkRequestBytes, checkTxn, txnBytes } from './txn-check';
+export { checkKey, checkRequestBytes, checkTxn, countOperations, txnBytes } from './txn-check';
 export { isReadOnly, joinRanges, needsOfTxn } from './txn-needs';
 export { tombstone, WriteTxn } from './write-txn';

@@ -30,8 +30,11 @@ export const SCHEMA_VERSION = 1;
 /** The layout from the first session on. Older releases cannot open it (S57). */
 export const SESSION_SCHEMA_VERSION = 2;
 
-/** The newest layout that this version writes. Releases up to 0.3.0 cannot open it. */
-export const LATEST_SCHEMA_VERSION = 3;
+/** The layout for large deletes, and deletions in a full store. It needs 0.4.0 or newer. */
+export const DELETION_SCHEMA_VERSION = 3;
+
+/** The layout for large requests, and the newest. Releases up to 0.5.0 cannot open it. */
+export const LATEST_SCHEMA_VERSION = 4;
 
 /** Whether this version reads the layout. */
 export function isKnownSchema(schema: number): boolean {

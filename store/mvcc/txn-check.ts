@@ -2,13 +2,12 @@
  * Stateless validation of transactions: sizes, and that no key changes twice (S21, S25). It runs
  * before a command is proposed, and again at apply (S20).
  */
-import { assert } from '../../base/assert';
-import { bytesId } from '../../base/encoding/bytes';
 import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
-import { asRange, isInRange, type RangeOrKey } from '../key-range';
-import type { Operation, Txn } from '../kv';
-import { STORE_LIMITS } from '../limits';
+import { asRange, countBelow, isEmptyRange, overlapping, type RangeOrKey } from '../key-range';
+import type { KeyRange, Operation, Txn } from '../kv';
+import { HIGHEST_LIMITS, STORE_LIMITS } from '../limits';
+import { joinRanges } from './txn-needs';
 
 /** The error for an empty or oversized key; undefined if it is valid. */
 export function checkKey(key: Uint8Array): StoreError | undefined {
@@ -43,7 +42,7 @@ export function checkRequestBytes(
  */
 export function checkTxn(
   txn: Txn,
-  operationsMax: number = STORE_LIMITS.operationsInAllMax,
+  operationsMax: number = HIGHEST_LIMITS.operationsPerTxnMax,
 ): StoreError | undefined {
   return (
     checkOperations(txn, operationsMax) ??
@@ -54,7 +53,8 @@ export function checkTxn(
 }
 
 function checkOperations(txn: Txn, operationsMax: number): StoreError | undefined {
-  const { operationsInAllMax, txnDepthMax } = STORE_LIMITS;
+  const { txnDepthMax } = STORE_LIMITS;
+  const operationsInAllMax = Math.max(STORE_LIMITS.operationsInAllMax, 2 * operationsMax);
   const { inAll, onLongestPath, depth } = countOperations(txn);
   const tooMany = (limit: number, what: string, count: number): StoreError =>
     storeError(
@@ -95,9 +95,12 @@ function rangeBytes(range: RangeOrKey): number {
  * Counts as etcd does: the length of the longest of the compare, success and failure lists, plus
  * the count of the largest nested transaction.
  */
-function countOperations(txn: Txn): Readonly<Record<'inAll' | 'onLongestPath' | 'depth', number>> {
+export function countOperations(
+  txn: Txn,
+): Readonly<Record<'inAll' | 'compares' | 'onLongestPath' | 'depth', number>> {
   const { compare, success, failure } = txn;
   let inAll = success.length + failure.length;
+  let compares = compare.length;
   let longest = 0;
   let depth = 0;
   for (const operations of [success, failure]) {
@@ -105,12 +108,13 @@ function countOperations(txn: Txn): Readonly<Record<'inAll' | 'onLongestPath' | 
       if (operation.kind !== 'txn') continue;
       const nested = countOperations(operation.txn);
       inAll += nested.inAll;
+      compares += nested.compares;
       longest = Math.max(longest, nested.onLongestPath);
       depth = Math.max(depth, nested.depth + 1);
     }
   }
   const own = Math.max(compare.length, success.length, failure.length);
-  return { inAll, onLongestPath: own + longest, depth };
+  return { inAll, compares, onLongestPath: own + longest, depth };
 }
 
 function checkCompares(txn: Txn): StoreError | undefined {
@@ -124,31 +128,48 @@ function checkCompares(txn: Txn): StoreError | undefined {
   return undefined;
 }
 
-/** Keys that a branch changes. */
+/** Keys that a branch changes. Both lists are disjoint and in key order. */
 class ChangeSet {
-  readonly puts = new Map<string, Uint8Array>();
-  readonly deletes: RangeOrKey[] = [];
+  readonly #puts: KeyRange[] = [];
+  readonly #deletes: KeyRange[] = [];
 
-  /** Whether a put of `key` would be its second change. */
-  hasChangeOf(key: Uint8Array): boolean {
-    return this.puts.has(bytesId(key)) || this.deletes.some((range) => covers(range, key));
+  /** Returns false if that is a key's second change. */
+  put(key: KeyRange): boolean {
+    return !hasAny(this.#deletes, key) && include(this.#puts, key);
   }
 
-  /** Whether a delete of `range` would change a key a second time. */
-  hasPutIn(range: RangeOrKey): boolean {
-    for (const key of this.puts.values()) if (covers(range, key)) return true;
-    return false;
+  /** Returns false if that changes a key a second time. Deletes may overlap each other. */
+  delete(range: KeyRange): boolean {
+    include(this.#deletes, range);
+    return !hasAny(this.#puts, range);
   }
 
   overlaps(other: ChangeSet): boolean {
-    for (const key of other.puts.values()) if (this.hasChangeOf(key)) return true;
-    return other.deletes.some((range) => this.hasPutIn(range));
+    return (
+      other.#puts.some((key) => hasAny(this.#puts, key) || hasAny(this.#deletes, key)) ||
+      other.#deletes.some((range) => hasAny(this.#puts, range))
+    );
   }
 
   add(other: ChangeSet): void {
-    for (const [id, key] of other.puts) this.puts.set(id, key);
-    this.deletes.push(...other.deletes);
+    for (const key of other.#puts) include(this.#puts, key);
+    for (const range of other.#deletes) include(this.#deletes, range);
   }
+}
+
+function hasAny(ranges: readonly KeyRange[], within: KeyRange): boolean {
+  return overlapping(ranges, within).length > 0;
+}
+
+/** Adds `range`, merged with those that it overlaps. Returns whether it overlapped none. */
+function include(ranges: KeyRange[], range: KeyRange): boolean {
+  if (isEmptyRange(range)) return true;
+  const { length } = overlapping(ranges, range);
+  const below = range.end && countBelow(ranges, range.end, ({ start }) => start);
+  const from = (below ?? ranges.length) - length;
+  const merged = length === 0 ? [range] : joinRanges([...ranges.slice(from, from + length), range]);
+  ranges.splice(from, length, ...merged);
+  return length === 0;
 }
 
 /** A branch with one operation has nothing to collide with: most transactions are of that kind. */
@@ -181,20 +202,14 @@ function checkOperation(
       if (!isHexId(leaseId)) return notALease(leaseId);
       const contradiction = checkIgnored(operation);
       if (contradiction !== undefined) return contradiction;
-      if (changes === undefined) return undefined;
-      if (changes.hasChangeOf(key)) return changedTwice();
-      changes.puts.set(bytesId(key), key);
-      return undefined;
+      return changes?.put(asRange(operation)) === false ? changedTwice() : undefined;
     }
     case 'deleteRange':
       if ('key' in operation.range) {
         const failure = checkKey(operation.range.key);
         if (failure !== undefined) return failure;
       }
-      if (changes === undefined) return undefined;
-      if (changes.hasPutIn(operation.range)) return changedTwice();
-      changes.deletes.push(operation.range);
-      return undefined;
+      return changes?.delete(asRange(operation.range)) === false ? changedTwice() : undefined;
     case 'range':
       return 'key' in operation.range ? checkKey(operation.range.key) : undefined;
     case 'txn':
@@ -233,12 +248,7 @@ function checkNested(txn: Txn, changes: ChangeSet): StoreError | undefined {
   if (inside !== undefined) return inside;
   if (branches.some((branch) => changes.overlaps(branch))) return changedTwice();
   for (const branch of branches) changes.add(branch);
-  assert(changes.puts.size <= STORE_LIMITS.operationsInAllMax, 'operations were counted');
   return undefined;
-}
-
-function covers(range: RangeOrKey, key: Uint8Array): boolean {
-  return isInRange(key, asRange(range));
 }
 
 function changedTwice(): StoreError {

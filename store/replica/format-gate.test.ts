@@ -9,7 +9,9 @@ import { utf8 } from '../../base/encoding/bytes';
 import type { Term } from '../../raft';
 import type { QuotaExemption } from '../alarm';
 import { MemoryHome } from '../engine';
+import type { StoreError } from '../errors';
 import type { Revision } from '../kv';
+import { HIGHEST_LIMITS } from '../limits';
 import { optimisticPutTxn } from '../command/optimistic';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { CONF, entries, SnapshotMember } from '../test-support/snapshot-member';
@@ -164,4 +166,49 @@ t.test('a raised limit of operations waits for members that may be older (S25)',
   for (const { replica } of cluster.members.slice(0, 3)) {
     t.equal((await run(replica!.kv.count(all))).count, 200, 'but all apply the same');
   }
+});
+
+for (const [what, count, bytes] of [
+  ['operations', 1_025, 1],
+  ['bytes', 1, 1_572_864],
+] as const) {
+  t.test(`more ${what} than 0.5.0 takes need format 4 (S25)`, async (t) => {
+    const { cluster, a, b, c, run, put, formats, restart } = await setUp(t, what);
+    const success = Array.from(
+      { length: count },
+      (_, i) => optimisticPutTxn(utf8(`k${i}`), new Uint8Array(bytes), 0 as Revision).success[0]!,
+    );
+    const send = (via: SimMember, isRepeat = false) => {
+      const write = via.replica!.kv.txn({ compare: [], success, failure: [] }, { isRepeat });
+      return run(
+        write.then(
+          () => ACCEPTED,
+          (error: StoreError) => `${error.outcome}: ${error.message}`,
+        ),
+      );
+    };
+    await put(a);
+    for (const member of [a, b, c]) await restart(member, { quotaBytes: 1e9 });
+    await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9 });
+    cluster.kill(c);
+    t.strictSame(await formats(), [2, 2]);
+    t.match(await send(a), /^none: .*format 4, but r3 is not connected/);
+    t.match(await send(a, true), /^unknown/, 'a member that is ahead may have taken it');
+    t.match(await send(b, true), /^unknown/, 'or one with higher limits');
+    await cluster.start(c, { quotaBytes: 1e9 });
+    t.strictSame(await formats(), [2, 2, 2], 'the setting alone moves nothing');
+    t.equal(await send(a), ACCEPTED);
+    t.strictSame(await formats(), [4, 4, 4]);
+    cluster.kill(c);
+    t.equal(await send(a), ACCEPTED, 'no member is asked again');
+  });
+}
+
+t.test('compares that no entry can hold are rejected (S25)', async (t) => {
+  const { a, run, restart } = await setUp(t, 'compares');
+  await restart(a, { limits: HIGHEST_LIMITS });
+  const txn = optimisticPutTxn(utf8('k'), utf8('v'), 0 as Revision);
+  const nested = { compare: Array(1_000).fill(txn.compare[0]) as never, success: [], failure: [] };
+  const failure = Array(1_000).fill({ kind: 'txn', txn: nested }) as never;
+  await t.rejects(run(a.replica!.kv.txn({ ...txn, failure })), /it has 1000001 compares/);
 });

@@ -122,7 +122,12 @@ t.test('keys are counted as members would read them: at each revision', async (t
     return Promise.resolve({ revision, count: 200_000 });
   };
   const walk = () => Promise.resolve(true);
-  const state = { ranges: { count, walk }, revision: () => 8, compactRevision: () => 2 };
+  const state = {
+    ranges: { count, walk },
+    revision: () => 8,
+    compactRevision: () => 2,
+    schema: () => 1,
+  };
   const check = (txn: Txn) => requireBoundedTxn(txn, state as never, () => undefined);
   const at = (revision: number): Operation => ({
     ...{ kind: 'range', range: ALL, revision: revision as Revision },
@@ -237,7 +242,7 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
     state: {
       current: {
         members: () => ({ members: new Map() }),
-        ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0 },
+        ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0, schema: () => 1 },
         ranges: {
           count: () => Promise.resolve({ revision: NONE, count }),
           pause: () => Promise.resolve(),

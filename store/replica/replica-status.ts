@@ -5,7 +5,12 @@ import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';
 
 /** The release that introduced each storage format. */
-const OLDEST_RELEASES: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.3.0', 3: '0.4.0' };
+const OLDEST_RELEASES: Readonly<Record<number, string>> = {
+  1: '0.1.0',
+  2: '0.3.0',
+  3: '0.4.0',
+  4: '0.6.0',
+};
 
 /** Transfers leadership, and converts the outcome to a `TransferResult`. */
 export async function transferLeadership(

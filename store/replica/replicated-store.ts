@@ -44,7 +44,7 @@ import type {
 import { checkLeaseId, checkLeaseTtl, type KeySelection } from '../lease';
 import { STORE_LIMITS, type RequestLimits } from '../limits';
 import type { Membership } from '../membership';
-import { checkKey, checkRequestBytes, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
+import { checkKey, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
 import type {
   LeasedAttempt,
   LeaseKeysOptions,
@@ -61,7 +61,7 @@ import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './lea
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
-import { checkTxnLimits } from './proposals/request-limits';
+import { checkMemberBytes, checkTxnLimits } from './proposals/request-limits';
 import type { RestartCatchUp } from './recovery/restart-catch-up';
 import { following, type ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
@@ -147,7 +147,8 @@ export class ReplicatedStore implements ServedStore {
     options: WriteAttempt & OptimisticPutOptions = {},
   ): Promise<OptimisticResult> {
     const { requestBytesMax } = this.#options.limits;
-    const refusal = checkKey(key) ?? checkRequestBytes(key.length + value.length, requestBytesMax);
+    const refusal =
+      checkKey(key) ?? checkMemberBytes(key.length + value.length, requestBytesMax, options);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticPutTxn(key, value, expectedModRevision, options.leaseId);
     return this.#writes.submitPut(txn, options, expectedModRevision === 0).then(toOptimisticResult);
@@ -171,10 +172,11 @@ export class ReplicatedStore implements ServedStore {
 
   async txn(txn: Txn, attempt: TxnAttempt = {}): Promise<TxnResult> {
     const { state, formatGate, limits } = this.#options;
-    refuse(checkTxnLimits(txn, limits, formatGate));
+    refuse(checkTxnLimits(txn, limits, formatGate, attempt));
     const { serializable = false } = attempt;
     if (isReadOnly(txn)) return this.#read({ serializable }, (served) => served.read(txn));
-    if (!isAlwaysBounded(txn)) await requireBoundedTxn(txn, following(state), formatGate, attempt);
+    if (!isAlwaysBounded(txn, state.current))
+      await requireBoundedTxn(txn, following(state), formatGate, attempt);
     const body = { kind: 'txn', txn } as const;
     const result = await this.#writes.submit(body, attempt);
     if (result.kind !== 'repeat') return pick(result, 'txn').result;

@@ -11,10 +11,13 @@ export const WIRE_LIMITS = {
   frameBytesSoft: 256 * 1024,
   /** What a link may hold before watches pause and no further requests are read from it. */
   linkBufferedBytesMax: 8 * 1024 * 1024,
-  /** The client rejects a larger request. The store's own limit is well below. */
-  requestBytesMax: 4 * 1024 * 1024,
-  /** A larger response is rejected, because its frame would exceed the link's limit. */
-  answerBytesMax: 14 * 1024 * 1024,
+  /** The client rejects a larger request. The store's own limit is below. */
+  requestBytesMax: 12 * 1024 * 1024,
+  /**
+   * A larger response is rejected, because clients up to 0.5.0 take frames of 16 MiB. A full page
+   * of a list and the largest value fit.
+   */
+  answerBytesMax: 15 * 1024 * 1024,
   /** Requests in progress per connection. Beyond it, reading from the link pauses. */
   requestsPerConnectionMax: 8192,
   /** Watches of one connection. */

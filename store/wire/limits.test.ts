@@ -105,7 +105,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       );
       return said(world.run(world.client(['a']).optimisticPut(KEY, value, NONE)));
     },
-    above: /^Store request optimisticPut is too large: it exceeds 4194304 bytes$/,
+    above: /^Store request optimisticPut is too large: it exceeds 12582912 bytes$/,
   },
   answerBytesMax: {
     largest: WIRE_LIMITS.answerBytesMax,
@@ -121,7 +121,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       await turn();
       return link.failure();
     },
-    above: /^Response too large: it exceeds 14680064 bytes$/,
+    above: /^Response too large: it exceeds 15728640 bytes$/,
   },
   requestsPerConnectionMax: {
     largest: WIRE_LIMITS.requestsPerConnectionMax - 1,

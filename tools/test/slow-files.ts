@@ -28,6 +28,7 @@ export const SLOW: readonly string[] = [
   'store/state/sweep/',
   'apiserver/controllers/controllers.test.ts',
   'cli/commands/etcd/tls.test.ts',
+  'cli/commands/etcd/large-requests.test.ts',
   'store/replica/watch-guarantees.test.ts',
   'tools/test/runner.test.ts',
   'testing/control/inspection.test.ts',

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getCiphers } from 'node:tls';
 import t from 'tap';
@@ -149,6 +149,9 @@ peer-transport-security:
 t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t) => {
   const cases = {
     '--proxy=on --host-whitelist=a': /cannot honour --host-whitelist, --proxy,/,
+    '--enable-grpc-gateway=false': /cannot honour --enable-grpc-gateway=false,/,
+    '--listen-metrics-urls=unix://': /--listen-metrics-urls needs the path of a socket/,
+    '--listen-metrics-urls=unixs://m.sock': /unixs:..m.sock requires --cert-file and --key-file/,
     '--listen-client-urls=http://127.0.0.1:1': /requires --advertise-client-urls/,
     '--listen-peer-urls=unix://socket:1': /--listen-peer-urls must have URLs/,
     '--listen-peer-urls=https://127.0.0.1:1': /requires --peer-cert-file and --peer-key-file/,
@@ -165,9 +168,10 @@ t.test('a setting that is unsafe to ignore, or invalid, is rejected by name', (t
   t.same(translate('--enable-v2=false --auth-token=simple --pre-vote').unused, []);
   const jwt = `--auth-token=jwt,sign-method=HS256,priv-key=${fileWith('secret')}`;
   t.match(translate(`${jwt} --auth-token-ttl=9`).warnings, [/does not apply to JWTs/]);
-  t.match(translate('--max-request-bytes=10485760 --max-txn-ops=5000').warnings, [
-    /--max-request-bytes is lowered from 10485760 to 1572864/,
-    /--max-txn-ops is lowered from 5000 to 1024/,
+  t.strictSame(translate('--max-request-bytes=10485760 --max-txn-ops=10000').warnings, []);
+  t.match(translate('--max-request-bytes=10485761 --max-txn-ops=10001').warnings, [
+    /--max-request-bytes is lowered from 10485761 to 10485760/,
+    /--max-txn-ops is lowered from 10001 to 10000/,
   ]);
   t.end();
 });
@@ -209,11 +213,28 @@ peer-transport-security:
   const { allowedCommonNames, allowedHostnames } = kept.options.ports.peer.tls!;
   t.same(
     [kept.options.bootstrap.name, allowedCommonNames, allowedHostnames],
-    ['7', ['a,b', 'a', 'b'], []],
+    ['007', ['a,b', 'a', 'b'], []],
   );
-  t.match(kept.warnings, [/007 .* is read as "7"/, /each part is allowed too/]);
+  t.match(kept.warnings, [/each part is allowed too/]);
   const modeless = fileWith('auto-compaction-retention: "1"');
   t.match(translate(`--config-file ${modeless}`).warnings, [/auto-compaction-mode is not set/]);
+  t.end();
+});
+
+t.test('a text that looks like a number is kept as written', (t) => {
+  const bootstrapOf = (text: string) =>
+    translate(`--config-file ${fileWith(text)}`).options.bootstrap;
+  t.has(bootstrapOf('Name: 1.10\ndata-dir: &n 0x1f\ninitial-cluster-token: *n'), {
+    ...{ name: '1.10', dataDir: '0x1f', initialClusterToken: '0x1f' },
+  });
+  const before = process.cwd();
+  process.chdir(directory);
+  t.teardown(() => process.chdir(before));
+  t.has(bootstrapOf('name: 01'), { name: '01', dataDir: undefined });
+  mkdirSync('1.etcd/keelson', { recursive: true });
+  t.match(bootstrapOf('name: 01').dataDir, /\/1\.etcd$/, 'a member of 0.5.0 keeps its data');
+  mkdirSync('01.etcd/keelson', { recursive: true });
+  t.equal(bootstrapOf('name: 01').dataDir, undefined);
   t.end();
 });
 

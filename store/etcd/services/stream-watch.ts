@@ -19,7 +19,7 @@ import {
   type WatchCreateRequest,
 } from '../proto';
 import { refusal, shownByGo } from '../refusals';
-import { headerOf, type ServedMember } from '../served-member';
+import { headerOf, messageBytesMaxOf, type ServedMember } from '../served-member';
 
 /** A response on a watch stream. */
 export type WatchResponse = Of<typeof Watch.watch.response>;
@@ -42,9 +42,6 @@ export interface StreamWatchOptions {
    */
   readonly onEnd: (watch: StreamWatch) => void;
 }
-
-/** The largest fragment, unless a single event is larger. */
-const FRAGMENT_BYTES = 2 * 1024 * 1024;
 
 /** Sends one watch's batches as etcd watch responses. */
 export class StreamWatch implements WatchSink, ProgressingWatch {
@@ -142,7 +139,9 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
 
   #send(revision: Revision, events: readonly WatchEvent[]): void {
     const { member, call, watchId, request } = this.#options;
-    const parts = request.fragment ? inParts(events, eventBytes, FRAGMENT_BYTES) : [events];
+    const parts = request.fragment
+      ? inParts(events, eventBytes, messageBytesMaxOf(member))
+      : [events];
     parts.forEach((part, index) => {
       const fragment = index < parts.length - 1;
       call.send({ ...commonOf(part, member, revision), watchId, fragment });

@@ -8,13 +8,15 @@ import {
   type CommandBody,
   type CommandResult,
 } from '../../command';
+import { storeError } from '../../errors';
 import type { OptimisticPutOptions, Txn } from '../../kv';
-import { LATEST_SCHEMA_VERSION } from '../../mvcc';
+import { DELETION_SCHEMA_VERSION, LATEST_SCHEMA_VERSION } from '../../mvcc';
 import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
 import { following, type ServedState } from '../replica-state';
 import { originalResult } from './original-result';
 import type { PendingProposals } from './pending-proposals';
+import { checkEntryBytes, isLargeTxn } from './request-limits';
 
 /** What writes need of their store. */
 export interface ClientWritesOptions {
@@ -41,6 +43,8 @@ export class ClientWrites {
   submit(body: CommandBody, attempt: WriteAttempt = {}): Promise<CommandResult> {
     const { state, proposals, caller, checked } = this.#options;
     const { writeId, isRepeat, timeoutMs } = attempt;
+    if (body.kind === 'txn' && body.isLarge !== true && isLargeTxn(body.txn))
+      return this.#submitLarge(body, attempt);
     // An old member would exit on a write id, so none gets into the log before the first session.
     if (writeId !== undefined && state.current.sessionCount() === 0)
       return this.#submitLater(body, attempt);
@@ -69,7 +73,7 @@ export class ClientWrites {
     isCreate: boolean,
   ): Promise<CommandResult> {
     if (attempt.quotaExemption !== undefined && !isCreate && this.#isFull()) {
-      if (this.#options.state.current.schema() >= LATEST_SCHEMA_VERSION) {
+      if (this.#options.state.current.schema() >= DELETION_SCHEMA_VERSION) {
         return this.submit({ kind: 'txn', txn, isQuotaExempt: true }, attempt);
       }
       if (attempt.quotaExemption === 'deletion') return this.#submitFirstExempt(txn, attempt);
@@ -89,12 +93,28 @@ export class ClientWrites {
   }
 
   async #submitFirstExempt(txn: Txn, attempt: WriteAttempt): Promise<CommandResult> {
-    const reason = await this.whyBelow(LATEST_SCHEMA_VERSION);
+    const reason = await this.whyBelow(DELETION_SCHEMA_VERSION);
     const body = { kind: 'txn', txn } as const;
     if (!this.#isFull()) return this.submit(body, attempt);
     if (reason === undefined) return this.submit({ ...body, isQuotaExempt: true }, attempt);
     if (attempt.isRepeat === true) return this.submit(body, attempt);
     throw quotaExceeded(this.#alarms(), reason);
+  }
+
+  async #submitLarge(
+    body: Extract<CommandBody, { kind: 'txn' }>,
+    attempt: WriteAttempt,
+  ): Promise<CommandResult> {
+    const excess = checkEntryBytes(body.txn);
+    if (excess !== undefined) throw excess;
+    const reason = await this.whyBelow(LATEST_SCHEMA_VERSION);
+    if (reason === undefined) return this.submit({ ...body, isLarge: true }, attempt);
+    const obstacle = `it needs storage format ${LATEST_SCHEMA_VERSION}, but ${reason}`;
+    // This member may lag behind one that took the earlier attempt.
+    if (attempt.isRepeat === true) throw sessionExpired(obstacle);
+    throw storeError('STORE_TOO_LARGE', `Request too large: ${obstacle}`, {
+      details: { obstacle },
+    });
   }
 
   /** The alarms under the IDs that an error should name. */

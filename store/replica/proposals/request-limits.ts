@@ -1,19 +1,30 @@
 /** The limits that a member applies to its clients' requests, before anything is proposed (S25). */
-import type { StoreError } from '../../errors';
+import { RAFT_LIMITS } from '../../../raft';
+import { sessionExpired } from '../../command';
+import { storeError, type StoreError } from '../../errors';
 import type { Txn } from '../../kv';
-import { STORE_LIMITS, type RequestLimits } from '../../limits';
-import { checkRequestBytes, checkTxn, LATEST_SCHEMA_VERSION, txnBytes } from '../../mvcc';
+import { HIGHEST_LIMITS, STORE_LIMITS, type RequestLimits } from '../../limits';
+import {
+  checkRequestBytes,
+  checkTxn,
+  countOperations,
+  DELETION_SCHEMA_VERSION,
+  txnBytes,
+} from '../../mvcc';
+import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
+
+/** Upper bounds on what the log's encoding adds to keys and values. */
+const OPERATION_BYTES = 48;
+const HEADER_BYTES = 64 * 1024;
 
 /** Fills in the defaults, and lowers a limit to the highest that the log and apply support. */
 export function requestLimitsOf(wanted: Partial<RequestLimits> = {}): RequestLimits {
-  const { requestBytesMax, operationsPerTxnMax, operationsInAllMax } = STORE_LIMITS;
+  const limitOf = (name: keyof RequestLimits): number =>
+    Math.min(wanted[name] ?? STORE_LIMITS[name], HIGHEST_LIMITS[name]);
   return {
-    requestBytesMax: Math.min(wanted.requestBytesMax ?? requestBytesMax, requestBytesMax),
-    operationsPerTxnMax: Math.min(
-      wanted.operationsPerTxnMax ?? operationsPerTxnMax,
-      operationsInAllMax,
-    ),
+    requestBytesMax: limitOf('requestBytesMax'),
+    operationsPerTxnMax: limitOf('operationsPerTxnMax'),
   };
 }
 
@@ -22,13 +33,47 @@ export function checkTxnLimits(
   txn: Txn,
   limits: RequestLimits,
   formatGate: FormatGate,
+  attempt: WriteAttempt,
 ): StoreError | undefined {
   // Releases up to 0.3.0 reject more than the default at apply, so their state would diverge.
   const isHeld =
     limits.operationsPerTxnMax > STORE_LIMITS.operationsPerTxnMax &&
-    formatGate(LATEST_SCHEMA_VERSION, 'connected') !== undefined;
+    formatGate(DELETION_SCHEMA_VERSION, 'connected') !== undefined;
   const { operationsPerTxnMax } = isHeld ? STORE_LIMITS : limits;
+  const error = checkTxn(txn, operationsPerTxnMax);
+  if (error === undefined) return checkMemberBytes(txnBytes(txn), limits.requestBytesMax, attempt);
+  return attempt.isRepeat === true ? (checkTxn(txn) ?? sessionExpired(error.message)) : error;
+}
+
+/** A repeat's outcome is unknown: a member with higher limits may have taken the first attempt. */
+export function checkMemberBytes(
+  bytes: number,
+  bytesMax: number,
+  { isRepeat }: WriteAttempt,
+): StoreError | undefined {
+  const error = checkRequestBytes(bytes, bytesMax);
+  const mayBeApplied = isRepeat === true && bytes <= HIGHEST_LIMITS.requestBytesMax;
+  return error && mayBeApplied ? sessionExpired(error.message) : error;
+}
+
+/** Whether releases up to 0.5.0 may be unable to carry or apply it, so that it needs format 4. */
+export function isLargeTxn(txn: Txn): boolean {
+  const { inAll, compares, onLongestPath } = countOperations(txn);
+  const bytes = txnBytes(txn);
   return (
-    checkTxn(txn, operationsPerTxnMax) ?? checkRequestBytes(txnBytes(txn), limits.requestBytesMax)
+    bytes > STORE_LIMITS.requestBytesMax ||
+    Math.max(inAll, onLongestPath) > STORE_LIMITS.operationsInAllMax ||
+    entryBytes(bytes, inAll + compares) > RAFT_LIMITS.oldEntryBytesMax
   );
+}
+
+/** The error if it may not fit into an entry. No other limit counts all nested compares. */
+export function checkEntryBytes(txn: Txn): StoreError | undefined {
+  const { inAll, compares } = countOperations(txn);
+  if (entryBytes(txnBytes(txn), inAll + compares) <= RAFT_LIMITS.entryBytesMax) return undefined;
+  return storeError('STORE_TOO_LARGE', `Request too large: it has ${compares} compares in all`);
+}
+
+function entryBytes(payloadBytes: number, operations: number): number {
+  return HEADER_BYTES + payloadBytes + operations * OPERATION_BYTES;
 }

@@ -8,8 +8,14 @@ import { pairBytes } from '../../answer-size';
 import { sessionExpired } from '../../command';
 import { storeError } from '../../errors';
 import type { KeyRange, Operation, Revision, Txn } from '../../kv';
-import { STORE_LIMITS } from '../../limits';
-import { joinRanges, LATEST_SCHEMA_VERSION, needsOfTxn, type TxnSource } from '../../mvcc';
+import { HIGHEST_LIMITS, STORE_LIMITS } from '../../limits';
+import {
+  joinRanges,
+  DELETION_SCHEMA_VERSION,
+  LATEST_SCHEMA_VERSION,
+  needsOfTxn,
+  type TxnSource,
+} from '../../mvcc';
 import { Pacer, verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
@@ -17,20 +23,24 @@ import type { FormatGate } from '../format-gate';
 /** The local state, which need not be current. */
 export interface MeasuredState extends HistoricalState {
   revision(): Revision;
+  schema(): number;
 }
 
-/** Fewer pairs cannot exceed the limits in bytes, whatever their values. */
-const MEASURED_PAIRS_MIN = Math.floor(
-  STORE_LIMITS.heldBytesPerTxnMax / STORE_LIMITS.requestBytesMax,
-);
 const ADVICE =
   'Split it into smaller ones, or read the keys first. A delete without previous values has no limit';
 
 /** Whether a transaction is within the limits in any state, as it names only a few single keys. */
-export function isAlwaysBounded(txn: Txn): boolean {
+export function isAlwaysBounded(txn: Txn, state: MeasuredState): boolean {
   let ranges = 0;
   needsOfTxn(txn, () => (ranges += 1));
-  return ranges === 0 && operationCount(txn) < MEASURED_PAIRS_MIN;
+  return ranges === 0 && operationCount(txn) < measuredPairsMin(state);
+}
+
+/** Fewer pairs cannot exceed the limits in bytes, whatever their values. */
+function measuredPairsMin(state: MeasuredState): number {
+  const { requestBytesMax } =
+    state.schema() >= LATEST_SCHEMA_VERSION ? HIGHEST_LIMITS : STORE_LIMITS;
+  return Math.floor(STORE_LIMITS.heldBytesPerTxnMax / requestBytesMax);
 }
 
 /** Deleted keys count too while a member may run a release up to 0.3.0, which loads them all. */
@@ -46,7 +56,7 @@ export async function requireBoundedTxn(
   };
   const reads = withoutPlainDeletes(txn);
   const deletes = operationCount(reads) < operationCount(txn);
-  const obstacle = deletes ? formatGate(LATEST_SCHEMA_VERSION, 'connected') : undefined;
+  const obstacle = deletes ? formatGate(DELETION_SCHEMA_VERSION, 'connected') : undefined;
   const keys = await keysInRanges(obstacle === undefined ? reads : txn, state);
   const { rangeKeysPerTxnMax: limit } = STORE_LIMITS;
   if (keys > limit) {
@@ -56,7 +66,7 @@ export async function requireBoundedTxn(
   // Each range may cover all of the keys, and return them again.
   let pairs = operationCount(reads);
   needsOfTxn(reads, () => (pairs += keys));
-  if (pairs < MEASURED_PAIRS_MIN) return;
+  if (pairs < measuredPairsMin(state)) return;
   const excess = await excessOf(txn, state).catch((error: unknown) => {
     if (hasCode(error, 'STORE_COMPACTED')) return undefined;
     throw error;
@@ -82,7 +92,8 @@ function operationCount({ success, failure }: Txn): number {
 async function keysInRanges(txn: Txn, state: MeasuredState): Promise<number> {
   const needs = new Map<Revision, KeyRange[]>();
   needsOfTxn(txn, ({ range, revision }) => {
-    needs.set(revision, [...(needs.get(revision) ?? []), range]);
+    if (!needs.has(revision)) needs.set(revision, []);
+    needs.get(revision)?.push(range);
   });
   let keys = 0;
   for (const [revision, ranges] of needs) {

@@ -7,7 +7,7 @@ import type { Steps } from '../../../base/async/steps';
 import { mark } from '../../../base/mark';
 import { outcomeOf, sessionExpired, type CommandResult } from '../../command';
 import type { EngineBatch } from '../../engine';
-import { LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
+import { DELETION_SCHEMA_VERSION, LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
 import type { Configuration, Encoders } from '../../mvcc';
 import type { WriteId } from '../../write-id';
 import { isHashKept, type StateHashes } from '../integrity/state-hashes';
@@ -66,7 +66,7 @@ export function* stageBatch(
       if (command.writeId) sessions.record(command.writeId, outcomeOf(result, revision), index);
     }
     results.push(result);
-    if (isQuotaExempt(entry)) staged.schema = LATEST_SCHEMA_VERSION;
+    staged.schema = Math.max(staged.schema, formatOf(entry));
     const hasSweep = staged.sweeps !== base.sweeps;
     if (hasSweep || isHashKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
     // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
@@ -109,7 +109,12 @@ function earlierResult(
   return { kind: 'repeat', outcome: known };
 }
 
-/** Older releases cannot decode it, so it moves the format even if it is fenced out (S59). */
-function isQuotaExempt({ fencedOut, command = fencedOut?.command }: StateEntry): boolean {
-  return command?.kind === 'txn' && command.isQuotaExempt === true;
+/**
+ * The format that an entry needs, or 0. Older releases cannot decode it, so it moves the format
+ * even if it is fenced out (S59).
+ */
+function formatOf({ fencedOut, command = fencedOut?.command }: StateEntry): number {
+  if (command?.kind !== 'txn') return 0;
+  if (command.isLarge === true) return LATEST_SCHEMA_VERSION;
+  return command.isQuotaExempt === true ? DELETION_SCHEMA_VERSION : 0;
 }

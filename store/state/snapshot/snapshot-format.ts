@@ -14,6 +14,7 @@ import { copyBytes } from '../../../base/encoding/bytes';
 import { varintLength, VarintReader, writeVarint } from '../../../base/encoding/varint';
 import type { EngineEntry } from '../../engine';
 import { storeError, type StoreError } from '../../errors';
+import { HIGHEST_LIMITS } from '../../limits';
 import { decodeApplied, decodeBody, NAMESPACE, RecordWriter, type AppliedRecord } from '../../mvcc';
 
 /** The only version of the format so far. */
@@ -24,7 +25,9 @@ const HEADER_KEY = Uint8Array.of(NAMESPACE.meta, 0x68);
 /** Upper bounds on valid lengths: an escaped key of 64 KiB, and the value of one request. */
 const KEY_BYTES_MAX = 256 * 1024;
 /** The largest record value that a snapshot can carry. */
-export const VALUE_BYTES_MAX = 4 * 1024 * 1024;
+export const VALUE_BYTES_MAX: number = HIGHEST_LIMITS.requestBytesMax + 512 * 1024;
+/** The same for releases up to 0.5.0. */
+export const OLD_VALUE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The metadata that precedes the first piece. */
 export interface SnapshotHeader {

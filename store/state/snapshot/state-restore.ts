@@ -15,6 +15,7 @@ import {
   initialConfiguration,
   initialMemberTable,
   isRestored,
+  LATEST_SCHEMA_VERSION,
   META_KEYS,
   NAMESPACE,
   putApplied,
@@ -29,6 +30,7 @@ import {
 } from '../../mvcc';
 import type { AppliedPosition } from '../apply/batch-result';
 import { BulkWriter } from './bulk-writer';
+import { OLD_VALUE_BYTES_MAX } from './snapshot-format';
 import { SnapshotCheck } from './snapshot-check';
 
 /** The meta records that say where the history begins. */
@@ -53,6 +55,7 @@ export class StateRestore {
   readonly #check: SnapshotCheck;
   readonly #writer: BulkWriter;
   readonly #keepsHistory: boolean;
+  #schema = SCHEMA_VERSION;
 
   constructor(options: StateRestoreOptions) {
     this.#options = options;
@@ -74,6 +77,8 @@ export class StateRestore {
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
       if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
+      // An older member could neither receive nor back up this state.
+      if (value.length > OLD_VALUE_BYTES_MAX) this.#schema = LATEST_SCHEMA_VERSION;
       if (this.#writer.put(key, value)) await this.#writer.write();
     }
   }
@@ -97,7 +102,7 @@ export class StateRestore {
     };
     await this.#writer.finish((batch) => {
       const writer = new RecordWriter();
-      putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);
+      putMetaCounter(writer, batch, META_KEYS.schema, this.#schema);
       putClusterId(writer, batch, clusterId);
       if (!this.#keepsHistory) {
         for (const key of HISTORY_META) putMetaCounter(writer, batch, key, revision);

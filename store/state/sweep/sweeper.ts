@@ -19,7 +19,7 @@ import type { KeyRange, Revision } from '../../kv';
 import {
   currentBounds,
   joinRanges,
-  LATEST_SCHEMA_VERSION,
+  DELETION_SCHEMA_VERSION,
   META_KEYS,
   putApplied,
   putMetaCounter,
@@ -75,7 +75,7 @@ type Piece = KeyRange & { readonly bytes: number };
 
 /** The layout in `meta.schema`. */
 export function storedSchemaOf({ schema, sweeps }: StoredPosition): number {
-  return sweeps.refold === undefined ? schema : LATEST_SCHEMA_VERSION;
+  return sweeps.refold === undefined ? schema : Math.max(schema, DELETION_SCHEMA_VERSION);
 }
 
 /** Writes the sweep position and the layout, as far as they have changed. */

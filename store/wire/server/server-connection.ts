@@ -54,6 +54,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #watches = new Map<number, ServerWatch>();
   readonly #snapshot = new ServedSnapshot();
   readonly #outbox: WatchOutbox;
+  /** The writes of responses that wait for the link, in order. */
+  readonly #held: (() => void)[] = [];
   #requests = 0;
   #isFirstMessage = true;
   #isPaused = false;
@@ -95,10 +97,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
     this.#snapshot.close();
+    for (const write of this.#held.splice(0)) write();
     this.#context.onGone(this);
   }
 
   onDrain(): void {
+    while (this.#held.length > 0 && this.#hasRoom()) this.#held.shift()?.();
     this.#steer();
     if (this.isCongested()) return;
     for (const watch of [...this.#watches.values()]) watch.unblock();
@@ -215,10 +219,22 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   #settle(id: number, kind: string, answer: ServerBody | StoreError): void {
-    this.#requests -= 1;
-    this.#answer(id, kind, answer);
-    this.#steer();
-    if (this.#requests === 0) this.#context.onIdle();
+    this.#inTurn(() => {
+      this.#requests -= 1;
+      this.#answer(id, kind, answer);
+      this.#steer();
+      if (this.#requests === 0) this.#context.onIdle();
+    });
+  }
+
+  /** A few reads of large values would overflow and end the link, and so would their retry. */
+  #inTurn(write: () => void): void {
+    if (this.#isClosed || (this.#held.length === 0 && this.#hasRoom())) write();
+    else this.#held.push(write);
+  }
+
+  #hasRoom(): boolean {
+    return this.#link.bufferedBytes <= 4 * WIRE_LIMITS.linkBufferedBytesMax;
   }
 
   #answer(id: number, kind: string, answer: ServerBody | StoreError): void {
@@ -237,10 +253,11 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'list': {
         const { limit, keysOnly, withCount, selection } = body;
         const wanted = { limit, keysOnly, withCount, ...(selection && { selection }) };
-        const onPart: OnPart = (part) => {
-          this.write(id, { kind: 'listPart', ...part });
-          this.#cork.flush();
-        };
+        const onPart: OnPart = (part) =>
+          this.#inTurn(() => {
+            this.write(id, { kind: 'listPart', ...part });
+            this.#cork.flush();
+          });
         const streaming = body.acceptsParts === true && { onPart };
         const options = { ...this.#readOptions(body.read), ...wanted, ...streaming };
         return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
