@@ -2,6 +2,7 @@
 import type { GivenOptions, OptionsOf } from '../base/arguments/settings';
 import type { NamedNode } from '../workloads';
 import type { LOG_SETTINGS } from './cluster-settings';
+import type { EXTERNAL_AUTH_SETTINGS } from './external-auth-settings';
 import type {
   ACCESS_SETTINGS,
   FEATURE_SETTINGS,
@@ -22,7 +23,10 @@ export type RetentionOptions = OptionsOf<typeof RETENTION_SETTINGS>;
 export type ServerOptions = OptionsOf<typeof SERVER_SETTINGS>;
 
 /** Authentication and authorization settings of an API server. */
-export type AccessOptions = OptionsOf<typeof ACCESS_SETTINGS>;
+export type AccessOptions = OptionsOf<typeof ACCESS_SETTINGS> & ExternalAuthOptions;
+
+/** The identity providers and the authentication and authorization webhooks of an API server. */
+export type ExternalAuthOptions = GivenOptions<typeof EXTERNAL_AUTH_SETTINGS>;
 
 /** The store's endpoints and client credentials, given directly or by a data directory. */
 export type StoreOptions = OptionsOf<typeof STORE_CLIENT_SETTINGS> & {

@@ -9,6 +9,7 @@
  */
 import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS } from '../apiserver/features';
 import type { GivenOptions, Settings } from '../base/arguments/settings';
+import { EXTERNAL_AUTH_SETTINGS } from './external-auth-settings';
 
 /** The API server's port, as other local clusters have it. */
 export const DEFAULT_API_PORT = 6443;
@@ -22,8 +23,8 @@ export const ACCESS_SETTINGS = {
   authorizationMode: {
     kind: 'text',
     placeholder: '<mode>',
-    help: 'AlwaysAllow disables permission checks',
-    choices: ['RBAC', 'AlwaysAllow'],
+    help: 'authorizers, in order; AlwaysAllow disables permission checks; there is no Node authorizer',
+    choices: ['RBAC', 'AlwaysAllow', 'RBAC,Webhook', 'Webhook,RBAC', 'Webhook'],
     default: 'RBAC',
     also: ['kit'],
   },
@@ -199,7 +200,7 @@ export function runsImages(options: GivenOptions<typeof IMAGE_SETTINGS>): boolea
 export const FILE_SETTINGS = {
   encryptionProviderConfig: {
     kind: 'file',
-    help: 'EncryptionConfiguration for encryption at rest; reloaded on change',
+    help: 'EncryptionConfiguration for encryption at rest, without kms providers; reloaded on change',
   },
   auditLogPath: {
     kind: 'file',
@@ -225,6 +226,7 @@ export const FILE_SETTINGS = {
 /** What every API server takes, however it is started. */
 export const API_SETTINGS = {
   ...ACCESS_SETTINGS,
+  ...EXTERNAL_AUTH_SETTINGS,
   ...FEATURE_SETTINGS,
   ...WORKLOAD_SETTINGS,
   ...FILE_SETTINGS,

@@ -51,8 +51,8 @@ export async function identify(
 }
 
 function withAuthenticatedGroup(user: UserInfo): UserInfo {
-  if (user.groups.includes(WELL_KNOWN.authenticatedGroup) || user.name === ANONYMOUS.name) {
-    return user;
-  }
-  return { ...user, groups: [...user.groups, WELL_KNOWN.authenticatedGroup] };
+  const { authenticatedGroup, unauthenticatedGroup } = WELL_KNOWN;
+  const { name, groups } = user;
+  if (groups.includes(authenticatedGroup) || groups.includes(unauthenticatedGroup)) return user;
+  return name === ANONYMOUS.name ? user : { ...user, groups: [...groups, authenticatedGroup] };
 }

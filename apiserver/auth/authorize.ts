@@ -37,14 +37,15 @@ export const allowAllAuthorizer: Authorizer = {
   rulesFor: () => Promise.resolve({ rules: EVERYTHING, problems: [] }),
 };
 
-/** Tries each authorizer in order. The request is denied unless one of them allows it. */
+/** Tries each authorizer in order. One must allow a request before any denies it or fails. */
 export function unionAuthorizer(...authorizers: readonly Authorizer[]): Authorizer {
   return {
     async authorize(attributes): Promise<AuthorizationDecision> {
       const reasons: string[] = [];
       for (const authorizer of authorizers) {
         const decision = await authorizer.authorize(attributes);
-        if (decision.isAllowed) return decision;
+        const { isAllowed, isDenied = false, failure } = decision;
+        if (isAllowed || isDenied || failure !== undefined) return decision;
         if (decision.reason !== '') reasons.push(decision.reason);
       }
       return { isAllowed: false, reason: reasons.join(', ') };

@@ -1,4 +1,5 @@
 /** The interface of an authorizer (K72). */
+import type { JsonObject } from '../machinery/object';
 import type { UserInfo } from './user';
 
 /** The user, verb and target of a request. */
@@ -20,6 +21,8 @@ export interface AuthorizationAttributes {
         readonly name: string;
       }
     | { readonly kind: 'nonResource'; readonly path: string };
+  /** `fieldSelector` and `labelSelector` of a collection, as in a SubjectAccessReview. */
+  readonly selectors?: JsonObject;
 }
 
 /** An authorizer's decision. The reason goes into the message of a denial. */
@@ -28,6 +31,10 @@ export interface AuthorizationDecision {
   readonly reason: string;
   /** The authorizer that allowed the request, as named in Kubernetes' metrics: `RBAC`. */
   readonly authorizer?: string;
+  /** Whether later authorizers may not allow the request either. */
+  readonly isDenied?: boolean;
+  /** Why the authorizer could not decide. The request fails, since it might have been denied. */
+  readonly failure?: string;
 }
 
 /** One rule of a role: verbs on resources of some groups, or on non-resource paths. */

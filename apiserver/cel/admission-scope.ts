@@ -23,6 +23,12 @@ function object(name: string, texts: string, others: Readonly<Record<string, Typ
   return objectType(`kubernetes.${name}`, [...fields, ...Object.entries(others)]);
 }
 
+/** The type of a user. */
+export const USER_INFO = object('UserInfo', 'username uid', {
+  groups: strings,
+  extra: typeNamed('map', string, strings),
+});
+
 const KIND = object('GroupVersionKind', 'group version kind');
 const RESOURCE = object('GroupVersionResource', 'group version resource');
 const REQUEST = object(
@@ -33,10 +39,7 @@ const REQUEST = object(
     requestKind: KIND,
     resource: RESOURCE,
     requestResource: RESOURCE,
-    userInfo: object('UserInfo', 'username uid', {
-      groups: strings,
-      extra: typeNamed('map', string, strings),
-    }),
+    userInfo: USER_INFO,
     dryRun: typeNamed('bool'),
     options: dyn,
   },

@@ -1,5 +1,10 @@
 /** The Common Expression Language as Kubernetes configures it, as pure functions (layer 1). */
-export { admissionScope, variableType, type AdmissionEnvironment } from './admission-scope';
+export {
+  admissionScope,
+  USER_INFO,
+  variableType,
+  type AdmissionEnvironment,
+} from './admission-scope';
 export { dyn, fullTypeText, objectType, typeNamed, typeText, type Type } from './cel-type';
 export { withSchema } from './collections';
 export {
@@ -20,6 +25,7 @@ export {
   mentions,
   ProgramError,
   RESERVED_WORDS,
+  selectsField,
 } from './syntax';
 export {
   EvaluationError,

@@ -212,3 +212,10 @@ export function mentions(part: unknown, name: string): boolean {
   if (!isNode(part)) return false;
   return part.op === 'id' ? part.args === name : mentions(part.args, name);
 }
+
+/** Whether an expression contains `name.field` or `name.?field`. */
+export function selectsField(node: Node, name: string, field: string): boolean {
+  const isSelection = node.op === '.' || node.op === '.?';
+  if (isSelection && node.args[1] === field && qualifiedName(node.args[0]) === name) return true;
+  return partsOf(node).some((part) => selectsField(part, name, field));
+}

@@ -328,13 +328,13 @@ async function authorization(
   next: Handler,
 ): Promise<ApiResponse> {
   const attributes = authorizationAttributes(context);
-  const { isAllowed, reason, authorizer: by } = await authorizer.authorize(attributes);
-  metrics.authorizations.increment([isAllowed ? 'allowed' : 'denied']);
+  const { isAllowed, reason, failure, authorizer: by } = await authorizer.authorize(attributes);
+  metrics.authorizations.increment([isAllowed ? 'allowed' : failure ? 'error' : 'denied']);
   if (by !== undefined) metrics.decisions.increment([by, by.toLowerCase(), 'allowed']);
   const { annotations } = context.record;
   annotations['authorization.k8s.io/decision'] = isAllowed ? 'allow' : 'forbid';
   annotations['authorization.k8s.io/reason'] = reason;
-  if (!isAllowed) throw refusal(attributes, reason);
+  if (!isAllowed) throw failure ? internalError(failure) : refusal(attributes, reason);
   context.authorize = (verb) => demand(authorizer, { ...attributes, verb });
   return next(context);
 }

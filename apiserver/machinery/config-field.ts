@@ -5,12 +5,14 @@
  */
 import { utf8 } from '../../base/encoding/bytes';
 import {
+  duplicateField,
   fieldErrorsText,
   invalidField,
   requiredField,
   unsupportedField,
   type FieldError,
 } from './field-error';
+import { textAt } from './fields';
 import { isJsonArray, isJsonObject } from './json';
 import type { Json } from './object';
 import { parseYaml } from './yaml';
@@ -55,6 +57,22 @@ export class ConfigField {
     const { value = [] } = this;
     if (!isJsonArray(value)) this.#refuseKind('must be a list');
     return value.map((item, i) => new ConfigField(`${this.path}[${String(i)}]`, item));
+  }
+
+  /** The items of a list, of which no two may have the same value in one of these fields. */
+  distinctItems(...names: readonly string[]): readonly ConfigField[] {
+    const items = this.items();
+    for (const name of names) {
+      const values = items.map(({ value }) => textAt(value, name));
+      const at = values.findIndex((value, i) => value !== '' && values.indexOf(value) < i);
+      if (at >= 0) this.refuse(duplicateField(`${this.path}[${at}].${name}`, values[at] ?? ''));
+    }
+    return items;
+  }
+
+  /** A string; empty if the field is absent. */
+  optionalText(): string {
+    return this.value === undefined || this.value === '' ? '' : this.text();
   }
 
   /** A required string. */
@@ -115,8 +133,9 @@ export function parseConfig<Name extends string>(
     throw new ConfigError(`duplicate field ${JSON.stringify(duplicate)}`);
   const root = new ConfigField('', parsed.value);
   const fields = root.fields<Name | 'apiVersion' | 'kind'>('apiVersion', 'kind', ...names);
-  const { apiVersion, kind } = older.find((type) => type.kind === fields.kind.value) ?? current;
-  fields.apiVersion.choice([apiVersion]);
+  const { kind } = older.find((type) => type.kind === fields.kind.value) ?? current;
+  const types = [current, ...older].filter((type) => type.kind === kind);
+  fields.apiVersion.choice(types.map(({ apiVersion }) => apiVersion));
   fields.kind.choice([kind]);
   return fields;
 }

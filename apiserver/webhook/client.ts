@@ -16,12 +16,16 @@ import { NoProcessError, type ServiceResolver } from './service-resolver';
 import { SlowCalls } from './slow-calls';
 import { targetOf, type Target } from './target';
 
-export interface WebhookCall {
+export interface WebhookCall extends Call {
   /** As in the API: `url` or `service`, and `caBundle` in base64. */
   readonly clientConfig: JsonObject;
-  /** An object, or its JSON encoding. */
   readonly body: JsonObject | Uint8Array;
-  /** For the whole call. The webhook sees it as the query parameter `timeout`. */
+}
+
+interface Call {
+  /** An object, or its JSON encoding. Without it the request is a GET. */
+  readonly body?: JsonObject | Uint8Array;
+  /** For the whole call. A webhook sees it as the query parameter `timeout`. */
   readonly timeoutSeconds: number;
   readonly responseBytesMax: number;
   readonly signal?: AbortSignal | undefined;
@@ -48,11 +52,11 @@ const REDIRECTS_MAX = 10;
 const RETRIES_MAX = 10;
 const DEADLINE_EXCEEDED = new Error('context deadline exceeded');
 
-/** Calls admission and conversion webhooks. */
+/** Calls webhooks and identity providers. */
 export class WebhookClient {
   readonly slowCalls: SlowCalls;
   readonly #dependencies: Dependencies;
-  readonly #inFlight = new Map<AbortController, { call: WebhookCall; startMs: number }>();
+  readonly #inFlight = new Map<AbortController, { call: Call; startMs: number }>();
   #closed: ApiError | undefined;
 
   constructor(dependencies: Dependencies) {
@@ -65,9 +69,14 @@ export class WebhookClient {
    * with an `ApiError`, which no failure policy ignores, if overloaded or canceled.
    */
   async post(call: WebhookCall): Promise<JsonObject> {
+    return this.send(targetOf(call.clientConfig), call);
+  }
+
+  /** Like {@link post}, for a target that no API object describes. */
+  async send(target: Target, call: Call): Promise<JsonObject> {
     if (this.#closed !== undefined) throw this.#closed;
     const { body, timeoutSeconds, signal } = call;
-    const target = targetOf(call.clientConfig);
+    const query = `${target.path.includes('?') ? '&' : '?'}timeout=${timeoutSeconds}s`;
     const endCall = this.slowCalls.begin(urlOf({ target, path: target.path }), signal);
     const controller = new AbortController();
     const stopListening = onAbort(signal, () => controller.abort(ABORTED));
@@ -78,8 +87,8 @@ export class WebhookClient {
     try {
       const response = await this.#sendWithRetries({
         target,
-        path: `${target.path}?timeout=${timeoutSeconds}s`,
-        body: body instanceof Uint8Array ? body : encodeJson(body),
+        path: body === undefined ? target.path : target.path + query,
+        body: body === undefined || body instanceof Uint8Array ? body : encodeJson(body),
         responseBytesMax: call.responseBytesMax,
         signal: controller.signal,
       });
@@ -112,7 +121,7 @@ export class WebhookClient {
   }
 
   /** Rejects the selected calls in flight with `error`. */
-  cancel(error: ApiError, selects: (call: WebhookCall) => boolean): void {
+  cancel(error: ApiError, selects: (call: Call) => boolean): void {
     for (const [controller, { call }] of this.#inFlight) if (selects(call)) controller.abort(error);
   }
 
@@ -163,7 +172,7 @@ export class WebhookClient {
       throw new WebhookError('this API server was created without the "https" option');
     }
     const { target, path, body, signal } = attempt;
-    const { serverName, trust } = target;
+    const { serverName, trust, isPlain } = target;
     let hasResponse = false;
     try {
       const endpoint = await this.#locate(target, signal);
@@ -172,8 +181,10 @@ export class WebhookClient {
         ...endpoint,
         serverName,
         trust,
+        isPlain,
         path,
         headers: {
+          ...target.headers,
           host: target.authority,
           accept: 'application/json, */*',
           'content-type': 'application/json',
@@ -190,14 +201,14 @@ export class WebhookClient {
     } catch (error) {
       const context = hasResponse
         ? 'unexpected error when reading response body. Please retry. Original error'
-        : `Post ${quoted(urlOf(attempt))}`;
+        : `${body === undefined ? 'Get' : 'Post'} ${quoted(urlOf(attempt))}`;
       throw callError(error, context, signal);
     }
   }
 }
 
 function urlOf({ target, path }: Pick<Attempt, 'target' | 'path'>): string {
-  return `https://${target.authority}${path}`;
+  return `${target.isPlain === true ? 'http' : 'https'}://${target.authority}${path}`;
 }
 
 function retryAfterSeconds({ status, headers }: WholeResponse): number | undefined {

@@ -16,6 +16,10 @@ export interface Target {
   readonly authority: string;
   readonly path: string;
   readonly trust: HttpsTrust;
+  /** Uses no TLS. Only a kubeconfig can ask for that. */
+  readonly isPlain?: boolean;
+  /** Sent with every request, such as a kubeconfig's token. */
+  readonly headers?: Readonly<Record<string, string | readonly string[]>>;
 }
 
 const targets = new WeakMap<JsonObject, Target>();
@@ -57,7 +61,14 @@ function urlLocation(text: string): Omit<Target, 'trust'> {
   if (url?.protocol !== 'https:') {
     throw new WebhookError(`Unparsable URL: ${quoted(text)}`, { isClientConfigInvalid: true });
   }
+  return { ...urlTarget(url, {}), path: url.pathname };
+}
+
+/** The target of an http or https URL, with its query. */
+export function urlTarget(url: URL, trust: HttpsTrust): Target {
+  const isPlain = url.protocol === 'http:';
   const host = url.hostname.replace(/^\[|\]$/g, '');
-  const destination = { host, port: url.port === '' ? 443 : Number(url.port) };
-  return { destination, serverName: host, authority: url.host, path: url.pathname };
+  const destination = { host, port: Number(url.port || (isPlain ? 80 : 443)) };
+  const path = url.pathname + url.search;
+  return { destination, serverName: host, authority: url.host, path, trust, isPlain };
 }

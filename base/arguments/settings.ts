@@ -16,6 +16,8 @@ interface Values {
   readonly file: string;
   /** Repeated, since a path may contain a comma. */
   readonly files: readonly string[];
+  /** Repeated, since a value may contain a comma. */
+  readonly texts: readonly string[];
   /** Comma-separated or repeated. */
   readonly list: readonly string[];
   /** A list of `*`, `name` and `-name`. True is `['*']`, and false selects nothing. */
@@ -140,6 +142,7 @@ export function argumentsOf<Table extends Settings>(
       return [];
     if (kind === 'switch') return value === (setting.default ?? false) ? [] : flag;
     if (kind === 'files') return [value].flat().map((file) => `${flag}=${textOf('file', file)}`);
+    if (kind === 'texts') return [value].flat().map((text) => `${flag}=${textOf('text', text)}`);
     return `${flag}=${textOf(kind, value)}`;
   });
 }
@@ -191,6 +194,7 @@ function ruleOf({ kind, choices, min = 0, max = Number.MAX_SAFE_INTEGER }: Setti
     case 'file':
       return choices === undefined ? STRING : oneOf(...choices);
     case 'files':
+    case 'texts':
     case 'list':
       return STRINGS;
     case 'selection':

@@ -1,5 +1,6 @@
 /** Flags of an API server; `keelson up` and `serve` hand them on to each of their own. */
 import type { Option } from 'commander';
+import { EXTERNAL_AUTH_SETTINGS } from '../../runtime/external-auth-settings';
 import {
   ACCESS_SETTINGS,
   FEATURE_SETTINGS,
@@ -19,6 +20,7 @@ export function apiOptionGroups(): Readonly<Record<string, readonly Option[]>> {
   return {
     Workloads: flagsOf(WORKLOAD_SETTINGS),
     Access: flagsOf(ACCESS_SETTINGS),
+    'Identity providers and webhooks': flagsOf(EXTERNAL_AUTH_SETTINGS),
     'API features': flagsOf(FEATURE_SETTINGS),
     'Encryption and audit': flagsOf(FILE_SETTINGS),
   };

@@ -50,6 +50,13 @@ export function intervalMs(text: string): number {
   throw new InvalidArgumentError('Must be a duration such as 5s or 1h30m, from 100ms to 24h.');
 }
 
+/** How long a result is cached, in milliseconds. Zero turns the cache off. */
+export function cacheTtlMs(text: string): number {
+  const ms = parseDurationMs(text);
+  if (ms !== undefined) return Math.round(ms);
+  throw new InvalidArgumentError('Must be a duration such as 30s or 5m, or 0 for no cache.');
+}
+
 /** An interval of whole seconds, such as `6h` or `1h30m`, in milliseconds. */
 export function longIntervalMs(text: string): number {
   const ms = parseDurationMs(text) ?? NaN;

@@ -28,6 +28,7 @@ function syntaxOf(setting: Flag): [placeholder: string, parser?: (text: string) 
     text: [format === 'address' ? '<host:port>' : '<text>'],
     file: ['<file>'],
     files: ['<file>', parsers.fileList],
+    texts: ['<text>', parsers.fileList],
     list: ['<names>', parsers.commaList],
     selection: ['<names>', parsers.commaList],
     commands: ['<name=command>', parsers.namedCommands],

@@ -13,7 +13,8 @@ import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
-import type { ApiFeatureOptions, ApiFileOptions } from '../options';
+import { usesExternalAuth } from '../external-auth-settings';
+import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
 import { API_SETTINGS } from '../settings';
 import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from './config-file';
@@ -56,11 +57,20 @@ function asCommandError<T>(check: () => T): T {
 }
 
 /** Throws a `CommandError` for a file that an API server would reject. */
-export function checkApiFiles(options: ApiFileOptions & { readonly tokenFile?: string }): void {
+export function checkApiFiles(options: ApiFileOptions & Partial<AccessOptions>): void {
   const { encryptionProviderConfig: file } = options;
   if (file !== undefined) loadConfigFile('encryption configuration', file, parseEncryptionConfig);
   loadAuditPolicy(options);
   loadTokens(options.tokenFile);
+  externalAuthModule(options)?.checkExternalAuth(options);
+}
+
+/** Loads the code for identity providers and access webhooks, only if the options need it. */
+export function externalAuthModule(
+  options: Partial<AccessOptions>,
+): typeof import('./external-auth') | undefined {
+  if (!usesExternalAuth(options)) return undefined;
+  return require('./external-auth') as typeof import('./external-auth');
 }
 
 /** Returns the static tokens; none without a file. */

@@ -47,7 +47,7 @@ import type { Defer, ServiceContext } from '../service';
 import { API_SETTINGS } from '../settings';
 import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
-import { checkApiFeatures, loadTokens } from './check-options';
+import { checkApiFeatures, externalAuthModule, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
 import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
 import { controllersOf, workloadsOf } from './selected-controllers';
@@ -193,6 +193,8 @@ function apiServerOptions(
   defer(() => auditLog?.close());
   const https = new NodeHttpsClient();
   defer(() => https.close());
+  const parts = { clock, logger, https, audiences: tokens.audiences, signal: closed.signal };
+  const external = externalAuthModule(options)?.openExternalAuth(options, parts);
   return {
     ...valuesOf(offeredBy(API_SETTINGS, 'library'), options),
     name: options.name,
@@ -210,9 +212,10 @@ function apiServerOptions(
       new X509Authenticator(),
       new StaticTokenAuthenticator(staticTokens),
       new ServiceAccountAuthenticator({ ...server, tokens }),
+      ...(external === undefined ? [] : [external.authenticator]),
     ],
     allowAnonymous: options.anonymousAuth,
-    authorizer: (server) => authorizerOf(options, server),
+    authorizer: (server) => authorizerOf(options, server, external?.authorizer),
     serviceAccountTokens: tokens,
     admissionPlugins: (server) =>
       standardPlugins(
@@ -233,9 +236,16 @@ function apiServerOptions(
   };
 }
 
-function authorizerOf({ authorizationMode }: AccessOptions, server: ApiServerParts): Authorizer {
+function authorizerOf(
+  { authorizationMode }: AccessOptions,
+  server: ApiServerParts,
+  webhook: Authorizer | undefined,
+): Authorizer {
   if (authorizationMode === 'AlwaysAllow') return allowAllAuthorizer;
-  return unionAuthorizer(mastersAuthorizer, rbacAuthorizer(server));
+  const chain = authorizationMode
+    .split(',')
+    .flatMap((mode) => (mode === 'RBAC' ? rbacAuthorizer(server) : (webhook ?? [])));
+  return unionAuthorizer(mastersAuthorizer, ...chain);
 }
 
 async function listen(server: ApiHttpServer, address: string): Promise<string> {

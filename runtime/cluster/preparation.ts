@@ -19,6 +19,7 @@ import {
 } from '../data-dir/data-directory';
 import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from './supervisor/supervisor';
+import { usesExternalAuth } from '../external-auth-settings';
 import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
 import { readUpFile } from './up-file';
 import { historyOf } from '../replica/history';
@@ -155,6 +156,7 @@ export function checkProcessOptions(options: ClusterOptions): void {
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
   if (
     file === undefined &&
+    !usesExternalAuth(options) &&
     argumentsOf({ ...FEATURE_SETTINGS, ...WORKLOAD_SETTINGS }, options).length === 0
   )
     return;

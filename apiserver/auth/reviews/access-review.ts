@@ -51,10 +51,12 @@ async function answer(
   user: UserInfo,
 ): Promise<KubernetesObject> {
   const attributes = attributesOf(objectAt(object, 'spec'), user);
-  const { isAllowed, reason } = await authorizer.authorize(attributes);
-  const evaluationError = ignoredSelectors(objectAt(object, 'spec', 'resourceAttributes'));
+  const { isAllowed, isDenied, reason, failure = '' } = await authorizer.authorize(attributes);
+  const ignored = ignoredSelectors(objectAt(object, 'spec', 'resourceAttributes'));
+  const evaluationError = [failure, ignored].filter((text) => text !== '').join('; ');
   const status = {
     allowed: isAllowed,
+    ...(isDenied === true ? { denied: true } : {}),
     ...(reason === '' ? {} : { reason }),
     ...(evaluationError === '' ? {} : { evaluationError }),
   };
@@ -71,13 +73,14 @@ function attributesOf(spec: JsonObject, user: UserInfo): AuthorizationAttributes
   const target = {
     kind: 'resource',
     group: textAt(asked, 'group'),
-    version: textAt(asked, 'version'),
+    version: textAt(asked, 'version') || '*',
     resource: textAt(asked, 'resource'),
     subresource: textAt(asked, 'subresource'),
     namespace: textAt(asked, 'namespace'),
     name: textAt(asked, 'name'),
   } as const;
-  return { user, verb: textAt(asked, 'verb'), target };
+  const { fieldSelector, labelSelector } = asked;
+  return { user, verb: textAt(asked, 'verb'), target, selectors: { fieldSelector, labelSelector } };
 }
 
 function subjectOf(spec: JsonObject): UserInfo {

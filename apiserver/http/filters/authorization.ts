@@ -3,8 +3,11 @@ import { refusalText, type AuthorizationAttributes, type Authorizer } from '../.
 import { forbidden, type ApiError } from '../../machinery/status';
 import type { RequestContext } from '../request-context';
 
+const SELECTING_VERBS = ['list', 'watch', 'deletecollection'];
+
 /** The attributes that the authorizer decides on. */
-export function authorizationAttributes({ info, user }: RequestContext): AuthorizationAttributes {
+export function authorizationAttributes(context: RequestContext): AuthorizationAttributes {
+  const { info, user, request } = context;
   if (info.kind === 'nonResource') {
     return { user, verb: info.verb, target: { kind: 'nonResource', path: info.path } };
   }
@@ -18,7 +21,12 @@ export function authorizationAttributes({ info, user }: RequestContext): Authori
     namespace,
     name,
   } as const;
-  return { user, verb, target };
+  if (info.isNamed || !SELECTING_VERBS.includes(verb)) return { user, verb, target };
+  const selectors = {
+    fieldSelector: { rawSelector: request.query.get('fieldSelector') },
+    labelSelector: { rawSelector: request.query.get('labelSelector') },
+  };
+  return { user, verb, target, selectors };
 }
 
 /** The 403 that a client gets. */

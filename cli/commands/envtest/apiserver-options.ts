@@ -3,11 +3,20 @@ import { isIP } from 'node:net';
 import { parseDuration } from '../../../apiserver/cel';
 import { gateProblem, isLackedFeature, type KubernetesVersion } from '../../../apiserver/features';
 import type { ApiServerLimits } from '../../../apiserver/limits';
+import { flagName } from '../../../base/arguments/settings';
 import { CommandError } from '../../../base/failure';
 import { formatAddress } from '../../../base/node';
+import { externalAuthModule } from '../../../runtime/apiserver/check-options';
 import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
 import type { ApiServerStandInOptions } from '../../../testing/envtest/start-apiserver';
-import type { AccessOptions, ApiFileOptions, LogOptions } from '../../../runtime/options';
+import { EXTERNAL_AUTH_SETTINGS } from '../../../runtime/external-auth-settings';
+import type {
+  AccessOptions,
+  ApiFileOptions,
+  ExternalAuthOptions,
+  LogOptions,
+} from '../../../runtime/options';
+import { ACCESS_SETTINGS } from '../../../runtime/settings';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { toggleOf } from '../../flags/parsers';
 
@@ -34,6 +43,7 @@ export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOp
     disableAdmissionPlugins: flags.all('disable-admission-plugins'),
     limits: limitsOf(flags),
     ...accessOf(flags, warn),
+    ...externalAuthOf(flags),
     ...auditOf(flags),
     ...frontProxyOf(flags),
     ...defined({
@@ -105,18 +115,68 @@ function accessOf(flags: GoFlags, warn: Warn): AccessOptions {
   const modes = flags.all('authorization-mode');
   // The Node authorizer only grants permissions, so leaving it out is safe.
   const others = modes.filter((mode) => mode !== 'Node');
-  const isSupported = others.every((mode) => mode === 'RBAC' || mode === 'AlwaysAllow');
+  const withWebhook = ACCESS_SETTINGS.authorizationMode.choices.find(
+    (choice) => others.includes('Webhook') && choice === others.join(),
+  );
+  const isSupported =
+    withWebhook !== undefined || others.every((mode) => mode === 'RBAC' || mode === 'AlwaysAllow');
   if (!isSupported || (modes.length > 0 && others.length === 0)) {
     throw new CommandError(
-      `--authorization-mode=${modes.join(',')} is not supported. Use RBAC or AlwaysAllow.`,
+      `--authorization-mode=${modes.join(',')} is not supported. Use RBAC, Webhook, both, or AlwaysAllow.`,
     );
   }
-  if (modes.includes('Node')) warn('--authorization-mode=Node has no effect');
+  if (modes.includes('Node'))
+    warn('--authorization-mode=Node has no effect: keelson has no Node authorizer');
   if (modes.length === 0 || modes.includes('AlwaysAllow')) {
     // As upstream: anonymous requests would have full access.
     return { authorizationMode: 'AlwaysAllow', anonymousAuth: false };
   }
-  return { authorizationMode: 'RBAC', anonymousAuth: flags.bool('anonymous-auth') ?? true };
+  return {
+    authorizationMode: withWebhook ?? 'RBAC',
+    anonymousAuth: flags.bool('anonymous-auth') ?? true,
+  };
+}
+
+/** These settings have the names of kube-apiserver's flags. */
+function externalAuthOf(flags: GoFlags): ExternalAuthOptions {
+  const entries = Object.entries(EXTERNAL_AUTH_SETTINGS).map(([name, { kind }]) => {
+    const text = flags.text(flagName(name));
+    if (text === undefined || kind === 'text' || kind === 'file') return [name, text];
+    if (kind !== 'interval') return [name, flags.all(flagName(name))];
+    return [name, Number(parseDuration(text)?.nanos) / 1e6];
+  });
+  return defined(Object.fromEntries(entries) as ExternalAuthOptions);
+}
+
+/**
+ * Drops a way to authenticate whose flags are unusable, with a warning. Releases up to 0.5.0
+ * ignored these flags, so a suite that sets them wrongly must still start. Its users get 401.
+ */
+export function withUsableLogins<Options extends ApiServerStandInOptions>(
+  options: Options,
+  warn: Warn,
+): Options {
+  const without = (from: Options, names: RegExp): Options =>
+    Object.fromEntries(Object.entries(from).filter(([name]) => !names.test(name))) as Options;
+  const methods = [
+    ['--oidc-*', /^oidc/, /^(authentication|authorization)/],
+    [
+      '--authentication-token-webhook-*',
+      /^authenticationToken/,
+      /^(oidc|authorization|authenticationConfig)/,
+    ],
+  ] as const;
+  return methods.reduce((usable, [flags, own, others]) => {
+    try {
+      const alone = without(usable, others);
+      externalAuthModule(alone)?.checkExternalAuth(alone);
+      return usable;
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      warn(`${flags} without effect: ${error.message}`);
+      return without(usable, own);
+    }
+  }, options);
 }
 
 function auditOf(flags: GoFlags): ApiFileOptions {

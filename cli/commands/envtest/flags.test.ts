@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
 import { isLongRun } from '../../../base/test-support/run-size';
-import { honouredGates, standInOptionsOf } from './apiserver-options';
+import { honouredGates, standInOptionsOf, withUsableLogins } from './apiserver-options';
 import { APISERVER_FLAGS } from './flags/apiserver-flags';
 import { ETCD_FLAGS } from './flags/etcd-flags';
 import { helpText, typeOfFlag } from '../../flags/go/flag-table';
@@ -20,6 +20,10 @@ t.test('flags have the syntax and defaults of upstream', (t) => {
     '': { listen: '0.0.0.0:6443', authorizationMode: 'AlwaysAllow', anonymousAuth: false },
     '--authorization-mode Node,RBAC': { authorizationMode: 'RBAC', anonymousAuth: true },
     '--authorization-mode=RBAC --anonymous-auth=F': { anonymousAuth: false },
+    '--authorization-mode=Node,Webhook,RBAC': { authorizationMode: 'Webhook,RBAC' },
+    '--oidc-required-claim=a=b,c --oidc-required-claim d=e': {
+      oidcRequiredClaim: ['a=b,c', 'd=e'],
+    },
     '--secure-port=1 -v2 --secure_port 2 --bind-address ::1': { listen: '[::1]:2' },
     '--service-account-issuer b,c': { serviceAccountIssuers: ['a', 'b,c'] },
     '--api-audiences=a,b --api-audiences c': { apiAudiences: ['a', 'b', 'c'] },
@@ -66,7 +70,7 @@ t.test('invalid flags are errors', (t) => {
     '--secure-port=0': /must be from 1 to 65535/,
     '--max-requests-inflight=-1': /must not be negative/,
     '--authorization-mode=Node': /not supported/,
-    '--authorization-mode=Webhook,RBAC': /not supported/,
+    '--authorization-mode=Webhook,AlwaysAllow': /not supported/,
     '--service-account-signing-key-file=': /is required/,
   };
   for (const [line, error] of Object.entries(cases)) t.throws(() => optionsOf(line), error, line);
@@ -81,6 +85,19 @@ t.test('a flag whose loss weakens security is an error, unless its value is met 
   t.throws(() => readFlags(ETCD_FLAGS, ['--client-cert-auth'], String), /--client-cert-auth/);
   t.same(parse('--tls-min-version=VersionTLS12 --authorization-config=').unmet('rejected'), []);
   t.same(parse('--profiling=false --event-ttl=1h').unmet('ignored'), ['--event-ttl']);
+  t.end();
+});
+
+t.test('login flags that releases ignored are a warning if they are unusable', (t) => {
+  const warnings: string[] = [];
+  const usable = (line: string) => withUsableLogins(optionsOf(line), (text) => warnings.push(text));
+  const oidc = '--oidc-issuer-url=https://id.test --oidc-client-id=a';
+  t.strictSame(usable(`${oidc} --oidc-ca-file=absent`), optionsOf(''));
+  t.strictSame(
+    usable(`${oidc} --authentication-token-webhook-config-file=absent`),
+    optionsOf(oidc),
+  );
+  t.match(warnings, [/^--oidc-\* without effect: .*ENOENT/, /^--authentication-token-.*ENOENT/]);
   t.end();
 });
 

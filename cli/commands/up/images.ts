@@ -2,11 +2,13 @@
 import { CommandError } from '../../../base/failure';
 import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
-import type { ImageOptions } from '../../../runtime/options';
+import type { ExternalAuthOptions, ImageOptions } from '../../../runtime/options';
 import { runsImages } from '../../../runtime/settings';
 import type { Images } from '../../../testing/images/images';
 
-type ImageFlags = ImageOptions & Pick<MemoryClusterOptions, 'dataDir' | 'kubeconfig' | 'tokenFile'>;
+type ImageFlags = ImageOptions &
+  ExternalAuthOptions &
+  Pick<MemoryClusterOptions, 'dataDir' | 'kubeconfig' | 'tokenFile'>;
 
 /** Undefined without `--image`, and then none of its code is loaded. */
 export async function imagesOf(flags: ImageFlags): Promise<Images | undefined> {
@@ -17,7 +19,13 @@ export async function imagesOf(flags: ImageFlags): Promise<Images | undefined> {
   const { loadImages } =
     require('../../../testing/images/images') as typeof import('../../../testing/images/images');
   const { kubeconfig = dataPaths(flags.dataDir).kubeconfig, tokenFile = [] } = flags;
-  return loadImages(flags, { hidden: [kubeconfig, tokenFile].flat() });
+  const webhooks = [
+    flags.authenticationTokenWebhookConfigFile,
+    flags.authorizationWebhookConfigFile,
+  ];
+  return loadImages(flags, {
+    hidden: [kubeconfig, tokenFile, ...webhooks].flatMap((file) => file ?? []),
+  });
 }
 
 /** The line of a banner that names the level. */

@@ -8,7 +8,7 @@ import { readUpFile } from '../../cluster/up-file';
 import { dataPaths } from '../../data-dir/data-directory';
 import { folderOfContext } from '../../data-dir/kind-folders';
 import type { ControlTarget } from './client';
-import { connectionOf } from './kubeconfig/connection';
+import { connectionOf, namedEntry } from './kubeconfig/connection';
 import { parseSection, type Section } from './kubeconfig/section';
 
 /** Selects a server. `$KUBECONFIG` is ignored on purpose: it may point at production. */
@@ -87,11 +87,4 @@ function otherContextsHint(config: Section, current: string, user: string): stri
     .filter((name) => name !== current);
   if (others.length === 0) return undefined;
   return `To use another API server, set --context to one of: ${others.join(', ')}.`;
-}
-
-function namedEntry(config: Section, kind: string, name: string): Section {
-  const [entry, second] = config.sections(`${kind}s`).filter((each) => each.text('name') === name);
-  if (entry === undefined) throw new Error(`it has no ${kind} "${name}"`);
-  if (second !== undefined) throw new Error(`it has more than one ${kind} "${name}"`);
-  return entry.section(kind);
 }

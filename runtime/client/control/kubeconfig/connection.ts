@@ -18,6 +18,14 @@ export interface ContextEntries {
 const UNSUPPORTED_USER_FIELDS = ['username', 'password', 'auth-provider'];
 const EXEC_EXTENSION = 'client.authentication.k8s.io/exec';
 
+/** The context, cluster or user of this name. */
+export function namedEntry(config: Section, kind: string, name: string): Section {
+  const [entry, second] = config.sections(`${kind}s`).filter((each) => each.text('name') === name);
+  if (entry === undefined) throw new Error(`it has no ${kind} "${name}"`);
+  if (second !== undefined) throw new Error(`it has more than one ${kind} "${name}"`);
+  return entry.section(kind);
+}
+
 /** Rejects a field that it cannot honour, if ignoring it could change the user or the server. */
 export function connectionOf(entries: ContextEntries): ControlTarget {
   const { cluster, user, directory } = entries;
@@ -45,6 +53,17 @@ export function connectionOf(entries: ContextEntries): ControlTarget {
  */
 function credentialsOf(entries: ContextEntries, authority: string | undefined): Credentials {
   const { cluster, user, directory } = entries;
+  const own = ownCredentials(entries);
+  if (own !== undefined) return own;
+  if (user.value('exec') === undefined) {
+    throw new Error('the user of the context has no client certificate, token or exec plugin');
+  }
+  const clusterInfo = clusterInfoOf(cluster, authority);
+  return execCredentials(user.section('exec'), { directory, clusterInfo });
+}
+
+/** The user's certificate and token; undefined if it has neither. */
+export function ownCredentials({ user, directory }: ContextEntries): Credentials | undefined {
   const token = tokenOf(user, directory);
   const cert = pemOf(user, 'client-certificate', directory);
   const key = cert === undefined ? undefined : pemOf(user, 'client-key', directory);
@@ -56,11 +75,7 @@ function credentialsOf(entries: ContextEntries, authority: string | undefined): 
   if (unsupported !== undefined) {
     throw user.error(unsupported, 'is not supported; use a client certificate, a token or exec');
   }
-  if (user.value('exec') === undefined) {
-    throw new Error('the user of the context has no client certificate, token or exec plugin');
-  }
-  const clusterInfo = clusterInfoOf(cluster, authority);
-  return execCredentials(user.section('exec'), { directory, clusterInfo });
+  return undefined;
 }
 
 /** A token file that can be read takes precedence over an inline token. */
@@ -76,14 +91,16 @@ function tokenOf(user: Section, directory: string): string | undefined {
   }
 }
 
-function pemOf(entry: Section, field: string, directory: string): string | undefined {
+/** The PEM text of a field, given inline or as a file. */
+export function pemOf(entry: Section, field: string, directory: string): string | undefined {
   const inline = entry.decoded(`${field}-data`);
   if (inline !== '') return inline;
   const file = entry.text(field);
   return file === '' ? undefined : readFileSync(resolve(directory, file), 'utf8');
 }
 
-function impersonationHeaders(user: Section): NonNullable<ControlTarget['headers']> {
+/** The headers for the user's `as` fields. */
+export function impersonationHeaders(user: Section): NonNullable<ControlTarget['headers']> {
   const extra = user.section('as-user-extra');
   const all: readonly (readonly [string, readonly string[]])[] = [
     ['impersonate-user', [user.text('as')].filter((name) => name !== '')],

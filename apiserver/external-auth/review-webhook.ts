@@ -1,0 +1,104 @@
+/**
+ * Sends TokenReviews or SubjectAccessReviews to a webhook (K95). Identical reviews share one call,
+ * responses are cached, and failures are not.
+ */
+import { LRUCache } from 'lru-cache';
+import { delay } from '../../base/ports/clock';
+import { ConfigError, ConfigField } from '../machinery/config-field';
+import { objectAt } from '../machinery/fields';
+import type { JsonObject } from '../machinery/object';
+import { isApiError } from '../machinery/status';
+import { WebhookError, type Target } from '../webhook';
+import type { CallParts } from './issuer-keys';
+
+/** Where a webhook is, and which version of its review it takes. */
+export interface ReviewWebhookOptions extends CallParts {
+  /** Called for each attempt, because credentials may be renewed. */
+  readonly target: () => Target;
+  readonly version: 'v1' | 'v1beta1';
+  /** Aborts when the server closes. */
+  readonly signal: AbortSignal;
+}
+
+/** One kind of review. */
+export interface ReviewKind<T> {
+  readonly group: string;
+  readonly kind: string;
+  /** Throws a `ConfigError` for a field of the wrong type. */
+  readonly read: (status: (name: string) => ConfigField) => T;
+  readonly ttlMs: (result: T) => number;
+}
+
+/** What a webhook said, or why it said nothing usable. */
+export type ReviewOutcome<T> = { readonly result: T } | { readonly failure: string };
+
+const LIMITS = { timeoutSeconds: 30, responseBytesMax: 1024 * 1024 };
+/** Kubernetes' backoff, and the statuses that it applies to. */
+const RETRY_DELAYS_MS = [500, 750, 1125, 1688];
+const TRANSIENT_STATUSES: readonly unknown[] = [429, 500, 504];
+/** Each call holds a connection, and anyone can cause one with a made-up token. */
+const CALLS_MAX = 500;
+const CACHE_LIMITS = { max: 8_192, maxSize: 16 * 1024 * 1024 };
+
+/** The client of one webhook. */
+export class ReviewWebhook<T> {
+  readonly #options: ReviewWebhookOptions;
+  readonly #kind: ReviewKind<T>;
+  readonly #calls = new Map<string, Promise<ReviewOutcome<T>>>();
+  readonly #cache = new LRUCache<string, { result: T; untilMs: number }>({
+    ...CACHE_LIMITS,
+    sizeCalculation: (_, key) => key.length,
+  });
+
+  constructor(options: ReviewWebhookOptions, kind: ReviewKind<T>) {
+    this.#options = options;
+    this.#kind = kind;
+  }
+
+  async review(spec: JsonObject): Promise<ReviewOutcome<T>> {
+    const key = JSON.stringify(spec);
+    const known = this.#cache.get(key);
+    if (known !== undefined && this.#options.clock.monotonicMs() < known.untilMs) return known;
+    let call = this.#calls.get(key);
+    if (call === undefined) {
+      if (this.#calls.size >= CALLS_MAX) return { failure: 'too many calls wait for the webhook' };
+      call = this.#call(key, spec).finally(() => this.#calls.delete(key));
+      this.#calls.set(key, call);
+    }
+    return call;
+  }
+
+  async #call(key: string, spec: JsonObject): Promise<ReviewOutcome<T>> {
+    const { clock, signal, version } = this.#options;
+    const { group, kind, read, ttlMs } = this.#kind;
+    try {
+      const response = await this.#post({ kind, apiVersion: `${group}/${version}`, spec });
+      const status = objectAt(response, 'status');
+      const result = read((name) => new ConfigField(`status.${name}`, status[name]));
+      this.#cache.set(key, { result, untilMs: clock.monotonicMs() + ttlMs(result) });
+      return { result };
+    } catch (error) {
+      const isExpected = error instanceof WebhookError || error instanceof ConfigError;
+      if (!isExpected && !isApiError(error) && !signal.aborted) throw error;
+      return { failure: (error as Error).message };
+    }
+  }
+
+  async #post(body: JsonObject): Promise<JsonObject> {
+    const { client, clock, target, signal } = this.#options;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await client.send(target(), { ...LIMITS, body });
+      } catch (error) {
+        const delayMs = RETRY_DELAYS_MS[attempt];
+        if (delayMs === undefined || !isTransient(error)) throw error;
+        await delay(clock, delayMs, signal);
+      }
+    }
+  }
+}
+
+function isTransient(error: unknown): boolean {
+  if (!(error instanceof WebhookError)) return false;
+  return TRANSIENT_STATUSES.includes(error.statusCode) || /connection reset/.test(error.message);
+}

@@ -1,0 +1,55 @@
+/** Authentication by a webhook that takes TokenReviews (K95). */
+import type { AuthenticationResult } from '../auth';
+import { ConfigField } from '../machinery/config-field';
+import { objectAt } from '../machinery/fields';
+import { ReviewWebhook, type ReviewWebhookOptions } from './review-webhook';
+
+/** Asks the webhook about any token. */
+export class TokenWebhook {
+  readonly #webhook: ReviewWebhook<AuthenticationResult>;
+
+  constructor(options: ReviewWebhookOptions, ttlMs: number) {
+    this.#webhook = new ReviewWebhook(options, {
+      group: 'authentication.k8s.io',
+      kind: 'TokenReview',
+      read: resultOf,
+      // As in Kubernetes, an error of the webhook may pass, and so is not cached.
+      ttlMs: ({ kind }) => (kind === 'rejected' ? 0 : ttlMs),
+    });
+  }
+
+  /** A response that names no audience is valid for `own`, those of this API. */
+  async authenticate(
+    token: string,
+    wanted: readonly string[],
+    own: readonly string[],
+  ): Promise<AuthenticationResult> {
+    const outcome = await this.#webhook.review({ token, audiences: wanted });
+    if ('failure' in outcome) return { kind: 'rejected', reason: outcome.failure };
+    const { result } = outcome;
+    if (result.kind !== 'user') return result;
+    const audiences = wanted.filter((each) => (result.audiences ?? own).includes(each));
+    if (audiences.length > 0) return { ...result, audiences };
+    return { kind: 'rejected', reason: 'the webhook accepted the token for another audience' };
+  }
+}
+
+function resultOf(status: (name: string) => ConfigField): AuthenticationResult {
+  if (status('authenticated').flag() !== true) {
+    const reason = status('error').optionalText();
+    return reason === '' ? { kind: 'notMine' } : { kind: 'rejected', reason };
+  }
+  const given = objectAt(status('user').value);
+  const field = (name: string): ConfigField => new ConfigField(`status.user.${name}`, given[name]);
+  const extra = Object.entries(objectAt(given['extra'])).map(
+    ([key, values]) => [key, new ConfigField('status.user.extra', values).texts()] as const,
+  );
+  const user = {
+    name: field('username').text(),
+    uid: field('uid').optionalText(),
+    groups: field('groups').texts(),
+    extra: Object.fromEntries(extra),
+  };
+  const audiences = status('audiences').texts();
+  return { kind: 'user', user, ...(audiences.length > 0 && { audiences }) };
+}

@@ -1,0 +1,147 @@
+/** The flags and files of identity providers and access webhooks, as users write them. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import type { ApiRequest } from '../../apiserver/machinery/api-handler';
+import { HttpsError, type HttpsRequest } from '../../base/ports/https-client';
+import { nullLogger } from '../../base/ports/logger';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import type { AccessOptions } from '../options';
+import { checkExternalAuth, openExternalAuth } from './external-auth';
+import { oidcIssuerOf } from './oidc-flags';
+
+const directory = t.testdir();
+let count = 0;
+
+function file(content: string, path = join(directory, `file-${count++}`)): string {
+  writeFileSync(path, content);
+  return path;
+}
+
+const OIDC = { oidcIssuerUrl: 'https://id.test', oidcClientId: 'k' };
+const HEAD = 'apiVersion: apiserver.config.k8s.io/v1\nkind: AuthenticationConfiguration\n';
+const ISSUER = 'url: "https://id.test", audiences: [k]';
+const USERNAME = 'username: {claim: sub, prefix: ""}';
+
+const item = (issuer = ISSUER, mappings = USERNAME, rest = '') =>
+  `{issuer: {${issuer}}, claimMappings: {${mappings}}, ${rest}}`;
+const jwt = (...items: string[]) => ({
+  authenticationConfig: file(`${HEAD}jwt: [${items.join()}]`),
+});
+const extra = (key: string) => `${USERNAME}, extra: [{key: ${key}, valueExpression: '"a"'}]`;
+const rules = (list: string) => jwt(item(ISSUER, USERNAME, `claimValidationRules: [${list}]`));
+
+const kubeconfig = (cluster: string, user = '') => ({
+  authenticationTokenWebhookConfigFile: file(
+    `current-context: a\ncontexts: [{name: a, context: {cluster: a, user: a}}]\n` +
+      `clusters: [{name: a, cluster: {${cluster}}}]\nusers: [{name: a, user: {${user}}}]`,
+  ),
+});
+const SERVER = 'server: "https://hook.test/a?b=c"';
+
+t.test('a mistake names its flag or field', (t) => {
+  const cases: readonly (readonly [Partial<AccessOptions>, RegExp])[] = [
+    [{ oidcGroupsClaim: 'g' }, /require --oidc-issuer-url and --oidc-client-id/],
+    [{ ...OIDC, oidcIssuerUrl: 'http://id.test' }, /^--oidc-issuer-url: .*must be an https URL/],
+    [{ ...OIDC, oidcIssuerUrl: 'https://kubernetes.default.svc.cluster.local' }, /service account/],
+    [{ ...OIDC, oidcSigningAlgs: ['HS256'] }, /--oidc-signing-algs takes RS256.*got HS256/],
+    [{ ...OIDC, oidcRequiredClaim: ['a'] }, /takes CLAIM=VALUE/],
+    [{ ...OIDC, oidcCaFile: file('') }, /^--oidc-ca-file: .*must contain PEM/],
+    [{ ...OIDC, ...jwt(item()) }, /cannot be combined with the --oidc-\* flags/],
+    [jwt(item(), item()), /jwt\[1\].issuer.url: Duplicate/],
+    [jwt(item('url: "https://id.test"')), /audiences: Required/],
+    [jwt(item(ISSUER.replace('[k]', '[k, l]'))), /audienceMatchPolicy: Required/],
+    [jwt(item(`${ISSUER}, discoveryURL: "https://id.test/"`)), /must be different/],
+    [jwt(item(`${ISSUER}, egressSelectorType: cluster`)), /no egress selectors/],
+    [jwt(item(ISSUER, '')), /username: Required/],
+    [jwt(item(ISSUER, 'username: {claim: sub}')), /username.prefix: Required/],
+    [jwt(item(ISSUER, 'username: {claim: a, expression: b}')), /cannot both be set/],
+    [jwt(item(ISSUER, 'username: {expression: claims.a, prefix: b}')), /prefix: Forbidden/],
+    [jwt(item(ISSUER, 'username: {expression: user.uid}')), /undeclared reference to 'user'/],
+    [jwt(item(ISSUER, `username: {expression: '"a" + claims.email'}`)), /email_verified/],
+    [jwt(item(ISSUER, extra('team'))), /domain-prefixed/],
+    [jwt(item(ISSUER, extra('a.k8s.io/b'))), /reserved/],
+    [jwt(item(ISSUER, USERNAME, 'userValidationRule: []')), /unknown field/],
+    [rules('{expression: claims.a}'), /must evaluate to bool/],
+    [rules('{claim: a}, {claim: a}'), /\[1\].claim: Duplicate/],
+    [rules('{claim: a, message: b}'), /message: Forbidden/],
+    [{ authenticationConfig: file(`${HEAD}anonymous: {conditions: [{path: /a}]}`) }, /enabled/],
+    [
+      { authenticationConfig: file(`${HEAD}anonymous: {enabled: true}`), anonymousAuth: false },
+      /--anonymous-auth=false/,
+    ],
+    [{ authorizationMode: 'RBAC,Webhook' }, /require each other/],
+    [{ authorizationWebhookConfigFile: 'a' }, /require each other/],
+    [{ ...kubeconfig(SERVER), authenticationTokenWebhookVersion: 'v2' }, /v1 or v1beta1/],
+    [kubeconfig('server: hook.test'), /server must be an https or http URL/],
+    [kubeconfig(`${SERVER}, certificate-authority-data: YQ==`), /no PEM certificate/],
+    [kubeconfig(SERVER, 'exec: {command: a}'), /exec is not supported/],
+  ];
+  for (const [options, error] of cases) t.throws(() => checkExternalAuth(options), error);
+  t.end();
+});
+
+t.test('a username has the issuer as its prefix, unless it is an email address', (t) => {
+  const nameOf = (options: Partial<AccessOptions>) =>
+    oidcIssuerOf({ ...OIDC, ...options }, [])?.userOf({ sub: 's', email: 'e' }).name;
+  t.equal(nameOf({}), 'https://id.test#s');
+  t.equal(nameOf({ oidcUsernamePrefix: '-' }), 's');
+  t.equal(nameOf({ oidcUsernameClaim: 'email' }), 'e');
+  t.equal(nameOf({ oidcUsernameClaim: 'email', oidcUsernamePrefix: 'p:' }), 'p:e');
+  t.end();
+});
+
+/** An authenticator whose calls are recorded, and fail. */
+function open(options: Partial<AccessOptions>) {
+  const [clock, closed, sent] = [new ManualClock(), new AbortController(), [] as HttpsRequest[]];
+  const request = (each: HttpsRequest) => {
+    sent.push(each);
+    return Promise.reject(new HttpsError('transport', 'down'));
+  };
+  const https = { request, close: () => undefined };
+  const parts = { clock, logger: nullLogger, https, audiences: ['api'], signal: closed.signal };
+  const { authenticator } = openExternalAuth(options, parts);
+  const ask = async (path: string, headers = {}) =>
+    (await authenticator.authenticate({ path, headers } as ApiRequest)).kind;
+  return { clock, closed, sent, ask };
+}
+
+t.test('a changed file applies, and a broken one changes nothing', async (t) => {
+  const only = (path: string) => `${HEAD}anonymous: {enabled: true, conditions: [{path: ${path}}]}`;
+  const authenticationConfig = file(only('/a'));
+  const { clock, closed, ask } = open({ authenticationConfig });
+  const after = async (text: string) => {
+    file(text, authenticationConfig);
+    clock.advance(5_000);
+    return [await ask('/a'), await ask('/b')];
+  };
+  t.same(await after(''), ['notMine', 'rejected']);
+  t.same(await after(only('/b')), ['rejected', 'notMine']);
+  t.same(await after(`${HEAD}anonymous: {enabled: false}\njwt: [${item()}]`), [
+    'rejected',
+    'rejected',
+  ]);
+  closed.abort();
+  t.equal(clock.pending, 0);
+});
+
+t.test('a webhook gets renewed credentials, and none in plain text', async (t) => {
+  const bearer = { authorization: 'Bearer t' };
+  const tokenFile = file('first');
+  const secure = open(
+    kubeconfig(`${SERVER}, tls-server-name: n.test`, `tokenFile: '${tokenFile}'`),
+  );
+  t.equal(await secure.ask('/', bearer), 'rejected');
+  file('second', tokenFile);
+  secure.clock.advance(60_000);
+  await secure.ask('/', bearer);
+  t.same(
+    secure.sent.map(({ headers }) => headers['authorization']),
+    ['Bearer first', 'Bearer second'],
+  );
+  t.has(secure.sent[0], { port: 443, serverName: 'n.test', path: '/a?b=c&timeout=30s' });
+  const plain = open(kubeconfig('server: "http://hook.test"', 'token: secret'));
+  await plain.ask('/', bearer);
+  t.has(plain.sent[0], { port: 80, isPlain: true });
+  t.equal(plain.sent[0]?.headers['authorization'], undefined);
+});
