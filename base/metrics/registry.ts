@@ -13,6 +13,7 @@ import { readAllSeries, type StoredSeries } from './sync-read';
 export class MetricsRegistry {
   readonly #registry = new Registry();
   readonly #metrics: (Counter | Gauge | Histogram)[] = [];
+  readonly #collectors: (() => void)[] = [];
 
   counter(options: MetricOptions): Counter {
     return this.#add(new Counter(options, this.#registry));
@@ -26,18 +27,25 @@ export class MetricsRegistry {
     return this.#add(new Histogram(options, this.#registry));
   }
 
+  /** Calls `collect` before each reading of all metrics. */
+  beforeScrape(collect: () => void): void {
+    this.#collectors.push(collect);
+  }
+
   /** Returns the body of `/metrics`. */
   scrape(): Promise<string> {
+    for (const collect of this.#collectors) collect();
     return this.#registry.metrics();
   }
 
   /** Returns the same samples as {@link scrape}, synchronously. */
   expose(): string {
-    return this.#metrics.map((metric) => metric.expose()).join('');
+    return [...this.texts()].join('');
   }
 
   /** The same, one series at a time, for a reader that must not hold the thread. */
   *texts(): Generator<string> {
+    for (const collect of this.#collectors) collect();
     for (const metric of this.#metrics) yield* metric.texts();
   }
 

@@ -1,5 +1,6 @@
 /** Starts one stateless Kubernetes API server over the replicas or an etcd. */
 import type { ControlRoute } from '../../apiserver/control';
+import { addProcessMetrics } from '../../base/node/process-metrics';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StorageOptions } from '../etcd/servers';
 import { CertificateReloader } from '../pki/certificate-reloader';
@@ -57,6 +58,7 @@ async function assemble(
     checkAccess: () => storage.checkAccess?.(),
   };
   const { api, http, address } = await serveApi(withFrontProxy(options), backend, context, defer);
+  addProcessMetrics(api.metrics);
   serving.attach(http);
   keys.attach(http);
   isAttached = true;

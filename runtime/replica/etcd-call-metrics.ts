@@ -33,6 +33,24 @@ const BYTE_TOTALS = [
   ['sent', 'etcd_network_client_grpc_sent_bytes_total', 'Bytes sent to etcd clients.'],
 ] as const;
 
+/** Dashboards show these, so their series exist before the first call. */
+const COMMON_METHODS: readonly MeteredMethod[] = [
+  { path: '/etcdserverpb.KV/Range', kind: 'unary' },
+  { path: '/etcdserverpb.KV/Put', kind: 'unary' },
+  { path: '/etcdserverpb.KV/DeleteRange', kind: 'unary' },
+  { path: '/etcdserverpb.KV/Txn', kind: 'unary' },
+  { path: '/etcdserverpb.Watch/Watch', kind: 'duplex' },
+  { path: '/etcdserverpb.Lease/LeaseKeepAlive', kind: 'duplex' },
+];
+/**
+ * The codes that etcd's dashboard and alerts read. Their series start at 0, since `rate` misses the
+ * calls with which a series first appears.
+ */
+const WATCHED_CODES = [
+  ...['OK', 'Unknown', 'FailedPrecondition', 'ResourceExhausted', 'Internal', 'Unavailable'],
+  ...['DataLoss', 'DeadlineExceeded'],
+];
+
 /** Counts the calls of one member's etcd API. */
 export class EtcdCallMetrics {
   readonly #clock: Clock;
@@ -72,6 +90,7 @@ export class EtcdCallMetrics {
       labelNames: LABEL_NAMES,
       buckets: BUCKETS,
     });
+    for (const method of COMMON_METHODS) this.#add(method);
   }
 
   /** Counts a call that starts now. */
@@ -126,12 +145,12 @@ export class EtcdCallMetrics {
     const counts = {
       labels,
       durations: kind === 'unary' ? this.#durations.series(labels) : undefined,
-      // The dashboard subtracts handled from started streams, which needs a series of both.
       outcomes: new Map([['ok', 0]]),
       started: 0,
       receivedMessages: 0,
       sentMessages: 0,
     };
+    for (const code of WATCHED_CODES) this.#handled.increment([...labels, code], 0);
     this.#methods.set(path, counts);
     return counts;
   }

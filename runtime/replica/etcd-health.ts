@@ -36,6 +36,9 @@ export const ETCD_CHECKS: ReadonlyMap<string, Check> = new Map<string, Check>([
   ],
 ]);
 
+/** What etcd's `/readyz` asks beyond a replica's own checks. */
+export const ETCD_READINESS = ['data_corruption', 'non_learner', 'linearizable_read'];
+
 /** The response to `/health`, with etcd's reasons. */
 export async function etcdHealth(
   replica: CheckedReplica,

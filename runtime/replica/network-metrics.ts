@@ -39,9 +39,15 @@ const TRAFFIC = [
   },
 ] as const;
 
+/** etcd prints an ID without leading zeros. */
+export function asEtcdId(memberId: string): string {
+  return memberId.replace(/^0+(?=.)/, '');
+}
+
 /** Declares the metrics, and returns the function that updates them before a scrape. */
 export function networkMetrics(
   registry: MetricsRegistry,
+  memberId: string,
 ): (traffic: readonly Traffic[], peers: PeerStatuses) => void {
   const bytes = TRAFFIC.map(({ name, help, label, isOfMembers, read }) => ({
     isOfMembers,
@@ -59,6 +65,11 @@ export function networkMetrics(
     help: 'Raft messages that could not be sent, by member ID.',
     labelNames: ['To'],
   });
+  const active = registry.gauge({
+    name: 'etcd_network_active_peers',
+    help: '1 if this member is connected to another, by member ID.',
+    labelNames: ['Local', 'Remote'],
+  });
   const dropped = new Map<string, number>();
   return (traffic, peers) => {
     for (const { metric, isOfMembers, read } of bytes) {
@@ -67,7 +78,10 @@ export function networkMetrics(
     for (const { peer, roundTripsMs } of traffic) {
       for (const ms of roundTripsMs.splice(0)) roundTrips.observe([peer], ms / 1_000);
     }
-    for (const { id, droppedMessages } of peers) {
+    // A removed member must not look unreachable.
+    registry.removeSeries((name) => name === 'etcd_network_active_peers');
+    for (const { id, droppedMessages, isConnected } of peers) {
+      active.set([asEtcdId(memberId), asEtcdId(id)], Number(isConnected));
       // The transport counts from zero again when a member's address changes.
       failures.increment([id], Math.max(0, droppedMessages - (dropped.get(id) ?? 0)));
       dropped.set(id, droppedMessages);

@@ -1,6 +1,9 @@
 /** Health and metrics of a replica, by what the replica says of itself; when its port serves. */
+import { closeSync, openSync } from 'node:fs';
 import t, { type Test } from 'tap';
-import { RealClock, WsNetwork } from '../../base/node';
+import { MetricsRegistry } from '../../base/metrics';
+import { openFilesLimit, RealClock, WsNetwork } from '../../base/node';
+import { addProcessMetrics } from '../../base/node/process-metrics';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import type { MemberId } from '../../raft';
@@ -25,6 +28,7 @@ const HEALTHY: ReplicaFigures = {
   revision: 30 as Revision,
   compactRevision: 20 as Revision,
   keys: 6,
+  changedKeys: { put: 12, delete: 4 },
   quotaBytes: 8_192,
   watchers: 5,
   slowWatchers: 2,
@@ -41,6 +45,7 @@ interface Condition {
   figures: ReplicaFigures;
   alarms: Alarms;
   readError?: Error;
+  isEtcdMember?: boolean;
 }
 
 /** Starts a listener, and returns a function that gives a page's status and text. */
@@ -54,6 +59,7 @@ async function withListener(t: Test, now: Condition): Promise<(path: string) => 
       kv: { currentRevision },
     },
     scrape: () => Promise.resolve(''),
+    isEtcdMember: now.isEtcdMember === true,
   });
   t.teardown(() => listener.close());
   return async (path) => {
@@ -72,18 +78,47 @@ t.test('probes that are written for etcd work', async (t) => {
   }
   now.readError = storeError('STORE_TIMEOUT', 'no quorum');
   t.equal(await ask('/health'), '503 {"health":"false","reason":"RANGE ERROR:no quorum"}');
-  t.match(await ask('/readyz/linearizable_read'), /^500 .*no quorum/);
+  t.match(await ask('/readyz/linearizable_read'), /^503 .*no quorum/);
   now.figures = { ...HEALTHY, hasLeader: false, isLearner: true };
   t.match(await ask('/health?serializable=false'), /^503 .*RAFT NO LEADER/);
   t.equal(await ask('/livez/serializable_read'), '200 ok');
   t.equal(await ask('/readyz?exclude=linearizable_read'), '200 ok');
-  t.match(await ask('/readyz/non_learner'), /^500 /);
+  t.match(await ask('/readyz/non_learner'), /^503 /);
   now.alarms = [{ kind: 'noSpace', memberId: '0000000000000001' }];
   t.match(await ask('/health?serializable=true'), /^503 .*ALARM NOSPACE/);
   t.equal(await ask('/health?exclude=NOSPACE&serializable=true'), healthy);
   t.equal(await ask('/readyz/data_corruption'), '200 ok');
   now.alarms = [{ kind: 'corrupt', memberId: '0000000000000001' }];
-  t.match(await ask('/readyz/data_corruption'), /^500 .*ALARM CORRUPT/);
+  t.match(await ask('/readyz/data_corruption'), /^503 .*ALARM CORRUPT/);
+});
+
+t.test('/readyz of keelson etcd responds with 503 wherever etcd does', async (t) => {
+  const cases = [
+    ['non_learner', { figures: { ...HEALTHY, isLearner: true } }],
+    ['data_corruption', { alarms: [{ kind: 'corrupt', memberId: '0000000000000001' }] }],
+    ['linearizable_read', { readError: storeError('STORE_TIMEOUT', 'no quorum') }],
+    ['linearizable_read', { figures: { ...HEALTHY, hasLeader: false } }],
+  ] as const;
+  for (const [name, change] of cases) {
+    const ask = await withListener(t, {
+      figures: HEALTHY,
+      alarms: [],
+      isEtcdMember: true,
+      ...change,
+    });
+    t.match(await ask('/readyz'), new RegExp(`^503 .*\\[-]${name} failed`, 's'));
+    t.equal(await ask(`/readyz?exclude=${name}`), '200 ok');
+    t.equal(await ask('/livez'), '200 ok');
+  }
+  const alarms = [{ kind: 'noSpace', memberId: '0000000000000001' }] as const;
+  const full = await withListener(t, { figures: HEALTHY, alarms, isEtcdMember: true });
+  t.equal(await full('/readyz'), '200 ok');
+  const learner = await withListener(t, { figures: cases[0][1].figures, alarms: [] });
+  t.equal(
+    await learner('/readyz'),
+    '200 ok',
+    'scripts wait for this before they promote a replica',
+  );
 });
 
 t.test('health has named checks; only what a restart mends is asked by /livez', async (t) => {
@@ -104,7 +139,8 @@ t.test('health has named checks; only what a restart mends is asked by /livez', 
   for (const [name, change, problem] of cases) {
     now.figures = { ...HEALTHY, ...change };
     t.match(await ask('/readyz'), `[-]${name} failed`);
-    t.equal(await ask(`/readyz/${name}`), `500 internal server error: ${problem}`);
+    t.equal(await ask(`/readyz/${name}`), `503 ${problem}`);
+    t.equal(await ask(`/healthz/${name}`), `500 internal server error: ${problem}`);
     t.equal(await ask(`/readyz?exclude=${name}`), '200 ok');
     t.equal(await ask('/livez'), '200 ok', name);
   }
@@ -138,7 +174,7 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
       { ...peer, protocol: 'snapshot', roundTripsMs: [] },
       { ...peer, protocol: 'kv', peer: 'apiserver', roundTripsMs: [] },
     ],
-    residentBytes: () => 99,
+    memberId: '00000000000000a1',
   });
   metrics.onLogSync(0.003);
   metrics.onWrite()();
@@ -152,7 +188,9 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
   metrics.etcdCalls.meterCall(Watch.watch, { 'client-api-version': '3.5.x' }).ended('cancelled');
   const put = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
   const watch = 'grpc_type="bidi_stream",grpc_service="etcdserverpb.Watch",grpc_method="Watch"';
-  const text = await scrape();
+  const withoutProcess = async (): Promise<string> =>
+    (await scrape()).replace(/^process_.*\n/gm, '');
+  const text = await withoutProcess();
   for (const line of [
     'etcd_server_has_leader 1',
     'etcd_server_is_leader 0',
@@ -196,13 +234,39 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
     'etcd_network_peer_sent_failures_total{To="00000000000000b2"} 4',
     'etcd_mvcc_db_total_size_in_use_in_bytes 4096',
     'keelson_raft_term 7',
-    'process_resident_memory_bytes 99',
+    'etcd_debugging_mvcc_db_total_size_in_bytes 4096',
+    'etcd_mvcc_put_total 12',
+    'etcd_mvcc_delete_total 4',
+    'etcd_server_version{server_version="3.6.0"} 1',
+    'etcd_cluster_version{cluster_version="3.6"} 1',
+    'etcd_server_id{server_id="a1"} 1',
+    'etcd_network_active_peers{Local="a1",Remote="b2"} 0',
+    `grpc_server_handled_total{${put},grpc_code="Unavailable"} 0`,
+    'grpc_server_started_total{grpc_type="bidi_stream",grpc_service="etcdserverpb.Lease",grpc_method="LeaseKeepAlive"} 0',
   ]) {
     t.ok(text.split('\n').includes(line), line);
   }
-  t.equal(await scrape(), text, 'a second scrape adds nothing to totals');
+  t.equal(await withoutProcess(), text, 'a second scrape adds nothing to totals');
   droppedMessages = 0;
-  t.equal(await scrape(), text, 'a total never falls');
+  t.equal(await withoutProcess(), text, 'a total never falls');
+});
+
+t.test('the process metrics follow the process', { skip: process.platform !== 'linux' }, (t) => {
+  const registry = new MetricsRegistry();
+  addProcessMetrics(registry);
+  const read = (name: string): number =>
+    Number(new RegExp(`^process_${name} (.*)`, 'm').exec(registry.expose())?.[1]);
+  const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
+  const [before, shown, after] = [cpuSeconds(), read('cpu_seconds_total'), cpuSeconds()];
+  t.ok(before - 0.01 <= shown && shown <= after + 0.01, `${before} <= ${shown} <= ${after}`);
+  const open = read('open_fds');
+  const files = Array.from({ length: 5 }, () => openSync('/dev/null', 'r'));
+  t.equal(read('open_fds'), open + 5);
+  for (const file of files) closeSync(file);
+  t.equal(read('max_fds'), openFilesLimit());
+  t.ok(Math.abs(Date.now() / 1_000 - process.uptime() - read('start_time_seconds')) < 5);
+  t.ok(read('virtual_memory_bytes') > read('resident_memory_bytes'));
+  t.end();
 });
 
 t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async (t) => {

@@ -18,7 +18,7 @@ import {
 } from '../../base/node';
 import type { ReplicaFigures } from '../../store/replica';
 import { packageVersion } from '../../base/node/package-info';
-import { ETCD_CHECKS, etcdHealth, type CheckedReplica } from './etcd-health';
+import { ETCD_CHECKS, ETCD_READINESS, etcdHealth, type CheckedReplica } from './etcd-health';
 
 interface Check {
   readonly name: string;
@@ -49,6 +49,8 @@ const CHECKS: readonly Check[] = [
 export interface ShownReplica {
   readonly replica: CheckedReplica;
   readonly scrape: () => Promise<string>;
+  /** `/readyz` also fails where etcd's does, such as on a learner. */
+  readonly isEtcdMember?: boolean;
 }
 
 export function startReplicaListener(
@@ -61,10 +63,10 @@ export function startReplicaListener(
 }
 
 /** The page at a path; undefined if there is none. */
-export function replicaPages({
-  replica,
-  scrape,
-}: ShownReplica): (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined> {
+export function replicaPages(
+  shown: ShownReplica,
+): (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined> {
+  const { replica, scrape } = shown;
   return async (path, query) => {
     if (path === '/metrics') {
       const contentType = 'text/plain; version=0.0.4; charset=utf-8';
@@ -74,14 +76,14 @@ export function replicaPages({
       const body = `${JSON.stringify({ keelson: packageVersion() })}\n`;
       return { status: 200, contentType: 'application/json', body };
     }
-    return path === '/health' ? etcdHealth(replica, query) : health(path, query, replica);
+    return path === '/health' ? etcdHealth(replica, query) : health(path, query, shown);
   };
 }
 
 async function health(
   path: string,
   query: URLSearchParams,
-  replica: CheckedReplica,
+  { replica, isEtcdMember = false }: ShownReplica,
 ): Promise<HttpAnswer | undefined> {
   const question = healthQuestion(path, query);
   if (question === undefined) return undefined;
@@ -90,9 +92,19 @@ async function health(
     etcdCheck === undefined
       ? ownFindings(question, replica.figures())
       : [{ name: path, problem: await etcdCheck(replica) }];
-  const answer = healthAnswer(question, findings);
+  const isRoot = isEtcdMember && path === '/readyz';
+  const more = (isRoot ? ETCD_READINESS : []).map(async (name) => ({
+    name,
+    problem: question.excluded.has(name)
+      ? undefined
+      : await ETCD_CHECKS.get(`${path}/${name}`)?.(replica),
+  }));
+  const answer = healthAnswer(question, [...findings, ...(await Promise.all(more))]);
   if (answer === undefined) return undefined;
-  return { status: answer.status, contentType: 'text/plain; charset=utf-8', body: answer.text };
+  // etcd has no `/healthz`, which keeps Kubernetes' code.
+  const status = answer.status === 500 && question.path !== 'healthz' ? 503 : answer.status;
+  const body = status === 503 ? answer.text.replace(/^internal server error: /, '') : answer.text;
+  return { status, contentType: 'text/plain; charset=utf-8', body };
 }
 
 function ownFindings(question: HealthQuestion, figures: ReplicaFigures): readonly HealthFinding[] {

@@ -6,16 +6,18 @@
 import type { Clock } from '../../base/ports/clock';
 import { MetricsRegistry, type HistogramSeries } from '../../base/metrics';
 import type { ConnectionLimit, Traffic } from '../../base/node';
+import { addProcessMetrics } from '../../base/node/process-metrics';
 import type { AlarmKind } from '../../store';
+import { ETCD_VERSION } from '../../store/etcd/served-member';
 import type { Replica, ReplicaFigures } from '../../store/replica';
 import { EtcdCallMetrics } from './etcd-call-metrics';
-import { networkMetrics } from './network-metrics';
+import { asEtcdId, networkMetrics } from './network-metrics';
 
 /** What is read at a scrape. */
 export interface MeteredReplica {
   readonly replica: Pick<Replica, 'figures' | 'status' | 'peers'>;
   readonly traffic: () => readonly Traffic[];
-  readonly residentBytes: () => number;
+  readonly memberId: string;
   readonly connections?: ConnectionLimit;
 }
 
@@ -66,10 +68,11 @@ const GAUGES: readonly Row[] = [
   ],
 ];
 
-/** Both have one value: space is reclaimed automatically, so there is nothing to defragment. */
+/** All have one value: space is reclaimed automatically, so there is nothing to defragment. */
 const SIZES = [
   ['etcd_mvcc_db_total_size_in_bytes', 'Approximate database size on disk.'],
   ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Approximate database size in use.'],
+  ['etcd_debugging_mvcc_db_total_size_in_bytes', 'The same, under its name up to etcd 3.4.'],
 ] as const;
 
 const ALARM_KINDS: readonly AlarmKind[] = ['noSpace', 'corrupt'];
@@ -85,6 +88,8 @@ const COUNTERS: readonly Row[] = [
     'Failed proposals of this member.',
     (f) => f.proposalsFailed,
   ],
+  ['etcd_mvcc_put_total', 'Keys that this member has put.', (f) => f.changedKeys.put],
+  ['etcd_mvcc_delete_total', 'Keys that this member has deleted.', (f) => f.changedKeys.delete],
 ];
 
 /** The metrics of one replica. Made before it, as it is told some of them. */
@@ -121,7 +126,7 @@ export class ReplicaMetrics {
 
   /** Declares all that is read of a replica; the function it returns answers a scrape. */
   attach(metered: MeteredReplica): () => Promise<string> {
-    const { replica, traffic, residentBytes } = metered;
+    const { replica, traffic, memberId } = metered;
     const registry = this.#registry;
     const gauges = GAUGES.map(([name, help, read]) => ({
       read,
@@ -146,12 +151,10 @@ export class ReplicaMetrics {
       name: 'keelson_store_rebuilt_timestamp_seconds',
       help: 'When the database was last rebuilt after corruption; 0 if never.',
     });
-    const memory = registry.gauge({
-      name: 'process_resident_memory_bytes',
-      help: 'Resident memory of this process.',
-    });
+    addProcessMetrics(registry);
+    addIdentity(registry, memberId);
     metered.connections?.countIn(registry);
-    const publishNetwork = networkMetrics(registry);
+    const publishNetwork = networkMetrics(registry, memberId);
     return async () => {
       const figures = replica.figures();
       for (const { metric, read } of [...gauges, ...counters]) {
@@ -169,8 +172,19 @@ export class ReplicaMetrics {
         alarms.set([kind], status.alarms.filter((alarm) => alarm.kind === kind).length);
       }
       rebuilt.set([], status.rebuiltMs / 1_000);
-      memory.set([], residentBytes());
       return registry.scrape();
     };
+  }
+}
+
+/** Constant series whose label has the information. The version is that of the etcd API. */
+function addIdentity(registry: MetricsRegistry, memberId: string): void {
+  const rows = [
+    ['etcd_server_version', 'server_version', ETCD_VERSION],
+    ['etcd_cluster_version', 'cluster_version', ETCD_VERSION.replace(/\.\d+$/, '')],
+    ['etcd_server_id', 'server_id', asEtcdId(memberId)],
+  ] as const;
+  for (const [name, label, value] of rows) {
+    registry.gauge({ name, help: `1, with the ${label}.`, labelNames: [label] }).set([value], 1);
   }
 }

@@ -123,13 +123,9 @@ async function assemble(
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
   const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
+  const own = { ...proofsOf(options, membership), ...keptBy(options), ...tuning };
   const replica = await openReplica({
-    config: {
-      ...config,
-      ...proofsOf(options, membership),
-      ...keptBy(options),
-      ...tuning,
-    },
+    config: { ...config, ...own },
     clock,
     random,
     logRandom: systemRandom().random,
@@ -144,9 +140,9 @@ async function assemble(
   defer(disk.waitForDescriptors(context));
   defer(() => etcd.close());
   defer(await followCluster(replica, membership, context));
-  const residentBytes = (): number => process.memoryUsage.rss();
-  const scrape = metrics.attach({ replica, traffic, connections, residentBytes });
-  const shown = { replica, scrape: backups.extendScrape(scrape) };
+  const scrape = metrics.attach({ replica, traffic, connections, memberId: config.memberId });
+  const isEtcdMember = options.ports !== undefined;
+  const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember };
   const pages = replicaPages(shown);
   etcd.begin({
     replica,

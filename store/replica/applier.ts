@@ -43,6 +43,8 @@ export interface ApplyListener {
 
 /** Applies what Raft commits. */
 export class Applier implements AnyStateMachine {
+  /** The keys that applied entries have put and deleted since the start. */
+  readonly changedKeys = { put: 0, delete: 0 };
   readonly #state: ServedState;
   /** A store without peers has none, and takes no snapshots. */
   readonly #replica: ReplicaState | undefined;
@@ -78,6 +80,7 @@ export class Applier implements AnyStateMachine {
     const { entries, results } = outcome;
     const listener = this.#listener;
     assert(listener !== undefined, 'a member that applies has a listener');
+    this.#count(outcome);
     listener.onOutcome(outcome);
     for (let i = 0; i < entries.length; i++) {
       const { command, fencedOut } = entries[i] as StateEntry;
@@ -112,6 +115,20 @@ export class Applier implements AnyStateMachine {
   /** Ends the snapshots that are being taken. Applies still work. */
   stop(): void {
     this.#stop.abort();
+  }
+
+  #count({ changes, sweeps }: BatchResult): void {
+    const counts = this.changedKeys;
+    for (const { events } of changes) {
+      for (const { kind } of events) {
+        if (kind === 'put') counts.put += 1;
+        else counts.delete += 1;
+      }
+    }
+    for (const { changeCount, puts } of sweeps) {
+      counts.put += puts.length;
+      counts.delete += changeCount - puts.length;
+    }
   }
 
   #source(): ReplicaState {

@@ -7,3 +7,4 @@ export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
 export type { ReplicaConfig } from './replica-options';
 export { deferLog, isLogDeferred } from './recovery/deferred-log';
+export { QUOTA_BYTES } from './join-parts';

@@ -39,7 +39,8 @@ import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
-const QUOTA_BYTES = 2 * 1024 ** 3;
+/** The default quota, which is etcd's. */
+export const QUOTA_BYTES = 2 * 1024 ** 3;
 
 /** What a running replica holds. */
 export interface Parts {
@@ -139,7 +140,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const served = { options, assembled, health, proposer, transport, electionTimeoutMs };
   const server = makeServer(served, opened);
   const { memberId, quotaBytes = QUOTA_BYTES } = config;
-  const figures = figuresOf({ memberId, node, proposer, state, assembled, server, quotaBytes });
+  const figures = figuresOf({ ...served, memberId, node, state, applier, server, quotaBytes });
   const ends = { figures, server, health, link, memberPeers, jobs, failed, fail, removed };
   return { ...opened, clock, electionTimeoutMs, node, transport, applier, assembled, ...ends };
 }

@@ -6,6 +6,7 @@ import type { DiskState, MemberId, RaftNode } from '../../raft';
 import type { Proposer } from '../../raft/service';
 import type { Revision } from '../kv';
 import type { KvServer, RequestCount } from '../wire';
+import type { Applier } from './applier';
 import type { AssembledStore } from './assemble-store';
 import type { ReplicaState } from './replica-state';
 
@@ -26,6 +27,8 @@ export interface ReplicaFigures {
   readonly compactRevision: Revision;
   /** Live keys; undefined while they are counted after a start. */
   readonly keys: number | undefined;
+  /** The keys that this member has put and deleted since it started. */
+  readonly changedKeys: Readonly<Applier['changedKeys']>;
   readonly quotaBytes: number;
   readonly watchers: number;
   /** Watchers that are catching up or blocked. */
@@ -46,12 +49,13 @@ export interface FiguresParts {
   readonly state: ReplicaState;
   readonly quotaBytes: number;
   readonly assembled: Pick<AssembledStore, 'load'>;
+  readonly applier: Applier;
   readonly server: KvServer;
 }
 
 /** Returns a function that samples the figures. Leader changes are counted from this call on. */
 export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
-  const { memberId, node, proposer, state, assembled, server, quotaBytes } = parts;
+  const { memberId, node, proposer, state, assembled, applier, server, quotaBytes } = parts;
   let lastLeader: string | undefined;
   let leaderChanges = 0;
   proposer.onLeadershipChange(({ leaderId }) => {
@@ -75,6 +79,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       revision: state.current.revision(),
       compactRevision: state.current.compactRevision(),
       keys: state.current.counter.total,
+      changedKeys: { ...applier.changedKeys },
       quotaBytes,
       hasState: voters.length > 0,
       disk,

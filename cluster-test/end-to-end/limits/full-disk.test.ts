@@ -85,7 +85,7 @@ async function endOf(call: () => Promise<unknown>): Promise<unknown> {
 async function checkLaggard(t: Test, members: readonly LimitedMember[]): Promise<void> {
   const [full, other] = members as [LimitedMember, LimitedMember];
   fill(full.directory);
-  await full.program.ready(async () => equal((await page(full, '/readyz/disk')).status, 500));
+  await full.program.ready(async () => equal((await page(full, '/readyz/disk')).status, 503));
   await other.program.ready(() => other.client.put('missed', VALUE));
   t.equal(await endOf(() => full.client.get('missed')), 'RAFT_NO_SPACE');
   t.equal(await endOf(() => full.client.put('missed', '1')), 'RAFT_NO_SPACE');
@@ -123,7 +123,7 @@ t.test(
     const [member] = members as [LimitedMember];
     await member.client.put('before', VALUE);
     fill(member.directory);
-    await member.program.ready(async () => equal((await page(member, '/readyz/disk')).status, 500));
+    await member.program.ready(async () => equal((await page(member, '/readyz/disk')).status, 503));
     await checkKeys(t, members, ['before']);
     await resume(members);
     await member.program.kill();
