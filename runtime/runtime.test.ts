@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { get1 } from '../apiserver/test-support/tls-client';
@@ -15,7 +16,7 @@ import { clusterStatus } from './admin/status';
 import { startApiServer } from './apiserver/start-apiserver';
 import type { ClusterOptions } from './cluster/options';
 import { prepareCluster, startCluster } from './cluster/start-cluster';
-import { dataPaths, requireClusterFile } from './data-dir/data-directory';
+import { dataPaths, requireClusterFile, writeClusterFile } from './data-dir/data-directory';
 import { checkEtcdAccess } from './etcd/check-access';
 import { initCluster } from './cluster/machines/init';
 import { pkiPaths, readPem } from './pki/pki';
@@ -251,6 +252,67 @@ t.test('a moved directory keeps its ports unless a copy of it is running', async
   await replica.close();
   t.notSame(addresses('c'), original, 'beside a replica without a supervisor');
   t.same(addresses('moved'), original);
+});
+
+t.test('no client reaches the replica of an indistinguishable copy', async (t) => {
+  const { at, prepare, copy } = await siblings(t, 1);
+  const replicaAt = (name: string) =>
+    startReplica({ ...at(name), name: 'replica-1', profile: 'up' }, context);
+  const first = await replicaAt('a');
+  copy('a', 'copied-while-running');
+  await first.close();
+  copy('a', 'started-since');
+  renameSync(at('a').dataDir, at('moved').dataDir);
+  await prepare('started-since');
+  const replica = await replicaAt('moved');
+  for (const name of ['copied-while-running', 'started-since']) {
+    const { responses } = await clusterStatus(at(name));
+    t.match(responses, [{ reachable: false, reason: /no replica is running in/ }], name);
+  }
+  t.match((await clusterStatus(at('moved'))).responses, [{ reachable: true }]);
+  await replica.close();
+});
+
+t.test('replicas leave ports that others have taken, and keep their data', async (t) => {
+  const { at, addresses } = await siblings(t, 3);
+  const withStore = async <T>(use: (kv: ReturnType<typeof createKvClient>) => Promise<T>) => {
+    const cluster = await startCluster(at('a'));
+    const kv = createKvClient({ ...context, ...openStoreAccess(at('a')) });
+    try {
+      return await use(kv);
+    } finally {
+      kv.close();
+      await cluster.close();
+    }
+  };
+  await withStore((kv) => kv.optimisticPut(utf8('key'), utf8('1'), 0 as Revision));
+  const [bound = '', reserved = '', kept = ''] = addresses('a');
+  const program = createServer((socket) => socket.destroy());
+  await once(program.listen(Number(bound.split(':')[1]), '127.0.0.1'), 'listening');
+  t.teardown(() => program.close());
+  // Another cluster has chosen the same port, and does not listen yet.
+  const member = {
+    name: 'r',
+    memberId: '0'.repeat(15) + '1',
+    address: reserved,
+    hasStarted: false,
+  };
+  mkdirSync(at('b').dataDir);
+  writeClusterFile(dataPaths(at('b').dataDir), { clusterId: member.memberId, members: [member] });
+  const other = await prepareCluster({ ...at('b'), replicas: 1 });
+  await withStore(async (kv) => {
+    t.same(
+      addresses('a').filter((each) => [bound, reserved, kept].includes(each)),
+      [kept],
+    );
+    t.match(await kv.get(utf8('key')), { keyValue: { version: 1 } });
+    const { members } = await kv.memberList();
+    t.same(members.map(({ address }) => address).sort(), addresses('a'));
+  });
+  const port = Number(kept.split(':')[1]);
+  await (await prepareCluster({ ...at('a'), apiservers: 1, port })).close();
+  t.notOk(addresses('a').includes(kept), 'also the port of its own API server');
+  await other.close();
 });
 
 t.test('idle watches get progress at the configured interval', async (t) => {

@@ -172,8 +172,8 @@ function explainStartFailure(error: unknown): never {
   if (!(error instanceof UndecodableObjectsError) && !isDecodeFailure(error.message)) throw error;
   throw new CommandError(
     `${error.message}. Check that --encryption-provider-config has the key of each encrypted ` +
-      'object, and the identity provider for the others. To serve what can be read, pass ' +
-      '--allow-undecodable.',
+      'object, and the identity provider for the others. To serve what can be read, run ' +
+      'keelson up, serve or apiserver with --allow-undecodable.',
   );
 }
 

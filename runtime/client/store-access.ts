@@ -3,11 +3,12 @@ import { CommandError } from '../../base/failure';
 import { WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../../base/node';
 import type { Network } from '../../base/ports/network';
 import { withLogin } from '../../store/wire';
-import { dialCheckOf, redirectsOf, rejectCopy } from '../data-dir/copies';
+import { foreignReplicaAt, redirectsOf, rejectCopy } from '../data-dir/copies';
 import { dataPaths, requireClusterFile, type ClusterMember } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
 import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
 import { clientNameOf, peerNameOf, pkiPaths } from '../pki/pki';
+import { withVerifiedLinks } from './verified-links';
 
 /** The trusted CAs, and the client's certificate if it has one. */
 type ClientFiles = Partial<TlsIdentity> & Pick<TlsIdentity, 'authority'>;
@@ -64,10 +65,10 @@ function accessByDirectory(options: StoreOptions, certificates: CertificateLoade
     names: [clientNameOf(cluster.clusterId)],
     peerName: peerNameOf(cluster.clusterId),
     redirects: redirectsOf(cluster),
-    checkDial: dialCheckOf(paths, cluster),
   });
   return {
     ...secured,
+    network: withVerifiedLinks(secured.network, (at) => foreignReplicaAt(paths, cluster, at)),
     endpoints: cluster.members.map((member) => member.address),
     members: cluster.members,
   };
@@ -94,7 +95,7 @@ function accessByEndpoints(
   return { ...tlsNetwork(certificates, { files, names: [], peerName }), endpoints, members: [] };
 }
 
-interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects' | 'checkDial'> {
+interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects'> {
   readonly files: ClientFiles;
   /** Expected in the client's own certificate. */
   readonly names: readonly string[];

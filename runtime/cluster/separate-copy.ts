@@ -20,6 +20,7 @@ import {
 } from '../data-dir/data-directory';
 import { peerNameOf, pkiPaths } from '../pki/pki';
 import { LOOPBACK } from './options';
+import { addressesOf } from './replica-ports';
 
 /**
  * Makes this directory the only one that runs under its identity, separating it if it is a copy.
@@ -47,7 +48,7 @@ export async function claimIdentity(
   return claimIdentity(paths, separated, log);
 }
 
-/** Replaces the original's addresses in a running copy's membership. Idempotent. */
+/** Replaces former addresses in a running cluster's membership. Idempotent. */
 export async function publishAddresses(paths: DataPaths, cluster: ClusterFile): Promise<void> {
   const redirects = redirectsOf(cluster);
   if (redirects.size === 0) return;
@@ -97,10 +98,6 @@ async function isPortTakenByOther(paths: DataPaths, member: ClusterMember): Prom
 async function separate(paths: DataPaths, cluster: ClusterFile): Promise<ClusterFile> {
   rejectLinks([paths.pki, ...cluster.members.map(({ name }) => paths.member(name))]);
   const { random } = systemRandom();
-  const addressesOf = ({ address, formerAddresses = [] }: ClusterMember): string[] => [
-    ...formerAddresses,
-    address,
-  ];
   const taken = new Set(cluster.members.flatMap(addressesOf));
   const members: ClusterMember[] = [];
   for (const member of cluster.members) {

@@ -49,6 +49,7 @@ import {
   takeDirectory,
 } from './preparation';
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
+import { reserveReplicaPorts } from './replica-ports';
 import { claimIdentity, publishAddresses } from './separate-copy';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';
@@ -114,7 +115,8 @@ class SupervisedCluster implements Cluster {
   #front: FrontPort | undefined;
   #backups: RunningBackups | undefined;
   #cancelRenewal: Cancel | undefined;
-  #identityLock: DirectoryLock | undefined;
+  /** On the cluster's identity and its replicas' ports. */
+  readonly #claims: DirectoryLock[] = [];
   #closing: Promise<void> | undefined;
   /** Why the last change could not be written down. */
   #notNoted = '';
@@ -155,17 +157,17 @@ class SupervisedCluster implements Cluster {
     if (readClusterFile(this.#paths) === undefined) await checkPorts(this.#options);
     const cluster = await ensureClusterFile(this.#options, this.#paths);
     ensureGitIgnore(this.#paths, cluster);
-    if (this.#etcd === undefined) {
-      this.#identityLock = await claimIdentity(this.#paths, cluster, this.#log);
-    }
+    const [paths, log, hasReplicas] = [this.#paths, this.#log, this.#etcd === undefined];
+    if (hasReplicas) this.#claims.push(await claimIdentity(paths, cluster, log));
     try {
-      this.#members = this.#followMembers(requireClusterFile(this.#paths));
-      await awaitFormer(this.#paths, { clock: this.#clock, say: this.#log });
+      await awaitFormer(paths, { clock: this.#clock, say: log });
       await checkPorts(this.#options);
+      if (hasReplicas) this.#claims.push(await reserveReplicaPorts(paths, this.#options, log));
+      this.#members = this.#followMembers(requireClusterFile(paths));
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
     } catch (error) {
-      await this.#identityLock?.release();
+      await Promise.all(this.#claims.map((claim) => claim.release()));
       throw error;
     }
   }
@@ -196,7 +198,7 @@ class SupervisedCluster implements Cluster {
 
   close(): Promise<void> {
     this.#closing ??= this.#stopAll()
-      .finally(() => this.#identityLock?.release())
+      .finally(() => Promise.all(this.#claims.map((claim) => claim.release())))
       .finally(() => this.#lock.release());
     return this.#closing;
   }

@@ -1,7 +1,7 @@
 /** Recognizes a copied data directory, whose addresses and certificates lead to the original. */
-import { existsSync, realpathSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, statSync } from 'node:fs';
 import { CommandError } from '../../base/failure';
+import { holderOf, UNKNOWN_HOLDER } from '../../base/node/directory-lock';
 import { dataPaths, readClusterFile, type ClusterFile, type DataPaths } from './data-directory';
 
 /** What a directory shares with its copies until they are separated from it. */
@@ -38,22 +38,21 @@ export function rejectCopy(paths: DataPaths, cluster: ClusterFile): void {
 }
 
 /**
- * Keeps the clients of an unrecognized copy away from its original. In a directory that `up` has
- * not claimed, such as one of 0.1.0, a member whose data is here but unlocked is not running, so
- * any replica at its local address belongs to another directory.
+ * Keeps clients away from a copy or an original that has the same addresses and certificates. A
+ * member whose data is here but unlocked is not running, so a replica at its local address belongs
+ * to another directory.
  */
-export function dialCheckOf(
+export async function foreignReplicaAt(
   paths: DataPaths,
-  cluster: ClusterFile,
-): ((address: string) => string | undefined) | undefined {
-  if (cluster.directory === realpathSync(paths.root)) return undefined;
-  return (address) => {
-    const member = cluster.members.find((each) => each.address === address);
-    if (member === undefined || !address.startsWith('127.0.0.1:')) return undefined;
-    const directory = paths.member(member.name);
-    const isStopped = existsSync(directory) && !existsSync(join(directory, 'lock'));
-    return isStopped ? `no replica is running in ${directory}` : undefined;
-  };
+  { members }: ClusterFile,
+  address: string,
+): Promise<string | undefined> {
+  const member = members.find((each) => each.address === address);
+  if (member === undefined || !address.startsWith('127.0.0.1:')) return undefined;
+  const directory = paths.member(member.name);
+  // A client's set-up has no member data, and another user's directory cannot be examined.
+  const holder = await holderOf(directory).catch(() => UNKNOWN_HOLDER);
+  return holder === undefined ? `no replica is running in ${directory}` : undefined;
 }
 
 /** Current addresses by former address: a copy's WAL and state still name the original's. */

@@ -31,7 +31,7 @@ export interface ClusterMember {
   readonly hasStarted: boolean;
   /** It was added to a running cluster: it begins with a snapshot, not with the first members. */
   readonly joins?: boolean;
-  /** Its addresses in the directories that this one was copied from. */
+  /** Its addresses before this directory was copied, or before its port was taken. */
   readonly formerAddresses?: readonly string[];
   /** On several machines: the port of the API server on its host. */
   readonly apiPort?: number;
@@ -203,6 +203,13 @@ export function memberIdOf(clusterId: string, name: string): string {
   return createHash('sha256').update(`${clusterId}/${name}`).digest('hex').slice(0, 16);
 }
 
+const CHOSEN_PORTS = { first: 20_000, count: 12_000 } as const;
+
+/** Whether {@link freeAddress} may have chosen this port. */
+export function isChosenPort(port: number): boolean {
+  return port >= CHOSEN_PORTS.first && port < CHOSEN_PORTS.first + CHOSEN_PORTS.count;
+}
+
 /**
  * A port that is free and stays out of the way: below the ranges that Linux (from 32768) and macOS
  * (from 49152) give to outgoing connections, one of which could hold it at the next start.
@@ -213,8 +220,8 @@ export async function freeAddress(
   taken: ReadonlySet<string>,
 ): Promise<string> {
   for (let attempt = 0; attempt < 100; attempt++) {
-    const address = formatAddress({ host, port: 20_000 + random.below(12_000) });
-    const port = Number(address.slice(address.lastIndexOf(':') + 1));
+    const port = CHOSEN_PORTS.first + random.below(CHOSEN_PORTS.count);
+    const address = formatAddress({ host, port });
     if (!taken.has(address) && (await probePort(host, port)) === 'free') return address;
   }
   throw new CommandError(`Cannot find a free port on ${host} for a replica.`);

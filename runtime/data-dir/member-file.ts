@@ -60,7 +60,10 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
   }
 }
 
-function isMember(value: Partial<Record<keyof MemberAddress, unknown>>): value is MemberAddress {
+/** Whether parsed JSON names a member. */
+export function isMember(
+  value: Partial<Record<keyof MemberAddress, unknown>>,
+): value is MemberAddress {
   return [value.memberId, value.name, value.address].every((each) => typeof each === 'string');
 }
 

@@ -37,6 +37,7 @@ import { ClusterLog } from './cluster-log';
 import { EtcdFace, type LoginOptions } from './etcd-api';
 import { historyOf } from './history';
 import { joinLoginOf } from './join-login';
+import { KnownPeers } from './known-peers';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { observeCluster } from './observe-cluster';
 import { openOnFullDisk } from './open-on-full-disk';
@@ -123,9 +124,10 @@ async function assemble(
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
   const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
+  const known = new KnownPeers(directory, config.peers, logger);
   const own = { ...proofsOf(options, membership), ...keptBy(options), ...tuning };
   const replica = await openReplica({
-    config: { ...config, ...own },
+    config: { ...config, ...own, rememberedPeers: known.remembered },
     clock,
     random,
     logRandom: systemRandom().random,
@@ -139,7 +141,7 @@ async function assemble(
   defer(() => replica.close());
   defer(disk.waitForDescriptors(context));
   defer(() => etcd.close());
-  defer(await followCluster(replica, membership, context));
+  defer(await followCluster(replica, membership, known, context));
   const scrape = metrics.attach({ replica, traffic, connections, memberId: config.memberId });
   const isEtcdMember = options.ports !== undefined;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember };
@@ -180,6 +182,7 @@ function proofsOf(options: StartReplicaOptions, { tls }: Membership): Partial<Re
 async function followCluster(
   replica: Replica,
   { config, redirects, bundle }: Membership,
+  known: KnownPeers,
   { clock, logger }: ServiceContext,
 ): Promise<Cancel> {
   const log = new ClusterLog(logger, config.peers);
@@ -188,6 +191,7 @@ async function followCluster(
   const updateBundle = bundle && followMembership(bundle, logger);
   return observeCluster(replica, clock, (view) => {
     log.observe(view);
+    known.update(view.list.members);
     updateBundle?.(view.list);
   });
 }

@@ -42,6 +42,8 @@ export interface ReplicaConfig {
    * dial.
    */
   readonly peers: readonly ReplicaPeer[];
+  /** The members as this one last saw them. A corrupt state is rebuilt from these too (S7). */
+  readonly rememberedPeers?: readonly ReplicaPeer[];
   /** This member joins a cluster: it starts without members, and waits for a snapshot (R42). */
   readonly isJoining?: boolean;
   /** Whether peers prove their names by certificates (N1). Default false: a plain network. */

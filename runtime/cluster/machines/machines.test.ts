@@ -53,6 +53,10 @@ t.test('members that could not work are rejected', (t) => {
     ['a=root@one:2379', /Invalid address/],
     ['a=one:6443', /port of the API server/],
     ['a=one:2379,b=one:2379', /a and b cannot both use one:2379/],
+    ['a=One:2379,b=one:2379', /cannot both use/],
+    ['a=[fd00::1]:2379,b=[FD00:0::1]:2379', /cannot both use/],
+    ['a=[::ffff:10.0.0.1]:2379', /write it as plain IPv4/],
+    ['a=[0:0:0:0:0:FFFF:a00:1]:2379', /write it as plain IPv4/],
     ['a=localhost:2379,b=two:2379', /loopback addresses for all members or for none/],
     ['pki=one:2379', /reserved/],
     [`${'a'.repeat(54)}=one:2379`, /longer than 53/],
@@ -60,6 +64,7 @@ t.test('members that could not work are rejected', (t) => {
   ] as const;
   for (const [members, message] of cases) t.throws(() => plan(members), message);
   t.throws(() => planCluster('', { members: [], tlsSan: ['::1', 'lb:443'] }), /--tls-san lb:443/);
+  t.same(plan('a=One:2379,b=one:2380').members.map(apiAddressOf), ['One:6443', 'one:6444']);
   t.end();
 });
 

@@ -59,7 +59,7 @@ export function checkMember(cluster: ClusterFile, { name, address }: NamedMember
     );
   }
   for (const other of cluster.members.filter((each) => each.name !== name)) {
-    if (other.address === address || apiAddressOf(other) === address) {
+    if ([other.address, apiAddressOf(other)].map(canonical).includes(canonical(address))) {
       throw new CommandError(`${name} and ${other.name} cannot both use ${address}.`);
     }
     if (isLoopback(other.address) !== isLoopback(address)) {
@@ -77,13 +77,15 @@ export function withMembers(cluster: ClusterFile, current: readonly MemberAddres
     const address = current.find(({ memberId }) => memberId === known.memberId)?.address;
     return address === undefined ? [] : [{ ...known, address }];
   });
-  const taken = new Set([...current.map(({ address }) => address), ...members.map(apiAddressOf)]);
+  const taken = new Set(
+    [...current.map(({ address }) => address), ...members.map(apiAddressOf)].map(canonical),
+  );
   for (const { name, memberId, address } of current) {
     if (members.some((known) => known.memberId === memberId)) continue;
     const apiPort = cluster.machines?.apiPort ?? DEFAULT_API_PORT;
     const member = { name, memberId, address, hasStarted: false, apiPort };
-    while (taken.has(apiAddressOf(member))) member.apiPort += 1;
-    taken.add(apiAddressOf(member));
+    while (taken.has(canonical(apiAddressOf(member)))) member.apiPort += 1;
+    taken.add(canonical(apiAddressOf(member)));
     members.push(member);
   }
   return { ...cluster, members };
@@ -116,9 +118,17 @@ function hostPort(address: string): HostPort {
   return parsed;
 }
 
+/** One spelling for each address: hosts ignore case, and an IPv6 address has many forms. */
+function canonical(address: string): string {
+  return URL.canParse(`https://${address}`) ? new URL(`https://${address}`).host : address;
+}
+
 function checkDialable(owner: string, address: string): void {
   const { host, port } = hostPort(address);
   const url = URL.canParse(`https://${address}`) ? new URL(`https://${address}`) : undefined;
+  if (url?.hostname.startsWith('[::ffff:') === true) {
+    throw new CommandError(`Invalid address ${address} for ${owner}: write it as plain IPv4.`);
+  }
   // A URL reads 10.0.1 as 10.0.0.1.
   const isHost =
     isIP(host) !== 0 || (/^[\w.-]+$/.test(host) && url?.hostname === host.toLowerCase());

@@ -6,7 +6,7 @@ import { corrupt, META_KEYS } from '../../mvcc';
 import type { Parts } from '../join-parts';
 import type { ReplicaOptions } from '../replica-options';
 import { ReplicaState } from '../replica-state';
-import { isRebuildable, logOf, rebuildState } from './state-rebuild';
+import { hasPeers, isRebuildable, logOf, rebuildState } from './state-rebuild';
 import { countStart, forgetStarts } from './unproven-starts';
 
 /** A state that may be used. */
@@ -43,7 +43,7 @@ export async function openReplicaState(
       onDamage: (error) => opened.parts?.jobs.damaged(error),
     });
   // A single member has no peer to rebuild from, so crashes are not counted.
-  const isSuspect = config.peers.length > 1 && (await countStart(disk));
+  const isSuspect = hasPeers(config) && (await countStart(disk));
   try {
     if (isSuspect) logger.warn('checking the whole state after repeated crashes at startup');
     const engine = await engines.open({ isSuspect });
@@ -95,11 +95,11 @@ async function checkReplay(
 ): Promise<void> {
   const log = await logOf(options).catch((error: unknown) => {
     // Opening the log gets past a hole, or says what is lost.
-    const isLeftToOpen = hasFounders || options.config.peers.length === 1;
+    const isLeftToOpen = hasFounders || !hasPeers(options.config);
     if (isLeftToOpen && hasCode(error, 'RAFT_LOG_DAMAGED')) return undefined;
     throw error;
   });
-  if (log === undefined || options.config.peers.length === 1) return;
+  if (log === undefined || !hasPeers(options.config)) return;
   if (log.firstIndex > 1) {
     throw corrupt(location, `it is empty, but the log begins at index ${log.firstIndex}`);
   }

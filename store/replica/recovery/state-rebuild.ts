@@ -38,7 +38,20 @@ export const REBUILD_WARNING = 'the state is corrupt: rebuilding it from a peer'
 
 /** Whether `error` reports a corrupt state, and there is a peer to rebuild from. */
 export function isRebuildable(error: unknown, config: ReplicaConfig): error is StoreError {
-  return hasCode(error, 'STORE_CORRUPT') && config.peers.length > 1;
+  return hasCode(error, 'STORE_CORRUPT') && hasPeers(config);
+}
+
+/** Whether it knows of another member without reading its state. */
+export function hasPeers(config: ReplicaConfig): boolean {
+  return sourcesOf(config).length > 0;
+}
+
+/** The remembered members come first, since the settings may be those of the first start. */
+function sourcesOf({ memberId, peers, rememberedPeers = [] }: ReplicaConfig): ReplicaPeer[] {
+  const configured = peers.filter(
+    (peer) => !rememberedPeers.some(({ address }) => address === peer.address),
+  );
+  return [...rememberedPeers, ...configured].filter((peer) => peer.memberId !== memberId);
 }
 
 /** Reads the extent of the member's log from disk; undefined if it has none. */
@@ -99,7 +112,7 @@ async function receiveFromAny(
   logger: Logger,
 ): Promise<KvEngine> {
   const { config, clock } = options;
-  const peers = config.peers.filter(({ memberId }) => memberId !== config.memberId);
+  const peers = sourcesOf(config);
   let said = '';
   for (;;) {
     const reasons: string[] = [];
