@@ -1,7 +1,7 @@
 /** Progress of a long-running command. */
-import type { OnProgress } from '../../store/backup/progress';
-
-const MIB = 1024 ** 2;
+import { RealClock } from '../../base/node';
+import { withExtendedTimeout } from '../../runtime/etcd/member/systemd';
+import { describeProgress, loggedProgress, type OnProgress } from '../../store/backup/progress';
 
 /** A line on stderr that is updated in place. Prints nothing unless stderr is a terminal. */
 export class ProgressLine {
@@ -12,7 +12,7 @@ export class ProgressLine {
   }
 
   showBytes(name: string, bytes: number): void {
-    this.#write(`${name}: ${Math.floor(bytes / MIB)} MiB`);
+    this.#write(describeProgress(name, bytes));
   }
 
   clear(): void {
@@ -26,8 +26,17 @@ export class ProgressLine {
   }
 }
 
-/** Shows the bytes that `run` reports, and clears the line when it ends. */
-export function withProgress<T>(run: (onProgress: OnProgress) => Promise<T>): Promise<T> {
-  const line = new ProgressLine();
-  return run((step, bytes) => line.showBytes(step, bytes)).finally(() => line.clear());
+/**
+ * Shows the bytes that `run` reports: in place on a terminal, and otherwise as a line every few
+ * seconds. Meanwhile, a unit of systemd does not time out.
+ */
+export function withProgress<T>(
+  run: (onProgress: OnProgress, clear: () => void) => Promise<T>,
+): Promise<T> {
+  const [line, clock] = [new ProgressLine(), new RealClock()];
+  const onProgress: OnProgress = process.stderr.isTTY
+    ? (step, bytes) => line.showBytes(step, bytes)
+    : loggedProgress(clock, (text) => process.stderr.write(`${text}\n`));
+  const clear = (): void => line.clear();
+  return withExtendedTimeout(clock, () => run(onProgress, clear)).finally(clear);
 }

@@ -54,6 +54,8 @@ export interface RestoreSettings {
   readonly bumpRevision: number;
   /** Accepts etcd's database without a matching checksum. */
   readonly skipHashCheck?: boolean;
+  /** Larger keys of etcd get a warning. Default: etcd's default. */
+  readonly requestBytesMax?: number | undefined;
 }
 
 export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions> {
@@ -62,7 +64,7 @@ export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions
 }
 
 /** What was restored. */
-export interface Restored extends RestoredState, Omit<SnapshotSource, 'path'> {
+export interface Restored extends RestoredState, Omit<SnapshotSource, 'path' | 'writtenKeys'> {
   readonly root: string;
   readonly keys: number;
   readonly revision: number;
@@ -131,14 +133,28 @@ function restoreInto<T>(
     Pick<ConvertOptions, 'tokenSeed' | 'onProgress'> & { readonly path: string },
   fill: (building: DataPaths, plan: RestorePlan) => Promise<T>,
 ): Promise<T & Omit<Restored, keyof RestoredState>> {
-  const { path, bumpRevision, skipHashCheck = false, tokenSeed, onProgress } = options;
+  const {
+    path,
+    bumpRevision,
+    skipHashCheck = false,
+    tokenSeed,
+    onProgress,
+    requestBytesMax,
+  } = options;
   installNativeCrc32();
   return buildDirectory(root, 'restore', (building) => {
     const scratch = join(building.root, '.converting');
     const keepsHistory = bumpRevision === 0;
-    const settings = { scratch, skipHashCheck, keepsHistory, tokenSeed, onProgress };
-    return withSnapshot(path, settings, async ({ path: file, ...source }) => {
-      const plan = await planRestore(file, bumpRevision, onProgress);
+    const settings = {
+      scratch,
+      skipHashCheck,
+      keepsHistory,
+      tokenSeed,
+      onProgress,
+      requestBytesMax,
+    };
+    return withSnapshot(path, settings, async ({ path: file, writtenKeys, ...source }) => {
+      const plan = await planRestore(file, bumpRevision, onProgress, writtenKeys);
       const { keys, revision } = plan;
       return { ...(await fill(building, plan)), ...source, root, keys, revision };
     });

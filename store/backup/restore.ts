@@ -4,7 +4,7 @@ import type { SnapshotMeta } from '../../raft';
 import type { Revision } from '..';
 import type { AuthTable } from '../auth';
 import { REGISTRY } from '../migrate/migration';
-import { StateRestore, StateStore } from '../state';
+import { SnapshotCheck, StateRestore, StateStore } from '../state';
 import type { OfflineMember } from './offline-member';
 import { checkSnapshotFile, openSnapshotFile, readState, type SnapshotFile } from './snapshot-file';
 import type { OnProgress } from './progress';
@@ -26,14 +26,19 @@ export interface RestoredState {
   readonly hasKubernetesObjects: boolean;
 }
 
-/** Verifies the whole file before anything is written. */
+/**
+ * Verifies the whole file before anything is written, unless the caller has just written it, with
+ * `writtenKeys` keys. The restore itself checks every record in either case.
+ */
 export async function planRestore(
   path: string,
   bumpRevision: number,
   onProgress?: OnProgress,
+  writtenKeys?: number,
 ): Promise<RestorePlan> {
   const file = await openSnapshotFile(path);
-  const { header, keys } = await checkSnapshotFile(file, onProgress);
+  const keys = writtenKeys ?? (await checkSnapshotFile(file, onProgress)).keys;
+  const { header } = new SnapshotCheck(file.header);
   const revision = header.applied.revision + bumpRevision;
   if (!Number.isSafeInteger(revision)) {
     throw new CommandError(

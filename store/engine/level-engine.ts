@@ -65,6 +65,8 @@ const COMPACTIONS_MAX = 3;
 export interface LevelEngineOptions extends PrepareOptions {
   /** Memory for what is not flushed yet; at least twice the owner's flush interval. */
   readonly writeBufferBytes?: number;
+  /** False saves CPU for data that is read back at once. Default true. */
+  readonly isCompressed?: boolean;
   /** How large the database may become. */
   readonly quotaBytes?: number | undefined;
   /** Memory for blocks that were read. */
@@ -105,6 +107,7 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<Open
     writeBufferSize: writeBufferBytes,
     cacheSize: cacheBytes,
     blockSize: BLOCK_BYTES,
+    compression: options.isCompressed ?? true,
     maxOpenFiles: descriptorShares(options.openFilesLimit ?? Infinity).cachedTables,
     maxFileSize: tableBytesFor(options.quotaBytes ?? 0),
   }) as Database;

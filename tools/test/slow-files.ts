@@ -28,6 +28,8 @@ export const SLOW: readonly string[] = [
   'store/state/sweep/',
   'apiserver/controllers/controllers.test.ts',
   'cli/commands/etcd/tls.test.ts',
+  'cli/commands/etcd/check.test.ts',
+  'runtime/replica/known-peers.test.ts',
   'cli/commands/etcd/large-requests.test.ts',
   'store/replica/watch-guarantees.test.ts',
   'tools/test/runner.test.ts',

@@ -2,6 +2,7 @@
 import { CommandError } from '../../../base/failure';
 import { packageVersion } from '../../../base/node/package-info';
 import { startEtcdMember } from '../../../runtime/etcd/member/start-member';
+import { withExtendedTimeout } from '../../../runtime/etcd/member/systemd';
 import { helpText } from '../../flags/go/flag-table';
 import { UsageError } from '../../flags/go/go-flags';
 import { print } from '../../output/print';
@@ -12,13 +13,26 @@ import { MEMBER_FLAGS } from './settings';
 import { readSettings, type GivenSettings } from './sources';
 
 const HEADING = `Usage: keelson etcd [flags]
+       keelson etcd check BACKUP [flags]
 
 Runs a store member with the settings of etcd 3.4 to 3.6. Each flag can be a variable instead, such
-as ETCD_DATA_DIR for --data-dir. With --config-file, other flags and variables are ignored.`;
+as ETCD_DATA_DIR for --data-dir. With --config-file, other flags and variables are ignored.
+
+check reports what would fail or differ if the etcd member with these settings moved to keelson.
+BACKUP is a file from etcdctl snapshot save. It changes nothing, and etcd keeps running.`;
 
 /** Runs until it is stopped or its member is removed. `args` are flags of etcd. */
 export async function runEtcd(args: readonly string[]): Promise<void> {
-  const settings = readOrFail(args);
+  const [first, backup = '-', ...flags] = args;
+  if (first === 'check' && !backup.startsWith('-')) {
+    return (require('./check') as typeof import('./check')).runCheck(backup, () =>
+      readOrFail(flags),
+    );
+  }
+  if (first === 'check' && !['-h', '--help'].includes(backup)) {
+    throw new CommandError('The backup comes first: keelson etcd check BACKUP [flags].');
+  }
+  const settings = readOrFail(first === 'check' ? ['--help'] : args);
   if (settings.flags.bool('help') === true) print(helpText(MEMBER_FLAGS, HEADING));
   else if (settings.flags.bool('version') === true) print(packageVersion());
   else await runMember(settings);
@@ -31,7 +45,7 @@ async function runMember(settings: GivenSettings): Promise<void> {
     const { logger } = context;
     if (unused.length > 0) logger.warn('settings without effect', { settings: unused.join(',') });
     for (const warning of warnings) logger.warn(warning);
-    return startEtcdMember(options, context);
+    return withExtendedTimeout(context.clock, () => startEtcdMember(options, context));
   });
 }
 

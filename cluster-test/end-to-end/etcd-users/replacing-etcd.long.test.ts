@@ -180,8 +180,15 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
     header: { revision: number };
   };
 
-  await t.rejects(follow(world, MOVE, 1), {
-    message: /without effect .*=--snapshot-count\n.*holds etcd's data.*keelson snapshot restore/s,
+  const checks = await follow(world, MOVE, 1, { prelude: `MEMBER=${world.clientUrls[0]}` });
+  for (const output of checks.slice(-3)) {
+    t.match(
+      output,
+      /Without effect: --snapshot-count\n.*(shows a valid certificate.*){2}can move/s,
+    );
+  }
+  await t.rejects(members[0]!.run('set -a; . /etc/default/etcd; keelson etcd $DAEMON_ARGS'), {
+    message: /holds etcd's data.*keelson snapshot restore/s,
   });
   await follow(world, MOVE, 2);
   await world.makeFirstLeader();
@@ -305,7 +312,7 @@ t.test(
       before = now;
     };
 
-    await t.rejects(follow(world, MOVE, 1), /holds etcd's data/);
+    await follow(world, MOVE, 1, { prelude: `MEMBER=${first}` });
     await makeFirstLeader();
     for (const step of [2, 3, 4, 5, 6])
       await follow(world, MOVE, step, { prelude: 'patronictl() { :; }' });

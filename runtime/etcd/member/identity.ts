@@ -40,7 +40,8 @@ export interface EtcdIdentity {
 export const DEFAULT_TOKEN = 'etcd-cluster';
 /** etcd's default of `--name`. */
 export const DEFAULT_NAME = 'default';
-const DEFAULT_PEER_URL = 'http://localhost:2380';
+/** etcd's default of `--initial-advertise-peer-urls`. */
+export const DEFAULT_PEER_URL = 'http://localhost:2380';
 /** etcd replaces it with the member's own name and URLs, even if it is written out. */
 const DEFAULT_CLUSTER = `${DEFAULT_NAME}=${DEFAULT_PEER_URL}`;
 

@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { randomHexId } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import { moveSync } from '../../../base/files/durable';
+import { loggedProgress } from '../../../store/backup/progress';
 import { planRestore } from '../../../store/backup/restore';
 import type { MemberAddress } from '../../../store/membership';
 import { withMemberSnapshot } from '../../admin/member-snapshot';
@@ -124,18 +125,23 @@ function soleMember(flags: BootstrapFlags, { random }: ServiceContext): MemberFi
 function foundCluster(
   source: string,
   target: string,
-  { logger }: ServiceContext,
+  { clock, logger }: ServiceContext,
   identityOf: (formerMembers: readonly MemberAddress[]) => MemberFile,
 ): Promise<void> {
+  const onProgress = loggedProgress(clock, (line) => logger.info(line));
   return buildDirectory(target, 'restore', ({ root }) =>
-    withMemberSnapshot(source, { scratch: join(root, '.converting') }, async (snapshot) => {
-      const identity = identityOf(snapshot.members);
-      const { clusterId, members = [] } = identity;
-      const plan = await planRestore(snapshot.path, 0);
-      await writeMember({ ...identity, members, directory: root }, plan, 'now');
-      writeMemberFile(root, identity);
-      for (const warning of snapshot.warnings) logger.warn(warning);
-      logger.info('copied the data', { clusterId, keys: plan.keys, revision: plan.revision });
-    }),
+    withMemberSnapshot(
+      source,
+      { scratch: join(root, '.converting'), onProgress },
+      async (snapshot) => {
+        const identity = identityOf(snapshot.members);
+        const { clusterId, members = [] } = identity;
+        const plan = await planRestore(snapshot.path, 0, onProgress);
+        await writeMember({ ...identity, members, directory: root }, plan, 'now', onProgress);
+        writeMemberFile(root, identity);
+        for (const warning of snapshot.warnings) logger.warn(warning);
+        logger.info('copied the data', { clusterId, keys: plan.keys, revision: plan.revision });
+      },
+    ),
   );
 }

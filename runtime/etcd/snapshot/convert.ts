@@ -26,12 +26,15 @@ export interface ConvertOptions {
   /** Part of the token secret, which any of etcd's backups would otherwise reveal. */
   readonly tokenSeed: string;
   readonly onProgress: OnProgress | undefined;
+  readonly requestBytesMax?: number | undefined;
 }
 
 /** A keelson snapshot, and what the user must know about its source. */
 export interface SnapshotSource {
   readonly path: string;
   readonly isFromEtcd: boolean;
+  /** The number of keys, if this process has just written the file. */
+  readonly writtenKeys?: number;
   readonly warnings: readonly string[];
 }
 
@@ -52,7 +55,7 @@ export async function withKeelsonSnapshot<T>(
   makePrivateDirectory(options.scratch);
   try {
     const converted = join(options.scratch, 'snapshot');
-    const warnings = await convert(
+    const { warnings, writtenKeys } = await convert(
       path,
       converted,
       { isUnverified: doubt !== undefined, origin },
@@ -64,7 +67,7 @@ export async function withKeelsonSnapshot<T>(
     if (doubt !== undefined) warnings.push(doubt);
     if (origin?.mayBeStale === true)
       warnings.push(`${path} was saved without a leader, so it may be stale.`);
-    return await use({ path: converted, isFromEtcd: origin === undefined, warnings });
+    return await use({ path: converted, isFromEtcd: origin === undefined, warnings, writtenKeys });
   } finally {
     rmSync(options.scratch, { recursive: true, force: true });
   }
@@ -93,33 +96,43 @@ async function checkSource(path: string, options: ConvertOptions): Promise<strin
   );
 }
 
-/** Writes the snapshot `target`, and returns warnings. */
+/** Writes the snapshot `target`. */
 async function convert(
   path: string,
   target: string,
   { isUnverified, origin }: { readonly isUnverified: boolean; readonly origin: Origin | undefined },
-  { scratch, keepsHistory, tokenSeed, onProgress }: ConvertOptions,
-): Promise<string[]> {
-  const engine = await openLevelEngine({ directory: join(scratch, 'state') });
+  { scratch, keepsHistory, tokenSeed, onProgress, requestBytesMax }: ConvertOptions,
+): Promise<{ readonly warnings: string[]; readonly writtenKeys: number }> {
+  const engine = await openLevelEngine({ directory: join(scratch, 'state'), isCompressed: false });
   const descriptor = openSync(path, 'r');
   try {
     const database = new Bbolt(fileOf(descriptor, statSync(path).size, onProgress));
     const state = readEtcdState(database, isUnverified || keepsHistory, tokenSeed);
     // Once etcd has run on a database, what keelson noted about its leases is out of date.
     const exact = origin && { revision: origin.revision, elapsedSeconds: state.notedSeconds };
-    const { header, pieces, missingLeases } = await buildSnapshot(
+    const { header, pieces, missingLeases, largeKeys, keys } = await buildSnapshot(
       { ...state, ...exact },
       engine,
       keepsHistory,
+      requestBytesMax,
     );
     // Equal sources must give equal files, from which members derive their cluster id.
-    await writeSnapshotFile(target, { madeMs: origin?.madeMs ?? 0, header }, pieces);
-    return [
+    await writeSnapshotFile(
+      target,
+      { madeMs: origin?.madeMs ?? 0, header },
+      counted(pieces, onProgress),
+    );
+    const warnings = [
       ...(origin === undefined ? state.alarms : []).map(
         (alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`,
       ),
       ...missingLeases.map((id) => `Lease ${id} is missing, so its keys never expire.`),
+      ...largeKeys.map(
+        (key) =>
+          `Key ${key} can be read, but written again only with a higher --max-request-bytes.`,
+      ),
     ];
+    return { warnings, writtenKeys: keys };
   } catch (error) {
     throw error instanceof RangeError ? corrupt(path, error.message) : error;
   } finally {
@@ -128,7 +141,19 @@ async function convert(
   }
 }
 
-function fileOf(descriptor: number, size: number, onProgress?: OnProgress): BboltFile {
+async function* counted(
+  pieces: AsyncIterable<Uint8Array>,
+  onProgress?: OnProgress,
+): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const piece of pieces) {
+    onProgress?.('sorting', (bytes += piece.length));
+    yield piece;
+  }
+}
+
+/** An open database, for `Bbolt`. */
+export function fileOf(descriptor: number, size: number, onProgress?: OnProgress): BboltFile {
   let total = 0;
   const read = (offset: number, length: number): Buffer => {
     const bytes = Buffer.allocUnsafe(length);

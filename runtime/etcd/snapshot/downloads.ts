@@ -1,6 +1,7 @@
 /** Produces the files that a member sends to `etcdctl snapshot save`. */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
+import { loggedProgress, type OnProgress } from '../../../store/backup/progress';
 import { snapshotBytes } from '../../../store/backup/snapshot-file';
 import { storeError } from '../../../store/errors';
 import type { SnapshotDownload, SnapshotPiece } from '../../../store/etcd/served-member';
@@ -42,7 +43,8 @@ export class Downloads {
   }
 
   async *#etcdFile({ open, signal, mayBeStale }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
-    const { disk, clock } = this.#parts;
+    const { disk, clock, logger } = this.#parts;
+    const onProgress = loggedProgress(clock, (line) => logger.info(line));
     const { readingsMax, silenceMs, pieceBytes } = READING_LIMITS;
     if (this.#sorters.size >= readingsMax) {
       throw storeError('STORE_OVERLOADED', 'Too many concurrent snapshot downloads');
@@ -54,12 +56,13 @@ export class Downloads {
     try {
       reading = await open();
       const head = { madeMs: clock.wallMs(), header: reading.header, mayBeStale };
-      const file = await encodeEtcdFile(head, piecesOf(reading, signal), sorter);
+      const file = await encodeEtcdFile(head, piecesOf(reading, signal, onProgress), sorter);
       let remainingBytes = file.bytes;
       for await (const piece of file.pieces) {
         for (let at = 0; at < piece.length; at += pieceBytes) {
           const blob = piece.subarray(at, at + pieceBytes);
           remainingBytes -= blob.length;
+          onProgress('sending a snapshot', file.bytes - remainingBytes);
           cancelTimeout = clock.after(silenceMs, () => void this.#release(sorter));
           yield { blob, remainingBytes };
           cancelTimeout();
@@ -100,9 +103,12 @@ export class Downloads {
 async function* piecesOf(
   reading: SnapshotReading,
   signal: AbortSignal,
+  onProgress?: OnProgress,
 ): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
   for (let piece = await reading.next(); piece !== undefined; piece = await reading.next()) {
     signal.throwIfAborted();
+    onProgress?.('reading a snapshot', (bytes += piece.length));
     yield piece;
   }
 }

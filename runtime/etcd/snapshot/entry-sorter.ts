@@ -21,7 +21,8 @@ const HEAD_BYTES = 5;
 const RUN_BYTES = 16 * 1024 * 1024;
 /** Sorting a run blocks the event loop. */
 const RUN_ENTRIES = 50_000;
-const READ_BYTES = 64 * 1024;
+/** The runs share `all`. Each read costs two thread switches, so small ones are slow. */
+const READ_BYTES = { min: 64 * 1024, max: 1024 * 1024, all: 16 * 1024 * 1024 } as const;
 const TURN_BYTES = 256 * 1024;
 /** A member's log must not run out of space because of a backup. */
 const RESERVE_BYTES = 512 * 1024 * 1024;
@@ -42,6 +43,8 @@ export class EntrySorter {
   readonly #pending: (Ordered & { readonly start: number; readonly end: number })[] = [];
   readonly #runs: { readonly start: number; readonly end: number }[] = [];
   #file: DiskFile | undefined;
+  /** The pending entries in order, until the next is added. */
+  #lastRun: Buffer | undefined;
 
   constructor(disk: ScratchDisk, signal?: AbortSignal) {
     this.#disk = disk;
@@ -60,6 +63,7 @@ export class EntrySorter {
     this.#unsorted.writeUInt32LE(value.length, start + 1);
     this.#unsorted.set(key, start + HEAD_BYTES);
     this.#unsorted.set(value, start + HEAD_BYTES + key.length);
+    this.#lastRun = undefined;
     this.#pending.push({ order: key.toString('latin1'), start, end: start + length });
   }
 
@@ -70,8 +74,11 @@ export class EntrySorter {
     const enqueue = async (reader: RunReader): Promise<void> => {
       if (await reader.advance()) heap.push(reader);
     };
-    for (const run of this.#runs) await enqueue(new RunReader(Buffer.alloc(0), this.#file, run));
-    await enqueue(new RunReader(this.#sortPending()));
+    const share = Math.floor(READ_BYTES.all / this.#runs.length);
+    const readBytes = Math.min(Math.max(share, READ_BYTES.min), READ_BYTES.max);
+    for (const run of this.#runs)
+      await enqueue(new RunReader(Buffer.alloc(0), this.#file, { ...run, readBytes }));
+    await enqueue(new RunReader((this.#lastRun ??= this.#sortPending())));
     let bytes = 0;
     for (let reader = heap.pop(); reader !== undefined; reader = heap.pop()) {
       const entry = await reader.entry();
@@ -133,20 +140,26 @@ class RunReader implements Ordered {
   order = '';
   readonly #file: DiskFile | undefined;
   readonly #end: number;
+  readonly #readBytes: number;
   #position: number;
   #block: Buffer;
 
   /** The run is `block`, followed by a range of `file`. */
-  constructor(block: Buffer, file?: DiskFile, { start, end } = { start: 0, end: 0 }) {
+  constructor(
+    block: Buffer,
+    file?: DiskFile,
+    { start, end, readBytes } = { start: 0, end: 0, readBytes: 0 },
+  ) {
     this.#block = block;
     this.#file = file;
     this.#position = start;
     this.#end = end;
+    this.#readBytes = readBytes;
   }
 
   /** Reads the next key. False at the end. */
   async advance(): Promise<boolean> {
-    if (this.#block.length < HEAD_BYTES + 255) await this.#refill(READ_BYTES);
+    if (this.#block.length < HEAD_BYTES + 255) await this.#refill(this.#readBytes);
     if (this.#block.length === 0) return false;
     this.order = this.#block.toString('latin1', HEAD_BYTES, HEAD_BYTES + this.#block.readUInt8());
     return true;
@@ -156,7 +169,7 @@ class RunReader implements Ordered {
   async entry(): Promise<BboltEntry> {
     const keyEnd = HEAD_BYTES + this.order.length;
     const end = keyEnd + this.#block.readUInt32LE(1);
-    if (this.#block.length < end) await this.#refill(Math.max(end, READ_BYTES));
+    if (this.#block.length < end) await this.#refill(Math.max(end, this.#readBytes));
     const block = this.#block;
     this.#block = block.subarray(end);
     return { key: block.subarray(HEAD_BYTES, keyEnd), value: block.subarray(keyEnd, end) };

@@ -9,6 +9,7 @@ import { decodeOrigin, hasOrigin, ORIGIN_END, type Origin } from './origin';
 
 /** The SHA-256 that follows the database. */
 export const HASH_BYTES = 32;
+const READ_BYTES = 1024 * 1024;
 
 /** Verifies an etcd snapshot that keelson wrote. Undefined for any other, or an unverified one. */
 export async function checkOrigin(
@@ -36,7 +37,7 @@ export async function hasRightChecksum(
   onProgress?: OnProgress,
 ): Promise<boolean> {
   const hash = createHash('sha256');
-  const database = createReadStream(path, { end: length - 1 });
+  const database = createReadStream(path, { end: length - 1, highWaterMark: READ_BYTES });
   for await (const chunk of database) {
     hash.update(chunk as Buffer);
     onProgress?.('checking', database.bytesRead);

@@ -4,12 +4,14 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../auth';
 import { chunksOf, type KvEngine } from '../../engine';
 import { storeError } from '../../errors';
-import type { Revision } from '../../kv';
+import type { KeyValue, Revision } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import {
   addToStateHash,
   authDifferences,
+  currentKey,
   decodeCurrent,
+  decodeHistory,
   describeKey,
   emptyApplied,
   FIRST_REVISION,
@@ -46,8 +48,11 @@ export interface ForeignState {
 export interface BuiltSnapshot {
   readonly header: Uint8Array;
   readonly pieces: AsyncIterable<Uint8Array>;
+  readonly keys: number;
   /** Leases that keys name and the state lacks. They get the longest TTL. */
   readonly missingLeases: readonly string[];
+  /** The keys that one request could not write again, each with its size. */
+  readonly largeKeys: readonly string[];
 }
 
 /** Sorts the records in `engine`, which must be empty and stay open while `pieces` is consumed. */
@@ -55,6 +60,7 @@ export async function buildSnapshot(
   state: ForeignState,
   engine: KvEngine,
   keepsHistory: boolean,
+  requestBytesMax: number = STORE_LIMITS.requestBytesMax,
 ): Promise<BuiltSnapshot> {
   const [writer, bulk] = [new RecordWriter(), new BulkWriter(engine)];
   const logFrom = keepsHistory ? state.compactRevision : Infinity;
@@ -65,7 +71,7 @@ export async function buildSnapshot(
     state.revision ?? state.compactRevision,
     replayed.lastRevision,
   ) as Revision;
-  const { stateHash, leaseIds } = await indexKeys(engine, bulk);
+  const { stateHash, leaseIds, largeKeys, keys } = await indexKeys(engine, bulk, requestBytesMax);
   const missingLeases = [...leaseIds].filter((id) => !state.leases.has(id));
   for (const leaseId of [...state.leases.keys(), ...missingLeases]) {
     const ttlSeconds = state.leases.get(leaseId) ?? STORE_LIMITS.leaseTtlSecondsMax;
@@ -92,53 +98,79 @@ export async function buildSnapshot(
   await bulk.write();
   const appliedValue = engine.getSync(META_KEYS.applied) as Uint8Array;
   const header = encodeSnapshotHeader({ schema: SCHEMA_VERSION, clusterId: NO_ID, appliedValue });
-  return { header, pieces: encodeStream(engine), missingLeases };
+  return { header, pieces: encodeStream(engine), missingLeases, largeKeys, keys };
 }
 
 /** Hashes the current keys, and attaches them to their leases. */
 async function indexKeys(
   engine: KvEngine,
   bulk: BulkWriter,
-): Promise<{ readonly stateHash: Hash128; readonly leaseIds: ReadonlySet<string> }> {
+  requestBytesMax: number,
+): Promise<{
+  readonly stateHash: Hash128;
+  readonly leaseIds: ReadonlySet<string>;
+  readonly largeKeys: readonly string[];
+  readonly keys: number;
+}> {
+  let keys = 0;
+  const largeKeys: string[] = [];
   const [writer, stateHash, leaseIds] = [new RecordWriter(), emptyHash128(), new Set<string>()];
   for await (const chunk of chunksOf(engine.iterate(namespaceBounds(NAMESPACE.current)))) {
+    keys += chunk.length;
     for (const { key, value } of chunk) {
       const record = decodeCurrent(engine.location, key, value);
       addToStateHash(stateHash, record);
       const { leaseId } = record.keyValue;
+      const bytes = record.keyValue.key.length + record.keyValue.value.length;
+      if (bytes > requestBytesMax) largeKeys.push(describeSize(record.keyValue));
       if (leaseId === NO_ID) continue;
       putAttachment(writer, bulk, leaseId, record.keyValue.key);
       leaseIds.add(leaseId);
     }
     if (bulk.isDue) await bulk.write();
   }
-  return { stateHash, leaseIds };
+  return { stateHash, leaseIds, largeKeys, keys };
 }
 
 async function* encodeStream(engine: KvEngine): AsyncGenerator<Uint8Array> {
   const counted = snapshotParts().filter(({ isOptional }) => !isOptional);
   const counts = new Map(counted.map(({ namespace }) => [namespace, 0]));
+  const tooLarge: string[] = [];
   for await (const records of chunksOf(engine.iterate({ start: Uint8Array.of(NAMESPACE.meta) }))) {
     for (const { key, value } of records) {
-      checkSize(key, value);
+      if (isTooLarge(key, value)) tooLarge.push(describeRecord(engine.location, key, value));
       const namespace = key[0] as number;
       counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
     }
     yield encodeRecords(records);
   }
+  if (tooLarge.length > 0) {
+    throw storeError(
+      'STORE_TOO_LARGE',
+      `The limits are ${STORE_LIMITS.keyBytesMax} bytes for a key and ${VALUE_BYTES_MAX} for a ` +
+        `value. Too large: ${tooLarge.join(', ')}. Delete such a key in etcd. To drop old ` +
+        'versions, compact etcd, or restore without history by a --bump-revision above 0',
+    );
+  }
   yield encodeEnd(counts);
 }
 
-function checkSize(key: Uint8Array, value: Uint8Array): void {
+function isTooLarge(key: Uint8Array, value: Uint8Array): boolean {
   const isHistory = key[0] === NAMESPACE.history;
   // The history's keys are escaped, which at most doubles them, and end with a revision.
   const keyBytesMax = isHistory ? 2 * STORE_LIMITS.keyBytesMax + 14 : STORE_LIMITS.keyBytesMax;
   const isKeyTooLong = key.length - 1 > keyBytesMax && (isHistory || key[0] === NAMESPACE.current);
-  if (!isKeyTooLong && value.length <= VALUE_BYTES_MAX) return;
-  throw storeError(
-    'STORE_TOO_LARGE',
-    `Record ${describeKey(key)} is too large: the limits are ${STORE_LIMITS.keyBytesMax} bytes ` +
-      `for a key and ${VALUE_BYTES_MAX} for a value` +
-      (isHistory ? '. It is an old version, which a restore without history leaves out' : ''),
-  );
+  return isKeyTooLong || value.length > VALUE_BYTES_MAX;
+}
+
+function describeRecord(location: string, key: Uint8Array, value: Uint8Array): string {
+  if (key[0] === NAMESPACE.current)
+    return describeSize(decodeCurrent(location, key, value).keyValue);
+  if (key[0] !== NAMESPACE.history) return `record ${describeKey(key)}`;
+  return `an old version of ${describeSize(decodeHistory(location, key, value).keyValue)}`;
+}
+
+function describeSize({ key, value }: KeyValue): string {
+  const name = describeKey(currentKey(key)).replace(/^\w+ /, '');
+  return `${name} (${key.length + value.length} bytes)`;
 }

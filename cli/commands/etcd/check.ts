@@ -1,0 +1,67 @@
+/** `keelson etcd check`: what a move would do to this member, while etcd still runs. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { escapeControls } from '../../../base/encoding/escape-controls';
+import { CommandError } from '../../../base/failure';
+import { RealClock } from '../../../base/node';
+import { checkMove } from '../../../runtime/etcd/check/check-move';
+import { findingsOf, type Finding } from '../../../runtime/etcd/check/finding';
+import type { EtcdMemberOptions } from '../../../runtime/etcd/member/start-member';
+import { print } from '../../output/print';
+import { withProgress } from '../../output/progress-line';
+import { logOptionsOf, memberOptionsOf } from './member-options';
+import type { GivenSettings } from './sources';
+
+/** Prints a line for each finding, and throws if one is a failure. */
+export async function runCheck(backup: string, read: () => GivenSettings): Promise<void> {
+  let member: EtcdMemberOptions | undefined;
+  let failures = 0;
+  const report = (topic: string, findings: readonly Finding[]): void => {
+    for (const { level, text } of findings) {
+      if (level === 'fail') failures += 1;
+      print(
+        `${(level === 'ok' ? level : level.toUpperCase()).padEnd(5)} ${topic}: ${escapeControls(text)}`,
+      );
+    }
+  };
+  function* checkSettings(): Generator<Finding> {
+    const settings = read();
+    const { options, unused, warnings } = memberOptionsOf(settings);
+    member = options;
+    logOptionsOf(settings.flags);
+    yield { level: 'ok', text: 'All are accepted' };
+    if (unused.length > 0) yield { level: 'warn', text: `Without effect: ${unused.join(', ')}` };
+    for (const text of warnings) yield { level: 'warn', text };
+  }
+  report('settings', await findingsOf(checkSettings));
+  await withScratch((scratch) =>
+    withProgress(async (onProgress, clear) => {
+      const parts = { scratch, clock: new RealClock(), onProgress };
+      for await (const [topic, findings] of checkMove(backup, member, parts)) {
+        clear();
+        report(topic, findings);
+      }
+    }),
+  );
+  if (failures > 0) throw new CommandError('The move would fail. Keep etcd running.');
+  print('This member can move. Check each of the others too.');
+}
+
+/** The directory holds a copy of the store's secrets, so a signal removes it too. */
+async function withScratch(use: (directory: string) => Promise<void>): Promise<void> {
+  let directory: string;
+  try {
+    directory = mkdtempSync(join(tmpdir(), 'keelson-check-'));
+  } catch (error) {
+    throw new CommandError(
+      `Cannot create a temporary directory: ${(error as Error).message}. Set TMPDIR.`,
+    );
+  }
+  const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  process.once('exit', remove);
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.once(signal, () => process.exit(128 + constants.signals[signal]));
+  }
+  await use(directory).finally(remove);
+}
