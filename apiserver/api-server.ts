@@ -130,7 +130,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const keptObjects = keptWith();
   const toCreate = { ...options, ...forControl, steps: given.bootstrap, keptObjects };
   const forControllers = { client: loopback, keptObjects, resources, types, scheduler };
-  const controllers = createControllers(given, forControllers);
+  const controllers = createControllers(given, storages, forControllers);
   return {
     handle: forClients(handle, scheduler, options),
     metrics,
@@ -272,6 +272,7 @@ function processPodsOf(workloads: ApiServerOptions['workloads']): ApiServerParts
 
 function createControllers(
   options: ApiServerOptions,
+  storages: Storages,
   server: Pick<ControllersOptions, 'client' | 'keptObjects' | 'resources' | 'types' | 'scheduler'>,
 ): Controllers {
   const hasFaults = options.control?.faults === true;
@@ -288,6 +289,7 @@ function createControllers(
     ),
     leadership: options.leadership,
     whenPopulated: options.whenPopulated,
+    cacheOf: (resource) => storages.cacheOf(resource),
     name: options.name ?? 'apiserver',
     uid: newUid(options.random.fork('controllers')),
   });

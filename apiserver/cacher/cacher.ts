@@ -14,12 +14,13 @@ import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import type { Revision } from '../../store/index';
 import { groupResourceName, type GroupResource, type KubernetesObject } from '../machinery/object';
-import { tooManyRequests } from '../machinery/status';
+import { timeout, tooManyRequests } from '../machinery/status';
 import {
   continueExpired,
   decodeContinueToken,
   everything,
   flowOf,
+  resourceVersionOf,
   revisionOf,
   translated,
   type ContinuePosition,
@@ -74,6 +75,8 @@ export class Cacher implements Storage {
   readonly #loader: HistoryLoader;
   readonly #limits: CacherLimits;
   readonly #tokenAges: TokenAges;
+  /** The revision of the latest event, or else of the list that filled the cache. */
+  #changedAt = 0 as Revision;
 
   constructor(options: CacherOptions) {
     const { storage, clock, logger = nullLogger, faultPoint = noFaults } = options;
@@ -88,6 +91,7 @@ export class Cacher implements Storage {
       cache: this.#cache,
       filled: () => {
         resource.metrics?.initializations.increment([this.resource.resource]);
+        this.#changedAt = this.#cache.revision;
         this.#loader.open();
         this.#readiness.setReady();
       },
@@ -140,6 +144,21 @@ export class Cacher implements Storage {
   forgetHistory(): void {
     this.#loader.close();
     this.#cache.forgetHistory();
+  }
+
+  /**
+   * The position from which a watcher has seen every object that was stored by a resourceVersion.
+   * Throws if the cache lags, or has an undecodable value.
+   */
+  async positionCovering(resourceVersion: string, signal: AbortSignal): Promise<string> {
+    await this.whenReady(signal);
+    const isFresh =
+      this.#cache.revision >= revisionOf(resourceVersion) ||
+      (await this.#freshness.consistent(signal));
+    if (!this.isReady()) throw notReady();
+    if (!isFresh) throw timeout('the watch cache did not reach the current revision in time', 1);
+    this.#cache.checkDecodable({ namespace: undefined, name: undefined });
+    return this.#cache.size === 0 ? '0' : resourceVersionOf(this.#changedAt);
   }
 
   /** Cached objects in key order, however stale; undefined unless the cache has all objects. */
@@ -297,6 +316,7 @@ export class Cacher implements Storage {
     const delivered = this.#streams.dispatch(processed);
     // Advance after dispatch, so waiters for this revision find all its events queued (K19).
     this.#cache.advance(revision);
+    this.#changedAt = processed.events.at(-1)?.revision ?? this.#changedAt;
     metrics?.eventsReceived.increment(labels, processed.events.length);
     metrics?.eventsDispatched.increment(labels, delivered);
     metrics?.objects.set([this.resource.group, ...labels], this.#cache.size);

@@ -23,6 +23,7 @@ import { flowControl } from './flow-control';
 import {
   Activity,
   runTerm,
+  type CacheOf,
   type Controller,
   type ControllerContext,
   type ControllerFactory,
@@ -105,6 +106,7 @@ export interface ControllersOptions extends BuiltinParts {
   /** An election through a Lease by default. */
   readonly leadership?: Leadership | undefined;
   readonly whenPopulated?: WhenPopulated | undefined;
+  readonly cacheOf?: CacheOf | undefined;
 }
 
 /** The controllers of one API server. */

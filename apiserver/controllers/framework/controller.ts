@@ -20,6 +20,11 @@ export interface ControllerContext {
   readonly client: Client;
   /** The shared lister of a kind. Call it while creating the controller, not in `reconcile`. */
   readonly lister: <T extends StoredObject>(kind: Kind<T>) => Lister<T>;
+  /**
+   * Resolves once the controller has seen every object of its kinds that was stored by a
+   * resourceVersion. Each resource has its own watch, so one may be far behind another.
+   */
+  readonly catchUp: (resourceVersion: string) => Promise<void>;
   /** Records Events whose source is this component. */
   readonly recorder: (component: string) => EventRecorder;
   readonly queue: Pick<WorkQueue, 'add' | 'addAfter' | 'moveToLane'>;

@@ -8,6 +8,7 @@ import { isAborted } from '../../../base/async/is-aborted';
 import type { Flow, Level, Scheduler } from '../../../base/async/scheduler';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
+import type { Cacher } from '../../cacher';
 import type { Loopback } from '../../loopback';
 import { isJsonObject } from '../../machinery/json';
 import type { KubernetesObject, ObjectMeta } from '../../machinery/object';
@@ -61,10 +62,16 @@ export type WhenPopulated = (
   options: { readonly onEmpty: () => Promise<void>; readonly signal: AbortSignal },
 ) => Promise<void>;
 
+/** The watch cache that serves a resource, if it has one. */
+export type CacheOf = (
+  resource: ResourceDefinition,
+) => Pick<Cacher, 'positionCovering'> | undefined;
+
 /** The dependencies that all informers share. */
 export interface InformerParts {
   readonly loopback: Loopback;
   readonly whenPopulated?: WhenPopulated | undefined;
+  readonly cacheOf?: CacheOf | undefined;
   readonly activity: Activity;
   readonly scheduler: Scheduler;
   readonly realClock: Clock;
@@ -81,6 +88,8 @@ const UNCACHED_PAGE_SIZE = 64;
 const WATCH_SECONDS = 24 * 60 * 60;
 const RETRY_MS = 100;
 const CONTROLLER = 'informers';
+/** The key of the waits that any event may end. */
+const ANY_KEY = '';
 
 /** The informer of one resource. */
 export class Informer {
@@ -122,6 +131,16 @@ export class Informer {
   whenShown(key: string, isShown: (object: StoredObject | undefined) => boolean): Promise<void> {
     if (this.#hasEnded) return Promise.resolve();
     return this.#expectations.wait(key, () => isShown(this.#cached?.cache.get(key)));
+  }
+
+  /** Resolves once the observers have seen every object that was stored by a resourceVersion. */
+  async catchUp(resourceVersion: string, signal: AbortSignal): Promise<void> {
+    if (!isOlder(this.#resourceVersion, resourceVersion)) return;
+    await this.#flow.turn(signal);
+    // A watch does not show whether a silent resource is idle or lags. Its cache knows.
+    const cache = this.#parts.cacheOf?.(this.#resource);
+    if (cache === undefined) await this.relist();
+    else await this.whenAt(ANY_KEY, await cache.positionCovering(resourceVersion, signal));
   }
 
   /** Resolves once the lister shows everything that was stored before the call. */
@@ -207,6 +226,7 @@ export class Informer {
       const heard = type === 'DELETED' ? 'deleted' : 'changed';
       for (const observer of this.#observers) observer[heard]?.(this.#resource, object);
       this.#expectations.check(key);
+      this.#expectations.check(ANY_KEY);
     }
   }
 

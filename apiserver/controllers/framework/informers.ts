@@ -62,6 +62,25 @@ export class Informers {
     await Promise.all(needed.map(([, { informer }]) => informer.whenListed));
   }
 
+  /** Resolves once they have shown every object that was stored by a resourceVersion. */
+  async catchUp(
+    isNeeded: (resource: ResourceDefinition) => boolean,
+    resourceVersion: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const asked = new Set<Informer>();
+    // A change of a CRD ends its informer, and the next one starts from nothing.
+    for (;;) {
+      const rest = [...this.#running].flatMap(([resource, { informer }]) =>
+        isNeeded(resource) && !asked.has(informer) ? [informer] : [],
+      );
+      if (rest.length === 0) return;
+      for (const informer of rest) asked.add(informer);
+      await Promise.all(rest.map((informer) => informer.catchUp(resourceVersion, signal)));
+      signal.throwIfAborted();
+    }
+  }
+
   /** Starts the informers, and later those of resources that are added to the table. */
   start(signal: AbortSignal): void {
     const forget = this.#resources.onChange(() => this.#follow(signal));

@@ -3,6 +3,7 @@ import { childSignal } from '../../../base/async/child-signal';
 import type { Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
 import { groupResourceName } from '../../machinery/object';
+import type { ResourceDefinition } from '../../registry';
 import type { ResourceTable } from '../resource-table';
 import { Client } from './client';
 import type { Controller, ControllerContext, ControllerFactory } from './controller';
@@ -77,9 +78,12 @@ function prepare(
   };
   const recorder: ControllerContext['recorder'] = (source) => term.events.recorder(client, source);
   const random = term.random.fork(`${name} ${term.random.below(2 ** 30)}`);
+  const isNeeded = (resource: ResourceDefinition): boolean =>
+    cached.has(groupResourceName(resource)) || controller.observes?.concerns(resource) === true;
   const controller = factory({
     client,
     lister,
+    catchUp: (resourceVersion) => informers.catchUp(isNeeded, resourceVersion, signal),
     recorder,
     queue,
     flow,
@@ -99,10 +103,7 @@ function prepare(
   const { observes, workers = WORKERS, retryMsMax, retryClock = realClock } = controller;
   if (observes !== undefined) informers.observe(observes);
   return async () => {
-    await informers.whenListed(
-      (resource) =>
-        cached.has(groupResourceName(resource)) || observes?.concerns(resource) === true,
-    );
+    await informers.whenListed(isNeeded);
     await queue.run(signal, { workers, retryMsMax, retryClock });
     await controller.close?.();
   };

@@ -1,6 +1,7 @@
 import t from 'tap';
-import { startTestApi } from '../../test-support/test-api';
-import type { JsonObject } from '../../machinery/object';
+import { fromUtf8 } from '../../../base/encoding/bytes';
+import type { KeyRange, WatchOptions } from '../../../store';
+import { startTestApi, TestApi } from '../../test-support/test-api';
 import type { ResourceDefinition } from '../../registry';
 import { GarbageCollector } from './garbage-collector';
 
@@ -102,32 +103,45 @@ t.test('a dependent that appears during a foreground deletion is collected too',
   await t.resolves(api.untilGone(`${CONFIG_MAPS}/late`));
 });
 
-t.test('a dependent that is observed after its owner has orphaned it stays', async (t) => {
-  const sent: unknown[] = [];
-  const send = ({ method, body }: { method: string; body: { metadata?: JsonObject } }) => {
-    sent.push([method, body.metadata?.['ownerReferences']]);
-    return Promise.resolve({});
-  };
-  const queue = { add: () => undefined, moveToLane: () => undefined };
-  const collector = new GarbageCollector({ queue, client: { send } } as never);
-  const resource = { group: '', version: 'v1', resource: 'configmaps' } as ResourceDefinition;
-  const marked = { deletionTimestamp: 'now', finalizers: ['orphan'], resourceVersion: '10' };
-  const owner = { metadata: { name: 'absent', uid: 'gone', ...marked } };
-  collector.changed(resource, owner);
-  await collector.reconcile('gone');
-  sent.length = 0;
-  const observe = (uid: string, resourceVersion: string) =>
-    collector.changed(resource, {
-      metadata: { ...ownedByAbsent(uid).metadata, uid, resourceVersion },
+t.test('an orphaned dependent stays although its watch lags and the leader changes', async (t) => {
+  const secrets = '/api/v1/namespaces/default/secrets';
+  for (const withoutCache of [false, true]) {
+    const api = await startTestApi(t);
+    const { kv, clock } = api;
+    const watch = kv.watch.bind(kv);
+    const lagging = t.capture(kv, 'watch', (range: KeyRange, options: WatchOptions) => {
+      const inner = watch(range, options);
+      if (fromUtf8(range.start) !== '/registry/secrets/') return inner;
+      const batches = inner[Symbol.asyncIterator]();
+      // Nothing arrives, until the watch is closed.
+      const next = async (): Promise<unknown> => {
+        const result = await batches.next();
+        return result.done === true ? result : next();
+      };
+      return Object.assign(inner, { [Symbol.asyncIterator]: () => ({ next }) });
     });
-  observe('later', '11');
-  collector.deleted(resource, owner);
-  observe('earlier', '9');
-  observe('earlier', '12');
-  await collector.reconcile('earlier');
-  await collector.reconcile('later');
-  t.same(sent, [
-    ['PATCH', []],
-    ['DELETE', undefined],
-  ]);
+    const lead = async (name: string): Promise<TestApi> => {
+      const options = { name, withoutCache, limits: { shutdownWatchSpreadMs: 0 } };
+      const leader = new TestApi({ ...options, controllers: ['garbage-collection'] }, clock, kv);
+      await leader.server.start();
+      await api.post(CONFIG_MAPS, ownedByAbsent(name));
+      await api.untilGone(`${CONFIG_MAPS}/${name}`);
+      return leader;
+    };
+    const first = await lead('first');
+    const { uid } = (await api.post(CONFIG_MAPS, { metadata: { name: 'owner' } })).json.metadata;
+    const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid }];
+    await api.post(secrets, { metadata: { name: 'dependent', ownerReferences } });
+    await api.delete(`${CONFIG_MAPS}/owner`, { propagationPolicy: 'Orphan' });
+    // Once this one is gone, the collector has seen the deletion above.
+    await api.post(CONFIG_MAPS, ownedByAbsent('marker'));
+    await api.untilGone(`${CONFIG_MAPS}/marker`);
+    await first.close();
+    lagging.restore();
+    const second = await lead('second');
+    await api.untilGone(`${CONFIG_MAPS}/owner`);
+    const { status, json } = await api.get(`${secrets}/dependent`);
+    t.same([status, 'ownerReferences' in json.metadata], [200, false]);
+    await second.close();
+  }
 });

@@ -22,7 +22,6 @@ import { type ResourceDefinition } from '../../registry';
 import type { Controller, ControllerContext, Observer } from '../framework';
 import { groupOf, kindKey, laneOf, objectPath, UNCONVERTED } from '../resource-table';
 import { reportMisplacedOwner } from './misplaced-owner';
-import { Orphanings } from './orphanings';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 
 const WORKERS = 20;
@@ -39,7 +38,6 @@ export class GarbageCollector implements Controller, Observer {
   readonly #context: ControllerContext;
   readonly #queue: ControllerContext['queue'];
   readonly #graph = new OwnerGraph();
-  readonly #orphanings = new Orphanings();
   /** The kinds of owners that could not be checked, because they were not served. */
   readonly #unserved = new Set<string>();
   /** Owners in foreground deletion whose dependents are queued. `changed` queues later ones. */
@@ -60,7 +58,6 @@ export class GarbageCollector implements Controller, Observer {
     const previous = this.#graph.update(node);
     if (this.#graph.node(node.uid) === undefined && previous === undefined) return;
     this.#wakeOwners(previous);
-    if (this.#orphanings.observe(node)) this.#queue.add(node.uid);
     const { namespace = '', deletionTimestamp } = metadata;
     // An object that is being deleted checks no owner.
     const owners = deletionTimestamp === undefined ? node.owners : [];
@@ -134,17 +131,22 @@ export class GarbageCollector implements Controller, Observer {
   }
 
   async reconcile(uid: string): Promise<void> {
+    const marked = this.#graph.node(uid)?.metadata;
+    const isOrphaning = marked !== undefined && waitsFor(marked, 'orphan');
+    // A dependent that is first seen after its owner has gone would be deleted.
+    if (isOrphaning) await this.#context.catchUp(marked.resourceVersion ?? '');
     await this.#queue.moveToLane(uid, laneOf(this.#writtenBy(uid)));
     const node = this.#graph.node(uid);
     if (node === undefined) return;
-    if (waitsFor(node.metadata, 'orphan')) await this.#orphan(node);
-    else if (waitsFor(node.metadata, 'foregroundDeletion')) await this.#precede(node);
+    if (waitsFor(node.metadata, 'orphan')) {
+      // If it was marked during the wait for a lane, that has queued it again.
+      if (isOrphaning) await this.#orphan(node);
+    } else if (waitsFor(node.metadata, 'foregroundDeletion')) await this.#precede(node);
     else if (node.metadata.deletionTimestamp === undefined) await this.#collect(node);
   }
 
   /** Removes the owner's reference from its dependents, then the owner's finalizer. */
   async #orphan(owner: GraphNode): Promise<void> {
-    this.#orphanings.begin(owner);
     await inParallel([...this.#graph.dependentsOf(owner.uid)], WORKERS, async (dependent) => {
       const ownerReferences = dependent.owners.filter(({ uid }) => uid !== owner.uid);
       await this.#patch(dependent, { ownerReferences }, AWAITED);
@@ -168,11 +170,6 @@ export class GarbageCollector implements Controller, Observer {
 
   /** Deletes an object if none of its owners is left, or else drops the dangling references. */
   async #collect(node: GraphNode): Promise<void> {
-    const kept = node.owners.filter(({ uid }) => !this.#orphanings.includes(uid, node.uid));
-    if (kept.length < node.owners.length) {
-      await this.#patch(node, { ownerReferences: kept });
-      return;
-    }
     const states = new Map<OwnerReference, OwnerState>();
     for (const owner of node.owners) {
       const state = await this.#stateOf(owner, node);
