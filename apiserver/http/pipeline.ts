@@ -7,7 +7,6 @@
  *   → authorization → router (decoding, admission, store)
  */
 import type { Flow, Level } from '../../base/async/scheduler';
-import { parseDurationNanos } from '../../base/encoding/go-duration';
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
 import { sharedAbortController } from '../../base/async/shared-abort';
@@ -17,7 +16,6 @@ import { identify, impersonationOf, userOf, type Authenticator, type Authorizer 
 import type { ApiServerLimits } from '../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../machinery/api-handler';
 import {
-  badRequest,
   forbidden,
   internalError,
   isApiError,
@@ -37,6 +35,7 @@ import { userLabel, type ApiMetrics } from './filters/metrics';
 import { FlowControl, type FlowControlParts } from './flow-control/flow-control';
 import { repairRequest } from './lenient-request';
 import { isLongRunning, requestInfoOf } from './request-info';
+import { requestedTimeoutMs } from './requested-timeout';
 import type { Handler, Interceptor, OpenContext, RequestContext } from './request-context';
 import { newRequestRecord } from './filters/request-record';
 import { errorResponse, textResponse, withHeaders } from './encoding/respond';
@@ -265,15 +264,6 @@ function cancellable(context: OpenContext): Cancellation {
 function compression(_: unknown, context: RequestContext, next: Handler): Promise<ApiResponse> {
   const isRead = context.info.verb === 'get' || context.info.verb === 'list';
   return isRead && acceptsGzip(context.request) ? next(context).then(compressed) : next(context);
-}
-
-/** Parses `timeout=32s`, `1m30s` or `500ms`. Empty and zero mean the server's limit (K38). */
-function requestedTimeoutMs(context: RequestContext): number | undefined {
-  const text = context.request.query.get('timeout') ?? '';
-  if (text === '') return undefined;
-  const nanos = parseDurationNanos(text);
-  if (nanos === undefined) throw badRequest('invalid timeout specified in the request URL');
-  return nanos > 0n ? Number(nanos) / 1e6 : undefined;
 }
 
 /** The first authenticator that recognizes the credential decides; a bad one gets 401 (K67). */
