@@ -142,7 +142,10 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
     start: async (address) => {
       background.add(storages.run(running.signal));
       await whenUsable(storages, options);
-      for (const { loop } of loops) background.add(loop(running.signal));
+      for (const { loop } of loops) {
+        await scheduler.background('start').turn();
+        background.add(loop(running.signal));
+      }
       await Promise.all(loops.map(({ whenLoaded }) => whenLoaded));
       const isComplete = await bootstrap(toCreate, running.signal);
       if (!isComplete) background.add(resumeBootstrap(toCreate, running.signal));

@@ -64,6 +64,14 @@ export class Dispatcher {
     for (const value of place?.values ?? []) place?.index.remove(place.key, value, watcher);
   }
 
+  /** Removes all watchers, and returns them. */
+  clear(): readonly CacheWatcher[] {
+    const all = this.watchers();
+    for (const each of [this.#all, this.#everything, this.#byScope, this.#byLabel, this.#byField])
+      each.clear();
+    return all;
+  }
+
   /** Offers each change to the candidate watchers, and returns the number of deliveries. */
   dispatch(changes: readonly ChangeEvent[]): number {
     let delivered = 0;

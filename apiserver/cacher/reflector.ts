@@ -65,6 +65,7 @@ export class Reflector {
   #mustList = true;
   #isStale = false;
   #unpausedBytes = 0;
+  #hasWokenMany = false;
 
   constructor(options: ReflectorOptions) {
     this.#options = options;
@@ -168,6 +169,8 @@ export class Reflector {
         if (batch.revision === 0) continue;
         const events = batch.kind === 'events' ? batch.events : [];
         for (const part of byRevision(events, batch.revision)) {
+          // The watchers that were woken have used their time only after the pause below.
+          if (this.#hasWokenMany) await flow.turn(signal);
           this.#apply(part);
           if (this.#unpausedBytes < UNPAUSED_BYTES_MAX) continue;
           this.#unpausedBytes = 0;
@@ -184,6 +187,7 @@ export class Reflector {
   #apply({ events, revision }: Part): void {
     const { target } = this.#options;
     const delivered = target.changed(target.cache.process(events), revision);
+    this.#hasWokenMany = delivered * DELIVERY_BYTES >= UNPAUSED_BYTES_MAX;
     this.#unpausedBytes += delivered * DELIVERY_BYTES;
     for (const { keyValue } of events) this.#unpausedBytes += EVENT_BYTES + keyValue.value.length;
   }

@@ -71,10 +71,7 @@ export class WatchStreams {
 
   /** Ends all streams after what they have queued. */
   endAll(): void {
-    for (const watcher of this.#dispatcher.watchers()) {
-      this.#dispatcher.remove(watcher);
-      watcher.end();
-    }
+    for (const watcher of this.#dispatcher.clear()) watcher.end();
   }
 
   /** Opens a stream. A start of "now" refers to the time of this call. */

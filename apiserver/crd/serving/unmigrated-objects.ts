@@ -3,6 +3,7 @@
  * them keeps Kubernetes' watch cache from starting, so it breaks informers in every namespace.
  * No write adds one, so storage is searched once for each state of the CRD.
  */
+import type { Flow } from '../../../base/async/scheduler';
 import type { Logger } from '../../../base/ports/logger';
 import { removedVersionError, STORED_IN_REMOVED } from '../../conversion';
 import type { ResourceRequestContext } from '../../http';
@@ -32,7 +33,7 @@ export class UnmigratedObjects {
   /** Warns of them, or as Kubernetes fails a client's request that needs the watch cache. */
   async check(context: ResourceRequestContext, caller: 'client' | 'controller'): Promise<void> {
     // The request meets a failure of storage itself, if it is affected.
-    const found = await this.#first(context.signal).catch(ignoreApiError);
+    const found = await this.#first(context).catch(ignoreApiError);
     if (found === undefined) return;
     const { apiVersion = '', kind = '' } = found.object;
     context.record.annotations[STORED_IN_REMOVED] = `${apiVersion} ${found.path}`;
@@ -50,8 +51,8 @@ export class UnmigratedObjects {
     }
   }
 
-  async #first(signal: AbortSignal): Promise<StoredObject | undefined> {
-    this.#paths ??= this.#search().catch((error: unknown) => {
+  async #first({ flow, signal }: ResourceRequestContext): Promise<StoredObject | undefined> {
+    this.#paths ??= this.#search(flow).catch((error: unknown) => {
       this.#paths = undefined;
       throw error;
     });
@@ -69,7 +70,8 @@ export class UnmigratedObjects {
     return undefined;
   }
 
-  async #search(): Promise<Set<string>> {
+  /** Later requests share the search, so it does not end with the one whose time it uses. */
+  async #search(flow: Flow): Promise<Set<string>> {
     const paths = new Set<string>();
     let continueToken: string | undefined;
     do {
@@ -79,8 +81,10 @@ export class UnmigratedObjects {
         predicate: everything,
         limit: PAGE_SIZE,
         continueToken,
+        flow,
       });
-      for (const item of page.items) if (this.#isUnmigrated(item)) paths.add(item.path);
+      // A cache ignores the limit.
+      await flow.each(page.items, (item) => this.#isUnmigrated(item) && paths.add(item.path));
       ({ continueToken } = page);
     } while (continueToken !== undefined);
     return paths;
