@@ -130,7 +130,7 @@ t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async 
     const store = [`--endpoints=127.0.0.1:${survivor.port}`, '--insecure-plaintext'];
     const summaryOf = async (...args: string[]) => {
       const { stdout, stderr } = await keelson(['snapshot', ...args, '-o', 'json']);
-      t.equal(stderr, '');
+      t.match(stderr, /^(\w+: \d+ MiB\n)*$/, 'at most progress');
       return { ...(JSON.parse(stdout) as object), file: '', bytes: 0 };
     };
     await summaryOf('save', file, '--format=etcd', ...store);

@@ -48,7 +48,9 @@ function newPath(content?: Uint8Array): string {
 async function restore(source: string, ...flags: string[]) {
   const dataDir = newPath();
   const args = [KEELSON, 'snapshot', 'restore', source, '--data-dir', dataDir, ...flags];
-  return { dataDir, ...(await run(process.execPath, args, { env: { PATH: '/nonexistent' } })) };
+  const result = await run(process.execPath, args, { env: { PATH: '/nonexistent' } });
+  // On a slow machine, it also shows progress.
+  return { dataDir, ...result, stderr: result.stderr.replace(/^[\w -]+: \d+ MiB\n/gm, '') };
 }
 
 /** Opens a restored state and checks all its records. */
