@@ -82,7 +82,7 @@ interface Beside {
   readonly whenLoaded: Promise<void>;
 }
 
-/** How much of its own work an in-memory server does ahead of a request: about a second's. */
+/** How much of its own work an in-memory server does ahead of a request: some seconds of it. */
 const OWN_STEPS_MAX = 10_000;
 /** A simulated rollout is large, and clients expect to follow it. */
 const OWN_STEPS_MAX_WITH_WORKLOADS = 1_000;
