@@ -97,5 +97,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
 /** `claims.kubernetes__dot__io` selects the claim `kubernetes.io`. */
 function unescaped(name: string): string {
   if (/^__\w+__$/.test(name) && RESERVED_WORDS.has(name.slice(2, -2))) return name.slice(2, -2);
-  return name.replace(/__(dot|dash|slash|underscores)__/g, (_, word: string) => `${ESCAPES[word]}`);
+  return name.replace(
+    /__(dot|dash|slash|underscores)__/g,
+    (_, word: string) => ESCAPES[word] ?? '',
+  );
 }

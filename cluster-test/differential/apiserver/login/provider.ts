@@ -8,6 +8,7 @@ import { SignJWT } from 'jose';
 import { get1 } from '../../../../apiserver/test-support/tls-client';
 import { createAuthority, issueCertificate } from '../../../../base/node';
 
+// eslint-disable-next-line @typescript-eslint/no-require-imports -- the package has no types
 const { Provider } = require('oidc-provider') as {
   readonly Provider: new (issuer: string, config: object) => { callback(): RequestListener };
 };

@@ -45,8 +45,8 @@ export async function tokenCases(provider: IdentityProvider): Promise<readonly T
   const [rsa, ec = rsa] = provider.keys;
   const publicPem = createPublicKey(rsa.privateKey).export({ type: 'spki', format: 'pem' });
   const asSecret = { ...rsa, privateKey: createSecretKey(Buffer.from(publicPem)) };
-  const [header, payload, signature] = (await provider.sign()).split('.');
-  const otherPayload = (await provider.sign({ email: 'root@example.com' })).split('.')[1];
+  const [header = '', payload = '', signature = ''] = (await provider.sign()).split('.');
+  const otherPayload = (await provider.sign({ email: 'root@example.com' })).split('.')[1] ?? '';
   const none = Buffer.from('{"alg":"none"}').toString('base64url');
   return [
     ['a login', await provider.logIn('bob'), 'bob@example.com'],
