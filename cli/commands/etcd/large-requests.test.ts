@@ -8,7 +8,7 @@ import { restoreMember } from '../../../runtime/admin/restore';
 import { etcdCaller } from '../../../runtime/replica/test-support/real-members';
 import { connectStore } from '../../../runtime/store-entry';
 import type { Revision } from '../../../store';
-import { KV, Maintenance, Watch, type Of } from '../../../store/etcd/proto';
+import { Cluster, KV, Maintenance, Watch, type Of } from '../../../store/etcd/proto';
 import { HIGHEST_LIMITS } from '../../../store/limits';
 import { planCluster, startFromFlags, type Flags } from './test-support/members';
 
@@ -117,12 +117,10 @@ t.test('members with different limits carry the largest requests, and agree', as
     await t.rejects(plain.etcd.ask(KV.txn, { failure }), /too many operations/);
   });
 
-  await t.test('a member that was away catches up by snapshot, and one restarts', async (t) => {
+  await t.test('the log, a backup and a snapshot carry them', async (t) => {
     await plain.member.close();
-    for (let i = 0; i < 7; i++) await a.etcd.ask(KV.put, { key: utf8('x'), value: FIRST });
-    await a.etcd.ask(KV.deleteRange, { key: utf8('x') });
+    await a.etcd.ask(KV.put, { key: utf8('x'), value: FIRST });
     const back = await start(t, plan[2]!);
-    await back.member.logged(/snapshot/);
     await b.member.close();
     const restarted = await start(t, plan[1]!);
     await Promise.all([back.serving(), restarted.serving()]);
@@ -133,17 +131,23 @@ t.test('members with different limits carry the largest requests, and agree', as
     const download = back.etcd.open(Maintenance.snapshot).end({});
     for await (const { blob } of download as AsyncIterable<{ blob: Uint8Array }>)
       appendFileSync(file, blob);
-    const [sole] = await planCluster(root, 1);
+    const [both, joiner] = (await planCluster(root, 2)) as [Flags, Flags];
+    const sole: Flags = { ...both, 'initial-cluster': `m0=${String(both['listen-peer-urls'])}` };
     await restoreMember(file, {
-      ...{ name: 'm0', dataDir: String(sole!['data-dir']), bumpRevision: 0 },
-      initialCluster: String(sole!['initial-cluster']),
-      initialAdvertisePeerUrls: String(sole!['initial-advertise-peer-urls']),
+      ...{ name: 'm0', dataDir: String(sole['data-dir']), bumpRevision: 0 },
+      initialCluster: String(sole['initial-cluster']),
+      initialAdvertisePeerUrls: String(sole['initial-advertise-peer-urls']),
     });
-    const restored = await start(t, sole!);
+    const restored = await start(t, sole);
     await restored.serving();
     t.ok(FIRST.equals(await restored.read(revision)), 'a backup has the history');
     const client = connectStore({ insecurePlaintext: true, endpoints: [restored.address] });
     t.teardown(() => client.close());
     t.match(await client.status(), { format: { version: 4 } });
+    await restored.etcd.ask(Cluster.memberAdd, { peerUrls: [String(joiner['listen-peer-urls'])] });
+    const joined = await start(t, { ...joiner, 'initial-cluster-state': 'existing' });
+    await joined.member.logged(/receiving a snapshot/);
+    await joined.serving();
+    t.ok(SECOND.equals(await joined.read()));
   });
 });

@@ -2,7 +2,7 @@
  * One slice of a sweep (S9). For each deleted key it writes what a small delete writes at once: the
  * history version and the revision log record. It also moves the shadow records that it passes.
  */
-import { EMPTY_BYTES, keyAfter } from '../../../base/encoding/bytes';
+import { EMPTY_BYTES, equalBytes, keyAfter } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
@@ -47,7 +47,8 @@ export interface Slice extends SweepPosition {
   readonly limits: BatchLimits;
 }
 
-type Sweeping = Slice & { sweptBytes: number };
+type SweptRange = Sweep['ranges'][number];
+type Sweeping = Slice & { sweptBytes: number; takenKeys: number; takenBytes: number };
 
 /** Records in key order, and whether there are no others. */
 export interface Taken {
@@ -61,8 +62,8 @@ export async function sweepSlice(
   before: Slice,
 ): Promise<SweepPosition & { readonly sweptBytes: number }> {
   const applied = { ...before.applied, stateHash: Int32Array.from(before.applied.stateHash) };
-  const slice = { ...before, applied, sweptBytes: 0 };
-  const cursor = await (sweep.leaseId === NO_ID ? sweepRange : sweepLease)(sweep, slice);
+  const slice = { ...before, applied, sweptBytes: 0, takenKeys: 0, takenBytes: 0 };
+  const cursor = await (sweep.leaseId === NO_ID ? sweepRanges : sweepLease)(sweep, slice);
   if (cursor === undefined) slice.sink.delete(sweepKey(sweep.main));
   return { applied, sweeps: slice.sweeps.advanced(cursor), sweptBytes: slice.sweptBytes };
 }
@@ -83,19 +84,46 @@ export async function take({ engine, limits }: Slice, bounds: Bounds): Promise<T
   return { entries, isWhole: true };
 }
 
-async function sweepRange(sweep: Sweep, slice: Sweeping): Promise<SweepCursor | undefined> {
-  const { engine, sink, sweeps } = slice;
-  const [rest] = sweeps.unswept(sweep, { start: EMPTY_BYTES, end: undefined });
-  const swept = rest && sweep.ranges.find((range) => isInRange(rest.start, range));
-  if (rest === undefined || swept === undefined) return undefined;
-  const deleted = await take(slice, currentBounds(rest));
-  const shadows = await take(slice, shadowBounds(sweep.main, rest));
+/** A transaction may have thousands of small ranges, so a slice takes as many as fit. */
+async function sweepRanges(sweep: Sweep, slice: Sweeping): Promise<SweepCursor | undefined> {
+  const { sweeps, limits } = slice;
+  const rests = sweeps.unswept(sweep, { start: EMPTY_BYTES, end: undefined });
+  let { cursor } = sweeps;
+  for (const [i, rest] of rests.entries()) {
+    if (slice.takenKeys >= limits.keysMax || slice.takenBytes >= limits.bytesMax) return cursor;
+    const swept = sweep.ranges.at(i - rests.length) as SweptRange;
+    const next = await sweepRange(sweep, slice, { swept, rest, done: cursor.done });
+    if (next === undefined || isInRange(next.key, swept)) return next;
+    cursor = next;
+  }
+  return undefined;
+}
+
+/** Like {@link take}, but counts the records. A single key needs no iterator. */
+async function takeCounted(slice: Sweeping, range: KeyRange, bounds: Bounds): Promise<Taken> {
+  const isKey = range.end !== undefined && equalBytes(range.end, keyAfter(range.start));
+  const value = isKey ? slice.engine.getSync(bounds.start) : undefined;
+  const entries = value === undefined ? [] : [{ key: bounds.start, value }];
+  const taken = isKey ? { entries, isWhole: true } : await take(slice, bounds);
+  slice.takenKeys += taken.entries.length;
+  for (const entry of taken.entries) slice.takenBytes += entry.key.length + entry.value.length;
+  return taken;
+}
+
+/** Sweeps the leading keys of `rest`, which is what remains of `swept` after `done` keys. */
+async function sweepRange(
+  sweep: Sweep,
+  slice: Sweeping,
+  { swept, rest, done }: { swept: SweptRange; rest: KeyRange; done: number },
+): Promise<SweepCursor | undefined> {
+  const { engine, sink } = slice;
+  const deleted = await takeCounted(slice, rest, currentBounds(rest));
+  const shadows = await takeCounted(slice, rest, shadowBounds(sweep.main, rest));
   // Only keys below both first unread records are complete.
   const [end] = [endOf(deleted, (key) => key), endOf(shadows, currentKeyOfShadow)]
     .flatMap((each) => each ?? [])
     .sort((a, b) => Buffer.compare(a, b));
   const passed: KeyRange = { start: rest.start, end };
-  let { done } = sweeps.cursor;
   for (const { key, value } of deleted.entries) {
     if (!isInRange(keyOfCurrent(key), passed)) break;
     remove(sweep, slice, decodeCurrent(engine.location, key, value), swept.firstSub + done++);

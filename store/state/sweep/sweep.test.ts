@@ -301,6 +301,22 @@ t.test('in a large state, a sweep reclaims larger pieces, and its rest (S9)', as
   }
 });
 
+t.test('a slice takes as many small ranges as fit (S9)', async (t) => {
+  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 200, bytesMax: 1e6 } });
+  const names = Array.from({ length: 1_000 }, (_, i) => `k${i}`);
+  await bench.apply(...names.map((name) => put(name, 'v')));
+  const success = names.map((name): Operation => ({
+    kind: 'deleteRange',
+    range: { key: utf8(name) },
+    withPrevious: false,
+  }));
+  await bench.apply({ kind: 'txn', txn: { compare: [], success, failure: [] } });
+  let slices = 0;
+  for (; bench.store.sweeper.isDue; slices++) await bench.store.sweeper.step();
+  t.ok(slices > 5 && slices < 100, `${slices} slices`);
+  await t.resolves(bench.store.checks.scrub(() => Promise.resolve()));
+});
+
 t.test('a sweep does not copy values that are compacted already (S9)', async (t) => {
   const { bench } = await filled();
   const { store } = bench;
