@@ -14,16 +14,18 @@ import { CLOSE } from './ws-link';
 /** For requests in flight; an API server waits 4.5 s for the store. */
 const GRACE_MS = 5_000;
 
+type Closable = Pick<Link, 'close'>;
+
 interface Dialled {
-  readonly link: Link;
-  readonly handler: LinkHandler;
+  readonly link: Closable;
+  readonly handler: Pick<LinkHandler, 'onStale'>;
   /** As of the dial. */
   readonly identity: Partial<TlsIdentity>;
 }
 
-/** The open, dialled links of one network. */
+/** The open, dialled links of one network, or the connections of an HTTP/2 client. */
 export class DialledLinks {
-  readonly #links = new Map<Link, Dialled & { readonly chain: PeerChain }>();
+  readonly #links = new Map<Closable, Dialled & { readonly chain: PeerChain }>();
   #replaced: Partial<TlsIdentity> | undefined;
 
   /** Call this just before the link opens. */
@@ -34,7 +36,7 @@ export class DialledLinks {
     if ((this.#replaced ?? identity) !== identity) queueMicrotask(() => this.#check(link));
   }
 
-  delete(link: Link): void {
+  delete(link: Closable): void {
     this.#links.delete(link);
   }
 
@@ -43,13 +45,13 @@ export class DialledLinks {
     for (const link of [...this.#links.keys()]) this.#check(link);
   }
 
-  #check(link: Link): void {
+  #check(link: Closable): void {
     const dialled = this.#links.get(link);
     if (dialled === undefined || this.#replaced === undefined) return;
     const { certificate, authority } = this.#replaced;
     const isTrusted =
       authority === dialled.identity.authority ||
-      leadsTo(dialled.chain, certificatesIn(authority ?? ''));
+      leadsTo(dialled.chain, certificatesIn(authority ?? ''), Date.now());
     if (!isTrusted) {
       const close = (): void => link.close(CLOSE.refused, "the server's CA is no longer trusted");
       setTimeout(close, GRACE_MS).unref();

@@ -4,6 +4,7 @@
  * requests and watches for minutes.
  */
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import { TLSSocket } from 'node:tls';
 import type {
   Http2Answer,
   Http2Client,
@@ -12,6 +13,7 @@ import type {
   Http2Request,
 } from '../ports/http2-client';
 import { trustAnchors } from '../tls';
+import { DialledLinks } from './dialled-links';
 
 /** Certificates for `https`, PEM. */
 export interface Http2ClientTls {
@@ -27,11 +29,20 @@ const PING_TIMEOUT_MS = 3_000;
 /** The receive window. The default of 64 KiB would cost a round trip per 64 KiB. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
+/** A client whose certificates can change. */
+interface RenewableClient extends Http2Client {
+  /** Call it after a change. It retires connections with an old certificate or a removed CA. */
+  retireStale(): void;
+}
+
 /** Creates a client. `tls` is called for each connection, so certificates can be renewed. */
-export function http2Client(tls: () => Http2ClientTls): Http2Client {
+export function http2Client(tls: () => Http2ClientTls): RenewableClient {
+  const dialled = new DialledLinks();
   return {
+    retireStale: () => dialled.replaceIdentity(tls()),
     connect: (url, timeoutMs, onGone) => {
-      const { authority: ca, certificate: cert, key } = tls();
+      const identity = tls();
+      const { authority: ca, certificate: cert, key } = identity;
       const session = connect(url, {
         ...(ca === undefined ? {} : { ca: trustAnchors(ca, Date.now()) }),
         ...(cert === undefined ? {} : { cert }),
@@ -40,14 +51,19 @@ export function http2Client(tls: () => Http2ClientTls): Http2Client {
       });
       return new Promise((resolve, reject) => {
         const timer = setTimeout(() => session.destroy(new Error('no answer')), timeoutMs);
-        session.once('connect', () => {
+        const link = { close: (_code: number, why: string) => session.destroy(new Error(why)) };
+        session.once('connect', (_session, socket) => {
           clearTimeout(timer);
+          // Deferred, because the owner may not have the connection yet.
+          const handler = { onStale: () => void setImmediate(onGone) };
+          if (socket instanceof TLSSocket) dialled.add({ link, handler, identity }, socket);
           session.setLocalWindowSize(WINDOW_BYTES);
           resolve(new NodeHttp2Connection(session, onGone));
         });
         session.once('error', reject);
         session.once('close', () => {
           clearTimeout(timer);
+          dialled.delete(link);
           reject(new Error('the connection was closed'));
         });
       });

@@ -69,7 +69,7 @@ export function createTlsServer(
   const trust = authority === undefined ? undefined : new ClientTrust(server, authority);
   replacers.set(server, (renewed) => {
     server.setSecureContext(secureOptions(renewed, rules));
-    trust?.replaceAuthority(renewed.authority ?? '');
+    trust?.replaceAuthority(renewed.authority ?? '', Date.now());
   });
   return server;
 }

@@ -42,7 +42,8 @@ export interface Http2Connection {
 export interface Http2Client {
   /**
    * Connects to `http://host:port` or `https://host:port`. `onGone` is called, perhaps twice, when
-   * the server closes the connection or stops responding: it takes no more requests.
+   * the server closes the connection or stops responding, or its certificates are outdated: it
+   * takes no more requests.
    */
   connect(url: string, timeoutMs: number, onGone: () => void): Promise<Http2Connection>;
 }

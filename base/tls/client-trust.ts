@@ -12,6 +12,7 @@ import { certificatesIn } from './trust-anchors';
 export class ClientTrust {
   #authority: string;
   #anchors: readonly X509Certificate[] = [];
+  #replacedMs = 0;
   readonly #accepted = new Set<Socket>();
   readonly #verified = new Set<TLSSocket>();
   /** Accepted before a CA was removed: a handshake that ends later still uses the old CAs. */
@@ -35,13 +36,14 @@ export class ClientTrust {
   }
 
   /** Call this together with `setSecureContext`. */
-  replaceAuthority(authority: string): void {
+  replaceAuthority(authority: string, nowMs: number): void {
     const anchors = certificatesIn(authority);
     const isKept = ({ publicKey }: X509Certificate): boolean =>
       anchors.some((ca) => ca.publicKey.equals(publicKey));
     const isNarrower = !certificatesIn(this.#authority).every(isKept);
     this.#authority = authority;
     this.#anchors = anchors;
+    this.#replacedMs = nowMs;
     if (!isNarrower) return;
     this.#predating = new Set([...this.#accepted].map(keyOf));
     for (const socket of this.#verified) {
@@ -53,7 +55,7 @@ export class ClientTrust {
   #verify(socket: TLSSocket): void {
     const chain = peerChainOf(socket);
     // A resumed session counts as authorized even without a certificate.
-    if (chain.length > 0 && !leadsTo(chain, this.#anchors)) socket.destroy();
+    if (chain.length > 0 && !leadsTo(chain, this.#anchors, this.#replacedMs)) socket.destroy();
   }
 }
 

@@ -9,7 +9,7 @@ import type { EtcdServers } from './servers';
 
 export { EtcdCompactor } from '../../store/etcd/client';
 
-/** Makes a client; each new connection uses the certificates that were loaded last. */
+/** Makes a client, which reconnects when its certificate changes or its server's CA is removed. */
 export function openEtcd(
   servers: EtcdServers,
   parts: { readonly clock: Clock; readonly random: Random; readonly logger: Logger },
@@ -17,11 +17,15 @@ export function openEtcd(
 ): EtcdKv {
   let tls: Http2ClientTls = certificates.load(
     { files: tlsFiles(servers), usages: ['client'] },
-    (renewed) => (tls = renewed),
+    (renewed) => {
+      tls = renewed;
+      http2.retireStale();
+    },
   );
+  const http2 = http2Client(() => tls);
   return new EtcdKv({
     ...parts,
-    http2: http2Client(() => tls),
+    http2,
     endpoints: servers.etcdServers,
     // A bug: it ends the process like any other.
     fail: (error) => {

@@ -1,13 +1,15 @@
 /**
  * Reloads a process's certificates when their files change. It polls, because file events miss
  * swapped symlinks and replaced directories. New files are used only as a complete, valid set, so
- * they can be copied in any order, and a bad copy leaves the previous certificates in use.
+ * they can be copied in any order, and a bad copy leaves the previous certificates in use. A CA
+ * that expires counts as removed from its file.
  */
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { CommandError } from '../../base/failure';
 import { certificateEndMs } from '../../base/node';
 import type { Cancel } from '../../base/ports/clock';
+import { nextExpiryMs, withoutExpired } from '../../base/tls';
 import type { ServiceContext } from '../service';
 import { digestOf, type LoadedFiles } from './loaded-files';
 import { readTlsFiles, validateTls, type TlsSet, type TlsSource } from './tls-files';
@@ -88,8 +90,8 @@ class WatchedFiles<Files extends TlsSet> {
   readonly #source: TlsSource<Files>;
   readonly #onReload: (pem: Files) => void;
   readonly #context: Context;
-  /** Of the set in use. A new set may share them, since it is then no worse. */
-  #problems: readonly string[];
+  /** When the next CA of the set in use expires. */
+  #trustEndsMs: number;
   #lastError: string | undefined;
   #nextExpiryCheckMs = 0;
 
@@ -98,8 +100,9 @@ class WatchedFiles<Files extends TlsSet> {
     this.#onReload = onReload;
     this.#context = context;
     this.pem = readTlsFiles(source.files);
-    this.#problems = validateTls(source, this.pem, context.clock.wallMs());
-    for (const problem of this.#problems) context.logger.warn(problem);
+    const nowMs = context.clock.wallMs();
+    for (const problem of validateTls(source, this.pem, nowMs)) context.logger.warn(problem);
+    this.#trustEndsMs = nextExpiryMs(this.pem.authority, nowMs);
   }
 
   check(): void {
@@ -115,6 +118,11 @@ class WatchedFiles<Files extends TlsSet> {
       }
       this.#lastError = message;
     }
+    if (this.#context.clock.wallMs() > this.#trustEndsMs) {
+      const { authority: file } = this.#source.files;
+      this.#context.logger.warn('a CA has expired, and is no longer trusted', { file });
+      this.#use(this.pem);
+    }
     this.#warnOfExpiry();
   }
 
@@ -127,15 +135,24 @@ class WatchedFiles<Files extends TlsSet> {
     const { files } = this.#source;
     const pem = readTlsFiles(files);
     if (isDeepStrictEqual(pem, this.pem)) return;
-    const problems = validateTls(this.#source, pem, this.#context.clock.wallMs());
-    const added = problems.find((problem) => !this.#problems.includes(problem));
+    const nowMs = this.#context.clock.wallMs();
+    const problems = validateTls(this.#source, pem, nowMs);
+    // A new set may share the problems of the one in use, since it is then no worse.
+    const known = validateTls(this.#source, this.pem, nowMs);
+    const added = problems.find((problem) => !known.includes(problem));
     if (added !== undefined) throw new CommandError(added);
-    this.#onReload(pem);
-    this.pem = pem;
-    this.#problems = problems;
+    this.#use(pem);
     this.#context.logger.info('reloaded certificates', {
       file: files.certificate ?? files.authority ?? files.key,
     });
+  }
+
+  #use(pem: Files): void {
+    const { authority } = pem;
+    const nowMs = this.#context.clock.wallMs();
+    this.#onReload({ ...pem, ...(authority && { authority: withoutExpired(authority, nowMs) }) });
+    this.pem = pem;
+    this.#trustEndsMs = nextExpiryMs(authority, nowMs);
   }
 
   #warnOfExpiry(): void {

@@ -11,12 +11,14 @@ import t, { type Test } from 'tap';
 import { destroyLater } from '../../base/test-support/destroy-later';
 import { echo, startServer } from '../../apiserver/test-support/test-server';
 import { get1, open2, session2 } from '../../apiserver/test-support/tls-client';
-import { http2Client, WsNetwork, type WebHandler } from '../../base/node';
+import { http2Client, RealClock, WsNetwork, type WebHandler } from '../../base/node';
+import { nullLogger } from '../../base/ports/logger';
 import { testCertificate, type TestCertificate } from '../../base/test-support/ca-hierarchy';
 import { certifiedNamesOf } from '../../base/tls';
 import { ControlClient } from '../client/control/client';
 import { findControlTarget } from '../client/control/target';
 import { renderKubeconfig } from '../data-dir/kubeconfig-text';
+import { CertificateReloader } from './certificate-reloader';
 
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const nothing = (): void => undefined;
@@ -226,4 +228,63 @@ t.test('a dialled link is stale once either certificate is out of date', async (
   t.same(after.events, ['stale']);
   for (const { args } of timers()) (args[0] as () => void)();
   t.match(await after.ended, /no longer trusted/, 'and is closed after the grace period');
+});
+
+t.test('a CA that expires is no longer trusted, on new and on open connections', async (t) => {
+  // Certificates count in whole seconds.
+  const notAfter = new Date(Date.now() + 5_000);
+  const brief = await testCertificate('CN=brief', { isCa: true, issuer: root, notAfter });
+  const [old, own] = [withChain(await leaf(brief), brief), withChain(await leaf(ours), ours)];
+  const authority = join(t.testdir(), 'ca.crt');
+  const clock = new RealClock();
+  const reloader = new CertificateReloader({ clock, logger: nullLogger });
+  t.teardown(() => reloader.close());
+  const ends: Promise<unknown>[] = [];
+  const afterwards: (() => Promise<void>)[] = [];
+  // With the root, the client's own copy of the CA would lead to an anchor.
+  for (const pem of [pemOf(brief), pemOf(brief, root)]) {
+    writeFileSync(`${authority}${pem.length}`, pem);
+    const api = await apiPort(t, pem);
+    const files = { authority: `${authority}${pem.length}` };
+    reloader.load({ files, usages: [] }, (renewed) => api.trust(renewed.authority));
+    const session = await session2(api.target, tlsOf(old));
+    t.teardown(() => destroyLater(session));
+    t.equal((await open2(session, '/')).headers[':status'], 200);
+    // This port has no reloader, as in the libraries.
+    const { address } = await replicaPort(t, own, pem);
+    const link = dial(network(old, ours.certificate), address);
+    t.ok(await link.isOpen);
+    ends.push(closed(session), link.ended);
+    afterwards.push(async () => {
+      t.equal(await api.userOf(old), 401);
+      t.notOk(await dial(network(old, ours.certificate), address).isOpen);
+    });
+  }
+  await Promise.all(ends);
+  t.ok(Date.now() >= notAfter.getTime() - 1_000, 'not before');
+  for (const check of afterwards) await check();
+});
+
+t.test("removing its server's CA ends the open connection of the etcd client", async (t) => {
+  const server = createSecureServer(tlsOf(await leaf(ours))).listen(0, '127.0.0.1');
+  server.on('stream', (stream) => stream.on('error', nothing).respond());
+  await once(server, 'listening');
+  t.teardown(() => void server.close());
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  let tls = { authority: ours.certificate };
+  const client = http2Client(() => tls);
+  let isGone = false;
+  const connection = await client.connect(url, 30_000, () => (isGone = true));
+  const watch = new Promise((onEnd) => connection.request({}, { onData: nothing, onEnd }));
+  const trust = async (...authorities: TestCertificate[]) => {
+    tls = { authority: pemOf(...authorities) };
+    client.retireStale();
+    await new Promise(setImmediate);
+    return isGone;
+  };
+  t.notOk(await trust(ours, sibling), 'not for an added CA');
+  const timers = t.capture(globalThis, 'setTimeout', setTimeout);
+  t.ok(await trust(sibling), 'it takes no more requests');
+  for (const { args } of timers()) (args[0] as () => void)();
+  t.match(await watch, { kind: 'broken', reason: /no longer trusted/ });
 });

@@ -126,7 +126,7 @@ export class ApiHttpServer {
     const { certificate: cert, key, clientCa } = certificates;
     const ca = trustAnchors(clientCa, this.#options.clock.wallMs());
     this.#server.setSecureContext({ cert, key, ca, ...TLS_OPTIONS });
-    this.#clientTrust.replaceAuthority(clientCa);
+    this.#clientTrust.replaceAuthority(clientCa, this.#options.clock.wallMs());
   }
 
   /** Aborts the requests in flight, mainly watches, whose token was revoked. */

@@ -33,7 +33,10 @@ const FLAGS = [
   ...['--heartbeat-interval', '10', '--election-timeout', '100'],
 ];
 
-function clientOf(endpoints: readonly string[], http2 = http2Client(() => ({}))): EtcdKv {
+function clientOf(
+  endpoints: readonly string[],
+  http2: Http2Client = http2Client(() => ({})),
+): EtcdKv {
   return new EtcdKv({
     http2,
     clock: new RealClock(),
