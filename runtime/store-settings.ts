@@ -60,7 +60,7 @@ export const STORE_CLIENT_SETTINGS = {
   endpoints: {
     kind: 'list',
     placeholder: '<host:port,...>',
-    help: 'replica endpoints, instead of --data-dir; requires --ca or --insecure-plaintext',
+    help: 'replica endpoints or client URLs, instead of --data-dir; without a scheme, requires --ca or --insecure-plaintext',
     format: 'addressList',
   },
   ca: { kind: 'file', help: "the store's CA certificate (PEM)" },

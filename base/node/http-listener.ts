@@ -68,7 +68,12 @@ export interface WebHandler {
   onHttp2(socket: Socket): void;
   /** Handles an HTTP/1.1 request that is not a WebSocket upgrade. */
   onRequest(request: IncomingMessage, response: ServerResponse): void;
+  /** Takes over a connection to a plaintext port whose client begins a TLS handshake. */
+  readonly onTls?: ((socket: Socket) => void) | undefined;
 }
+
+/** The type of the first record that a TLS client sends. */
+const TLS_HANDSHAKE = 0x16;
 
 /** The start of the HTTP/2 client preface (RFC 9113 3.4); no HTTP/1.1 method begins like it. */
 const HTTP2_PREFACE = Buffer.from('PRI * HTTP/2.0');
@@ -104,6 +109,7 @@ export function createUpgradeServer(
 
 function withinLimit(web: WebHandler, limit: ConnectionLimit): WebHandler {
   return {
+    onTls: web.onTls,
     onHttp2: (socket) => (limit.admitsLink(socket, false) ? web.onHttp2(socket) : socket.destroy()),
     onRequest: (request, response) => {
       if (admits(limit, request, response)) web.onRequest(request, response);
@@ -165,6 +171,7 @@ function awaitFirstBytes(
     socket.off('error', destroy);
     socket.unshift(first);
     if (first.subarray(0, HTTP2_PREFACE.length).equals(HTTP2_PREFACE)) web.onHttp2(socket);
+    else if (first[0] === TLS_HANDSHAKE && web.onTls) web.onTls(socket);
     else serveHttp1(socket);
   });
 }

@@ -28,7 +28,7 @@ import type {
   Network,
   Protocol,
 } from '../ports/network';
-import { chainOf, trustAnchors } from '../tls';
+import { chainOf, nextExpiryMs, trustAnchors, withoutExpired } from '../tls';
 import { plainIp } from './address';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
@@ -84,6 +84,8 @@ export class WsNetwork implements Network {
   readonly #connections: ConnectionLimit | undefined;
   readonly #side: WsNetworkOptions['side'];
   #secureContext: SecureContext | undefined;
+  /** When the next trusted CA expires. Undefined until the CAs are first used. */
+  #trustEndsMs: number | undefined;
   readonly #limits: WsNetworkLimits;
   readonly #links = new Set<WsLink>();
   readonly #dialled = new DialledLinks();
@@ -108,7 +110,25 @@ export class WsNetwork implements Network {
   }
 
   async listen(address: string, accept: Acceptor): Promise<Listener> {
+    const { server, close } = this.#serve(accept);
+    const bound = await listenOn(server, this.#listenAddress ?? address, this.#connections);
+    this.#servers.add(server);
+    return { address: bound, close };
+  }
+
+  /** Serves connections that another network's port has accepted. */
+  adopt(accept: Acceptor): Pick<Listener, 'close'> & { take(socket: Socket): void } {
+    const { server, close } = this.#serve(accept);
+    this.#servers.add(server);
+    // Node tracks a server's connections and their timeouts from this event on.
+    server.emit('listening');
+    return { take: (socket) => void server.emit('connection', socket), close };
+  }
+
+  #serve(accept: Acceptor): { server: Server; close: () => Promise<void> } {
+    this.#dropExpired();
     const server = createUpgradeServer(this.#tls(), this.#web, this.#connections);
+    server.prependListener('connection', () => this.#dropExpired());
     const sockets = new WebSocketServer({
       noServer: true,
       perMessageDeflate: false,
@@ -126,10 +146,8 @@ export class WsNetwork implements Network {
       });
     });
     const closeServer = closerOf(server);
-    const bound = await listenOn(server, this.#listenAddress ?? address, this.#connections);
-    this.#servers.add(server);
     return {
-      address: bound,
+      server,
       close: () => {
         this.#servers.delete(server);
         for (const link of links) link.close(1001, 'listener closed');
@@ -139,6 +157,7 @@ export class WsNetwork implements Network {
   }
 
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {
+    this.#dropExpired();
     const denial = this.#checkDial?.(address);
     if (denial !== undefined) return unusableLink(address, handler, denial);
     let webSocket: WebSocket;
@@ -169,8 +188,19 @@ export class WsNetwork implements Network {
     assert(this.#security.kind === 'tls', 'only a network with TLS has certificates');
     this.#security = { ...this.#security, identity };
     this.#secureContext = undefined;
+    this.#trustEndsMs = nextExpiryMs(identity.authority, Date.now());
     for (const server of this.#servers) replaceServerTls(server, identity);
     this.#dialled.replaceIdentity(identity);
+  }
+
+  /** For owners that load their certificates once, as the libraries do. */
+  #dropExpired(): void {
+    const identity = this.#tls()?.identity;
+    if (identity?.authority === undefined) return;
+    const nowMs = Date.now();
+    this.#trustEndsMs ??= nextExpiryMs(identity.authority, nowMs);
+    if (nowMs <= this.#trustEndsMs) return;
+    this.replaceIdentity({ ...identity, authority: withoutExpired(identity.authority, nowMs) });
   }
 
   #connect(address: string, protocol: Protocol): WebSocket {
@@ -263,7 +293,7 @@ export class WsNetwork implements Network {
   /** Ties the end of the socket to the handler, and pings while any link lives. */
   #watch(link: WsLink, webSocket: WebSocket, handler: LinkHandler): void {
     this.#links.add(link);
-    this.#pinger ??= startPinger(this.#links, this.#limits);
+    this.#pinger ??= startPinger(this.#links, this.#limits, () => this.#dropExpired());
     let failure: Error | undefined;
     let isTold = false;
     const tell = (reason: CloseReason): void => {
@@ -309,8 +339,13 @@ function endUnlessConnected(request: ClientRequest, timeoutMs: number): void {
 }
 
 /** Periodically pings idle links, and closes unresponsive ones. */
-function startPinger(links: ReadonlySet<WsLink>, limits: WsNetworkLimits): NodeJS.Timeout {
+function startPinger(
+  links: ReadonlySet<WsLink>,
+  limits: WsNetworkLimits,
+  onTick: () => void,
+): NodeJS.Timeout {
   const timer = setInterval(() => {
+    onTick();
     const nowMs = performance.now();
     for (const link of links) link.checkLife(nowMs);
   }, limits.pingIntervalMs);

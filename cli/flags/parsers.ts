@@ -107,9 +107,10 @@ export function address(text: string): string {
   return text;
 }
 
-/** `host:port,host:port`. */
+/** `host:port,host:port`, each of which may be an `http` or `https` URL. */
 export function addressList(text: string): readonly string[] {
-  return text.split(',').map((part) => address(part.trim()));
+  const parts = text.split(',').map((part) => part.trim());
+  return parts.flatMap((part) => (part.includes('://') ? etcdUrls(part) : address(part)));
 }
 
 /** `http://host:port,…`. */

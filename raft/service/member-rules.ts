@@ -2,6 +2,7 @@
  * What the member table says about a change, before Raft applies its quorum rules. A change that is
  * already in effect succeeds, so that a request can be repeated. Each service words the refusals.
  */
+import { sharesHost } from '../../base/peer-address';
 import type { MemberTable, PeerAddress, RemovedMember } from './member-table';
 
 export type MemberChange =
@@ -35,6 +36,8 @@ export function judgeChange(
     if (other !== undefined) return { kind: 'nameTaken', other };
   } else if (known === undefined) return { kind: 'notMember' };
   if (change.kind === 'promote' && voters.includes(change.memberId)) return { kind: 'inEffect' };
-  const other = others.find(({ address }) => 'address' in change && address === change.address);
+  const other = others.find(
+    ({ address }) => 'address' in change && sharesHost(address, change.address),
+  );
   return other === undefined ? { kind: 'allowed' } : { kind: 'addressTaken', other };
 }

@@ -109,6 +109,11 @@ export interface OwnSide extends ClientUrlExchange {
   readonly isMutuallyAuthenticated: boolean;
   /** This member's advertised address; may be empty. */
   readonly address: string;
+  /**
+   * Where this member can be dialled, which hellos then carry instead. Set it if members restart
+   * to move: links then outlast a change, and peers are also dialled where they say (N12).
+   */
+  readonly currentAddress?: (() => string) | undefined;
 }
 
 /** The hello for the member `peerId`. */
@@ -123,7 +128,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     incarnation: own.identity.incarnation,
     storeSchema: own.storeSchema,
     ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
-    address: own.address,
+    address: own.currentAddress?.() ?? own.address,
     ...(own.formerClusters && { formerClusterIds: own.formerClusters.ids() }),
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),

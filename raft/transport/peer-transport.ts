@@ -31,7 +31,9 @@ import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './tr
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
 export interface PeerTransportOptions
-  extends ClientUrlExchange, Pick<OwnSide, 'keys' | 'formerClusters' | 'admission'> {
+  extends
+    ClientUrlExchange,
+    Pick<OwnSide, 'keys' | 'formerClusters' | 'admission' | 'currentAddress'> {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;
@@ -183,6 +185,11 @@ export class PeerTransport implements Transport {
     return [...this.#peers.values()].map((peer) => peer.status());
   }
 
+  /** Where a peer responds. That differs from the member table while it moves (N12). */
+  addressOf(id: MemberId): string | undefined {
+    return this.#peers.get(id)?.address;
+  }
+
   /** The newest store version that a peer supports; undefined until its first handshake. */
   storeSchemaMaxOf(id: MemberId): number | undefined {
     return this.#peers.get(id)?.known.storeSchemaMax;
@@ -207,6 +214,7 @@ export class PeerTransport implements Transport {
       const member = members.get(id);
       const isNewcomer = this.#newcomers.has(id);
       if (member === undefined && isNewcomer && !this.#wasRemoved(id)) continue;
+      if (member !== undefined && this.#own.currentAddress) peer.move(member.address);
       if (member !== undefined && !isNewcomer && isSame(peer, member)) continue;
       this.#newcomers.delete(id);
       this.#peers.delete(id);
@@ -273,7 +281,7 @@ export class PeerTransport implements Transport {
       if (refusal === undefined && peer !== undefined) {
         this.#strangers.delete(link);
         link.send(encodeHello(helloTo(hello.memberId, this.#own)));
-        peer.attach(link);
+        peer.attach(link, hello.address);
         return peer;
       }
       code = refusal?.code ?? CLOSE_CODES.unknownMember;
@@ -348,7 +356,7 @@ export class PeerTransport implements Transport {
 /** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */
 function isSame(peer: Peer, member: PeerOptions): boolean {
   const { known } = peer;
-  if (peer.address !== member.address || known.name !== member.name) return false;
+  if (peer.listedAddress !== member.address || known.name !== member.name) return false;
   known.incarnation = Math.max(known.incarnation, member.incarnation ?? 0);
   if (member.logId === undefined || member.logId === known.logId) return true;
   const isNews = known.logId === undefined;

@@ -72,6 +72,13 @@ const FRAME_BYTES_SOFT = 4 * 1024 * 1024;
 /** The links and send queue for one other member. */
 export class Peer {
   readonly known: KnownPeer;
+  /** In the member table. */
+  listedAddress: string;
+  /** From the peer's last hello. This member's table is outdated if it was down during a move. */
+  #announced: string | undefined;
+  /** Alternates after each failed dial. */
+  #triesAnnounced = false;
+  #dialledAt = '';
   readonly #context: PeerContext;
   readonly #queue = new OutboundQueue({
     bytesMax: RAFT_LIMITS.peerQueueBytesMax,
@@ -97,21 +104,29 @@ export class Peer {
 
   constructor(context: PeerContext) {
     this.#context = context;
+    this.listedAddress = context.address;
     const { id, name, logId, incarnation = 0, receiver } = context;
     const onFirstContact = (seen: string, starts: number): void =>
       receiver.onFirstContact?.(id, seen, starts);
     this.known = { id, name, logId, incarnation, onFirstContact };
   }
 
+  /** Where it responds, or else where it is dialled next. */
   get address(): string {
-    return this.#context.address;
+    if (this.#isReceiving) return this.#dialledAt;
+    return (this.#triesAnnounced ? this.#announced : undefined) ?? this.listedAddress;
+  }
+
+  /** Applies from the next dial. Open links stay: the peer serves there until it restarts (N12). */
+  move(address: string): void {
+    if (address !== this.listedAddress) this.#triesAnnounced = false;
+    this.listedAddress = address;
   }
 
   status(): PeerStatus {
-    const { id, address } = this.#context;
     return {
-      id,
-      address,
+      id: this.#context.id,
+      address: this.listedAddress,
       isConnected: this.#outbound !== undefined,
       reason: this.#outbound === undefined ? this.#reason : undefined,
       queuedBytes: this.#queue.bytes + (this.#outbound?.bufferedBytes ?? 0),
@@ -124,7 +139,7 @@ export class Peer {
     this.#redial?.();
     this.#redial = undefined;
     if (this.#isClosed || this.#inbound !== undefined) return;
-    const { network, address, own, id, clock, helloTimeoutMs } = this.#context;
+    const { network, own, id, clock, helloTimeoutMs } = this.#context;
     const handler: LinkHandler = {
       onOpen: () => link.send(encodeHello(helloTo(id, own))),
       onFrame: (frame) => this.#onInboundFrame(link, frame),
@@ -135,7 +150,8 @@ export class Peer {
         this.#onInboundClose(link, reason);
       },
     };
-    const link = network.dial(address, 'raft', handler);
+    this.#dialledAt = this.address;
+    const link = network.dial(this.#dialledAt, 'raft', handler);
     this.#inbound = link;
     this.#dialledMs = clock.monotonicMs();
     this.#isReceiving = false;
@@ -147,7 +163,8 @@ export class Peer {
   }
 
   /** Adopts a link that the peer dialled, after its hello was accepted, for sending. */
-  attach(link: Link): void {
+  attach(link: Link, address: string): void {
+    if (this.#context.own.currentAddress && address !== '') this.#announced = address;
     const before = this.#outbound;
     this.#outbound = link;
     this.#reason = undefined;
@@ -223,11 +240,11 @@ export class Peer {
 
   /** Logs why the connection to this peer failed, at most once a minute (N2). */
   logRefusal(message: string): void {
-    const { clock, logger, id, address } = this.#context;
+    const { clock, logger, id } = this.#context;
     const now = clock.monotonicMs();
     if (now - this.#loggedMs < LOG_EVERY_MS) return;
     this.#loggedMs = now;
-    logger.warn('peer connection failed', { peer: id, address, reason: message });
+    logger.warn('peer connection failed', { peer: id, address: this.address, reason: message });
   }
 
   #flush(link: Link): void {
@@ -343,6 +360,7 @@ export class Peer {
     const isHandled = isUnproven && this.#context.own.admission?.onUnproven(this.address) === true;
     if (isRefusal && !isHandled) this.logRefusal(reason.message);
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
+    if (!wasReceiving) this.#triesAnnounced = !this.#triesAnnounced;
     // A peer that updates its table of members is alive.
     if (reason.code === CLOSE_CODES.removed) this.#isSuspected = false;
     else if (wasReceiving && !PEER_GONE.includes(reason.code)) {

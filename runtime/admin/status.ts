@@ -1,4 +1,6 @@
 /** Queries each member of a cluster's store for its status. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
@@ -6,21 +8,31 @@ import { fetchBackupStatus } from '../cluster/backups/fetch-status';
 import type { BackupStatus } from '../cluster/backups/status';
 import { readUpFile } from '../cluster/up-file';
 import { dataPaths, type ClusterMember } from '../data-dir/data-directory';
+import { etcdPaths } from '../etcd/member/identity';
 import type { StoreOptions } from '../options';
 import { openStoreAccess } from '../client/store-access';
 
 /** The status of every endpoint; an unreachable one is reported, not thrown. */
 export interface ClusterStatus {
-  readonly storage: 'keelson' | 'etcd';
+  /** `member`: the directory is that of a `keelson etcd`. */
+  readonly storage: 'keelson' | 'member' | 'etcd';
   readonly responses: readonly EndpointStatus[];
   /** From the data directory, if one was used: names the members that are unreachable. */
-  readonly members: readonly ClusterMember[];
+  readonly members: readonly Pick<ClusterMember, 'name' | 'address'>[];
   /** By address, for the members whose supervisor takes scheduled backups. */
   readonly backups: ReadonlyMap<string, BackupStatus>;
 }
 
 /** Queries the replicas, or the external etcd if the cluster runs on one. */
 export async function clusterStatus(options: StoreOptions): Promise<ClusterStatus> {
+  const [clock, { random }] = [new RealClock(), systemRandom()];
+  const { directory } = etcdPaths(options);
+  if (options.endpoints === undefined && existsSync(join(directory, 'member.json'))) {
+    const { askPeers } =
+      require('../etcd/member/peer-access') as typeof import('../etcd/member/peer-access');
+    const asked = await askPeers(directory, { clock, random });
+    return { storage: 'member', ...asked, backups: new Map() };
+  }
   const up =
     options.endpoints === undefined ? readUpFile(dataPaths(options.dataDir).up) : undefined;
   if (up?.storage !== undefined) {
@@ -34,8 +46,7 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
   }
   const access = openStoreAccess(options);
   const { network, endpoints, members } = access;
-  const clock = new RealClock();
-  const client = createKvClient({ network, clock, random: systemRandom().random, endpoints });
+  const client = createKvClient({ network, clock, random, endpoints });
   const responses = await client.endpointStatus();
   client.close();
   rejectDenied(responses);

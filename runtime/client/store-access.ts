@@ -1,6 +1,7 @@
 /** How a command reaches the store: which replicas, over which network, with which certificate. */
 import { CommandError } from '../../base/failure';
 import { WsNetwork, type TlsIdentity, type WsNetworkOptions } from '../../base/node';
+import { hostsOf } from '../../base/peer-address';
 import type { Network } from '../../base/ports/network';
 import { withLogin } from '../../store/wire';
 import { foreignReplicaAt, redirectsOf, rejectCopy } from '../data-dir/copies';
@@ -32,7 +33,7 @@ export function openStoreAccess(
   const access =
     options.endpoints === undefined
       ? accessByDirectory(options, certificates)
-      : accessByEndpoints(options, options.endpoints, certificates);
+      : accessByUrls(options, options.endpoints, certificates);
   // Without TLS, an empty login tells this client from a member of an older release.
   if (login === undefined && access.tls !== undefined) return access;
   return { ...access, network: withLogin(access.network, login ?? {}) };
@@ -72,6 +73,33 @@ function accessByDirectory(options: StoreOptions, certificates: CertificateLoade
     endpoints: cluster.members.map((member) => member.address),
     members: cluster.members,
   };
+}
+
+/** An endpoint may be a URL. Members that the client learns of have the first one's scheme. */
+function accessByUrls(
+  options: StoreOptions,
+  given: readonly string[],
+  certificates: CertificateLoader,
+): StoreAccess {
+  const endpoints = given.flatMap(hostsOf);
+  const plain = given.filter((each) => each.startsWith('http://')).flatMap(hostsOf);
+  const secure = given.find((each) => each.startsWith('https://'));
+  if (secure !== undefined && (options.insecurePlaintext === true || options.ca === undefined)) {
+    throw new CommandError(`${secure} requires --ca, and no --insecure-plaintext.`);
+  }
+  const open = (insecurePlaintext = options.insecurePlaintext === true): StoreAccess =>
+    accessByEndpoints({ ...options, insecurePlaintext }, endpoints, certificates);
+  if (plain.length === 0) return open();
+  if (plain.length === endpoints.length) return open(true);
+  const [first = ''] = endpoints;
+  const { network: withoutTls } = open(true);
+  const { network: withTls } = open();
+  const dial: Network['dial'] = (address, ...rest) =>
+    (plain.includes(endpoints.includes(address) ? address : first) ? withoutTls : withTls).dial(
+      address,
+      ...rest,
+    );
+  return { network: { listen: withTls.listen.bind(withTls), dial }, endpoints, members: [] };
 }
 
 function accessByEndpoints(

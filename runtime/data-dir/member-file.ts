@@ -7,13 +7,19 @@ import type { MemberAddress } from '../../store/membership';
 import { writePrivateFile } from './data-directory';
 import { CommandError } from '../../base/failure';
 
+/** A member as another knew it at its first start. */
+export interface FirstMember extends MemberAddress {
+  /** What `address` stands for, if members had several URLs or different schemes. */
+  readonly urls?: readonly string[];
+}
+
 /** What the file says. */
 export interface MemberFile {
   readonly clusterId: string;
   readonly memberId: string;
   readonly name: string;
   /** Of a member of `keelson etcd`: all members at its first start, which no flag repeats. */
-  readonly members?: readonly MemberAddress[] | undefined;
+  readonly members?: readonly FirstMember[] | undefined;
   /** With `members`: the cluster existed before this member. */
   readonly joins?: boolean | undefined;
   /** With `members`: identifies etcd's database beside the directory, as it was at the restore. */

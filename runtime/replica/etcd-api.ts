@@ -22,6 +22,7 @@ export interface EtcdFaceOptions extends DownloadParts {
   readonly login?: LoginOptions | undefined;
   /** Without certificates `http`. */
   readonly scheme: 'http' | 'https';
+  readonly peerUrlsOf?: ServedMember['peerUrlsOf'];
   readonly holderOf?: ServedMember['holderOf'];
   readonly pages: WebPages;
   readonly random: Random;
@@ -92,6 +93,7 @@ export class EtcdFace implements WebHandler {
       quotaBytes: replica.figures().quotaBytes,
       requestBytesMax: config.limits?.requestBytesMax,
       scheme,
+      peerUrlsOf: options.peerUrlsOf,
       membership: replica.membership,
       snapshotFile: (download) => downloads.file(download),
       pages,

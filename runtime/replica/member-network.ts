@@ -23,6 +23,10 @@ export interface MemberNetwork {
   readonly network: Network;
   /** The scheme of peer URLs. */
   readonly scheme: 'http' | 'https';
+  /** The URLs that an address of the member table stands for; absent with one port. */
+  readonly peerUrlsOf?: (address: string) => readonly string[];
+  /** Takes this member's address in that table. */
+  readonly setOwnAddress?: (address: string) => void;
   readonly originOf: OriginOf;
   /** Absent without TLS. */
   readonly holderOf?: CertificateRule;

@@ -1,6 +1,6 @@
 /** The TLS of a separate peer or client port, with etcd's checks of the other end. */
 import type { X509Certificate } from 'node:crypto';
-import { lookup, reverse } from 'node:dns/promises';
+import { lookup, lookupService, reverse } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { DEFAULT_CIPHERS, type PeerCertificate } from 'node:tls';
 import { CommandError } from '../../base/failure';
@@ -152,9 +152,21 @@ export async function checkPeerSource(
     if (found.some(({ address }) => address === ip)) return undefined;
   }
   // A wildcard cannot be resolved, so this asks for the names of the address.
-  const found = hosts.length === 0 ? [] : await reverse(ip).catch(() => []);
-  if (found.some((host) => isValidFor(certificate, host))) return undefined;
+  const domains = hosts.flatMap((host) =>
+    host.startsWith('*.') ? host.slice(1).toLowerCase() : [],
+  );
+  // As in etcd, a name may be any number of labels below the wildcard.
+  const isCovered = (host: string): boolean =>
+    isValidFor(certificate, host) || domains.some((domain) => host.toLowerCase().endsWith(domain));
+  if (hosts.length > 0 && (await hasName(ip, isCovered))) return undefined;
   return `the certificate is not valid for ${ip}, only for ${names.join(', ')}`;
+}
+
+/** The system's resolver gives the first name of a line in /etc/hosts, and `reverse` the others. */
+async function hasName(ip: string, isWanted: (host: string) => boolean): Promise<boolean> {
+  const first = await lookupService(ip, 0).catch(() => undefined);
+  if (first !== undefined && isWanted(first.hostname)) return true;
+  return (await reverse(ip).catch(() => [])).some(isWanted);
 }
 
 function namesHost({ subjectAltName = '' }: X509Certificate): boolean {

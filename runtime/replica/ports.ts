@@ -2,8 +2,8 @@
  * The ports of a member that serves peers and clients apart, as etcd does. Without these options a
  * member has one port for both, at its address.
  *
- * A URL is `http://host:port` or `https://host:port`. The address that peers dial is the member's
- * entry in `members`; they dial it with TLS if one of their own peer URLs is `https`.
+ * A URL is `http://host:port` or `https://host:port`. Peers dial a member's address in the member
+ * table, which starts as its entry in `members`. They dial a `host:port` with their own scheme.
  */
 
 /** The files and checks of one side's `https` URLs. Files are reloaded when they change. */
@@ -36,7 +36,12 @@ export interface PortTls {
 /** The ports for other members. */
 export interface PeerPorts {
   readonly listenUrls: readonly string[];
-  /** Required by an `https` URL. Without `ca`, dialled peers are verified by the system's CAs. */
+  /** The URLs of first members that have several, or different schemes, by their `host:port`. */
+  readonly firstUrls?: Readonly<Record<string, readonly string[]>> | undefined;
+  /**
+   * Required by an `https` URL, and used to dial peers that have one. Without `ca`, those are
+   * verified by the system's CAs.
+   */
   readonly tls?: PortTls | undefined;
   /** Admits a peer from an address that its certificate does not name. */
   readonly skipClientSanVerification?: boolean | undefined;
@@ -63,4 +68,9 @@ export interface ReplicaPorts {
 export function hasCertifiedPeers({ peer: { listenUrls, tls } }: ReplicaPorts): boolean {
   const demandsCertificate = tls?.ca !== undefined || tls?.clientCertAuth === true;
   return demandsCertificate && listenUrls.every((url) => /^\s*https:/i.test(url));
+}
+
+/** The peer side's TLS, unless it is only for dialling. */
+export function servedPeerTls({ listenUrls, tls }: PeerPorts): PortTls | undefined {
+  return listenUrls.some((url) => /^\s*https:/i.test(url)) ? tls : undefined;
 }

@@ -13,17 +13,23 @@ import type { Acceptor, Link, Listener, Network } from '../../base/ports/network
 import { certificatesIn } from '../../base/tls';
 import type { CertificateRule, LinkOrigin } from '../../store/wire';
 import type { CertificateLoader } from '../pki/certificate-reloader';
+import { systemAuthorities } from '../pki/system-authorities';
 import type { ServiceContext } from '../service';
 import { clientPortRule } from './certificate-rule';
 import type { MemberNetwork, StartListener } from './member-network';
+import { PeerDialler } from './peer-dialler';
 import { checkPeerSource, ReloadedTls } from './port-tls';
 import { formatUrl, parseClientUrl, parseUrl, type PortUrl } from './port-url';
 import type { PortTls, ReplicaPorts } from './ports';
 import { rejectionLog } from './rejection-log';
 
+const DIAL_FAILED = 'the TLS handshake with a peer failed';
+
 interface Port extends PortUrl {
   readonly side: 'peer' | 'client';
   readonly network: WsNetwork;
+  /** The plaintext port at its address accepts its connections. */
+  readonly isAdopted?: boolean;
 }
 
 type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side'>;
@@ -34,21 +40,25 @@ interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly connections?: ConnectionLimit;
   readonly web?: WebHandler;
   readonly clusterId?: string;
+  /** This member's address in the member table, as far as it is known. */
+  readonly ownAddress?: string | undefined;
 }
 
 /** The network of a member with {@link ReplicaPorts}. It loads and checks the files at once. */
 export class SeparatePorts implements MemberNetwork {
   readonly network: Network;
-  readonly scheme: 'http' | 'https';
   readonly holderOf: CertificateRule;
   /** Clients' first: a peer's handshake is answered with their URLs. */
   readonly #ports: readonly Port[];
-  readonly #dialler: WsNetwork;
+  readonly #dialler: PeerDialler;
+  readonly #dialling: readonly WsNetwork[];
   readonly #metrics: readonly PortUrl[];
   readonly #clientTls: ReloadedTls | undefined;
   readonly #advertised: readonly string[];
   readonly #demandsPeerCertificate: boolean;
   readonly #origins = new WeakMap<Link, LinkOrigin>();
+  /** By address, the TLS halves of client ports that serve both schemes, as etcd's can. */
+  readonly #adopted = new Map<string, ReturnType<WsNetwork['adopt']>>();
   #bound: readonly string[] = [];
 
   constructor({ peer, client, metricsUrls = [] }: ReplicaPorts, parts: Parts) {
@@ -74,16 +84,41 @@ export class SeparatePorts implements MemberNetwork {
     if (peers.length === 0 || clients.length === 0) {
       throw new CommandError('A member needs at least one peer URL and one client URL.');
     }
-    const forClients = { connections, ...(web && { web }) };
-    const clientPorts = clients.map((url) => portOf('client', url, this.#clientTls, forClients));
+    const clientPorts = clients.map((url) => {
+      const isShared = hasTwin(url, clients);
+      const own = web && isShared ? this.#withTls(web, url.address) : web;
+      const port = portOf('client', url, this.#clientTls, {
+        connections,
+        ...(own && { web: own }),
+      });
+      return { ...port, isAdopted: isShared && url.scheme === 'https' };
+    });
     this.#ports = [...clientPorts, ...peerPorts];
-    this.#dialler = networkOf(peerTls, 'dialIdentity');
-    this.scheme = peerTls ? 'https' : 'http';
+    const networks = {
+      http: networkOf(undefined, 'dialIdentity'),
+      https: peerTls ? networkOf(peerTls, 'dialIdentity') : secureDialler(peer.tls, parts),
+    };
+    this.#dialling = Object.values(networks);
+    const { ownAddress } = parts;
+    this.#dialler = new PeerDialler({
+      networks,
+      listening: peers,
+      firstUrls: peer.firstUrls,
+      ownAddress,
+    });
     this.network = {
       listen: (_address, accept) => this.#listen(accept),
       dial: (address, protocol, handler) => this.#dialler.dial(address, protocol, handler),
     };
   }
+
+  get scheme(): PortUrl['scheme'] {
+    return this.#dialler.scheme;
+  }
+
+  readonly peerUrlsOf = (address: string): readonly string[] => this.#dialler.urlsOf(address);
+
+  readonly setOwnAddress = (address: string): void => void (this.#dialler.ownAddress = address);
 
   readonly originOf = (link: Link): LinkOrigin => this.#origins.get(link) as LinkOrigin;
 
@@ -91,7 +126,7 @@ export class SeparatePorts implements MemberNetwork {
     this.#advertised.length > 0 ? this.#advertised : this.#bound;
 
   readonly traffic = (): readonly Traffic[] => [
-    ...this.#dialler.traffic,
+    ...this.#dialling.flatMap((network) => network.traffic),
     ...this.#ports.flatMap(({ network }) => network.traffic),
   ];
 
@@ -119,6 +154,15 @@ export class SeparatePorts implements MemberNetwork {
     });
   }
 
+  #withTls(web: WebHandler, address: string): WebHandler {
+    return {
+      onHttp2: web.onHttp2.bind(web),
+      onRequest: web.onRequest.bind(web),
+      onTls: (socket) =>
+        (this.#adopted.get(address) ?? { take: () => socket.destroy() }).take(socket),
+    };
+  }
+
   async #listen(accept: Acceptor): Promise<Listener> {
     const listeners: Listener[] = [];
     const close = async (): Promise<void> => {
@@ -126,7 +170,7 @@ export class SeparatePorts implements MemberNetwork {
     };
     const bound = { peer: [] as PortUrl[], client: [] as PortUrl[] };
     try {
-      for (const { side, scheme, address, network } of this.#ports) {
+      for (const { side, scheme, address, network, isAdopted } of this.#ports) {
         const origin = { mayBePeer: side === 'peer', mayBeClient: side === 'client', scheme };
         const isCertifiedPeer = scheme === 'https' && this.#demandsPeerCertificate;
         const acceptHere: Acceptor = (link, protocol) => {
@@ -137,7 +181,11 @@ export class SeparatePorts implements MemberNetwork {
           );
           return accept(link, protocol);
         };
-        const listener = await this.#bind(address, (at) => network.listen(at, acceptHere));
+        const adopted = isAdopted === true ? network.adopt(acceptHere) : undefined;
+        if (adopted) this.#adopted.set(address, adopted);
+        const listener = adopted
+          ? { ...adopted, address }
+          : await this.#bind(address, (at) => network.listen(at, acceptHere));
         listeners.push(listener);
         bound[side].push({ scheme, address: listener.address });
         this.#bound = bound.client.map(formatUrl);
@@ -164,6 +212,13 @@ function intruderOf(given?: PortTls, peer?: ReloadedTls, client?: ReloadedTls): 
   return `peers and clients have the same CA, so ${who}`;
 }
 
+/** Port 0 is another port each time. */
+function hasTwin({ scheme, address }: PortUrl, urls: readonly PortUrl[]): boolean {
+  return (
+    !address.endsWith(':0') && urls.some((it) => it.address === address && it.scheme !== scheme)
+  );
+}
+
 function portOf(
   side: Port['side'],
   url: PortUrl,
@@ -188,6 +243,32 @@ function networkOf(
   return network;
 }
 
+/** For a member that listens without TLS. Its peers may turn TLS on before it does. */
+function secureDialler(tls: PortTls | undefined, parts: Parts): WsNetwork {
+  const { logger } = parts;
+  if (tls === undefined) {
+    const onDialFailed = rejectionLog(DIAL_FAILED, parts);
+    let authority: string | undefined;
+    // Reading the system's CAs takes long, and most members never dial with them.
+    const identity = {
+      get authority(): string {
+        return (authority ??= systemAuthorities(process.env));
+      },
+    };
+    return new WsNetwork({ security: { kind: 'tls', identity, rules: { onDialFailed } } });
+  }
+  try {
+    return networkOf(
+      loadTls('peer', [{ scheme: 'https', address: '' }], tls, parts),
+      'dialIdentity',
+    );
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    logger.warn('peers with an https URL cannot be dialled', { error: error.message });
+    return new WsNetwork({ security: { kind: 'plaintext' }, checkDial: () => error.message });
+  }
+}
+
 function loadTls(
   side: Port['side'],
   urls: readonly PortUrl[],
@@ -200,7 +281,7 @@ function loadTls(
     throw new CommandError(`${formatUrl(secure)} requires a ${side} certificate and key.`);
   }
   const onRejected = rejectionLog(`rejected a connection to a ${side} port`, { clock, logger });
-  const onDialFailed = rejectionLog('the TLS handshake with a peer failed', { clock, logger });
+  const onDialFailed = rejectionLog(DIAL_FAILED, { clock, logger });
   return new ReloadedTls(
     side,
     tls,

@@ -119,8 +119,8 @@ async function assemble(
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
   const connections = new ConnectionLimit(context);
   const forPorts = { ...context, certificates, web, connections, clusterId: config.clusterId };
-  const ports = openPorts(options, membership, forPorts);
-  const { network, originOf, clientUrls, scheme, holderOf, traffic } = ports;
+  const ports = openPorts(options, membership, { ...forPorts, ownAddress: config.address });
+  const { network, originOf, clientUrls, scheme, peerUrlsOf, holderOf, traffic } = ports;
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
   const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
@@ -131,7 +131,7 @@ async function assemble(
     clock,
     random,
     logRandom: systemRandom().random,
-    ...{ disk, directory, network, originOf, clientUrls },
+    ...{ disk, directory, network, originOf, clientUrls, peerUrlsOf },
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
     createHome: () => new LevelHome({ disk, root: directory, clock, logger, quotaBytes, ...level }),
@@ -141,7 +141,7 @@ async function assemble(
   defer(() => replica.close());
   defer(disk.waitForDescriptors(context));
   defer(() => etcd.close());
-  defer(await followCluster(replica, membership, known, context));
+  defer(await followCluster(replica, membership, ports, known, context));
   const scrape = metrics.attach({ replica, traffic, connections, memberId: config.memberId });
   const isEtcdMember = options.ports !== undefined;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember };
@@ -150,6 +150,7 @@ async function assemble(
     replica,
     config: { ...config, ...tuning },
     scheme,
+    peerUrlsOf,
     holderOf,
     login,
     pages,
@@ -182,15 +183,19 @@ function proofsOf(options: StartReplicaOptions, { tls }: Membership): Partial<Re
 async function followCluster(
   replica: Replica,
   { config, redirects, bundle }: Membership,
+  { setOwnAddress }: MemberNetwork,
   known: KnownPeers,
   { clock, logger }: ServiceContext,
 ): Promise<Cancel> {
   const log = new ClusterLog(logger, config.peers);
-  // A copy's addresses differ until `up` has published them.
-  if ((redirects?.size ?? 0) === 0) log.checkAddresses(await replica.kv.membership.memberList());
+  // A copy's addresses differ until `up` has published them, and `keelson etcd` has only its first.
+  const isConfigured = (redirects?.size ?? 0) === 0 && setOwnAddress === undefined;
+  if (isConfigured) log.checkAddresses(await replica.kv.membership.memberList());
   const updateBundle = bundle && followMembership(bundle, logger);
   return observeCluster(replica, clock, (view) => {
     log.observe(view);
+    const own = view.list.members.find(({ memberId }) => memberId === config.memberId);
+    if (own !== undefined) setOwnAddress?.(own.address);
     known.update(view.list.members);
     updateBundle?.(view.list);
   });

@@ -56,6 +56,8 @@ export interface ServedMember {
   readonly requestBytesMax?: number | undefined;
   /** The scheme of member URLs: `http` or `https`. */
   readonly scheme: string;
+  /** The URLs that a member's address stands for. Absent if peers and clients share a port. */
+  readonly peerUrlsOf?: ((address: string) => readonly string[]) | undefined;
   /** The members as this one knows them. Changes are forwarded to the leader. */
   readonly membership: Membership;
   /** The file of `etcdctl snapshot save`. */

@@ -64,6 +64,7 @@ export {
   FIRST_REVISION,
   isKnownSchema,
   LATEST_SCHEMA_VERSION,
+  URL_SCHEMA_VERSION,
   META_KEYS,
   putApplied,
   putClusterId,

@@ -9,9 +9,14 @@ import type { ServedState } from './replica-state';
 
 /**
  * Why the cluster must stay below `format`, or undefined if every member accepts it. A decision
- * that moves no format may ask only the `connected` members.
+ * that moves no format may ask only the `connected` members. The last announcement counts for a
+ * member that is `moving`, since it may be unreachable until it has its new address.
  */
-export type FormatGate = (format: number, asked?: 'all' | 'connected') => string | undefined;
+export type FormatGate = (
+  format: number,
+  asked?: 'all' | 'connected',
+  moving?: string,
+) => string | undefined;
 
 /** What the gate consults. */
 export interface FormatGateParts {
@@ -33,10 +38,12 @@ export function announcedFormat(
  * connected, because the member may since have restarted with a hold or an older release.
  */
 export function formatGate({ config, state, transport }: FormatGateParts): FormatGate {
-  return (format, asked = 'all') => {
+  return (format, asked = 'all', moving) => {
     const { members } = state.current.members();
     if (members.size === 0) return 'this member has not joined yet';
     const connected = transport.peers().flatMap(({ id, isConnected }) => (isConnected ? id : []));
+    const moved = moving as MemberId | undefined;
+    if (moved && transport.storeSchemaMaxOf(moved) !== undefined) connected.push(moved);
     for (const [id, { name }] of members) {
       const isOwn = id === config.memberId;
       if (!isOwn && !connected.includes(id as MemberId)) {

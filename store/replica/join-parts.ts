@@ -15,22 +15,17 @@ import { MemberPeers, peersOf } from '../../raft/service';
 import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type Elections, type MemberKeys } from '../wire';
 import { Applier } from './applier';
-import {
-  assembleStore,
-  requestDeadlineMs,
-  type AssembledStore,
-  type AssemblyOptions,
-} from './assemble-store';
+import { assembleStore, type AssembledStore, type AssemblyOptions } from './assemble-store';
 import { announcedFormat, formatGate } from './format-gate';
 import { ProposerHealth } from './leader-health';
-import { LeaderLink } from './leader-link';
+import { announcedAddress, makeLeaderLink, makeMembership } from './join-membership';
+import type { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import type { AuthEvidence } from './membership/auth-evidence';
 import type { ClientUrls } from './membership/client-urls';
 import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
-import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaConfig, ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
@@ -106,7 +101,10 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
   });
   const proposer = new RaftProposer(node);
-  const link = makeLeaderLink({ options, opened, proposer, electionTimeoutMs }, () => assembled);
+  const link = makeLeaderLink(
+    { options, opened, proposer, transport, electionTimeoutMs },
+    () => assembled,
+  );
   const assembled = assembleStore({
     state,
     applier,
@@ -123,7 +121,11 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
     transfer: (targetId) => transferLeadership(node, targetId),
-    membership: (submit) => makeMembership({ options, opened, settings, node, proposer, submit }),
+    membership: (submit) =>
+      makeMembership(
+        { options, opened, settings, node, proposer, transport, submit },
+        () => assembled,
+      ),
     onApplied: () => {
       admission?.onApplied();
       memberPeers.update();
@@ -153,28 +155,6 @@ function condemning(state: ReplicaState, fail: Parts['fail']): Parts['fail'] {
 function logEndOf({ log }: Wal): NonNullable<AssemblyOptions['logEnd']> {
   const index = log.lastIndex();
   return { index, term: log.termAt(index) ?? 0 };
-}
-
-function makeLeaderLink(
-  parts: {
-    readonly options: ReplicaOptions;
-    readonly opened: Opened;
-    readonly proposer: RaftProposer;
-    readonly electionTimeoutMs: number;
-  },
-  assembled: () => AssembledStore,
-): LeaderLink {
-  const { network, clock, random } = parts.options;
-  return new LeaderLink({
-    network,
-    clock,
-    random: random.fork('leaderLink'),
-    proposer: parts.proposer,
-    keys: parts.opened.keys,
-    deadlineMs: requestDeadlineMs(parts.electionTimeoutMs),
-    addressOf: (memberId) => parts.opened.state.current.members().members.get(memberId)?.address,
-    atLeader: () => assembled().store,
-  });
 }
 
 function makeServer(
@@ -280,32 +260,6 @@ function storeSettingsOf(
   };
 }
 
-function makeMembership(parts: {
-  readonly options: ReplicaOptions;
-  readonly opened: Opened;
-  readonly settings: RaftSettings;
-  readonly node: RaftNode;
-  readonly proposer: RaftProposer;
-  readonly submit: AssembledStore['submit'];
-}): ReplicaMembership {
-  const { options, opened, settings, node, proposer, submit } = parts;
-  const { state } = opened;
-  return new ReplicaMembership({
-    memberId: options.config.memberId,
-    raft: node,
-    proposer,
-    table: () => state.current.members(),
-    clientUrlsOf: (memberId) => opened.clientUrls.of(memberId),
-    announcedNameOf: (memberId) => opened.clientUrls.nameOf(memberId),
-    configuration: () => state.current.applied().confState,
-    submit,
-    transfer: () => transferLeadership(node, undefined),
-    isStrictReconfigOn: settings.isStrictReconfigOn,
-    learnerReadyPercent: settings.learnerReadyPercent,
-    maxLearners: settings.maxLearners,
-  });
-}
-
 function makeAdmission(
   options: ReplicaOptions,
   { state, wal, keys, evidence }: Opened,
@@ -332,6 +286,7 @@ function makeTransport(parts: {
     // The replica listens, since it takes clients' links too.
     listenAddress: undefined,
     address: config.address,
+    currentAddress: announcedAddress(parts.options, state),
     clientUrls: parts.options.clientUrls,
     onClientUrls: (id, urls, name) => parts.opened.clientUrls.announce(id, urls, name),
     announcedName: config.announcedName,

@@ -109,6 +109,8 @@ export interface ReplicaOptions {
   readonly originOf?: OriginOf;
   /** What it advertises, if it serves clients on ports of their own. */
   readonly clientUrls?: (() => readonly string[]) | undefined;
+  /** With separate ports: the URLs at which `network` dials an address of the member table. */
+  readonly peerUrlsOf?: ((address: string) => readonly string[]) | undefined;
   /** Where the state lies; opened and closed by the replica. */
   readonly engines: EngineHome;
   /**

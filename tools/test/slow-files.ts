@@ -27,6 +27,7 @@ export const SLOW: readonly string[] = [
   'workloads/apps/sets.test.ts',
   'store/state/sweep/',
   'apiserver/controllers/controllers.test.ts',
+  'cli/commands/etcd/reconfiguration.test.ts',
   'cli/commands/etcd/tls.test.ts',
   'cli/commands/etcd/check.test.ts',
   'runtime/replica/known-peers.test.ts',

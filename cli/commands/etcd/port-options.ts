@@ -3,14 +3,14 @@ import { CommandError } from '../../../base/failure';
 import { formatUrl, parseClientUrl, parseUrl } from '../../../runtime/replica/port-url';
 import type { ReplicaPorts } from '../../../runtime/replica/ports';
 import type { GoFlags } from '../../flags/go/go-flags';
-import { tlsOf } from './tls-options';
+import { dialTlsOf, tlsOf } from './tls-options';
 
 /** Throws a `CommandError` that names the setting. */
 export function portsOf(flags: GoFlags): ReplicaPorts {
   const peerUrls = listenUrlsOf(flags, 'listen-peer-urls');
   const clientUrls = listenUrlsOf(flags, 'listen-client-urls', 'listen-client-http-urls');
   const metricsUrls = listenUrlsOf(flags, 'listen-metrics-urls');
-  // The listen URLs decide whether a member dials with TLS. In etcd, the advertised ones do.
+  // The listen URLs decide the scheme of the first members. In etcd, the advertised ones do.
   const advertised = flags.text('initial-advertise-peer-urls') ?? '';
   if (advertised.includes('https:') && !peerUrls.some((url) => url.startsWith('https:'))) {
     throw new CommandError(
@@ -22,7 +22,7 @@ export function portsOf(flags: GoFlags): ReplicaPorts {
   return {
     peer: {
       listenUrls: peerUrls,
-      tls: tlsOf(flags, 'peer', peerUrls),
+      tls: tlsOf(flags, 'peer', peerUrls) ?? dialTlsOf(flags),
       skipClientSanVerification: flags.bool(skip) ?? flags.bool(`experimental-${skip}`),
     },
     client: {

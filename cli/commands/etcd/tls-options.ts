@@ -52,6 +52,16 @@ export function tlsOf(flags: GoFlags, side: Side, urls: readonly string[]): Port
   return { cert, key, dialWith, ...checksOf(flags, side), ...protocolOf(flags) };
 }
 
+/** What a member without an `https` peer URL dials such peers with. Incomplete settings are unused. */
+export function dialTlsOf(flags: GoFlags): PortTls | undefined {
+  try {
+    return tlsOf(flags, 'peer', ['https:']);
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}
+
 /** The TLS flags of a side without an `https` URL, and `auto-tls` beside files. As in etcd. */
 export function unusedTlsFlags(flags: GoFlags, ports: ReplicaPorts): readonly string[] {
   const names = SIDES.flatMap((side): readonly string[] => {

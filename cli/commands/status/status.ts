@@ -71,7 +71,7 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
     }
     for (const line of [...formatLines(rows), ...backupLines(rows)]) print(line);
     for (const line of alarmLines(responses)) print(line);
-    if (flags.endpoints === undefined && isServed(responses)) {
+    if (flags.endpoints === undefined && storage !== 'member' && isServed(responses)) {
       const { dataDir } = flags;
       const failures = await undecodableObjects({ dataDir });
       for (const line of undecodableLines(failures, { dataDir, isEtcd: storage === 'etcd' })) {
@@ -79,16 +79,17 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
       }
     }
   }
+  const command = storage === 'member' ? '`keelson etcd`' : '`keelson up` or `keelson serve`';
   if (lost.length === rows.length) {
     throw (
-      stoppedClusterError(flags) ??
-      new CommandError('No member is reachable. Is `keelson up` or `keelson serve` running?')
+      (storage === 'member' ? undefined : stoppedClusterError(flags)) ??
+      new CommandError(`No member is reachable. Is ${command} running?`)
     );
   }
   if (!isServed(responses)) {
     throw new CommandError(
       `No leader, and ${lost.length} of ${rows.length} members are unreachable: the cluster ` +
-        'has lost quorum or is holding an election. Is `keelson up` or `keelson serve` running?',
+        `has lost quorum or is holding an election. Is ${command} running?`,
     );
   }
 }

@@ -15,12 +15,15 @@ interface Stored {
 export class KubernetesWriter {
   /** Each as `name@resourceVersion`. */
   readonly acknowledged: string[] = [];
+  /** Why each of the others failed. Their outcome is unknown. */
+  readonly failures: string[] = [];
   readonly #server: KubeApiserver;
+  readonly #ended: Promise<void>;
   #isStopped = false;
 
-  constructor(server: KubeApiserver) {
+  constructor(server: KubeApiserver, prefix = 'written') {
     this.#server = server;
-    void this.#run();
+    this.#ended = this.#run(prefix);
   }
 
   /** Waits for more writes, and then until the watch cache has all that were ever acknowledged. */
@@ -35,14 +38,15 @@ export class KubernetesWriter {
     });
   }
 
-  stop(): void {
+  /** Resolves when the last write has ended. */
+  stop(): Promise<void> {
     this.#isStopped = true;
+    return this.#ended;
   }
 
-  async #run(): Promise<void> {
+  async #run(prefix: string): Promise<void> {
     for (let number = 0; !this.#isStopped; number++) {
-      // A write that fails has an unknown outcome, so either is right.
-      await this.#create(`written-${number}`).catch(() => undefined);
+      await this.#create(`${prefix}-${number}`).catch((error) => this.failures.push(String(error)));
       await sleep(INTERVAL_MS);
     }
   }
@@ -50,7 +54,8 @@ export class KubernetesWriter {
   async #create(name: string): Promise<void> {
     const response = await this.#server.send(`${PATH}?timeout=5s`, { metadata: { name } });
     const body = (await json(response)) as Stored;
-    if (response.statusCode === 201) this.acknowledged.push(idOf(body));
+    if (response.statusCode !== 201) throw new Error(JSON.stringify(body));
+    this.acknowledged.push(idOf(body));
   }
 }
 

@@ -1,4 +1,5 @@
 /** Reports what would fail or differ if a member of etcd moved to keelson. It changes nothing. */
+import { servedPeerTls } from '../../replica/ports';
 import { closeSync, existsSync, openSync, readdirSync, statSync } from 'node:fs';
 import { CommandError } from '../../../base/failure';
 import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
@@ -42,7 +43,7 @@ export async function* checkMove(
     const { tls, advertiseUrls = [] } = ports.client;
     for (const check of [
       () => checkOwnCertificate('client', tls, advertiseUrls, clock.wallMs()),
-      () => checkOwnCertificate('peer', ports.peer.tls, own, clock.wallMs()),
+      () => checkOwnCertificate('peer', servedPeerTls(ports.peer), own, clock.wallMs()),
       () => checkPeerCertificates(ports.peer, others, clock),
     ]) {
       yield ['certificates', await findingsOf(check)];

@@ -7,7 +7,12 @@ import { certificateIssuer } from '../../../base/node';
 import { makePrivateDirectory, writePrivateFile } from '../../data-dir/data-directory';
 import { readTlsFiles, USAGE_OIDS, validateTls } from '../../pki/tls-files';
 import { tlsSourcesOf } from '../../replica/port-tls';
-import type { ClientPorts, PortTls, ReplicaPorts } from '../../replica/ports';
+import {
+  servedPeerTls,
+  type ClientPorts,
+  type PortTls,
+  type ReplicaPorts,
+} from '../../replica/ports';
 import { etcdPaths, type BootstrapFlags } from './identity';
 
 const ORGANIZATION = '2.5.4.10';
@@ -23,7 +28,8 @@ export async function prepareCertificates(
   // Other starts only warn, and a lone member needs no peer certificate.
   const names = new Set(flags.initialCluster?.match(/[^,=\s]+(?==)/g));
   const isTrial = existsSync(join(dataDir, 'member')) && !existsSync(directory);
-  if (isTrial && names.size > 1 && peer.tls !== undefined) rejectUnusable(peer.tls, nowMs);
+  const tls = servedPeerTls(peer);
+  if (isTrial && names.size > 1 && tls !== undefined) rejectUnusable(tls, nowMs);
 }
 
 /** Keeps existing files, also etcd's: clients may have pinned them. */

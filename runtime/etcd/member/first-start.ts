@@ -53,7 +53,7 @@ export async function establishIdentity(
     return stored.members === undefined ? stored : obeyForce(bootstrap, stored, ports, context);
   }
   // First, so that a trial start beside a running etcd also checks the certificates.
-  const network = networkOf(ports, context);
+  const network = networkOf(ports, context, bootstrap.initialAdvertisePeerUrls);
   rejectOtherData(bootstrap, bootstrap.walDir);
   if (bootstrap.discovery.length > 0) {
     throw new CommandError(
@@ -113,10 +113,10 @@ async function tryListening(network: Network): Promise<void> {
   await (await network.listen('', () => undefined)).close();
 }
 
-function networkOf(ports: ReplicaPorts, context: ServiceContext): Network {
+function networkOf(ports: ReplicaPorts, context: ServiceContext, ownAddress?: string): Network {
   const certificates = new CertificateReloader(context);
   try {
-    return new SeparatePorts(ports, { ...context, certificates }).network;
+    return new SeparatePorts(ports, { ...context, certificates, ownAddress }).network;
   } finally {
     certificates.close();
   }

@@ -9,8 +9,8 @@ import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { parseAddress } from '../../../base/node';
-import type { MemberAddress } from '../../../store/membership';
 import { memberIdOf } from '../../data-dir/data-directory';
+import type { FirstMember } from '../../data-dir/member-file';
 import { formatUrl, parseUrl, type PortUrl } from '../../replica/port-url';
 
 /** The flags that etcd and `etcdutl snapshot restore` share. An absent one has etcd's default. */
@@ -29,7 +29,7 @@ export interface EtcdIdentity {
   readonly memberId: string;
   readonly name: string;
   /** All members, this one included, sorted by name. */
-  readonly members: readonly MemberAddress[];
+  readonly members: readonly FirstMember[];
   /** The absolute path of `--data-dir`. */
   readonly dataDir: string;
   /** The member directory inside it, which holds `member.json`, the WAL and the state. */
@@ -61,7 +61,14 @@ export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
     .update(JSON.stringify([flags.initialClusterToken ?? DEFAULT_TOKEN, listed]))
     .digest('hex')
     .slice(0, 16);
-  const members = listed.map((each) => ({ memberId: memberIdOf(clusterId, each.name), ...each }));
+  const all = [...cluster.values()].flat();
+  const isPlain =
+    all.length === cluster.size && all.every(({ scheme }) => scheme === all[0]?.scheme);
+  const members = listed.map((each) => ({
+    memberId: memberIdOf(clusterId, each.name),
+    ...each,
+    ...(!isPlain && { urls: (cluster.get(each.name) ?? []).map(formatUrl).sort() }),
+  }));
   return { clusterId, memberId: memberIdOf(clusterId, name), name, members, ...etcdPaths(flags) };
 }
 
@@ -100,7 +107,7 @@ function parseInitialCluster(text: string): ReadonlyMap<string, readonly PortUrl
   return cluster;
 }
 
-/** Peers dial one address of a member. All of them must choose the same. */
+/** The first member table has one address of a member. All releases must choose the same. */
 function peerAddressOf(urls: readonly PortUrl[]): string {
   return urls.map(({ address }) => address).reduce((a, b) => (a < b ? a : b));
 }

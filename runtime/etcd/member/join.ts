@@ -1,5 +1,6 @@
 /** Asks the other members, at their peer ports, what they know of a member without data. */
 import { CommandError } from '../../../base/failure';
+import { sharesHost } from '../../../base/peer-address';
 import type { Network } from '../../../base/ports/network';
 import { isStoreError } from '../../../store';
 import type { MemberInfo } from '../../../store/membership';
@@ -43,18 +44,22 @@ export async function joinedIdentity(
     clusterId,
     memberId: own.memberId,
     name: own.name,
-    members: members.map(({ memberId, name, address }) => ({ memberId, name, address })),
+    members: members.map(({ memberId, name, address }) => {
+      const urls = listed.members.find((each) => each.address === address)?.urls;
+      return { memberId, name, address, ...(urls && { urls }) };
+    }),
     joins: true,
   };
 }
 
 function addressesOf({ members, name }: EtcdIdentity, whose: 'own' | 'others'): string[] {
-  return members.filter((it) => (it.name === name) === (whose === 'own')).map((it) => it.address);
+  const chosen = members.filter((it) => (it.name === name) === (whose === 'own'));
+  return chosen.flatMap(({ address, urls }) => urls ?? address);
 }
 
 function unstartedEntry(listed: EtcdIdentity, members: readonly MemberInfo[]): MemberInfo {
-  const [address] = addressesOf(listed, 'own');
-  const own = members.find((each) => each.address === address);
+  const address = addressesOf(listed, 'own').join();
+  const own = members.find((each) => sharesHost(each.address, address));
   if (own === undefined) {
     throw new CommandError(
       `The running cluster has no member with the peer address ${address}. Run etcdctl member add first.`,

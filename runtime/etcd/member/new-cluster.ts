@@ -13,6 +13,7 @@ import { randomHexId } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import { moveSync } from '../../../base/files/durable';
 import { loggedProgress } from '../../../store/backup/progress';
+import { urlsIn } from '../../../base/peer-address';
 import { planRestore } from '../../../store/backup/restore';
 import type { MemberAddress } from '../../../store/membership';
 import { withMemberSnapshot } from '../../admin/member-snapshot';
@@ -49,7 +50,8 @@ export async function forceNewCluster(
     await foundCluster(directory, nextPath(directory), context, (members) => {
       const address = members.find((each) => each.memberId === memberId)?.address;
       const initialAdvertisePeerUrls =
-        flags.initialAdvertisePeerUrls ?? (address && `http://${address}`);
+        flags.initialAdvertisePeerUrls ??
+        (address && (urlsIn(address).join() || `http://${address}`));
       const identity = soleMember({ name: flags.name ?? name, initialAdvertisePeerUrls }, context);
       return { ...identity, etcdDigest, formerClusterIds: lineageOf(directory), wasForced: true };
     });

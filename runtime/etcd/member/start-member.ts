@@ -9,6 +9,7 @@ import { prepareCertificates } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { establishIdentity, type Bootstrap } from './first-start';
 import { etcdPaths } from './identity';
+import { writePeerAccess } from './peer-access';
 import { enterService } from './promotion';
 import { hasNotice, retireEtcd, warnIfWiped } from './retire-etcd';
 import { notifySystemd } from './systemd';
@@ -38,8 +39,13 @@ export async function startEtcdMember(
   retireEtcd(dataDir, context.logger);
   const formerClusters = formerClustersOf(memberDir, identity, context.logger);
   const tuning = { ...options.tuning, formerClusters, announcedName: bootstrap.name };
+  const firstUrls = Object.fromEntries(
+    members.flatMap(({ address, urls }) => (urls ? [[address, urls]] : [])),
+  );
+  const peer = { ...options.ports.peer, firstUrls };
+  const settings = { ...options, ports: { ...options.ports, peer }, tuning };
   const { replica, ...service } = await startReplica(
-    { ...options, tuning, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
+    { ...settings, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
     context,
   );
   if (identity.hasNotice !== true && hasNotice(dataDir)) {
@@ -49,10 +55,22 @@ export async function startEtcdMember(
   }
   // This handler precedes the caller's, which ends the process.
   service.ended?.catch((error: unknown) => recordDismissal(memberDir, error, context.logger));
+  const recordAccess = async (): Promise<void> => {
+    const list = await replica.membership.memberList();
+    const access = {
+      peer,
+      memberId: list.memberId,
+      members: list.members.length > 0 ? list.members : members,
+    };
+    tryToRecord('how to reach the peers', context.logger, () => writePeerAccess(memberDir, access));
+  };
+  await recordAccess();
   const stop = new AbortController();
   // A rejection is a bug, and ends the process.
-  void enterService(replica, context, stop.signal).then(() => {
+  void enterService(replica, context, stop.signal).then(async () => {
     if (stop.signal.aborted) return;
+    // It may have missed a change while it was down.
+    await recordAccess();
     context.logger.info('serving clients', { urls: service.clientUrls?.join(',') });
     notifySystemd(context.logger);
   });

@@ -8,6 +8,7 @@ import { onUnary, type Implementation } from '../grpc';
 import { Cluster, type Of } from '../proto';
 import { refusal, type Refusal } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
+import { peerUrlsOf, prepareAddress } from './peer-urls';
 
 type Member = Of<typeof Cluster.memberList.response>['members'][number];
 interface MembersAnswer {
@@ -17,10 +18,10 @@ interface MembersAnswer {
 
 /** Implements listing, adding, removing, updating and promoting members. */
 export function clusterCalls(member: ServedMember, access: Access): readonly Implementation[] {
-  const { store, membership, scheme, random } = member;
+  const { store, membership, random } = member;
   const toMember = (info: MemberInfo): Member => {
     const { memberId, name, address, role, logId } = info;
-    const peerUrls = [`${scheme}://${address}`];
+    const peerUrls = peerUrlsOf(member, address);
     const isLearner = role === 'learner';
     // An added member has no log id until its first contact. etcdctl shows it as unstarted.
     return isLearner && logId === undefined
@@ -47,8 +48,8 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
     }),
     onUnary(Cluster.memberAdd, async ({ peerUrls, isLearner }, call) => {
       await access.storeOf(call).confirmRoot();
-      const address = addressOf(peerUrls);
       const memberId = newMemberId(random, isLearner ? 'learner' : 'voter');
+      const address = await prepareAddress(member, memberId, peerUrls);
       // Every member starts as a learner, whatever was requested, and the response shows it (R58).
       const added = { memberId, name: `member-${memberId}`, address };
       const list = await refusedAs('peerUrlExists', membership.memberAdd(added));
@@ -62,8 +63,8 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
     }),
     onUnary(Cluster.memberUpdate, async ({ memberId, peerUrls }, call) => {
       await access.storeOf(call).confirmRoot();
-      const address = addressOf(peerUrls);
       await find(memberId);
+      const address = await prepareAddress(member, memberId, peerUrls);
       return answer(await refusedAs('peerUrlExists', membership.memberMove(memberId, address)));
     }),
     onUnary(Cluster.memberPromote, async ({ memberId }, call) => {
@@ -73,16 +74,6 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
       return answer(await refusedAs('learnerNotReady', membership.memberPromote(memberId)));
     }),
   ];
-}
-
-/** The one address of a member. */
-function addressOf(urls: readonly string[]): string {
-  const [url = '', ...more] = urls;
-  const address = /^https?:\/\/([^/?#@]+:\d+)$/.exec(url)?.[1];
-  if (address === undefined || more.length > 0 || !URL.canParse(url)) {
-    throw refusal('badMemberUrls');
-  }
-  return address;
 }
 
 /**

@@ -2,6 +2,7 @@
  * Error messages for rejected membership changes. Each names the change, the rule and values that
  * prevent it, and the remedy.
  */
+import { hostsOf } from '../../../base/peer-address';
 import { storeError, type StoreError } from '../../errors';
 import type { MemberInfo, MemberList } from '../../membership';
 import type { ConfChangeRefusal } from '../../../raft';
@@ -33,7 +34,7 @@ export function conflictOf(verdict: ChangeVerdict, change: MemberChange): string
       return undefined;
     case 'allowed':
       // All members dial it as soon as the change is applied.
-      return 'address' in change && !isDialable(change.address)
+      return 'address' in change && !hostsOf(change.address).every(isDialable)
         ? `the address must be host:port, got ${change.address}`
         : undefined;
     case 'notMember':

@@ -17,6 +17,7 @@ function member(
   memberId: string,
   secret: string,
   evidence: Pick<AuthEvidence, 'index' | 'note'> = { index: 0, note: () => undefined },
+  certified?: { readonly peerUrlsOf: (address: string) => readonly string[] },
 ) {
   const keys = new MemberKeys(realCredentials(), { memberId, incarnation: 1 }, () => ['a', 'b']);
   const table = initialMemberTable(['a', 'b'].map(peerOf));
@@ -27,8 +28,8 @@ function member(
     members: () => ({ ...table, members }),
     applied: () => ({ index: now.index, confState: { voters: ['a', 'b'] } }),
   } as unknown as StateStore;
-  const config = { clusterId: 'c', ...peerOf(memberId), peers: [] };
-  const options = { config, network: {} as Network, clock: new RealClock() };
+  const config = { clusterId: 'c', ...peerOf(memberId), peers: [], hasCertifiedPeers: !!certified };
+  const options = { ...certified, config, network: {} as Network, clock: new RealClock() };
   const admission = new MemberAdmission({
     options,
     state: { current: state },
@@ -133,5 +134,18 @@ t.test("a new peer that knows this member's log ID needs no secret", (t) => {
   t.equal(admission.judge(hello, false), 'admitted');
   t.equal(admission.judge({ ...hello, memberId: 'other' }, false), 'unproven');
   t.equal(member('b', 'secret').admission.judge(hello, false), 'unproven');
+  t.end();
+});
+
+t.test('a member with TLS takes no certificate for granted at a plaintext URL', (t) => {
+  const judge = (scheme: string, isDialled: boolean) => {
+    const peerUrlsOf = (address: string) => [`${scheme}://${address}`];
+    const { admission } = member('a', 'secret', undefined, { peerUrlsOf });
+    return admission.judge(member('new', '').hello, isDialled);
+  };
+  t.same(
+    [judge('https', true), judge('http', false), judge('http', true)],
+    ['admitted', 'admitted', 'unproven'],
+  );
   t.end();
 });

@@ -32,7 +32,7 @@ const UNLISTED_KEPT = 16;
 
 /** What an admission reads, and how it stops its member. */
 interface AdmissionParts {
-  readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock'>;
+  readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock' | 'peerUrlsOf'>;
   readonly state: { readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'> };
   readonly keys: MemberKeys;
   readonly evidence: Pick<AuthEvidence, 'index' | 'note'>;
@@ -81,7 +81,8 @@ export class MemberAdmission implements PeerAdmission {
     const { options, state, keys } = this.#parts;
     const { memberId, logId, proof = '' } = hello;
     const { isMutuallyAuthenticated = false, hasCertifiedPeers = false } = options.config;
-    if (isMutuallyAuthenticated || hasCertifiedPeers) return 'admitted';
+    const isCertified = hasCertifiedPeers && !(isDialled && this.#hasPlainUrl(memberId));
+    if (isMutuallyAuthenticated || isCertified) return 'admitted';
     const { isEnabled } = state.current.auth();
     if (!isEnabled && !this.#expectsAuthentication()) return 'admitted';
     if (this.#accepted.get(memberId)?.logId === logId || this.#hasOldPeer()) return 'admitted';
@@ -156,6 +157,14 @@ export class MemberAdmission implements PeerAdmission {
   /** Releases up to 0.5.0 have no proof, and admit any program themselves. */
   #hasOldPeer(): boolean {
     return this.#peerIds().some((id) => this.#accepted.get(id)?.isOld === true);
+  }
+
+  /** A member with TLS dials such a peer without it. */
+  #hasPlainUrl(memberId: string): boolean {
+    const { options, state } = this.#parts;
+    const peers = peersOf(state.current.members(), options.config.peers);
+    const urls = options.peerUrlsOf?.(peers.find(({ id }) => id === memberId)?.address ?? '');
+    return urls?.some((url) => url.startsWith('http:')) === true;
   }
 
   #peerIds(): readonly string[] {

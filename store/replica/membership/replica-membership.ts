@@ -4,6 +4,7 @@
  * concerns one member, and is idempotent.
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { urlsIn } from '../../../base/peer-address';
 import {
   isRaftError,
   type ConfChange,
@@ -17,7 +18,9 @@ import { encodeCommand, type CommandBody, type CommandResult } from '../../comma
 import { storeError } from '../../errors';
 import type { TransferResult } from '../../kv';
 import type { MemberAddress, MemberInfo, MemberList, Membership } from '../../membership';
+import { URL_SCHEMA_VERSION } from '../../mvcc';
 import type { Configuration, MemberTable } from '../../state';
+import type { FormatGate } from '../format-gate';
 import { conflictOf, refusalError, type WantedChange } from './member-refusals';
 import { toStoreError } from '../proposals/raft-proposer';
 
@@ -37,6 +40,10 @@ export interface ReplicaMembershipOptions {
   readonly announcedNameOf: (memberId: string) => string | undefined;
   /** The members' roles, applied in the same batch as the table (R59). */
   readonly configuration: () => Configuration;
+  readonly schema: () => number;
+  readonly formatGate: FormatGate;
+  /** Resolves when this member has applied all that is committed. */
+  readonly catchUp: () => Promise<unknown>;
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
   /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
@@ -58,6 +65,7 @@ export class ReplicaMembership implements Membership {
   }
 
   async memberAdd(member: MemberAddress): Promise<MemberList> {
+    if (urlsIn(member.address).length > 0) await this.#requireUrlFormat(member.memberId);
     if (this.#isNeeded({ ...member, kind: 'add' })) {
       await this.#change('addLearner', { verb: 'add', member }, [member]);
     }
@@ -84,6 +92,7 @@ export class ReplicaMembership implements Membership {
   }
 
   async memberMove(memberId: string, address: string): Promise<MemberList> {
+    if (urlsIn(address).length > 0) await this.#requireUrlFormat(memberId);
     if (this.#isNeeded({ kind: 'move', memberId, address })) {
       await this.#options.submit({ kind: 'memberMove', memberId, address });
     }
@@ -142,6 +151,23 @@ export class ReplicaMembership implements Membership {
     const conflict = conflictOf(verdict, change);
     if (conflict === undefined) return verdict.kind === 'allowed';
     throw storeError('STORE_MEMBER_REFUSED', `Cannot ${verb} ${name}: ${conflict}`);
+  }
+
+  /** Throws on the leader unless every member can dial an address that consists of URLs (S60). */
+  async #requireUrlFormat(memberId: string): Promise<void> {
+    const { schema, formatGate, catchUp, table, clientUrlsOf, proposer } = this.#options;
+    if (!proposer.leadership().isLeader) return;
+    await catchUp();
+    const shared = [...table().members.values()].find((it) => !clientUrlsOf(it.memberId));
+    if (shared !== undefined) {
+      const message = `The address cannot be a URL, because ${shared.name} has no peer port`;
+      throw storeError('STORE_MEMBER_REFUSED', message);
+    }
+    const obstacle =
+      schema() < URL_SCHEMA_VERSION && formatGate(URL_SCHEMA_VERSION, 'all', memberId);
+    if (!obstacle) return;
+    const message = `These peer URLs need storage format ${URL_SCHEMA_VERSION}, but ${obstacle}`;
+    throw storeError('STORE_MEMBER_REFUSED', message);
   }
 
   /**

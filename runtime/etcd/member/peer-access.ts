@@ -1,0 +1,88 @@
+/**
+ * `peer-access.json` in a member's directory: how that member dials its peers. With it, `keelson
+ * status` reaches all members from the data directory alone, whatever their client ports demand.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { CommandError } from '../../../base/failure';
+import { nullLogger } from '../../../base/ports/logger';
+import type { MemberAddress } from '../../../store/membership';
+import { createKvClient, withLogin, type EndpointStatus } from '../../../store/wire';
+import { mostRecent } from '../../admin/current-members';
+import { writePrivateFile } from '../../data-dir/data-directory';
+import { loadOnce } from '../../pki/certificate-reloader';
+import type { PeerPorts } from '../../replica/ports';
+import { SeparatePorts } from '../../replica/separate-ports';
+import type { ServiceContext } from '../../service';
+
+const FILE = 'peer-access.json';
+const PATH_KEYS = ['cert', 'key', 'ca', 'crl'];
+
+interface PeerAccess {
+  readonly peer: PeerPorts;
+  readonly memberId: string;
+  /** As of the member's last start. */
+  readonly members: readonly MemberAddress[];
+}
+
+/** It holds the paths of certificates and keys, not their content. */
+export function writePeerAccess(directory: string, access: PeerAccess): void {
+  const members = access.members.map(({ memberId, name, address }) => ({
+    memberId,
+    name,
+    address,
+  }));
+  const absolute = (key: string, value: unknown): unknown =>
+    PATH_KEYS.includes(key) && typeof value === 'string' ? resolve(value) : value;
+  writePrivateFile(
+    join(directory, FILE),
+    `${JSON.stringify({ ...access, members }, absolute, 2)}\n`,
+  );
+}
+
+/** The status of each member of the cluster that the member in `directory` belongs to. */
+export async function askPeers(
+  directory: string,
+  { clock, random }: Pick<ServiceContext, 'clock' | 'random'>,
+): Promise<{ responses: readonly EndpointStatus[]; members: readonly MemberAddress[] }> {
+  const { peer, memberId, members: recorded } = readPeerAccess(directory);
+  const ownAddress = recorded.find((each) => each.memberId === memberId)?.address;
+  // Nothing listens: only its dialler is used.
+  const ports = new SeparatePorts(
+    { peer, client: { listenUrls: ['http://127.0.0.1:0'] } },
+    { certificates: loadOnce, clock, logger: nullLogger, ownAddress },
+  );
+  const network = withLogin(ports.network, { isMember: true });
+  const urlsOf = ({ address }: MemberAddress): readonly string[] => ports.peerUrlsOf(address);
+  const ask = async <T>(
+    members: readonly MemberAddress[],
+    question: (client: ReturnType<typeof createKvClient>, urls: string[]) => Promise<T>,
+  ): Promise<T> => {
+    const endpoints = members.flatMap(urlsOf);
+    const client = createKvClient({ network, clock, random, endpoints });
+    return question(client, endpoints).finally(() => client.close());
+  };
+  const lists = await ask(recorded, (client, urls) =>
+    Promise.all(urls.map((url) => client.memberListAt(url))),
+  );
+  const current = mostRecent(lists)?.members ?? recorded;
+  const all = await ask(current, (client) => client.endpointStatus());
+  const found = current.map((member) => {
+    const own = all.filter(({ address }) => urlsOf(member).includes(address));
+    const response = own.find(({ reachable }) => reachable) ?? (own[0] as EndpointStatus);
+    return { response, member: { ...member, address: response.address } };
+  });
+  return { responses: found.map((it) => it.response), members: found.map((it) => it.member) };
+}
+
+function readPeerAccess(directory: string): PeerAccess {
+  const path = join(directory, FILE);
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as PeerAccess;
+  } catch (error) {
+    const problem = existsSync(path)
+      ? `Cannot read ${path}: ${(error as Error).message}`
+      : `The member in ${directory} has not run with this release of keelson yet`;
+    throw new CommandError(`${problem}. Pass its client URLs with --endpoints.`);
+  }
+}
