@@ -142,11 +142,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
     start: async (address) => {
       background.add(storages.run(running.signal));
       await whenUsable(storages, options);
-      for (const { loop } of loops) {
-        await scheduler.background('start').turn();
-        background.add(loop(running.signal));
-      }
-      await Promise.all(loops.map(({ whenLoaded }) => whenLoaded));
+      await startLoops(loops, { scheduler, background }, running.signal);
       const isComplete = await bootstrap(toCreate, running.signal);
       if (!isComplete) background.add(resumeBootstrap(toCreate, running.signal));
       background.add(controllers.run(address));
@@ -194,6 +190,19 @@ async function followVersion(
     `the cluster has moved to Kubernetes ${version}: this server runs no controllers until it restarts with that version`,
   );
   await controllers.stop();
+}
+
+/** Each loop begins by reading its objects, so they take turns. */
+async function startLoops(
+  loops: readonly Beside[],
+  { scheduler, background }: { scheduler: Scheduler; background: Background },
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { loop } of loops) {
+    await scheduler.background('start').turn();
+    background.add(loop(signal));
+  }
+  await Promise.all(loops.map(({ whenLoaded }) => whenLoaded));
 }
 
 async function whenUsable(storages: Storages, options: ApiServerOptions): Promise<void> {

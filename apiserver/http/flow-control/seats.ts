@@ -78,7 +78,7 @@ interface Level {
   limits: LevelLimits;
   seats: number;
   waiting: number;
-  /** The waiting requests that found their queue full, in the order and with the time of arrival. */
+  /** The waiting requests that found their queue full, with their times of arrival, in order. */
   readonly excess: Map<Settle, number>;
   /** Those that hold a seat or wait for one. */
   readonly flows: Map<string, Flow>;
