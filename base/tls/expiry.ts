@@ -8,7 +8,7 @@ export function nextExpiryMs(pem: string | undefined, nowMs: number): number {
   return Math.min(...ends.filter((endMs) => endMs >= nowMs));
 }
 
-/** A CA file without its expired CAs. It is never empty, for which Node would trust its own list. */
+/** A CA file without its expired CAs. Never empty, for which Node would trust its own list. */
 export function withoutExpired(pem: string, nowMs: number): string {
   const blocks = pem.split(/(?=-----BEGIN [A-Z0-9 ]*CERTIFICATE-----)/);
   const isValid = (block: string): boolean =>

@@ -146,17 +146,8 @@ async function assemble(
   const isEtcdMember = options.ports !== undefined;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember };
   const pages = replicaPages(shown);
-  etcd.begin({
-    replica,
-    config: { ...config, ...tuning },
-    scheme,
-    peerUrlsOf,
-    holderOf,
-    login,
-    pages,
-    disk,
-    ...context,
-  });
+  const served = { replica, scheme, peerUrlsOf, holderOf, login, pages, disk };
+  etcd.begin({ ...served, config: { ...config, ...tuning }, ...context });
   const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
   return {
     replica,

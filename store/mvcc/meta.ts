@@ -33,7 +33,7 @@ export const SESSION_SCHEMA_VERSION = 2;
 /** The layout for large deletes, and deletions in a full store. It needs 0.4.0 or newer. */
 export const DELETION_SCHEMA_VERSION = 3;
 
-/** The layout for large requests and peer URLs, and the newest. Releases up to 0.5.0 cannot open it. */
+/** The layout for large requests and peer URLs, and the newest. 0.5.0 cannot open it. */
 export const LATEST_SCHEMA_VERSION = 4;
 
 /** The layout from the first URL in the member table on, which 0.5.0 could not dial (S60). */

@@ -101,10 +101,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
   });
   const proposer = new RaftProposer(node);
-  const link = makeLeaderLink(
-    { options, opened, proposer, transport, electionTimeoutMs },
-    () => assembled,
-  );
+  const joined = { options, opened, settings, node, proposer, transport, electionTimeoutMs };
+  const link = makeLeaderLink(joined, () => assembled);
   const assembled = assembleStore({
     state,
     applier,
@@ -121,11 +119,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
     transfer: (targetId) => transferLeadership(node, targetId),
-    membership: (submit) =>
-      makeMembership(
-        { options, opened, settings, node, proposer, transport, submit },
-        () => assembled,
-      ),
+    membership: (submit) => makeMembership({ ...joined, submit }, () => assembled),
     onApplied: () => {
       admission?.onApplied();
       memberPeers.update();

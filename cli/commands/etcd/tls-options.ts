@@ -52,7 +52,7 @@ export function tlsOf(flags: GoFlags, side: Side, urls: readonly string[]): Port
   return { cert, key, dialWith, ...checksOf(flags, side), ...protocolOf(flags) };
 }
 
-/** What a member without an `https` peer URL dials such peers with. Incomplete settings are unused. */
+/** For a member without an `https` peer URL to dial with. Incomplete settings are unused. */
 export function dialTlsOf(flags: GoFlags): PortTls | undefined {
   try {
     return tlsOf(flags, 'peer', ['https:']);

@@ -46,7 +46,9 @@ export class KubernetesWriter {
 
   async #run(prefix: string): Promise<void> {
     for (let number = 0; !this.#isStopped; number++) {
-      await this.#create(`${prefix}-${number}`).catch((error) => this.failures.push(String(error)));
+      await this.#create(`${prefix}-${number}`).catch((error: unknown) =>
+        this.failures.push(String(error)),
+      );
       await sleep(INTERVAL_MS);
     }
   }

@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { assert } from '../../../base/assert';
 import { CommandError } from '../../../base/failure';
 import { nullLogger } from '../../../base/ports/logger';
 import type { MemberAddress } from '../../../store/membership';
@@ -69,7 +70,8 @@ export async function askPeers(
   const all = await ask(current, (client) => client.endpointStatus());
   const found = current.map((member) => {
     const own = all.filter(({ address }) => urlsOf(member).includes(address));
-    const response = own.find(({ reachable }) => reachable) ?? (own[0] as EndpointStatus);
+    const response = own.find(({ reachable }) => reachable) ?? own[0];
+    assert(response !== undefined, 'every member has a URL');
     return { response, member: { ...member, address: response.address } };
   });
   return { responses: found.map((it) => it.response), members: found.map((it) => it.member) };
