@@ -183,7 +183,7 @@ for (const [what, count, bytes] of [
       return run(
         write.then(
           () => ACCEPTED,
-          (error: StoreError) => `${error.outcome}: ${error.message}`,
+          (error: unknown) => `${(error as StoreError).outcome}: ${(error as StoreError).message}`,
         ),
       );
     };

@@ -102,7 +102,7 @@ async function sweepRanges(sweep: Sweep, slice: Sweeping): Promise<SweepCursor |
 /** Like {@link take}, but counts the records. A single key needs no iterator. */
 async function takeCounted(slice: Sweeping, range: KeyRange, bounds: Bounds): Promise<Taken> {
   const isKey = range.end !== undefined && equalBytes(range.end, keyAfter(range.start));
-  const value = isKey ? slice.engine.getSync(bounds.start) : undefined;
+  const [value] = isKey ? await slice.engine.getMany([bounds.start]) : [];
   const entries = value === undefined ? [] : [{ key: bounds.start, value }];
   const taken = isKey ? { entries, isWhole: true } : await take(slice, bounds);
   slice.takenKeys += taken.entries.length;
