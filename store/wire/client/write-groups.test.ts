@@ -99,6 +99,6 @@ t.test('a write that fails leaves the rest of its group alone', async (t) => {
   );
   t.strictSame(
     results.map((result) => (result.status === 'fulfilled' ? result.value : 'failed')),
-    [...new Array(21).keys()].with(14, 'failed'),
+    Array.from({ length: 21 }, (_, id) => (id === 14 ? 'failed' : id)),
   );
 });
