@@ -26,7 +26,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
                                     [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
-                              [--events N] [--failover] [--node PATH]...
+                              [--interval N] [--events N] [--failover] [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing [--node PATH]...
@@ -68,6 +68,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes)
   --nodes N     how many Nodes send the load (default 5000)
   --pods N      how many Pods they share (default 15000)
+  --interval N  seconds between a Node's renewals (default 10)
   --events N    add a flood of Events, with N creates in flight
   --failover    kill and pause keelson's processes under that load, while a real
                 kube-controller-manager (from PATH) judges the Nodes
@@ -104,6 +105,7 @@ const NUMBERS = [
   'in-flight',
   'nodes',
   'pods',
+  'interval',
   'events',
 ] as const;
 const DEFAULT_SECONDS: Readonly<Record<string, string>> = { overload: '15', nodes: '20' };
@@ -121,6 +123,7 @@ const FLAGS = {
   puts: { type: 'string', default: '250' },
   nodes: { type: 'string', default: '5000' },
   pods: { type: 'string', default: '15000' },
+  interval: { type: 'string', default: '10' },
   events: { type: 'string' },
   failover: { type: 'boolean', default: false },
   beside: { type: 'string', multiple: true },
@@ -177,6 +180,7 @@ async function main(): Promise<number> {
     const options = {
       nodes: Math.ceil(number('nodes')),
       pods: Math.ceil(number('pods')),
+      renewSeconds: number('interval'),
       seconds,
       events: Math.ceil(Number(values.events ?? 0)),
     };

@@ -77,7 +77,7 @@ export class Connection {
   /** Node.js can miss the reset of a connection, whose streams then never close. */
   #closeIfDead(): void {
     const session = this.#session;
-    if (session === undefined || session.destroyed || this.#isPinging) return;
+    if (session === undefined || session.connecting || session.destroyed || this.#isPinging) return;
     this.#isPinging = true;
     const timer = setTimeout(() => session.destroy(), PING_TIMEOUT_MS).unref();
     session.ping((error) => {

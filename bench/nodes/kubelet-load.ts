@@ -10,10 +10,12 @@ import { percentile, runLoad } from '../harness/workload';
 import { Connection, WRITE_TIMEOUT_MS } from './connection';
 import { PodWatch, type Pod, type WatchCounts } from './pod-watch';
 
-/** How many objects the cluster has. */
+/** How many objects the cluster has, and how often they change. */
 export interface ClusterSize {
   readonly nodes: number;
   readonly pods: number;
+  /** The time between a Node's renewals. A kubelet's default is 10. */
+  readonly renewSeconds?: number;
 }
 
 /** What the clients saw during one `run`. */
@@ -39,7 +41,7 @@ interface Lease {
 /** The Nodes share these connections, each with a user of its own. */
 const CONNECTIONS = 100;
 const CONTROLLER = 'controller';
-const RENEW_INTERVAL_MS = 10_000;
+const RENEW_SECONDS = 10;
 const RENEW_ATTEMPTS = 5;
 const RENEWALS_PER_STATUS = 10;
 const SETUP_IN_FLIGHT = 50;
@@ -112,10 +114,10 @@ export class KubeletLoad {
     );
   }
 
-  /** Sends the load. With `hasLists`, a controller also lists all Pods' metadata every 10 s. */
+  /** Sends the load. With `hasLists`, a controller also lists all Pods' metadata once a round. */
   async run(seconds: number, { hasLists = false } = {}): Promise<PhaseResult> {
-    const { nodes } = this.#size;
-    const gapMs = RENEW_INTERVAL_MS / nodes;
+    const { nodes, renewSeconds = RENEW_SECONDS } = this.#size;
+    const gapMs = (renewSeconds * 1000) / nodes;
     const renewals: Promise<boolean>[] = [];
     const changes: Promise<boolean>[] = [];
     const lists: Promise<boolean>[] = [];
