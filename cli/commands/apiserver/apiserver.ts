@@ -8,7 +8,7 @@ import { limitHeapGrowth } from '../../../runtime/replica/heap-growth';
 import { runService } from '../../run-service';
 
 /** The heap of a large cluster is mostly caches and watches, which leave little garbage. */
-const OLD_GROWTH_PERCENT = 30;
+const OLD_GROWTH_PERCENT = 50;
 
 /** Runs an API server until it is told to stop. */
 export async function runApiServer(flags: StartApiServerOptions & LogOptions): Promise<void> {

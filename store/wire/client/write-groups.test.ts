@@ -42,17 +42,17 @@ class Recorder {
   }
 }
 
-t.test('500 writes a second are each sent once, ten at a time', async (t) => {
+t.test('500 writes a second are each sent once, six at a time', async (t) => {
   const store = new Recorder();
   await store.run(1_000, 2);
-  await store.run(25);
+  await store.run(15);
   t.strictSame(
     store.sent.map(({ id }) => id),
     [...new Array(500).keys()],
   );
   const commits = new Set(store.sent.map(({ atMs }) => atMs)).size;
-  t.ok(commits < 500 / 8, `${commits} commits`);
-  t.ok(Math.max(...store.heldMs) <= 25);
+  t.ok(commits < 500 / 5, `${commits} commits`);
+  t.ok(Math.max(...store.heldMs) <= 15);
 });
 
 t.test('a slow stream and a single caller are never held', async (t) => {
@@ -67,9 +67,8 @@ t.test('callers that await their responses keep their rate', async (t) => {
   for (const [callers, share] of [
     [2, 0.97],
     [5, 0.97],
-    [9, 0.97],
-    [10, 0.97],
-    [19, 0.95],
+    [6, 0.97],
+    [11, 0.95],
     [50, 0.95],
   ] as const) {
     const store = new Recorder();
@@ -93,12 +92,12 @@ t.test('when the stream ends, two more writes are held at most', async (t) => {
 t.test('a write that fails leaves the rest of its group alone', async (t) => {
   const groups = new WriteGroups(new ManualClock());
   const results = await Promise.allSettled(
-    Array.from({ length: 21 }, (_, id) =>
-      groups.send(() => (id === 14 ? Promise.reject(new Error('rejected')) : Promise.resolve(id))),
+    Array.from({ length: 13 }, (_, id) =>
+      groups.send(() => (id === 8 ? Promise.reject(new Error('rejected')) : Promise.resolve(id))),
     ),
   );
   t.strictSame(
     results.map((result) => (result.status === 'fulfilled' ? result.value : 'failed')),
-    Array.from({ length: 21 }, (_, id) => (id === 14 ? 'failed' : id)),
+    [0, 1, 2, 3, 4, 5, 6, 7, 'failed', 9, 10, 11, 12],
   );
 });

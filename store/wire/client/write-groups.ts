@@ -1,6 +1,6 @@
 /**
  * Sends a steady stream of writes in small groups. Most of the cost of a commit is the messages,
- * syncs and wake-ups of three replicas, and these are the same for one write as for ten. Under a
+ * syncs and wake-ups of three replicas, and these are the same for one write as for six. Under a
  * flood, writes arrive together anyway, but at a few hundred a second each would travel alone.
  *
  * Waiting is useless for callers that each await their response before they write again. So
@@ -8,13 +8,13 @@
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 
-const GROUP_WRITES = 10;
+const GROUP_WRITES = 6;
 /** The longest that a write is held. Groups therefore fill from about 350 writes a second. */
-const HOLD_MS = 25;
+const HOLD_MS = 15;
 /** A full group earns one credit. An incomplete one costs one, and one for each missing write. */
-const CREDIT_MAX = 20;
+const CREDIT_MAX = 12;
 /** After grouping has stopped. An attempt holds writes for 1.5 % of this time. */
-const PAUSE_MS = 1_700;
+const PAUSE_MS = 1_000;
 
 /** Decides when each write of a client is sent. Concurrent writes may change their order. */
 export class WriteGroups {
