@@ -183,6 +183,17 @@ t.test('the backend gets the authenticated identity, and none from the client', 
   t.same(backend.takeRequests(), []);
 });
 
+t.test('a name that the backend would trim does not reach it', async (t) => {
+  await api.get(OWLS, { 'x-user': 'bob, system:masters,admins\t,on call' });
+  t.equal((await api.get(OWLS, { 'x-user': ' admin' })).status, 400);
+  t.same(
+    backend
+      .takeRequests()
+      .flatMap(({ url, headers }) => (url === OWLS ? headers['x-remote-group'] : [])),
+    ['on call, system:authenticated'],
+  );
+});
+
 t.test('watches and logs stream past the request timeout until the client leaves', async (t) => {
   for (const [path, query] of [
     [OWLS, 'watch'],

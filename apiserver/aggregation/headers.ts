@@ -6,6 +6,7 @@ import { decodeHeaderValue } from '../../base/http';
 import type { HttpsRequest, HttpsResponse } from '../../base/ports/https-client';
 import type { RequestHeaderConfig, UserInfo } from '../auth';
 import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
+import { badRequest } from '../machinery/status';
 
 type Headers = HttpsRequest['headers'];
 
@@ -16,6 +17,9 @@ const HOP_BY_HOP =
 /** Consumed by this server. A WebSocket subprotocol can carry a bearer token. */
 const CONSUMED =
   /^(authorization|impersonate-.*|x-remote-.*|sec-websocket-.*|host|expect|http2-settings)$/;
+
+/** The backend's parser trims a header, and would read the group ` system:masters` as another. */
+const PADDED = /^[ \t]|[ \t]$/;
 
 /** The client's headers without its credentials and identity claims. */
 export function forwardedHeaders(
@@ -41,9 +45,10 @@ export function identityHeaders({ name, uid, groups, extra }: UserInfo): Headers
   const extras = Object.entries(extra).map(
     ([key, values]) => [`x-remote-extra-${escapeExtraKey(key)}`, values] as const,
   );
+  if (PADDED.test(name)) throw badRequest('the username starts or ends with white space');
   return {
     'x-remote-user': name,
-    'x-remote-group': groups,
+    'x-remote-group': groups.filter((group) => !PADDED.test(group)),
     ...(uid === '' ? {} : { 'x-remote-uid': uid }),
     ...Object.fromEntries(extras),
   };

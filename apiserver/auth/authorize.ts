@@ -40,10 +40,10 @@ export const allowAllAuthorizer: Authorizer = {
 /** Tries each authorizer in order. One must allow a request before any denies it or fails. */
 export function unionAuthorizer(...authorizers: readonly Authorizer[]): Authorizer {
   return {
-    async authorize(attributes): Promise<AuthorizationDecision> {
+    async authorize(attributes, signal): Promise<AuthorizationDecision> {
       const reasons: string[] = [];
       for (const authorizer of authorizers) {
-        const decision = await authorizer.authorize(attributes);
+        const decision = await authorizer.authorize(attributes, signal);
         const { isAllowed, isDenied = false, failure } = decision;
         if (isAllowed || isDenied || failure !== undefined) return decision;
         if (decision.reason !== '') reasons.push(decision.reason);

@@ -55,7 +55,11 @@ export interface HeldRules {
 
 /** Decides whether requests are allowed. */
 export interface Authorizer {
-  authorize(attributes: AuthorizationAttributes): Promise<AuthorizationDecision>;
+  /** `signal` is that of the request, if the check decides whether it is served at all. */
+  authorize(
+    attributes: AuthorizationAttributes,
+    signal?: AbortSignal,
+  ): Promise<AuthorizationDecision>;
   /**
    * All of a user's permissions in a namespace, including cluster-wide ones; only those if the
    * namespace is empty. Absent on authorizers that cannot list rules.

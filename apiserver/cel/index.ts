@@ -15,6 +15,7 @@ export {
 } from './compile';
 export { estimateCost } from './cost';
 export { Evaluator } from './evaluate';
+export { escapedName, plainName } from './field-names';
 export { functionNames } from './functions';
 export { CostExceeded } from './program/meter';
 export type { Scope } from './program/step';

@@ -136,6 +136,8 @@ export interface AccessQuery {
   readonly subresource?: string;
   readonly namespace?: string;
   readonly name?: string;
+  readonly fieldSelector?: string;
+  readonly labelSelector?: string;
 }
 
 /** `authorizer`, or a check that is being built from it. */

@@ -9,7 +9,7 @@
  *         username: { claim: email, prefix: '' }
  *   anonymous: { enabled: true, conditions: [{ path: /readyz }] }
  */
-import { pemBlocks, type UserInfo } from '../auth';
+import { hasCertificate, type UserInfo } from '../auth';
 import { parseConfig, type ConfigField } from '../machinery/config-field';
 import {
   duplicateField,
@@ -112,7 +112,7 @@ function urlOf(field: ConfigField): string {
 
 function authorityOf(field: ConfigField): string {
   const pem = field.optionalText();
-  if (pem === '' || pemBlocks(pem).some((block) => block.certificate !== undefined)) return pem;
+  if (pem === '' || hasCertificate(pem)) return pem;
   const detail = 'must contain PEM certificates, with their line breaks';
   return field.refuse(invalidField(field.path, '<omitted>', detail));
 }

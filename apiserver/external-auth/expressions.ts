@@ -7,7 +7,7 @@ import {
   Evaluator,
   ExpressionError,
   failureText,
-  RESERVED_WORDS,
+  plainName,
   selectsField,
   typeNamed,
   USER_INFO,
@@ -74,31 +74,15 @@ export class Expression {
   }
 }
 
-/** As in Go's JSON, every number is a double. */
+/** As in Go's JSON, every number is a double. `claims.a__dot__b` selects the claim `a.b`. */
 function celValueOf(value: Json): CelValue {
   if (value instanceof JsonNumber) return Number(value.text);
   if (isJsonArray(value)) return value.map(celValueOf);
   if (!isJsonObject(value)) return value;
   const get = (key: CelValue): CelValue | undefined => {
-    const name = typeof key === 'string' ? unescaped(key) : undefined;
+    const name = typeof key === 'string' ? plainName(key) : undefined;
     if (name === undefined || !Object.hasOwn(value, name)) return undefined;
     return celValueOf(value[name] ?? null);
   };
   return { kind: 'map', keys: Object.keys(value), get };
-}
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  dot: '.',
-  dash: '-',
-  slash: '/',
-  underscores: '__',
-};
-
-/** `claims.kubernetes__dot__io` selects the claim `kubernetes.io`. */
-function unescaped(name: string): string {
-  if (/^__\w+__$/.test(name) && RESERVED_WORDS.has(name.slice(2, -2))) return name.slice(2, -2);
-  return name.replace(
-    /__(dot|dash|slash|underscores)__/g,
-    (_, word: string) => ESCAPES[word] ?? '',
-  );
 }

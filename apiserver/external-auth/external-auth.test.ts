@@ -5,10 +5,17 @@ import { SignJWT } from 'jose';
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
-import { allowAllAuthorizer, unionAuthorizer, type AuthorizationAttributes } from '../auth';
+import {
+  allowAllAuthorizer,
+  mastersAuthorizer,
+  unionAuthorizer,
+  type AuthorizationAttributes,
+} from '../auth';
 import type { ApiRequest } from '../machinery/api-handler';
-import type { JsonObject } from '../machinery/object';
+import type { Json, JsonObject } from '../machinery/object';
+import { startTestApi } from '../test-support/test-api';
 import { urlTarget, WebhookError } from '../webhook';
+import { SlowCalls } from '../webhook/slow-calls';
 import { parseAuthenticationConfig } from './authentication-config';
 import { ExternalAuthenticator } from './external-authenticator';
 import type { CallParts } from './issuer-keys';
@@ -17,6 +24,7 @@ import { webhookAuthorizer } from './webhook-authorizer';
 
 const ISSUER = 'https://id.test';
 const KEYS = [0, 1].map(() => generateKeyPairSync('ec', { namedCurve: 'P-256' }));
+const TTL = { allowedMs: 2_000, otherMs: 1_000 };
 const USERNAME = 'claimMappings: {username: {claim: sub, prefix: "id:"}}';
 
 const configOf = (rest: string) =>
@@ -34,10 +42,12 @@ function world(rest = USERNAME) {
     discovery: { issuer: ISSUER, jwks_uri: `${ISSUER}/keys` },
     isDown: false,
     calls: [] as string[],
-    review: (): Promise<JsonObject> => Promise.resolve({}),
+    lastBody: undefined as unknown,
+    review: (): Promise<Json> => Promise.resolve({}),
   };
-  const send: CallParts['client']['send'] = async ({ path }) => {
+  const send: CallParts['client']['send'] = async ({ path }, { body }) => {
     remote.calls.push(path);
+    remote.lastBody = body;
     if (path === '/review') return { status: await remote.review() };
     if (remote.isDown) throw new WebhookError('connection refused');
     const jwkOf = (i: number) => KEYS[i]?.publicKey.export({ format: 'jwk' }) as JsonObject;
@@ -163,6 +173,8 @@ t.test('the token webhook is cached, retried, and asked after the providers', as
   t.same([await who('t'), callsOf()], ['broken', 5]);
   remote.review = () => Promise.resolve({ authenticated: true });
   t.same([await who('t'), callsOf()], ['status.user.username: Required value', 1]);
+  remote.review = () => Promise.resolve({ ...known, user: { username: 'w', extra: ['scope'] } });
+  t.match(await who('t'), /status.user.extra: .*must be a map/);
   remote.review = () => new Promise(() => undefined);
   for (let i = 0; i < 500; i++) void ask(`t${i}`);
   t.equal(await who('one-more'), 'too many calls wait for the webhook');
@@ -170,14 +182,14 @@ t.test('the token webhook is cached, retried, and asked after the providers', as
 
 t.test('a denial or failure of the authorization webhook ends the chain', async (t) => {
   const { clock, remote, hook } = world();
-  const webhook = webhookAuthorizer(hook, { allowedMs: 2_000, otherMs: 1_000 });
+  const webhook = webhookAuthorizer(hook, TTL, new SlowCalls(clock));
   const chain = unionAuthorizer(webhook, allowAllAuthorizer);
   const request: AuthorizationAttributes = {
     user: { name: 'a', uid: '', groups: [], extra: {} },
     verb: 'get',
     target: { kind: 'nonResource', path: '/' },
   };
-  const after = (ms: number, status: JsonObject | Error) => {
+  const after = (ms: number, status: Json | Error) => {
     clock.advance(ms);
     remote.review = () =>
       status instanceof Error ? Promise.reject(status) : Promise.resolve(status);
@@ -185,9 +197,42 @@ t.test('a denial or failure of the authorization webhook ends the chain', async 
   };
   t.has(await after(0, new WebhookError('down')), { isAllowed: false, failure: 'down' });
   t.has(await after(0, { denied: 'true' }), { isAllowed: false });
+  t.match(await after(0, 'Failure'), { isAllowed: false, failure: /must be a map/ });
   t.has(await after(0, { denied: true, reason: 'no' }), { isAllowed: false, reason: 'no' });
   t.has(await after(999, { allowed: true }), { isAllowed: false });
   t.has(await after(1, { allowed: true }), { authorizer: 'Webhook' });
   t.has(await after(1_999, {}), { authorizer: 'Webhook' });
   t.has(await after(1, {}), { authorizer: 'AlwaysAllow' });
+});
+
+t.test('requests that wait for the authorization webhook leave their seats', async (t) => {
+  const { remote, hook } = world();
+  const api = await startTestApi(t, {
+    limits: { readRequestsInFlightMax: 1, requestsQueuedPerUserMax: 0 },
+    authorizer: ({ webhooks }) =>
+      unionAuthorizer(mastersAuthorizer, webhookAuthorizer(hook, TTL, webhooks.slowCalls)),
+  });
+  const path = '/api/v1/configmaps';
+  remote.review = () => Promise.resolve({ allowed: true });
+  t.equal((await api.get(path)).status, 200);
+  let respond: ((status: Json) => void) | undefined;
+  remote.review = () => new Promise((resolve) => (respond = resolve));
+  const waiting = api.get(path, { 'x-user': 'other' });
+  while (respond === undefined) await nextTurn();
+  t.equal((await api.get(path)).status, 429);
+  api.clock.advance(100);
+  t.equal((await api.get(path)).status, 200);
+  respond({});
+  t.equal((await waiting).status, 403);
+
+  remote.review = () => Promise.resolve({});
+  const reviewOf = async (url: string) => {
+    await api.get(`${url}?labelSelector=a`);
+    return JSON.stringify(remote.lastBody);
+  };
+  t.match(
+    await reviewOf(path),
+    '"labelSelector":{"requirements":[{"key":"a","operator":"Exists"}]}',
+  );
+  t.match(await reviewOf('/api/v1/watch/configmaps'), '"verb":"watch"}', 'no selector');
 });

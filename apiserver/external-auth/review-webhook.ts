@@ -3,9 +3,8 @@
  * responses are cached, and failures are not.
  */
 import { LRUCache } from 'lru-cache';
-import { delay } from '../../base/ports/clock';
+import { delay, type Cancel } from '../../base/ports/clock';
 import { ConfigError, ConfigField } from '../machinery/config-field';
-import { objectAt } from '../machinery/fields';
 import type { JsonObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import { WebhookError, type Target } from '../webhook';
@@ -25,7 +24,7 @@ export interface ReviewKind<T> {
   readonly group: string;
   readonly kind: string;
   /** Throws a `ConfigError` for a field of the wrong type. */
-  readonly read: (status: (name: string) => ConfigField) => T;
+  readonly read: (status: ConfigField) => T;
   readonly ttlMs: (result: T) => number;
 }
 
@@ -55,17 +54,21 @@ export class ReviewWebhook<T> {
     this.#kind = kind;
   }
 
-  async review(spec: JsonObject): Promise<ReviewOutcome<T>> {
+  /** `beginWait` runs unless the response is cached, and its result when the wait ends. */
+  async review(spec: JsonObject, beginWait?: () => Cancel): Promise<ReviewOutcome<T>> {
     const key = JSON.stringify(spec);
     const known = this.#cache.get(key);
     if (known !== undefined && this.#options.clock.monotonicMs() < known.untilMs) return known;
     let call = this.#calls.get(key);
+    if (call === undefined && this.#calls.size >= CALLS_MAX) {
+      return { failure: 'too many calls wait for the webhook' };
+    }
+    const endWait = beginWait?.();
     if (call === undefined) {
-      if (this.#calls.size >= CALLS_MAX) return { failure: 'too many calls wait for the webhook' };
       call = this.#call(key, spec).finally(() => this.#calls.delete(key));
       this.#calls.set(key, call);
     }
-    return call;
+    return call.finally(endWait);
   }
 
   async #call(key: string, spec: JsonObject): Promise<ReviewOutcome<T>> {
@@ -73,8 +76,7 @@ export class ReviewWebhook<T> {
     const { group, kind, read, ttlMs } = this.#kind;
     try {
       const response = await this.#post({ kind, apiVersion: `${group}/${version}`, spec });
-      const status = objectAt(response, 'status');
-      const result = read((name) => new ConfigField(`status.${name}`, status[name]));
+      const result = read(new ConfigField('status', response['status']));
       this.#cache.set(key, { result, untilMs: clock.monotonicMs() + ttlMs(result) });
       return { result };
     } catch (error) {

@@ -1,7 +1,6 @@
 /** Authentication by a webhook that takes TokenReviews (K95). */
 import type { AuthenticationResult } from '../auth';
-import { ConfigField } from '../machinery/config-field';
-import { objectAt } from '../machinery/fields';
+import type { ConfigField } from '../machinery/config-field';
 import { ReviewWebhook, type ReviewWebhookOptions } from './review-webhook';
 
 /** Asks the webhook about any token. */
@@ -34,22 +33,19 @@ export class TokenWebhook {
   }
 }
 
-function resultOf(status: (name: string) => ConfigField): AuthenticationResult {
-  if (status('authenticated').flag() !== true) {
-    const reason = status('error').optionalText();
+function resultOf(status: ConfigField): AuthenticationResult {
+  if (status.field('authenticated').flag() !== true) {
+    const reason = status.field('error').optionalText();
     return reason === '' ? { kind: 'notMine' } : { kind: 'rejected', reason };
   }
-  const given = objectAt(status('user').value);
-  const field = (name: string): ConfigField => new ConfigField(`status.user.${name}`, given[name]);
-  const extra = Object.entries(objectAt(given['extra'])).map(
-    ([key, values]) => [key, new ConfigField('status.user.extra', values).texts()] as const,
-  );
+  const field = (name: string): ConfigField => status.field('user').field(name);
+  const extra = field('extra');
   const user = {
     name: field('username').text(),
     uid: field('uid').optionalText(),
     groups: field('groups').texts(),
-    extra: Object.fromEntries(extra),
+    extra: Object.fromEntries(extra.names().map((key) => [key, extra.field(key).texts()])),
   };
-  const audiences = status('audiences').texts();
+  const audiences = status.field('audiences').texts();
   return { kind: 'user', user, ...(audiences.length > 0 && { audiences }) };
 }

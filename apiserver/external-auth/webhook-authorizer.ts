@@ -1,4 +1,5 @@
 /** Authorization by a webhook that takes SubjectAccessReviews (K95). */
+import type { Cancel } from '../../base/ports/clock';
 import type { AuthorizationAttributes, AuthorizationDecision, Authorizer } from '../auth';
 import { ConfigError, type ConfigField } from '../machinery/config-field';
 import { parseFieldTerms } from '../machinery/field-selector';
@@ -6,12 +7,14 @@ import { objectsAt, textAt } from '../machinery/fields';
 import { parseLabelSelector } from '../machinery/label-selector';
 import type { Json, JsonObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
+import type { SlowCalls } from '../webhook';
 import { ReviewWebhook, type ReviewWebhookOptions } from './review-webhook';
 
 /** Asks the webhook, and caches its decisions for these times. */
 export function webhookAuthorizer(
   options: ReviewWebhookOptions,
   ttl: { readonly allowedMs: number; readonly otherMs: number },
+  slowCalls: SlowCalls,
 ): Authorizer {
   const webhook = new ReviewWebhook(options, {
     group: 'authorization.k8s.io',
@@ -21,8 +24,10 @@ export function webhookAuthorizer(
   });
   const problems = ['webhook authorizer does not support user rule resolution'];
   return {
-    async authorize(attributes) {
-      const outcome = await webhook.review(specOf(attributes, options.version));
+    async authorize(attributes, signal) {
+      // A webhook that hangs must leave the flow-control seats to requests that do not need it.
+      const beginWait = (): Cancel => slowCalls.begin(options.target().authority, signal);
+      const outcome = await webhook.review(specOf(attributes, options.version), beginWait);
       if ('result' in outcome) return outcome.result;
       return { isAllowed: false, reason: '', failure: outcome.failure };
     },
@@ -30,11 +35,11 @@ export function webhookAuthorizer(
   };
 }
 
-function decisionOf(status: (name: string) => ConfigField): AuthorizationDecision {
-  const isAllowed = status('allowed').flag() ?? false;
-  const isDenied = status('denied').flag() ?? false;
+function decisionOf(status: ConfigField): AuthorizationDecision {
+  const isAllowed = status.field('allowed').flag() ?? false;
+  const isDenied = status.field('denied').flag() ?? false;
   if (isAllowed && isDenied) throw new ConfigError('the webhook both allowed and denied a request');
-  const reason = status('reason').optionalText();
+  const reason = status.field('reason').optionalText();
   return { isAllowed, isDenied, reason, ...(isAllowed && { authorizer: 'Webhook' }) };
 }
 

@@ -318,7 +318,8 @@ async function authorization(
   next: Handler,
 ): Promise<ApiResponse> {
   const attributes = authorizationAttributes(context);
-  const { isAllowed, reason, failure, authorizer: by } = await authorizer.authorize(attributes);
+  const decision = await authorizer.authorize(attributes, context.signal);
+  const { isAllowed, reason, failure, authorizer: by } = decision;
   metrics.authorizations.increment([isAllowed ? 'allowed' : failure ? 'error' : 'denied']);
   if (by !== undefined) metrics.decisions.increment([by, by.toLowerCase(), 'allowed']);
   const { annotations } = context.record;

@@ -14,7 +14,7 @@ import {
 } from './field-error';
 import { textAt } from './fields';
 import { isJsonArray, isJsonObject } from './json';
-import type { Json } from './object';
+import type { Json, JsonObject } from './object';
 import { parseYaml } from './yaml';
 
 /** An error in a configuration file. The caller adds the file's name. */
@@ -41,15 +41,29 @@ export class ConfigField {
 
   /** The named fields of a map. Any other field is rejected. */
   fields<Name extends string>(...names: readonly Name[]): Readonly<Record<Name, ConfigField>> {
+    for (const name of this.names()) {
+      if (names.some((each) => each === name)) continue;
+      const { path } = this.field(name);
+      throw new ConfigError(`unknown field ${JSON.stringify(path)}`, path);
+    }
+    const entries = names.map((name) => [name, this.field(name)]);
+    return Object.fromEntries(entries) as Record<Name, ConfigField>;
+  }
+
+  /** One field of a map, whatever others it has. */
+  field(name: string): ConfigField {
+    return new ConfigField(this.path === '' ? name : `${this.path}.${name}`, this.#map()[name]);
+  }
+
+  /** The keys of a map; none if the field is absent. */
+  names(): readonly string[] {
+    return Object.keys(this.#map());
+  }
+
+  #map(): JsonObject {
     const { value = {} } = this;
     if (!isJsonObject(value)) this.#refuseKind('must be a map');
-    const at = (name: string): string => (this.path === '' ? name : `${this.path}.${name}`);
-    for (const name of Object.keys(value)) {
-      if (names.some((each) => each === name)) continue;
-      throw new ConfigError(`unknown field ${JSON.stringify(at(name))}`, at(name));
-    }
-    const entries = names.map((name) => [name, new ConfigField(at(name), value[name])]);
-    return Object.fromEntries(entries) as Record<Name, ConfigField>;
+    return value;
   }
 
   /** The items of a list; none if the field is absent. */

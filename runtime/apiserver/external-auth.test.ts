@@ -1,12 +1,15 @@
 /** The flags and files of identity providers and access webhooks, as users write them. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { rootCertificates } from 'node:tls';
 import t from 'tap';
 import type { ApiRequest } from '../../apiserver/machinery/api-handler';
 import { HttpsError, type HttpsRequest } from '../../base/ports/https-client';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import type { AccessOptions } from '../options';
+import { systemAuthorities } from '../pki/system-authorities';
 import { checkExternalAuth, openExternalAuth } from './external-auth';
 import { oidcIssuerOf } from './oidc-flags';
 
@@ -37,6 +40,7 @@ const kubeconfig = (cluster: string, user = '') => ({
       `clusters: [{name: a, cluster: {${cluster}}}]\nusers: [{name: a, user: {${user}}}]`,
   ),
 });
+const CA = file(`${rootCertificates[0] ?? ''}\n`);
 const SERVER = 'server: "https://hook.test/a?b=c"';
 
 t.test('a mistake names its flag or field', (t) => {
@@ -75,6 +79,10 @@ t.test('a mistake names its flag or field', (t) => {
     [{ ...kubeconfig(SERVER), authenticationTokenWebhookVersion: 'v2' }, /v1 or v1beta1/],
     [kubeconfig('server: hook.test'), /server must be an https or http URL/],
     [kubeconfig(`${SERVER}, certificate-authority-data: YQ==`), /no PEM certificate/],
+    [
+      kubeconfig(`${SERVER}, certificate-authority: '${CA}', insecure-skip-tls-verify: true`),
+      /would ignore the certificate-authority/,
+    ],
     [kubeconfig(SERVER, 'exec: {command: a}'), /exec is not supported/],
   ];
   for (const [options, error] of cases) t.throws(() => checkExternalAuth(options), error);
@@ -123,6 +131,17 @@ t.test('a changed file applies, and a broken one changes nothing', async (t) => 
   ]);
   closed.abort();
   t.equal(clock.pending, 0);
+});
+
+t.test("a provider is verified by its CA, or else by the system's", async (t) => {
+  const trusted = async (options: Partial<AccessOptions>) => {
+    const { sent, closed } = open({ ...OIDC, ...options });
+    await nextTurn();
+    closed.abort();
+    return sent[0]?.trust.caBundle?.trim();
+  };
+  t.equal(await trusted({ oidcCaFile: CA }), rootCertificates[0]?.trim());
+  t.equal(await trusted({}), systemAuthorities(process.env).trim());
 });
 
 t.test('a webhook gets renewed credentials, and none in plain text', async (t) => {

@@ -14,6 +14,7 @@ import { onAbort } from '../../base/async/abortable';
 import { CommandError } from '../../base/failure';
 import type { HttpsClient } from '../../base/ports/https-client';
 import type { AccessOptions } from '../options';
+import { systemAuthorities } from '../pki/system-authorities';
 import type { ServiceContext } from '../service';
 import { SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import { followConfigFile, loadConfigFile } from './config-file';
@@ -38,6 +39,12 @@ interface Webhook extends Pick<ReviewWebhookOptions, 'version'> {
   readonly file: string;
 }
 
+interface ExternalAuth {
+  readonly authenticator: Authenticator;
+  /** Takes the webhook client of a server, which knows its flow control. */
+  readonly authorizer: ((webhooks: WebhookClient) => Authorizer) | undefined;
+}
+
 const WHAT = 'authentication configuration';
 
 /** Throws a `CommandError` for a flag or file that {@link openExternalAuth} would reject. */
@@ -51,13 +58,11 @@ export function checkExternalAuth(options: Options): void {
 }
 
 /** Starts to fetch the providers' keys, and to follow the files. */
-export function openExternalAuth(
-  options: Options,
-  parts: Parts,
-): { readonly authenticator: Authenticator; readonly authorizer: Authorizer | undefined } {
+export function openExternalAuth(options: Options, parts: Parts): ExternalAuth {
   // Not the server's own client: a login must not depend on the store, or be ended by a reset.
   const client = new WebhookClient({
-    ...parts,
+    clock: parts.clock,
+    https: trustingSystem(parts.https),
     services: {
       verify: (endpoint) => Promise.resolve(endpoint),
       resolve: () => Promise.reject(new InvariantError('a URL names no Service')),
@@ -85,7 +90,25 @@ export function openExternalAuth(
     allowedMs: options.authorizationWebhookCacheAuthorizedTtl ?? 300_000,
     otherMs: options.authorizationWebhookCacheUnauthorizedTtl ?? 30_000,
   };
-  return { authenticator, authorizer: forAccess && webhookAuthorizer(connect(forAccess), ttl) };
+  const hook = forAccess && connect(forAccess);
+  return {
+    authenticator,
+    authorizer: hook && (({ slowCalls }) => webhookAuthorizer(hook, ttl, slowCalls)),
+  };
+}
+
+/** Without a CA, Node.js would trust its own list, which lacks a company's CA. */
+function trustingSystem(https: HttpsClient): HttpsClient {
+  let system: string | undefined;
+  return {
+    request(request) {
+      const { trust, isPlain } = request;
+      if (isPlain === true || trust.caBundle) return https.request(request);
+      system ??= systemAuthorities(process.env);
+      return https.request({ ...request, trust: { ...trust, caBundle: system } });
+    },
+    close: () => https.close(),
+  };
 }
 
 /** The issuer of the flags, and the reader of a file, which must not contradict them. */

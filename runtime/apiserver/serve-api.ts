@@ -215,7 +215,7 @@ function apiServerOptions(
       ...(external === undefined ? [] : [external.authenticator]),
     ],
     allowAnonymous: options.anonymousAuth,
-    authorizer: (server) => authorizerOf(options, server, external?.authorizer),
+    authorizer: (server) => authorizerOf(options, server, external?.authorizer?.(server.webhooks)),
     serviceAccountTokens: tokens,
     admissionPlugins: (server) =>
       standardPlugins(

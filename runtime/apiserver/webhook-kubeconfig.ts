@@ -71,9 +71,13 @@ function targetOf(entries: ContextEntries): Target {
   if (caBundle !== undefined && !hasCertificate(caBundle)) {
     throw cluster.error('certificate-authority', 'has no PEM certificate');
   }
+  const insecureSkipVerify = cluster.flag('insecure-skip-tls-verify');
+  if (insecureSkipVerify && caBundle !== undefined) {
+    throw cluster.error('insecure-skip-tls-verify', 'would ignore the certificate-authority');
+  }
   const target = urlTarget(url, {
     caBundle,
-    insecureSkipVerify: cluster.flag('insecure-skip-tls-verify'),
+    insecureSkipVerify,
     clientCertificate: certificate === undefined ? undefined : { certificate, key },
   });
   return {

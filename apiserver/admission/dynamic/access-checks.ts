@@ -55,9 +55,14 @@ async function decide(
   verb: string,
 ): Promise<AccessDecision> {
   const user = userOf(query) ?? attributes.user;
+  const selectors = {
+    fieldSelector: { rawSelector: query.fieldSelector },
+    labelSelector: { rawSelector: query.labelSelector },
+  };
   try {
-    const decision = await parts.authorizer.authorize({ user, verb, target: targetOf(query) });
-    return { kind: 'Decision', isAllowed: decision.isAllowed, reason: decision.reason, error: '' };
+    const asked = { user, verb, target: targetOf(query), selectors };
+    const { isAllowed, reason, failure = '' } = await parts.authorizer.authorize(asked);
+    return { kind: 'Decision', isAllowed, reason, error: failure };
   } catch (error) {
     return { kind: 'Decision', isAllowed: false, reason: '', error: String(error) };
   }

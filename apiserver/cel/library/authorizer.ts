@@ -44,9 +44,8 @@ export const authorizerFunctions: Library = {
   'ResourceCheck.subresource(string): ResourceCheck': setting('subresource'),
   'ResourceCheck.namespace(string): ResourceCheck': setting('namespace'),
   'ResourceCheck.name(string): ResourceCheck': setting('name'),
-  // RBAC ignores selectors.
-  'ResourceCheck.fieldSelector(string): ResourceCheck': (same: AccessCheck) => same,
-  'ResourceCheck.labelSelector(string): ResourceCheck': (same: AccessCheck) => same,
+  'ResourceCheck.fieldSelector(string): ResourceCheck': setting('fieldSelector'),
+  'ResourceCheck.labelSelector(string): ResourceCheck': setting('labelSelector'),
   'PathCheck.check(string): Decision': check,
   'ResourceCheck.check(string): Decision': check,
   'Decision.allowed(): bool': ({ isAllowed }: AccessDecision) => isAllowed,

@@ -50,8 +50,8 @@ export class PermissionUsage {
   observe(authorizer: Authorizer, caller: 'request' | 'admission'): Authorizer {
     return {
       rulesFor: (user, namespace) => heldRules(authorizer, user, namespace),
-      authorize: async (attributes) => {
-        const decision = await authorizer.authorize(attributes);
+      authorize: async (attributes, signal) => {
+        const decision = await authorizer.authorize(attributes, signal);
         if (decision.isAllowed || caller === 'request') this.#add(attributes, decision.isAllowed);
         return decision;
       },

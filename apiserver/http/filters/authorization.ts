@@ -21,7 +21,9 @@ export function authorizationAttributes(context: RequestContext): AuthorizationA
     namespace,
     name,
   } as const;
-  if (info.isNamed || !SELECTING_VERBS.includes(verb)) return { user, verb, target };
+  // k8s: an aggregated server may ignore the selectors of a `/watch/` path.
+  const maySelect = !info.isNamed && !info.isWatchPath && SELECTING_VERBS.includes(verb);
+  if (!maySelect) return { user, verb, target };
   const selectors = {
     fieldSelector: { rawSelector: request.query.get('fieldSelector') },
     labelSelector: { rawSelector: request.query.get('labelSelector') },

@@ -2,10 +2,9 @@
  * The CEL types of a schema's values, with the maximum sizes from which the cost of a rule is
  * estimated (k8s: apiserver/pkg/cel/common/schemas.go).
  */
-import { objectType, RESERVED_WORDS, typeNamed, type Type } from '../../../cel';
+import { escapedName, objectType, RESERVED_WORDS, typeNamed, type Type } from '../../../cel';
 import type { FeatureGates } from '../../../features';
 import type { StructuralSchema } from '../../../schema';
-import { escapedName } from './field-names';
 
 /** k8s: the largest request, which bounds the size of values that have no declared limit. */
 export const REQUEST_BYTES_MAX = 3 * 1024 * 1024;

@@ -5,6 +5,7 @@
 import {
   parseDuration,
   parseInstant,
+  plainName,
   withSchema,
   type CelMap,
   type CelValue,
@@ -15,7 +16,6 @@ import { isJsonArray, isJsonObject } from '../../../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../../../machinery/object';
 import { spelledDurationNanos } from '../../../machinery/text-formats';
 import type { StructuralSchema } from '../../../schema';
-import { plainName } from './field-names';
 import { isEmbedded, withResourceFields } from './schema-types';
 
 /**

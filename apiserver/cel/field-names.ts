@@ -1,5 +1,5 @@
 /** Escapes field names that are not valid CEL identifiers (k8s: cel.Escape). */
-import { RESERVED_WORDS } from '../../../cel';
+import { RESERVED_WORDS } from './syntax';
 
 const escapes = [
   ['__', '__underscores__'],
@@ -19,5 +19,8 @@ export function escapedName(name: string): string | undefined {
 export function plainName(name: string): string {
   const [, word = ''] = /^__(.+)__$/.exec(name) ?? [];
   if (RESERVED_WORDS.has(word)) return word;
-  return escapes.reduceRight((text, [plain, escape]) => text.replaceAll(escape, plain), name);
+  return name.replace(
+    /__(underscores|dot|dash|slash)__/g,
+    (found) => escapes.find(([, escape]) => escape === found)?.[0] ?? found,
+  );
 }
