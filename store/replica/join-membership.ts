@@ -65,6 +65,7 @@ export function makeMembership(
     clientUrlsOf: (memberId) => opened.clientUrls.of(memberId),
     announcedNameOf: (memberId) => opened.clientUrls.nameOf(memberId),
     configuration: () => state.current.applied().confState,
+    peerUrlsOf: options.peerUrlsOf,
     schema: () => state.current.schema(),
     formatGate: formatGate({ config: options.config, state, transport }),
     catchUp: () => assembled().store.currentRevision(),

@@ -1,11 +1,13 @@
 /** Members in this process change their URLs one at a time, also in awkward orders. */
 import { execFileSync, spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { builtPath } from '../../../base/node/package-info';
 import { clusterStatus } from '../../../runtime/admin/status';
+import { checkPeerSource } from '../../../runtime/replica/port-tls';
 import {
   etcdCaller,
   newAuthority,
@@ -14,6 +16,8 @@ import {
 import { Cluster, KV, Lease } from '../../../store/etcd/proto';
 import { startFromFlags, type Flags, type Member } from './test-support/members';
 import { OpenSslPki } from './test-support/openssl-pki';
+
+t.setTimeout(300_000);
 
 const directory = t.testdir();
 const issued = newAuthority(directory, 'ca').then((issue) =>
@@ -117,6 +121,14 @@ t.test('a member listens with TLS too, before its peers know', async (t) => {
   t.same(await b.listed(), [urls, [`http://${b.at[1]}`]], 'it is dialled at the URL that works');
 });
 
+t.test('updates at the same time do not undo each other', async (t) => {
+  const members = await plan(t, 3, plain);
+  await Promise.all(members.map((each) => each.start()));
+  const urls = members.map(({ at }, index) => [`${index === 2 ? 'http' : 'https'}://${at[1]}`]);
+  await Promise.all(members.map((each, index) => each.update(each.name, ...urls[index]!)));
+  t.same(await members[0]!.listed(), urls);
+});
+
 t.test('first and added members may have several URLs, and different schemes', async (t) => {
   const members = await plan(t, 3, (at, index) =>
     index === 0 ? plain(at) : [`https://${at[0]}`, `https://${at[1]}`].sort(),
@@ -152,6 +164,11 @@ t.test('one client port serves both schemes', async (t) => {
     t.match(responses, [{ reachable: true }], url);
   }
   await t.rejects(clusterStatus({ dataDir: '', endpoints: urls }), /requires --ca/);
+});
+
+t.test('a peer that resets its connection, and so has no address, is only rejected', async (t) => {
+  const shown = new X509Certificate(readFileSync((await issued).cert));
+  t.match(await checkPeerSource(shown, '?'), /not valid for \?/);
 });
 
 const cannotMount =

@@ -8,7 +8,7 @@ import { onUnary, type Implementation } from '../grpc';
 import { Cluster, type Of } from '../proto';
 import { refusal, type Refusal } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
-import { peerUrlsOf, prepareAddress } from './peer-urls';
+import { peerUrlsOf, prepareAddress, urlRefusalOf } from './peer-urls';
 
 type Member = Of<typeof Cluster.memberList.response>['members'][number];
 interface MembersAnswer {
@@ -86,7 +86,7 @@ async function refusedAs(name: Refusal, change: Promise<MemberList>): Promise<Me
   } catch (error) {
     if (!isStoreError(error) || error.code !== 'STORE_MEMBER_REFUSED') throw error;
     const { reason } = error.details;
-    throw refusal(reason === undefined ? name : refusalOfRaft(reason));
+    throw urlRefusalOf(error) ?? refusal(reason === undefined ? name : refusalOfRaft(reason));
   }
 }
 

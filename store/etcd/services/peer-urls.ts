@@ -2,11 +2,10 @@
  * Turns the peer URLs of `member add` and `member update` into an address for the member table.
  *
  * While all URLs have one scheme, a single URL is stored as `host:port`, which every release can
- * dial. Anything else is stored as URLs (S60). The other members' addresses are then rewritten as
- * URLs first, because a member that changes its own scheme would apply it to them too.
+ * dial. Anything else is stored as URLs (S60), and the leader then stores the others so too.
  */
 import { ADDRESS_LENGTH_MAX, hostsOf, sharesHost, urlsIn } from '../../../base/peer-address';
-import { isStoreError } from '../../errors';
+import type { StoreError } from '../../errors';
 import { GrpcError } from '../grpc';
 import { refusal } from '../refusals';
 import type { ServedMember } from '../served-member';
@@ -16,7 +15,7 @@ export function peerUrlsOf(member: ServedMember, address: string): readonly stri
   return member.peerUrlsOf?.(address) ?? [`${member.scheme}://${address}`];
 }
 
-/** The address to store for `memberId`. It may first change how the others are stored. */
+/** The address to store for `memberId`. */
 export async function prepareAddress(
   member: ServedMember,
   memberId: string,
@@ -42,28 +41,16 @@ export async function prepareAddress(
   if (others.some((each) => sharesHost(each.urls.join(), address))) throw refusal('peerUrlExists');
   const schemes = new Set([...urls, ...members.flatMap((each) => each.urls)].map(schemeOf));
   const isUniform = schemes.size === 1 && members.every(({ isBare }) => isBare);
-  if (isUniform && peerUrlsOf(member, host).join() === address) return host;
-  // The member itself goes first: only it may be down when the format moves.
-  for (const each of [...members.filter((it) => !others.includes(it)), ...others]) {
-    if (each.isBare) await storeAsUrls(member, each.memberId, each.urls);
-  }
-  return address;
+  return isUniform && peerUrlsOf(member, host).join() === address ? host : address;
 }
 
-async function storeAsUrls(
-  { membership }: ServedMember,
-  memberId: string,
-  urls: readonly string[],
-): Promise<void> {
-  try {
-    await membership.memberMove(memberId, urls.join());
-  } catch (error) {
-    if (!isStoreError(error) || error.code !== 'STORE_MEMBER_REFUSED') throw error;
-    // A leader of release 0.5.0 takes URLs for an invalid address.
-    const isOld = error.message.includes('must be host:port');
-    const advice = 'these peer URLs need storage format 4, but the leader is an older release';
-    throw new GrpcError('failedPrecondition', `keelson: ${isOld ? advice : error.message}`);
-  }
+/** The error for a leader's rejection, if its cause is that the address consists of URLs. */
+export function urlRefusalOf({ message, details }: StoreError): GrpcError | undefined {
+  // A leader of release 0.5.0 takes URLs for an invalid address.
+  const isOld = /must be host:port, got https?:/.test(message);
+  if (!isOld && details['reason'] !== 'needsUrls') return undefined;
+  const advice = 'these peer URLs need storage format 4, but the leader is an older release';
+  return new GrpcError('failedPrecondition', `keelson: ${isOld ? advice : message}`);
 }
 
 function isPeerUrl(url: string): boolean {

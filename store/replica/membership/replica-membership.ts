@@ -40,6 +40,8 @@ export interface ReplicaMembershipOptions {
   readonly announcedNameOf: (memberId: string) => string | undefined;
   /** The members' roles, applied in the same batch as the table (R59). */
   readonly configuration: () => Configuration;
+  /** Absent if peers and clients share a port. */
+  readonly peerUrlsOf: ((address: string) => readonly string[]) | undefined;
   readonly schema: () => number;
   readonly formatGate: FormatGate;
   /** Resolves when this member has applied all that is committed. */
@@ -55,6 +57,7 @@ export interface ReplicaMembershipOptions {
 /** The membership as a replica serves it. */
 export class ReplicaMembership implements Membership {
   readonly #options: ReplicaMembershipOptions;
+  #lastAddressChange: Promise<unknown> = Promise.resolve();
 
   constructor(options: ReplicaMembershipOptions) {
     this.#options = options;
@@ -64,12 +67,11 @@ export class ReplicaMembership implements Membership {
     return Promise.resolve(this.#list());
   }
 
-  async memberAdd(member: MemberAddress): Promise<MemberList> {
-    if (urlsIn(member.address).length > 0) await this.#requireUrlFormat(member.memberId);
-    if (this.#isNeeded({ ...member, kind: 'add' })) {
-      await this.#change('addLearner', { verb: 'add', member }, [member]);
-    }
-    return this.#list();
+  memberAdd(given: MemberAddress): Promise<MemberList> {
+    return this.#changeAddress({ ...given, kind: 'add' }, (address) => {
+      const member = { ...given, address };
+      return this.#change('addLearner', { verb: 'add', member }, [member]);
+    });
   }
 
   async memberPromote(memberId: string): Promise<MemberList> {
@@ -91,12 +93,46 @@ export class ReplicaMembership implements Membership {
     return this.#list();
   }
 
-  async memberMove(memberId: string, address: string): Promise<MemberList> {
-    if (urlsIn(address).length > 0) await this.#requireUrlFormat(memberId);
-    if (this.#isNeeded({ kind: 'move', memberId, address })) {
-      await this.#options.submit({ kind: 'memberMove', memberId, address });
+  memberMove(memberId: string, wanted: string): Promise<MemberList> {
+    return this.#changeAddress({ kind: 'move', memberId, address: wanted }, (address) =>
+      this.#options.submit({ kind: 'memberMove', memberId, address }),
+    );
+  }
+
+  /** One at a time with separate ports, where a change may rewrite the others' addresses. */
+  #changeAddress(
+    wanted: Extract<MemberChange, { address: string }>,
+    commit: (address: string) => Promise<unknown>,
+  ): Promise<MemberList> {
+    const { table, peerUrlsOf } = this.#options;
+    const run = async (): Promise<MemberList> => {
+      const hasUrls = [...table().members.values()].some((it) => urlsIn(it.address).length > 0);
+      const address = hasUrls && peerUrlsOf ? peerUrlsOf(wanted.address).join() : wanted.address;
+      const isUrl = urlsIn(address).length > 0;
+      if (isUrl) await this.#requireUrlFormat(wanted.memberId);
+      if (this.#isNeeded({ ...wanted, address })) {
+        if (isUrl) await this.#storeOthersAsUrls(wanted.memberId);
+        await commit(address);
+      }
+      return this.#list();
+    };
+    if (peerUrlsOf === undefined) return run();
+    const result = this.#lastAddressChange.then(run);
+    this.#lastAddressChange = result.catch(() => undefined);
+    return result;
+  }
+
+  /** A member that changes its own scheme would otherwise apply it to each `host:port` too. */
+  async #storeOthersAsUrls(changedId: string): Promise<void> {
+    const { table, peerUrlsOf, submit } = this.#options;
+    for (const memberId of [...table().members.keys()]) {
+      const listed = table().members.get(memberId)?.address;
+      if (memberId === changedId || listed === undefined) continue;
+      const address = peerUrlsOf?.(listed).join() ?? listed;
+      if (address !== listed && this.#isNeeded({ kind: 'move', memberId, address })) {
+        await submit({ kind: 'memberMove', memberId, address });
+      }
     }
-    return this.#list();
   }
 
   #list(): MemberList {
@@ -158,16 +194,17 @@ export class ReplicaMembership implements Membership {
     const { schema, formatGate, catchUp, table, clientUrlsOf, proposer } = this.#options;
     if (!proposer.leadership().isLeader) return;
     await catchUp();
+    const details = { reason: 'needsUrls' };
     const shared = [...table().members.values()].find((it) => !clientUrlsOf(it.memberId));
     if (shared !== undefined) {
       const message = `The address cannot be a URL, because ${shared.name} has no peer port`;
-      throw storeError('STORE_MEMBER_REFUSED', message);
+      throw storeError('STORE_MEMBER_REFUSED', message, { details });
     }
     const obstacle =
       schema() < URL_SCHEMA_VERSION && formatGate(URL_SCHEMA_VERSION, 'all', memberId);
     if (!obstacle) return;
     const message = `These peer URLs need storage format ${URL_SCHEMA_VERSION}, but ${obstacle}`;
-    throw storeError('STORE_MEMBER_REFUSED', message);
+    throw storeError('STORE_MEMBER_REFUSED', message, { details });
   }
 
   /**

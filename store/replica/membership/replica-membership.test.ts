@@ -1,0 +1,36 @@
+import t from 'tap';
+import { urlsIn } from '../../../base/peer-address';
+import { afterMove, initialMemberTable } from '../../mvcc';
+import { ReplicaMembership, type ReplicaMembershipOptions } from './replica-membership';
+
+t.test('changes of address at the same time do not undo each other (S60)', async (t) => {
+  const names = ['a', 'b', 'c'];
+  let table = initialMemberTable(
+    names.map((name) => ({ memberId: name, name, address: `${name}:1` })),
+  );
+  const leader = new ReplicaMembership({
+    raft: { status: () => ({ progress: [] }) },
+    proposer: { leadership: () => ({ isLeader: true }) },
+    table: () => table,
+    clientUrlsOf: () => [],
+    announcedNameOf: () => undefined,
+    configuration: () => ({ voters: names, votersOutgoing: [] }),
+    peerUrlsOf: (at: string) => (urlsIn(at).length > 0 ? urlsIn(at) : [`http://${at}`]),
+    schema: () => 4,
+    catchUp: () => Promise.resolve(),
+    submit: async ({ memberId, address }: { memberId: string; address: string }) => {
+      await new Promise(setImmediate);
+      table = afterMove(table, memberId, address);
+    },
+  } as unknown as ReplicaMembershipOptions);
+  const [, taken] = await Promise.allSettled([
+    leader.memberMove('a', 'https://a:2'),
+    leader.memberMove('b', 'https://a:2'),
+    leader.memberMove('b', 'b:2'),
+  ]);
+  t.match(taken, { reason: { message: /a already has the address/ } });
+  t.same(
+    (await leader.memberList()).members.map(({ address }) => address),
+    ['https://a:2', 'http://b:2', 'http://c:1'],
+  );
+});
