@@ -1,4 +1,5 @@
 /** Dials each peer of a member with separate ports by that peer's own URLs. */
+import { isLoopback } from '../../base/node';
 import { hostsOf, urlsIn } from '../../base/peer-address';
 import type { Link, LinkHandler, Network, Protocol } from '../../base/ports/network';
 import type { PortUrl } from './port-url';
@@ -23,11 +24,13 @@ export class PeerDialler {
   /** This member's entry in the member table. */
   ownAddress: string;
   readonly #parts: PeerDiallerParts;
+  readonly #firstUrls: ReadonlyMap<string, readonly string[]>;
   /** By address, the index of the URL to dial. */
   readonly #next = new Map<string, number>();
 
   constructor(parts: PeerDiallerParts) {
     this.#parts = parts;
+    this.#firstUrls = new Map(Object.entries(parts.firstUrls ?? {}));
     this.ownAddress = parts.ownAddress ?? '';
   }
 
@@ -35,7 +38,10 @@ export class PeerDialler {
   get scheme(): PortUrl['scheme'] {
     const { listening } = this.#parts;
     const [own = ''] = hostsOf(this.ownAddress);
-    const dialled = listening.filter(({ address }) => portIn(address) === portIn(own));
+    // Peers on other hosts do not reach a loopback port, whatever its number.
+    const dialled = listening.filter(
+      ({ address }) => portIn(address) === portIn(own) && (isLoopback(own) || !isLoopback(address)),
+    );
     const exact = dialled.filter(({ address }) => address === own);
     const ports = [exact, dialled].find(({ length }) => length > 0) ?? listening;
     return ports.some(({ scheme }) => scheme === 'https') ? 'https' : 'http';
@@ -45,7 +51,13 @@ export class PeerDialler {
   readonly urlsOf = (address: string): readonly string[] => {
     const urls = urlsIn(address);
     if (urls.length > 0) return urls;
-    return this.#parts.firstUrls?.[address] ?? [`${this.scheme}://${address}`];
+    const { listening, ownAddress } = this.#parts;
+    // A hello must not send peers to a scheme that this member has given up since its first start.
+    const isFormer = address === ownAddress && address !== this.ownAddress;
+    const first = (this.#firstUrls.get(address) ?? []).filter(
+      (url) => !isFormer || listening.some(({ scheme }) => url.startsWith(`${scheme}:`)),
+    );
+    return first.length > 0 ? first : [`${this.scheme}://${address}`];
   };
 
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {

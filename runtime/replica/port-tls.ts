@@ -164,6 +164,8 @@ export async function checkPeerSource(
 
 /** The system's resolver gives the first name of a line in /etc/hosts, and `reverse` the others. */
 async function hasName(ip: string, isWanted: (host: string) => boolean): Promise<boolean> {
+  // A connection that was reset has no address, and `lookupService` would throw.
+  if (isIP(ip) === 0) return false;
   const first = await lookupService(ip, 0).catch(() => undefined);
   if (first !== undefined && isWanted(first.hostname)) return true;
   return (await reverse(ip).catch(() => [])).some(isWanted);

@@ -45,6 +45,19 @@ t.test("the defaults are etcd's", (t) => {
   t.end();
 });
 
+t.test('--hold-format counts beside a configuration file', (t) => {
+  const holds = (text: string, line: string, variables = {}) => {
+    const { options, unused } = translate(`--config-file ${fileWith(text)} ${line}`, variables);
+    t.strictSame(unused, []);
+    return options.holdFormat;
+  };
+  t.equal(holds('name: a', ''), false);
+  t.equal(holds('hold-format: false', '--hold-format'), true);
+  t.equal(holds('name: a', '', { ETCD_HOLD_FORMAT: 'true' }), true);
+  t.equal(holds('hold-format: true', '--hold-format=false'), true);
+  t.end();
+});
+
 t.test("kubeadm's arguments are accepted", (t) => {
   const { options, unused } = translate(KUBEADM);
   t.has(options, {

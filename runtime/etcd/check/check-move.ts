@@ -1,8 +1,8 @@
 /** Reports what would fail or differ if a member of etcd moved to keelson. It changes nothing. */
-import { servedPeerTls } from '../../replica/ports';
 import { closeSync, existsSync, openSync, readdirSync, statSync } from 'node:fs';
 import { CommandError } from '../../../base/failure';
 import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
+import { servedPeerTls } from '../../replica/ports';
 import {
   DEFAULT_NAME,
   DEFAULT_PEER_URL,
