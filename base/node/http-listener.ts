@@ -33,13 +33,15 @@ const HANDSHAKE_MS = 15_000;
 
 /** Node treats any `Upgrade` as one. Java's client offers `h2c` by default, which Go ignores. */
 class WebSocketRequest extends IncomingMessage {
+  /** Node's own decision, which is false if the server takes no WebSockets. */
+  declare isUpgradable: boolean | null;
+
   get upgrade(): boolean {
-    const { connection = '', upgrade = '' } = this.headers;
-    return upgrade.toLowerCase() === 'websocket' && /\bupgrade\b/i.test(connection);
+    return this.isUpgradable === true && this.headers.upgrade?.toLowerCase() === 'websocket';
   }
 
-  set upgrade(_isOffered: boolean) {
-    // Node assigns its own decision here.
+  set upgrade(isUpgradable: boolean | null) {
+    this.isUpgradable = isUpgradable;
   }
 }
 
@@ -53,7 +55,8 @@ const HTTP1_OPTIONS = {
   keepAliveTimeout: 0,
   requestTimeout: 0,
   headersTimeout: 300_000,
-  maxHeaderSize: 1024 * 1024,
+  // As for HTTP/2. Go allows 1 MiB, which each connection could hold outside the memory budget.
+  maxHeaderSize: 80 * 1024,
 } as const;
 
 const NOT_FOUND: HttpAnswer = {

@@ -92,14 +92,16 @@ t.test('the health listener routes by path', async (t) => {
     const ok = { status: 200, contentType: 'text/plain', body: 'ok' };
     return Promise.resolve(path === '/healthz' ? ok : undefined);
   });
-  const ask = async (path: string): Promise<string> => {
-    const request = get(`http://${listener.address}${path}`);
+  const ask = async (path: string, headers = {}): Promise<string> => {
+    const request = get(`http://${listener.address}${path}`, { headers });
     const [response] = (await once(request, 'response')) as [import('node:http').IncomingMessage];
     let body = '';
     for await (const chunk of response) body += String(chunk);
     return `${response.statusCode} ${body.trim()}`;
   };
   t.equal(await ask('/healthz?verbose'), '200 ok');
+  const offer = { connection: 'upgrade', upgrade: 'websocket' };
+  t.equal(await ask('/healthz', offer), '200 ok', 'it takes no WebSocket');
   t.equal(await ask('/else'), '404 not found');
   t.equal(await ask('/broken'), '500 Error: broken');
   const nothing = (): Promise<undefined> => Promise.resolve(undefined);

@@ -83,4 +83,5 @@ t.test("HTTP/1.1 has Go's defaults, not those of Node.js", async (t) => {
   const { status, headers } = await put({ cookie: 'x'.repeat(60_000) });
   t.same([status, headers['keep-alive']], [200, undefined], 'an idle connection stays');
   t.equal(createUpgradeServer(undefined).requestTimeout, 0, 'and so does a streamed request');
+  t.match(await put({ cookie: 'x'.repeat(82_000) }), { status: 431 }, 'the limit of HTTP/2');
 });
