@@ -7,6 +7,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link } from '../../base/ports/network';
 import { MessageBuffer } from '../../base/protobuf';
+import { pairBytes } from '../answer-size';
 import type {
   KeyValue,
   Operation,
@@ -84,6 +85,22 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       return link.isPaused ? 'nothing more is read' : '';
     },
     above: /^nothing more is read$/,
+  },
+  heldBytesMax: {
+    largest: WIRE_LIMITS.heldBytesMax,
+    use: async (bytes) => {
+      const sized = (size: number) => pairOf(new Uint8Array(size - pairBytes(pairOf(KEY)) + 1));
+      const each = 8 * 1024 * 1024;
+      const pairs = Array<KeyValue>(Math.floor(bytes / each) - 1).fill(sized(each));
+      pairs.push(sized(each + (bytes % each)));
+      const get = () => Promise.resolve({ revision: NONE, keyValue: pairs.pop() });
+      const { link, connection } = await connected({ get });
+      link.bufferedBytes = Infinity;
+      connection.onFrame(frameOf(GET, pairs.length));
+      await turn();
+      return `${link.closeReason}${link.closeReason && `, ${connection.requests} pending`}`;
+    },
+    above: /^unread responses exceeded 268435456 bytes, 0 pending$/,
   },
   requestBytesMax: {
     largest: WIRE_LIMITS.requestBytesMax,
@@ -198,6 +215,19 @@ t.test('a write whose response is too large is still applied, and the error says
   }
 });
 
+t.test('responses wait for a full link, and keep their order', async (t) => {
+  const { link, connection } = await connected({ currentRevision: () => Promise.resolve(NONE) });
+  const ids = () => link.frames.flatMap((frame) => readServerFrame(frame)).map(({ id }) => id);
+  link.bufferedBytes = Infinity;
+  connection.onFrame(frameOf({ kind: 'currentRevision' }, 3));
+  await turn();
+  t.strictSame(ids(), [0], 'only the hello');
+  link.bufferedBytes = 0;
+  connection.onDrain();
+  await turn();
+  t.strictSame(ids(), [0, 1, 2, 3]);
+});
+
 t.test('responses share a frame until the link has handled its input', async (t) => {
   const { link, connection } = await connected({ currentRevision: () => Promise.resolve(NONE) });
   const due: (() => void)[] = [];
@@ -227,6 +257,7 @@ class FakeLink implements Link {
   readonly frames: Uint8Array[] = [];
   bufferedBytes = 0;
   isPaused = false;
+  closeReason = '';
 
   send(frame: Uint8Array): boolean {
     this.frames.push(Uint8Array.from(frame));
@@ -241,7 +272,8 @@ class FakeLink implements Link {
     this.isPaused = false;
   }
 
-  close(): void {
+  close(_code?: number, reason = ''): void {
+    this.closeReason = reason;
     this.frames.length = 0;
   }
 

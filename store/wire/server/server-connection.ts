@@ -17,6 +17,7 @@ import { callLease, type LeaseBody } from '../lease-calls';
 import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
 import { writeServerMessage } from '../codec/server-codec';
 import type { ConnectionAccess, RequestStore } from './connection-access';
+import { HeldResponses } from './held-responses';
 import { forScheme, isPeerCall, type LinkOrigin } from './link-origin';
 import { callMembership, type MemberBody } from './member-calls';
 import { ServedSnapshot } from './served-snapshot';
@@ -54,8 +55,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #watches = new Map<number, ServerWatch>();
   readonly #snapshot = new ServedSnapshot();
   readonly #outbox: WatchOutbox;
-  /** The writes of responses that wait for the link, in order. */
-  readonly #held: (() => void)[] = [];
+  readonly #held: HeldResponses;
   #requests = 0;
   #isFirstMessage = true;
   #isPaused = false;
@@ -64,6 +64,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   constructor(link: Link, context: ServerContext) {
     this.#link = link;
     this.#context = context;
+    this.#held = new HeldResponses(link);
     this.#cork = new FrameCork(link, {
       waitsForInput: true,
       beforeFlush: () => this.#outbox.flush(),
@@ -97,12 +98,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
     this.#snapshot.close();
-    for (const write of this.#held.splice(0)) write();
+    this.#held.drain(Infinity);
     this.#context.onGone(this);
   }
 
   onDrain(): void {
-    while (this.#held.length > 0 && this.#hasRoom()) this.#held.shift()?.();
+    this.#held.drain();
     this.#steer();
     if (this.isCongested()) return;
     for (const watch of [...this.#watches.values()]) watch.unblock();
@@ -219,7 +220,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   #settle(id: number, kind: string, answer: ServerBody | StoreError): void {
-    this.#inTurn(() => {
+    this.#inTurn(answer, () => {
       this.#requests -= 1;
       this.#answer(id, kind, answer);
       this.#steer();
@@ -227,14 +228,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     });
   }
 
-  /** A few reads of large values would overflow and end the link, and so would their retry. */
-  #inTurn(write: () => void): void {
-    if (this.#isClosed || (this.#held.length === 0 && this.#hasRoom())) write();
-    else this.#held.push(write);
-  }
-
-  #hasRoom(): boolean {
-    return this.#link.bufferedBytes <= 4 * WIRE_LIMITS.linkBufferedBytesMax;
+  #inTurn(response: ServerBody | StoreError, write: () => void): void {
+    if (this.#isClosed) write();
+    else this.#held.add(response, write);
+    if (!this.#held.isOverfull) return;
+    this.#link.close(1013, `unread responses exceeded ${WIRE_LIMITS.heldBytesMax} bytes`);
+    this.onClose();
   }
 
   #answer(id: number, kind: string, answer: ServerBody | StoreError): void {
@@ -253,11 +252,13 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'list': {
         const { limit, keysOnly, withCount, selection } = body;
         const wanted = { limit, keysOnly, withCount, ...(selection && { selection }) };
-        const onPart: OnPart = (part) =>
-          this.#inTurn(() => {
-            this.write(id, { kind: 'listPart', ...part });
+        const onPart: OnPart = (part) => {
+          const response = { kind: 'listPart', ...part } as const;
+          this.#inTurn(response, () => {
+            this.write(id, response);
             this.#cork.flush();
           });
+        };
         const streaming = body.acceptsParts === true && { onPart };
         const options = { ...this.#readOptions(body.read), ...wanted, ...streaming };
         return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
