@@ -212,3 +212,15 @@ t.test('compares that no entry can hold are rejected (S25)', async (t) => {
   const failure = Array(1_000).fill({ kind: 'txn', txn: nested }) as never;
   await t.rejects(run(a.replica!.kv.txn({ ...txn, failure })), /it has 1000001 compares/);
 });
+
+t.test('a change of a role stays within the entries of 0.5.0 (S25)', async (t) => {
+  const { a, run, restart } = await setUp(t, 'role');
+  await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9 });
+  const grant = (bytes: number) => {
+    const permission = { kind: 'read', range: { key: new Uint8Array(bytes) } } as const;
+    return run(a.replica!.kv.changeAuth({ kind: 'roleGrantPermission', role: 'r', permission }));
+  };
+  await run(a.replica!.kv.changeAuth({ kind: 'roleAdd', role: 'r' }));
+  await t.resolves(grant(100));
+  await t.rejects(grant(2 * 1024 * 1024), { code: 'STORE_TOO_LARGE' });
+});

@@ -16,7 +16,7 @@ import type { FormatGate } from '../format-gate';
 import { following, type ServedState } from '../replica-state';
 import { originalResult } from './original-result';
 import type { PendingProposals } from './pending-proposals';
-import { checkEntryBytes, isLargeTxn } from './request-limits';
+import { checkAuthBytes, checkEntryBytes, isLargeTxn } from './request-limits';
 
 /** What writes need of their store. */
 export interface ClientWritesOptions {
@@ -49,7 +49,9 @@ export class ClientWrites {
     if (writeId !== undefined && state.current.sessionCount() === 0)
       return this.#submitLater(body, attempt);
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
-    const refusal = refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body);
+    const refusal =
+      refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body) ??
+      (body.kind === 'auth' ? checkAuthBytes(body.change) : undefined);
     if (refusal !== undefined) return Promise.reject(refusal);
     // For unknown clients the kind is the flow, so that a grant or a compaction passes their puts.
     const demand = { flow: attempt.connection ?? writeId?.sessionId ?? body.kind, timeoutMs };

@@ -1,5 +1,6 @@
 /** The limits that a member applies to its clients' requests, before anything is proposed (S25). */
 import { RAFT_LIMITS } from '../../../raft';
+import type { AuthChange } from '../../auth';
 import { sessionExpired } from '../../command';
 import { storeError, type StoreError } from '../../errors';
 import type { Txn } from '../../kv';
@@ -72,6 +73,17 @@ export function checkEntryBytes(txn: Txn): StoreError | undefined {
   const { inAll, compares } = countOperations(txn);
   if (entryBytes(txnBytes(txn), inAll + compares) <= RAFT_LIMITS.entryBytesMax) return undefined;
   return storeError('STORE_TOO_LARGE', `Request too large: it has ${compares} compares in all`);
+}
+
+/** No format has larger changes of users and roles, whatever a member's limit on requests. */
+export function checkAuthBytes(change: AuthChange): StoreError | undefined {
+  return checkRequestBytes(fieldBytes(change), RAFT_LIMITS.oldEntryBytesMax - HEADER_BYTES);
+}
+
+function fieldBytes(value: unknown): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return Buffer.byteLength(value);
+  if (typeof value !== 'object' || value === null) return 0;
+  return Object.values(value).reduce<number>((sum, field) => sum + fieldBytes(field), 0);
 }
 
 function entryBytes(payloadBytes: number, operations: number): number {
