@@ -89,14 +89,22 @@ async function sweepRanges(sweep: Sweep, slice: Sweeping): Promise<SweepCursor |
   const { sweeps, limits } = slice;
   const rests = sweeps.unswept(sweep, { start: EMPTY_BYTES, end: undefined });
   let { cursor } = sweeps;
+  const mayHaveShadows = rests.length <= 1 || (await hasShadows(sweep, slice));
   for (const [i, rest] of rests.entries()) {
     if (slice.takenKeys >= limits.keysMax || slice.takenBytes >= limits.bytesMax) return cursor;
     const swept = sweep.ranges.at(i - rests.length) as SweptRange;
-    const next = await sweepRange(sweep, slice, { swept, rest, done: cursor.done });
+    const next = await sweepRange(sweep, slice, { swept, rest, done: cursor.done, mayHaveShadows });
     if (next === undefined || isInRange(next.key, swept)) return next;
     cursor = next;
   }
   return undefined;
+}
+
+/** Usually none of the deleted keys was written again, which saves a read for each range. */
+async function hasShadows({ main }: Sweep, slice: Slice): Promise<boolean> {
+  const bounds = shadowBounds(main, { start: slice.sweeps.cursor.key, end: undefined });
+  const { entries } = await take({ ...slice, limits: { keysMax: 1, bytesMax: 1 } }, bounds);
+  return entries.length > 0;
 }
 
 /** Like {@link take}, but counts the records. A single key needs no iterator. */
@@ -110,15 +118,25 @@ async function takeCounted(slice: Sweeping, range: KeyRange, bounds: Bounds): Pr
   return taken;
 }
 
-/** Sweeps the leading keys of `rest`, which is what remains of `swept` after `done` keys. */
+/** `rest` is what remains of `swept` after `done` keys. */
+interface RangeRest {
+  readonly swept: SweptRange;
+  readonly rest: KeyRange;
+  readonly done: number;
+  readonly mayHaveShadows: boolean;
+}
+
+/** Sweeps the leading keys of `rest`. */
 async function sweepRange(
   sweep: Sweep,
   slice: Sweeping,
-  { swept, rest, done }: { swept: SweptRange; rest: KeyRange; done: number },
+  { swept, rest, done, mayHaveShadows }: RangeRest,
 ): Promise<SweepCursor | undefined> {
   const { engine, sink } = slice;
   const deleted = await takeCounted(slice, rest, currentBounds(rest));
-  const shadows = await takeCounted(slice, rest, shadowBounds(sweep.main, rest));
+  const shadows = mayHaveShadows
+    ? await takeCounted(slice, rest, shadowBounds(sweep.main, rest))
+    : { entries: [], isWhole: true };
   // Only keys below both first unread records are complete.
   const [end] = [endOf(deleted, (key) => key), endOf(shadows, currentKeyOfShadow)]
     .flatMap((each) => each ?? [])

@@ -311,9 +311,14 @@ t.test('a slice takes as many small ranges as fit (S9)', async (t) => {
     withPrevious: false,
   }));
   await bench.apply({ kind: 'txn', txn: { compare: [], success, failure: [] } });
+  await bench.apply(put('k1', 'again'));
+  const { engine } = bench;
+  const reads = t.capture(engine, 'getMany', engine.getMany.bind(engine));
   let slices = 0;
   for (; bench.store.sweeper.isDue; slices++) await bench.store.sweeper.step();
   t.ok(slices > 5 && slices < 100, `${slices} slices`);
+  t.ok(reads().length < 1_500, 'it looks for shadow records only while there are any');
+  t.same((await bench.store.ranges.get(utf8('k1'))).keyValue?.value, utf8('again'));
   await t.resolves(bench.store.checks.scrub(() => Promise.resolve()));
 });
 
