@@ -108,6 +108,7 @@ t.test('/readyz of keelson etcd responds with 503 wherever etcd does', async (t)
     });
     t.match(await ask('/readyz'), new RegExp(`^503 .*\\[-]${name} failed`, 's'));
     t.equal(await ask(`/readyz?exclude=${name}`), '200 ok');
+    t.equal((await ask('/readyz?exclude=leader')) === '200 ok', name === 'linearizable_read');
     t.equal(await ask('/livez'), '200 ok');
   }
   const alarms = [{ kind: 'noSpace', memberId: '0000000000000001' }] as const;

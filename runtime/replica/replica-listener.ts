@@ -95,7 +95,7 @@ async function health(
   const isRoot = isEtcdMember && path === '/readyz';
   const more = (isRoot ? ETCD_READINESS : []).map(async (name) => ({
     name,
-    problem: question.excluded.has(name)
+    problem: isExcluded(question, name)
       ? undefined
       : await ETCD_CHECKS.get(`${path}/${name}`)?.(replica),
   }));
@@ -108,14 +108,16 @@ async function health(
 }
 
 function ownFindings(question: HealthQuestion, figures: ReplicaFigures): readonly HealthFinding[] {
-  const { excluded } = question;
-  // A probe that is written for etcd excludes this check to stay ready without a leader.
-  const isExcluded = (name: string): boolean =>
-    excluded.has(name) || (name === 'leader' && excluded.has('linearizable_read'));
   return CHECKS.filter(
     ({ name, paths }) => paths.includes(question.path) && (question.name ?? name) === name,
   ).map(({ name, problem }) => ({
     name,
-    problem: isExcluded(name) ? undefined : problem(figures),
+    problem: isExcluded(question, name) ? undefined : problem(figures),
   }));
+}
+
+/** A probe excludes either of two checks, keelson's or etcd's, to stay ready without a leader. */
+function isExcluded({ excluded }: HealthQuestion, name: string): boolean {
+  const needLeader = ['leader', 'linearizable_read'];
+  return (needLeader.includes(name) ? needLeader : [name]).some((each) => excluded.has(each));
 }
