@@ -92,7 +92,9 @@ t.test('a cluster starts whole if another program takes the port of a replica', 
     if (file?.endsWith('/cluster.json') !== true) return;
     watcher.close();
     const { members } = JSON.parse(readFileSync(join(folder, file), 'utf8')) as ClusterFile;
-    other.listen(Number(members[1]!.address.split(':')[1]), '127.0.0.1');
+    const listen = () => other.listen(Number(members[1]!.address.split(':')[1]), '127.0.0.1');
+    // The supervisor's probe holds the port for a moment.
+    listen().once('error', () => setTimeout(listen, 20));
   });
   await using cluster = await startCluster({ replicas: 3, controllers: false });
   t.ok(other.listening);
