@@ -38,5 +38,9 @@ export function withProgress<T>(
     ? (step, bytes) => line.showBytes(step, bytes)
     : loggedProgress(clock, (text) => process.stderr.write(`${text}\n`));
   const clear = (): void => line.clear();
+  process.stderr.off('error', ignoreLostProgress).on('error', ignoreLostProgress);
   return withExtendedTimeout(clock, () => run(onProgress, clear)).finally(clear);
 }
+
+/** A backup must not end because the reader of its log has, or because that log's disk is full. */
+function ignoreLostProgress(): void {}

@@ -272,3 +272,13 @@ t.test('restore and verify show progress on a terminal, and clear it', async (t)
     ['checking: 0 MiB', 'restoring replica-1: 0 MiB', '', 'verifying: 0 MiB', ''],
   );
 });
+
+t.test('a restore continues if its progress cannot be written', async (t) => {
+  const { root, path } = await snapshotFile(t);
+  t.intercept(process.stderr, 'isTTY', { value: true });
+  const writes = t.capture(process.stderr, 'write', () =>
+    process.stderr.emit('error', new Error('write EPIPE')),
+  );
+  await runSnapshotRestore(path, { dataDir: join(root, 'data'), replicas: 1, bumpRevision: 1 });
+  t.ok(writes().length > 0 && existsSync(join(root, 'data', 'cluster.json')));
+});
