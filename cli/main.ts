@@ -6,7 +6,7 @@ import { reportFailure } from './output/failure';
 import { buildProgram } from './program';
 
 /** These print before they know their exit code, so an early end would report a success. */
-const OUTLIVE_READER = ['verify', 'cluster-test', 'up'];
+const OUTLIVE_READER = ['verify', 'cluster-test', 'up', 'etcd'];
 
 ignoreStraySignals();
 

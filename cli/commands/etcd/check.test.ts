@@ -1,5 +1,5 @@
 /** `keelson etcd check` beside the etcd on PATH, which keeps running. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
@@ -58,6 +58,14 @@ t.test('a running member is checked', { skip: whyUnusable('etcd') ?? false }, as
   t.match(good.stdout, /^ok +data: Converting 2 keys, .* took \d+ s/m);
   t.match(good.stdout, /^ok +data: The conversion needs \d+ MiB/m);
   t.notMatch(good.stdout, '"large"');
+  t.match(good.stdout, 'can move if you accept each WARN');
+
+  const unread = spawn(process.execPath, [KEELSON, 'etcd', 'check', 'missing.db', ...member], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+    env: { ...process.env, TMPDIR: scratch },
+  });
+  unread.stdout.destroy();
+  t.equal((await once(unread, 'exit'))[0], 1, 'it fails also if nobody reads the findings');
 
   const stale = `--initial-cluster=m0=${etcd.peerUrl},gone=http://127.0.0.1:1`;
   const bad = await check(
@@ -111,6 +119,10 @@ t.test('certificates are checked against the names of the members', async (t) =>
   t.match(own('peer', 'https://127.0.0.1:2380'), [{ level: 'ok' }]);
   t.match(own('peer', 'https://renamed:2380'), [{ level: 'fail', text: /not valid for renamed/ }]);
   t.match(own('client', 'https://[::1]:2379'), [{ level: 'warn', text: /not valid for ::1/ }]);
+  const withList = { ...tls, crl: tls.key };
+  t.throws(() => [...checkOwnCertificate('client', withList, [], 0)], /revocation list/);
+  const withoutTls = checkPeerCertificates({ listenUrls: [] }, ['https://a:1'], new RealClock());
+  t.match((await withoutTls.next()).value, { level: 'warn' });
   const peers = [
     [await issue('member'), /^ok /],
     [await issue('member', { ipAddresses: ['10.0.0.9'] }), /^fail .*ALTNAME/],

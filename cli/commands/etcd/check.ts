@@ -16,10 +16,10 @@ import type { GivenSettings } from './sources';
 /** Prints a line for each finding, and throws if one is a failure. */
 export async function runCheck(backup: string, read: () => GivenSettings): Promise<void> {
   let member: EtcdMemberOptions | undefined;
-  let failures = 0;
+  const levels = new Set<Finding['level']>();
   const report = (topic: string, findings: readonly Finding[]): void => {
     for (const { level, text } of findings) {
-      if (level === 'fail') failures += 1;
+      levels.add(level);
       print(
         `${(level === 'ok' ? level : level.toUpperCase()).padEnd(5)} ${topic}: ${escapeControls(text)}`,
       );
@@ -44,8 +44,9 @@ export async function runCheck(backup: string, read: () => GivenSettings): Promi
       }
     }),
   );
-  if (failures > 0) throw new CommandError('The move would fail. Keep etcd running.');
-  print('This member can move. Check each of the others too.');
+  if (levels.has('fail')) throw new CommandError('The move would fail. Keep etcd running.');
+  const condition = levels.has('warn') ? ' if you accept each WARN above' : '';
+  print(`This member can move${condition}. Check each of the others too.`);
 }
 
 /** The directory holds a copy of the store's secrets, so a signal removes it too. */

@@ -5,6 +5,7 @@ import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import type { Clock } from '../../../base/ports/clock';
 import { loadOnce } from '../../pki/certificate-reloader';
+import { RevocationFile } from '../../pki/revocation-file';
 import { readTlsFiles, validateTls } from '../../pki/tls-files';
 import { checkPeerSource, ReloadedTls, tlsSourcesOf } from '../../replica/port-tls';
 import type { PeerPorts, PortTls } from '../../replica/ports';
@@ -20,6 +21,8 @@ export function* checkOwnCertificate(
   nowMs: number,
 ): Generator<Finding> {
   if (tls === undefined || tls.selfSignedDays !== undefined) return;
+  // A member does not start with an unusable list.
+  if (tls.crl !== undefined) new RevocationFile(tls.crl);
   const names = [...new Set(urls.filter(isSecure).map(hostOf))];
   const problems = tlsSourcesOf(side, tls).flatMap((source, index) =>
     validateTls(index === 0 ? { ...source, names } : source, readTlsFiles(source.files), nowMs),
@@ -40,6 +43,10 @@ export async function* checkPeerCertificates(
   clock: Clock,
 ): AsyncGenerator<Finding> {
   const { tls } = ports;
+  if (tls === undefined && urls.some(isSecure)) {
+    const text = 'Peers use TLS, but this member has no usable peer certificate settings';
+    yield { level: 'warn', text };
+  }
   if (tls === undefined || tls.selfSignedDays !== undefined) return;
   const { dialIdentity, rules } = new ReloadedTls(
     'peer',
