@@ -159,8 +159,10 @@ t.test('a burst of cached reads is served, unless the length of the queue was se
   ];
   for (const [options, isServed] of table) {
     const api = await startTestApi(t, options);
-    const answers = await Promise.all(times(1_500, () => api.get(CACHED, as(ACCOUNT))));
-    t.equal(countOf(answers, 200) === 1_500, isServed, JSON.stringify(options));
+    const reads = times(1_500, () => api.get(CACHED, as(ACCOUNT)));
+    const write = api.call('DELETE', `${CM}/a`, { headers: as(ACCOUNT) });
+    t.equal(countOf(await Promise.all(reads), 200) === 1_500, isServed, JSON.stringify(options));
+    if (isServed) t.equal((await write).status, 404, 'and so is a write behind it');
   }
 });
 

@@ -113,6 +113,16 @@ t.test(
   },
 );
 
+t.test("a burst leaves room for its own flow's other requests", async (t) => {
+  const hall = new Hall(level('l', 1, { queue: { ...QUEUE, perFlowMax: 2 } }));
+  await hall.send('l.a', 1 + 4, NEVER, 5);
+  await hall.send('l.a', 2);
+  t.same(hall.rejected, []);
+  await hall.end(4);
+  await hall.send('l.a');
+  t.same(hall.rejected, ['queue-full'], 'and no more room than that');
+});
+
 t.test('a level lends what it does not reserve, and is repaid first', async (t) => {
   const hall = new Hall(
     level('lender', 6, { reservedSeats: 2 }),

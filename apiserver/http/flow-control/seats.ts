@@ -11,6 +11,7 @@
  *
  * A caller may let a request exceed a full queue, for as long as such requests are served quickly.
  * They do not count against the level's length, so one flow's burst leaves the others their room.
+ * Within its flow, a request that may exceed the queue takes no room from those that may not.
  *
  * Invariant: no waiting request may take a seat.
  */
@@ -72,6 +73,8 @@ interface Flow {
   seats: number;
   /** In arrival order; undefined until a request waits. */
   waiting: Set<Settle> | undefined;
+  /** How many of those may exceed the queue. */
+  exceeding: number;
 }
 
 interface Level {
@@ -135,18 +138,27 @@ export class Seats {
   ): Eventual<Seating> {
     const level = this.#levels.get(levelName) as Level;
     if (!level.limits.borrowsAtOnce) this.#noteDemand(level);
-    const flow = level.flows.get(name) ?? { name, level, seats: 0, waiting: undefined };
+    const flow = level.flows.get(name) ?? {
+      name,
+      level,
+      seats: 0,
+      waiting: undefined,
+      exceeding: 0,
+    };
     if (maySit(flow, this.#freeSeats(level))) return this.#seat(flow);
     const { queue } = level.limits;
     if (queue === undefined) return this.#reject(level, 'concurrency-limit');
+    const mayExceed = excessMax > 0;
+    const ahead = (flow.waiting?.size ?? 0) - (mayExceed ? 0 : flow.exceeding);
     const isExcess =
-      (flow.waiting?.size ?? 0) >= queue.perFlowMax ||
-      level.waiting - level.excess.size >= queue.lengthMax;
-    if (isExcess && !this.#mayExceed(level, excessMax)) return this.#reject(level, 'queue-full');
-    return this.#wait(flow, { waitMsMax: Math.min(waitMsMax, queue.waitMsMax), isExcess }, signal);
+      ahead >= queue.perFlowMax || level.waiting - level.excess.size >= queue.lengthMax;
+    if (isExcess && !this.#hasExcessRoom(level, excessMax))
+      return this.#reject(level, 'queue-full');
+    const terms = { waitMsMax: Math.min(waitMsMax, queue.waitMsMax), mayExceed, isExcess };
+    return this.#wait(flow, terms, signal);
   }
 
-  #mayExceed({ excess }: Level, excessMax: number): boolean {
+  #hasExcessRoom({ excess }: Level, excessMax: number): boolean {
     if (excess.size >= excessMax) return false;
     const [oldestMs = Infinity] = excess.values();
     return this.#clock.monotonicMs() - oldestMs < EXCESS_WAIT_MS_MAX;
@@ -191,7 +203,11 @@ export class Seats {
 
   #wait(
     flow: Flow,
-    { waitMsMax, isExcess }: { waitMsMax: number; isExcess: boolean },
+    {
+      waitMsMax,
+      mayExceed,
+      isExcess,
+    }: { waitMsMax: number; mayExceed: boolean; isExcess: boolean },
     signal: AbortSignal,
   ): Promise<Seating> {
     const { level } = flow;
@@ -202,6 +218,7 @@ export class Seats {
         signal.removeEventListener('abort', onAbort);
         waiting.delete(settle);
         if (waiting.size === 0 || seating.kind === 'seated') requeue(flow);
+        if (mayExceed) flow.exceeding -= 1;
         level.excess.delete(settle);
         level.waiting -= 1;
         this.#waiting -= 1;
@@ -212,6 +229,7 @@ export class Seats {
       waiting.add(settle);
       level.flows.set(flow.name, flow);
       if (waiting.size === 1) requeue(flow);
+      if (mayExceed) flow.exceeding += 1;
       if (isExcess) level.excess.set(settle, this.#clock.monotonicMs());
       level.waiting += 1;
       this.#waiting += 1;
