@@ -14,7 +14,7 @@ import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import type { Revision } from '../../store/index';
 import { groupResourceName, type GroupResource, type KubernetesObject } from '../machinery/object';
-import { timeout, tooManyRequests } from '../machinery/status';
+import { tooManyRequests } from '../machinery/status';
 import {
   continueExpired,
   decodeContinueToken,
@@ -148,16 +148,16 @@ export class Cacher implements Storage {
 
   /**
    * The position from which a watcher has seen every object that was stored by a resourceVersion.
-   * Throws if the cache lags, or has an undecodable value.
+   * Undefined if the cache is not ready, lags, or has an undecodable value.
    */
-  async positionCovering(resourceVersion: string, signal: AbortSignal): Promise<string> {
-    await this.whenReady(signal);
+  async positionCovering(
+    resourceVersion: string,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
     const isFresh =
       this.#cache.revision >= revisionOf(resourceVersion) ||
       (await this.#freshness.consistent(signal));
-    if (!this.isReady()) throw notReady();
-    if (!isFresh) throw timeout('the watch cache did not reach the current revision in time', 1);
-    this.#cache.checkDecodable({ namespace: undefined, name: undefined });
+    if (!isFresh || !this.isReady() || this.#cache.problem() !== undefined) return undefined;
     return this.#cache.size === 0 ? '0' : resourceVersionOf(this.#changedAt);
   }
 

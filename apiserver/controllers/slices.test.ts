@@ -167,6 +167,9 @@ t.test('in memory, a request sees the effects of the last one on any machine', a
   await api.post(MAPS, { metadata: { name: 'dependent', ownerReferences } });
   await api.delete(`${MAPS}/owner`);
   t.equal(await statusOf(`${MAPS}/dependent`), 404);
+  await api.post(MAPS, { metadata: { name: 'orphaning' } });
+  await api.delete(`${MAPS}/orphaning`, { propagationPolicy: 'Orphan' });
+  t.equal(await statusOf(`${MAPS}/orphaning`), 404);
   await api.delete('/api/v1/namespaces/team');
   t.equal(await statusOf('/api/v1/namespaces/team'), 404);
 });

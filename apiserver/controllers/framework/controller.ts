@@ -6,6 +6,7 @@ import type { Flow } from '../../../base/async/scheduler';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
+import type { ResourceDefinition } from '../../registry';
 import type { ResourceTable } from '../resource-table';
 import type { Client } from './client';
 import type { EventRecorder } from './event-recorder';
@@ -21,10 +22,14 @@ export interface ControllerContext {
   /** The shared lister of a kind. Call it while creating the controller, not in `reconcile`. */
   readonly lister: <T extends StoredObject>(kind: Kind<T>) => Lister<T>;
   /**
-   * Resolves once the controller has seen every object of its kinds that was stored by a
-   * resourceVersion. Each resource has its own watch, so one may be far behind another.
+   * Waits until the controller has seen every object of the wanted resources that was stored by a
+   * resourceVersion. Each resource has its own watch, so one may be far behind another. Resolves
+   * with the resources whose watch has failed or stalled, and which it has not waited for.
    */
-  readonly catchUp: (resourceVersion: string) => Promise<void>;
+  readonly catchUp: (
+    resourceVersion: string,
+    isWanted: (resource: ResourceDefinition) => boolean,
+  ) => Promise<readonly ResourceDefinition[]>;
   /** Records Events whose source is this component. */
   readonly recorder: (component: string) => EventRecorder;
   readonly queue: Pick<WorkQueue, 'add' | 'addAfter' | 'moveToLane'>;

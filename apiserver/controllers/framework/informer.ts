@@ -102,6 +102,8 @@ export class Informer {
   readonly #expectations: Expectations;
   /** Resolved by the next list that begins. */
   readonly #relists: (() => void)[] = [];
+  /** Called at the next failure of a list or watch. */
+  readonly #onFailure = new Set<() => void>();
   #listed: () => void = () => undefined;
   #interrupt: () => void = () => undefined;
   #resourceVersion = '0';
@@ -133,14 +135,31 @@ export class Informer {
     return this.#expectations.wait(key, () => isShown(this.#cached?.cache.get(key)));
   }
 
-  /** Resolves once the observers have seen every object that was stored by a resourceVersion. */
-  async catchUp(resourceVersion: string, signal: AbortSignal): Promise<void> {
-    if (!isOlder(this.#resourceVersion, resourceVersion)) return;
+  /**
+   * Waits until the observers have seen every object that was stored by a resourceVersion. False if
+   * the cache or the informer cannot get there, which may last: a value may be undecodable (K81).
+   */
+  async catchUp(resourceVersion: string, signal: AbortSignal): Promise<boolean> {
+    if (!isOlder(this.#resourceVersion, resourceVersion)) return true;
     await this.#flow.turn(signal);
     // A watch does not show whether a silent resource is idle or lags. Its cache knows.
     const cache = this.#parts.cacheOf?.(this.#resource);
-    if (cache === undefined) await this.relist();
-    else await this.whenAt(ANY_KEY, await cache.positionCovering(resourceVersion, signal));
+    if (cache === undefined) return this.#beforeFailure(this.relist());
+    const position = await cache.positionCovering(resourceVersion, signal);
+    return position !== undefined && this.#beforeFailure(this.whenAt(ANY_KEY, position));
+  }
+
+  /** Whether a wait ends before the next failure. */
+  #beforeFailure(wait: Promise<void>): Promise<boolean> {
+    return new Promise((resolve) => {
+      const fail = (): void => resolve(false);
+      this.#onFailure.add(fail);
+      // Cannot reject.
+      void wait.then(() => {
+        this.#onFailure.delete(fail);
+        resolve(true);
+      });
+    });
   }
 
   /** Resolves once the lister shows everything that was stored before the call. */
@@ -170,6 +189,8 @@ export class Informer {
           continue;
         }
         this.#logFailure(error);
+        for (const fail of this.#onFailure) fail();
+        this.#onFailure.clear();
         await delay(this.#parts.realClock, RETRY_MS, signal);
       }
     }

@@ -62,21 +62,25 @@ export class Informers {
     await Promise.all(needed.map(([, { informer }]) => informer.whenListed));
   }
 
-  /** Resolves once they have shown every object that was stored by a resourceVersion. */
+  /** Waits for them to show what was stored by a resourceVersion. Returns those that cannot. */
   async catchUp(
     isNeeded: (resource: ResourceDefinition) => boolean,
     resourceVersion: string,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<readonly ResourceDefinition[]> {
     const asked = new Set<Informer>();
+    const behind: ResourceDefinition[] = [];
+    const ask = async ([resource, { informer }]: [ResourceDefinition, Running]): Promise<void> => {
+      asked.add(informer);
+      if (!(await informer.catchUp(resourceVersion, signal))) behind.push(resource);
+    };
     // A change of a CRD ends its informer, and the next one starts from nothing.
     for (;;) {
-      const rest = [...this.#running].flatMap(([resource, { informer }]) =>
-        isNeeded(resource) && !asked.has(informer) ? [informer] : [],
+      const rest = [...this.#running].filter(
+        ([resource, { informer }]) => isNeeded(resource) && !asked.has(informer),
       );
-      if (rest.length === 0) return;
-      for (const informer of rest) asked.add(informer);
-      await Promise.all(rest.map((informer) => informer.catchUp(resourceVersion, signal)));
+      if (rest.length === 0) return behind.filter((resource) => this.#running.has(resource));
+      await Promise.all(rest.map(ask));
       signal.throwIfAborted();
     }
   }

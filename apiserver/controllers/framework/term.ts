@@ -83,7 +83,8 @@ function prepare(
   const controller = factory({
     client,
     lister,
-    catchUp: (resourceVersion) => informers.catchUp(isNeeded, resourceVersion, signal),
+    catchUp: (resourceVersion, isWanted) =>
+      informers.catchUp((each) => isNeeded(each) && isWanted(each), resourceVersion, signal),
     recorder,
     queue,
     flow,

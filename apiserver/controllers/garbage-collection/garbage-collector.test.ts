@@ -1,5 +1,5 @@
 import t from 'tap';
-import { fromUtf8 } from '../../../base/encoding/bytes';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { KeyRange, WatchOptions } from '../../../store';
 import { startTestApi, TestApi } from '../../test-support/test-api';
 import type { ResourceDefinition } from '../../registry';
@@ -143,5 +143,47 @@ t.test('an orphaned dependent stays although its watch lags and the leader chang
     const { status, json } = await api.get(`${secrets}/dependent`);
     t.same([status, 'ownerReferences' in json.metadata], [200, false]);
     await second.close();
+  }
+});
+
+t.test('an undecodable value delays orphaning only in its own namespace (K81)', async (t) => {
+  const secrets = '/api/v1/namespaces/default/secrets';
+  const others = '/api/v1/namespaces/kube-system/configmaps';
+  const key = utf8('/registry/secrets/kube-system/corrupt');
+  const orphan = { propagationPolicy: 'Orphan' };
+  for (const withoutCache of [false, true]) {
+    const api = await startTestApi(t, { withoutCache, controllers: ['garbage-collection'] });
+    const collect = async (path: string): Promise<void> => {
+      await api.post(path, ownedByAbsent('marker'));
+      await api.untilGone(`${path}/marker`);
+    };
+    const { uid } = (await api.post(CONFIG_MAPS, { metadata: { name: 'owner' } })).json.metadata;
+    const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid }];
+    await api.post(secrets, { metadata: { name: 'changed', ownerReferences } });
+    await collect(secrets);
+    await api.kv.commit([{ key, value: utf8('no object') }]);
+    await api.patch(`${secrets}/changed`, 'merge', { metadata: { labels: { a: 'b' } } });
+    await api.post(secrets, { metadata: { name: 'unseen', ownerReferences } });
+    // More owners wait than the collector has workers.
+    for (let n = 0; n < 21; n++) {
+      await api.post(others, { metadata: { name: `waits-${n}` } });
+      await api.delete(`${others}/waits-${n}`, orphan);
+    }
+    await api.delete(`${CONFIG_MAPS}/owner`, orphan);
+    await api.untilGone(`${CONFIG_MAPS}/owner`);
+    t.equal((await api.get(`${others}/waits-0`)).status, 200, 'the value may be its dependent');
+    await api.kv.commit([{ key, value: undefined }]);
+    await api.untilGone(`${others}/waits-0`);
+    await collect(secrets);
+    t.same(
+      (await api.get(secrets)).json.items.map(({ metadata }) => [
+        metadata.name,
+        'ownerReferences' in metadata,
+      ]),
+      [
+        ['changed', false],
+        ['unseen', false],
+      ],
+    );
   }
 });

@@ -20,7 +20,14 @@ import {
 } from '../../machinery/object';
 import { type ResourceDefinition } from '../../registry';
 import type { Controller, ControllerContext, Observer } from '../framework';
-import { groupOf, kindKey, laneOf, objectPath, UNCONVERTED } from '../resource-table';
+import {
+  collectionPath,
+  groupOf,
+  kindKey,
+  laneOf,
+  objectPath,
+  UNCONVERTED,
+} from '../resource-table';
 import { reportMisplacedOwner } from './misplaced-owner';
 import { OwnerGraph, ownersOf, waitsFor, type GraphNode, type OwnerReference } from './owner-graph';
 
@@ -30,6 +37,9 @@ const AWAITED = { deletionStep: 'true' };
 
 /** An owner's state. `waiting` means that it is being deleted in the foreground. */
 type OwnerState = 'present' | 'absent' | 'waiting';
+
+/** An owner's dependents by key segment, for the resources in which the graph may lack some. */
+type ReadDependents = ReadonlyMap<string, readonly GraphNode[]>;
 
 /** The `garbage-collection` controller. */
 export class GarbageCollector implements Controller, Observer {
@@ -122,32 +132,52 @@ export class GarbageCollector implements Controller, Observer {
     }
   }
 
-  /** The resources of the objects that processing a node may write. */
-  #writtenBy(uid: string): readonly ResourceDefinition[] {
-    const node = this.#graph.node(uid);
-    if (node === undefined) return [];
-    const orphans = waitsFor(node.metadata, 'orphan') ? this.#graph.dependentsOf(uid) : [];
-    return [node, ...orphans].map(({ resource }) => resource);
-  }
-
   async reconcile(uid: string): Promise<void> {
-    const marked = this.#graph.node(uid)?.metadata;
-    const isOrphaning = marked !== undefined && waitsFor(marked, 'orphan');
+    const seen = this.#graph.node(uid);
+    if (seen === undefined) return;
     // A dependent that is first seen after its owner has gone would be deleted.
-    if (isOrphaning) await this.#context.catchUp(marked.resourceVersion ?? '');
-    await this.#queue.moveToLane(uid, laneOf(this.#writtenBy(uid)));
+    const read = waitsFor(seen.metadata, 'orphan') ? await this.#catchUp(seen) : undefined;
+    const written = [seen, ...(read === undefined ? [] : this.#orphansOf(uid, read))];
+    await this.#queue.moveToLane(uid, laneOf(written.map(({ resource }) => resource)));
     const node = this.#graph.node(uid);
     if (node === undefined) return;
     if (waitsFor(node.metadata, 'orphan')) {
       // If it was marked during the wait for a lane, that has queued it again.
-      if (isOrphaning) await this.#orphan(node);
+      if (read !== undefined) await this.#orphan(node, read);
     } else if (waitsFor(node.metadata, 'foregroundDeletion')) await this.#precede(node);
     else if (node.metadata.deletionTimestamp === undefined) await this.#collect(node);
   }
 
+  /**
+   * Waits until the graph has all dependents of a marked owner, and lists those of the resources
+   * whose watch does not work. Only an undecodable value in the owner's namespace fails that.
+   */
+  async #catchUp({ uid, resource, metadata }: GraphNode): Promise<ReadDependents> {
+    const { catchUp, client } = this.#context;
+    const mayDepend = (each: ResourceDefinition): boolean =>
+      each.isNamespaced || !resource.isNamespaced;
+    const read = new Map<string, GraphNode[]>();
+    for (const behind of await catchUp(metadata.resourceVersion ?? '', mayDepend)) {
+      const path = collectionPath(behind, metadata.namespace);
+      const found: GraphNode[] = [];
+      for await (const page of client.pages({ method: 'GET', path, query: UNCONVERTED })) {
+        const nodes = page.map((object) => nodeOf(behind, object.metadata));
+        found.push(...nodes.filter(({ owners }) => owners.some((each) => each.uid === uid)));
+      }
+      read.set(behind.keySegment, found);
+    }
+    return read;
+  }
+
+  #orphansOf(uid: string, read: ReadDependents): readonly GraphNode[] {
+    return [...this.#graph.dependentsOf(uid)]
+      .filter(({ resource }) => !read.has(resource.keySegment))
+      .concat(...read.values());
+  }
+
   /** Removes the owner's reference from its dependents, then the owner's finalizer. */
-  async #orphan(owner: GraphNode): Promise<void> {
-    await inParallel([...this.#graph.dependentsOf(owner.uid)], WORKERS, async (dependent) => {
+  async #orphan(owner: GraphNode, read: ReadDependents): Promise<void> {
+    await inParallel(this.#orphansOf(owner.uid, read), WORKERS, async (dependent) => {
       const ownerReferences = dependent.owners.filter(({ uid }) => uid !== owner.uid);
       await this.#patch(dependent, { ownerReferences }, AWAITED);
     });
