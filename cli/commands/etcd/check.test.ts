@@ -87,6 +87,9 @@ t.test('a running member is checked', { skip: whyUnusable('etcd') ?? false }, as
   t.match(rejected.stdout, /^FAIL +settings: .*--proxy/m);
   t.match(rejected.stdout, /^FAIL +data: .*Too large: "kept\.+" \(70001 bytes\)/m);
 
+  const alone = await check(backup, ...member, '--initial-advertise-peer-urls=http://127.0.0.1:1');
+  t.match(alone.stdout, /^WARN +members: .*but etcd's is m0=/m);
+
   const damaged = readFileSync(backup);
   damaged[damaged.length - 100]! ^= 1;
   writeFileSync(join(directory, 'damaged.db'), damaged);
@@ -95,6 +98,19 @@ t.test('a running member is checked', { skip: whyUnusable('etcd') ?? false }, as
     /^FAIL +data: .*corrupt/m,
   );
   t.match((await check(etcd.dataDir, ...member)).stdout, /^FAIL +data: .*not a whole file/m);
+
+  // A learner leaves etcd its quorum, and has no name until it starts.
+  etcdctl('member', 'add', 'm1', '--learner', '--peer-urls=http://127.0.0.1:1');
+  const named = readFileSync(save('two.db'), 'latin1').replaceAll(
+    '"isLearner":true',
+    '"name":"m1"'.padEnd(16),
+  );
+  writeFileSync(join(directory, 'two.db'), named, 'latin1');
+  const moved = `--initial-cluster=m0=${etcd.peerUrl},m1=http://127.0.0.1:2`;
+  t.match(
+    (await check(join(directory, 'two.db'), ...member, moved)).stdout,
+    /^FAIL +members: .*m1=\S+:2, but etcd's is .*m1=\S+:1\./m,
+  );
   t.same(readdirSync(etcd.dataDir), ['member'], 'the data directory is as it was');
   t.same(readdirSync(scratch), [], 'and no copy of the data remains');
 });

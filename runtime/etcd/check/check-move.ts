@@ -83,9 +83,14 @@ function* checkMembers(bootstrap: BootstrapFlags, current: readonly Entry[]): Ge
   const listed = listedOf(bootstrap);
   const isOutdated = current.length > 0 && textOf(listed) !== textOf(current);
   if (isOutdated) {
+    // Nobody dials a lone member, so only its URL may differ.
+    const isAlone = new Set([...listed, ...current].map(([name]) => name)).size === 1;
     yield {
-      level: namesOf(listed) === namesOf(current) ? 'warn' : 'fail',
-      text: `The new cluster would be ${textOf(listed)}, but etcd's is ${textOf(current)}. Update --initial-cluster`,
+      level: isAlone ? 'warn' : 'fail',
+      text:
+        `The new cluster would be ${textOf(listed)}, but etcd's is ${textOf(current)}. ` +
+        'Set --initial-cluster to what etcdctl member list shows. If it has that already, ignore ' +
+        'this: a restored etcd 3.4 keeps its former members in its backups',
     };
   }
   etcdIdentityOf(bootstrap);
