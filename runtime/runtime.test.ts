@@ -16,6 +16,7 @@ import { clusterStatus } from './admin/status';
 import { startApiServer } from './apiserver/start-apiserver';
 import type { ClusterOptions } from './cluster/options';
 import { prepareCluster, startCluster } from './cluster/start-cluster';
+import { foreignReplicaAt } from './data-dir/copies';
 import { dataPaths, requireClusterFile, writeClusterFile } from './data-dir/data-directory';
 import { checkEtcdAccess } from './etcd/check-access';
 import { initCluster } from './cluster/machines/init';
@@ -271,6 +272,15 @@ t.test('no client reaches the replica of an indistinguishable copy', async (t) =
   }
   t.match((await clusterStatus(at('moved'))).responses, [{ reachable: true }]);
   await replica.close();
+});
+
+t.test('a replica that holds no file lock, as in 0.1.0, is not taken for a copy', async (t) => {
+  const paths = dataPaths(t.testdir({ r: { lock: 'process 1' } }));
+  const member = { name: 'r', memberId: '1'.repeat(16), address: '127.0.0.1:1', hasStarted: true };
+  const cluster = { clusterId: member.memberId, members: [member] };
+  t.equal(await foreignReplicaAt(paths, cluster, member.address), undefined);
+  const claimed = { ...cluster, directory: paths.root };
+  t.match(await foreignReplicaAt(paths, claimed, member.address), /no replica is running/);
 });
 
 t.test('replicas leave ports that others have taken, and keep their data', async (t) => {

@@ -41,6 +41,11 @@ export function withFileLock<T>(path: string, run: () => T): T {
   }
 }
 
+/** False where every lock is granted. */
+export function hasFileLocks(): boolean {
+  return loadAddon() !== undefined;
+}
+
 function loadAddon(): Addon | undefined {
   try {
     return require('fs-native-extensions') as Addon;

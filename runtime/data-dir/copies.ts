@@ -1,7 +1,9 @@
 /** Recognizes a copied data directory, whose addresses and certificates lead to the original. */
 import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { holderOf, UNKNOWN_HOLDER } from '../../base/node/directory-lock';
+import { hasFileLocks } from '../../base/node/file-lock';
 import { dataPaths, readClusterFile, type ClusterFile, type DataPaths } from './data-directory';
 
 /** What a directory shares with its copies until they are separated from it. */
@@ -44,12 +46,15 @@ export function rejectCopy(paths: DataPaths, cluster: ClusterFile): void {
  */
 export async function foreignReplicaAt(
   paths: DataPaths,
-  { members }: ClusterFile,
+  cluster: ClusterFile,
   address: string,
 ): Promise<string | undefined> {
-  const member = members.find((each) => each.address === address);
+  const member = cluster.members.find((each) => each.address === address);
   if (member === undefined || !address.startsWith('127.0.0.1:')) return undefined;
   const directory = paths.member(member.name);
+  // Without a file lock, as in 0.1.0, a replica on another Node.js shows only by this file.
+  const locksFile = cluster.directory !== undefined && hasFileLocks();
+  if (!locksFile && existsSync(join(directory, 'lock'))) return undefined;
   // A client's set-up has no member data, and another user's directory cannot be examined.
   const holder = await holderOf(directory).catch(() => UNKNOWN_HOLDER);
   return holder === undefined ? `no replica is running in ${directory}` : undefined;
