@@ -6,7 +6,7 @@ import { storeError } from '../../store/index';
 import { createPods, listing, pathsOf, settled } from '../storage/conformance/harness';
 import { makeCached, type CachedSubject } from './test-support/cached-subject';
 
-const NAMES = [...'abcdefghijkl'];
+const NAMES = 'a b c d e f g h i j k l'.split(' ');
 const keyOf = (name: string): Uint8Array => utf8(`/registry/pods/ns/${name}`);
 
 /** Runs `change` after the store has read each page, and before the cache gets it. */

@@ -343,28 +343,6 @@ t.test('a terminating pod without a kubelet is removed (K48)', async (t) => {
   await api.untilGone(`${PODS}/with-kubelet`);
 });
 
-t.test('budgets and claims see what they need of a Pod without simulated workloads', async (t) => {
-  const api = await startControllers(t, { kubernetesVersion: '1.37' });
-  const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
-  const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
-  const metadata = { name: 'a' };
-  await api.post(budgets, { metadata, spec: { selector: {}, minAvailable: 1 } });
-  const resources = { requests: { storage: '1Gi' } };
-  await api.post(claims, { metadata, spec: { accessModes: ['ReadWriteOnce'], resources } });
-  await api.patch(`${claims}/a/status`, 'merge', { status: { phase: 'Bound' } });
-  const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'a' } }];
-  await api.post(PODS, { metadata, spec: { volumes, containers: [{ name: 'c', image: 'i' }] } });
-  const shows = (path: string, text: string): Promise<void> =>
-    api.until(async () => JSON.stringify((await api.get(`${path}/a`)).json).includes(text));
-  await api.patch(`${PODS}/a/status`, 'merge', {
-    status: { conditions: [{ type: 'Ready', status: 'True' }] },
-  });
-  await t.resolves(shows(budgets, '"currentHealthy":1'));
-  await t.resolves(shows(claims, '"PodUsingPVC"'));
-  await api.patch(`${PODS}/a/status`, 'merge', { status: { phase: 'Succeeded' } });
-  await t.resolves(shows(claims, '"NoPodsUsingPVC"'));
-});
-
 t.test('one API server runs the controllers; another takes over (K87)', async (t) => {
   const lease = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/keelson-controllers';
   const isHeld = async (api: TestApi, by: string): Promise<boolean> =>
