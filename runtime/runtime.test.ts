@@ -1,13 +1,22 @@
 /** Starts replicas, API servers and clusters as a library, without the CLI in this process. */
 import { X509Certificate } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { get1 } from '../apiserver/test-support/tls-client';
 import { utf8 } from '../base/encoding/bytes';
 import { RealClock, systemRandom } from '../base/node';
+import { tryLockFile } from '../base/node/file-lock';
 import { nullLogger } from '../base/ports/logger';
 import { storeError, type Revision } from '../store';
 import { createKvClient } from '../store/wire';
@@ -274,13 +283,18 @@ t.test('no client reaches the replica of an indistinguishable copy', async (t) =
   await replica.close();
 });
 
-t.test('a replica that holds no file lock, as in 0.1.0, is not taken for a copy', async (t) => {
+t.test('a replica whose lock socket is out of reach is not taken for a copy', async (t) => {
   const paths = dataPaths(t.testdir({ r: { lock: 'process 1' } }));
   const member = { name: 'r', memberId: '1'.repeat(16), address: '127.0.0.1:1', hasStarted: true };
   const cluster = { clusterId: member.memberId, members: [member] };
   t.equal(await foreignReplicaAt(paths, cluster, member.address), undefined);
   const claimed = { ...cluster, directory: paths.root };
   t.match(await foreignReplicaAt(paths, claimed, member.address), /no replica is running/);
+  const lock = join(paths.member('r'), 'lock');
+  t.equal(readFileSync(lock, 'utf8'), 'process 1', 'a client changes nothing');
+  const fd = tryLockFile(lock);
+  t.equal(await foreignReplicaAt(paths, claimed, member.address), undefined, 'in a container');
+  closeSync(fd!);
 });
 
 t.test('replicas leave ports that others have taken, and keep their data', async (t) => {

@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import type { DirectoryLock } from '../ports/disk';
 import { isNoSpace } from '../no-space';
 import { systemCode } from './errors';
-import { tryLockFile } from './file-lock';
+import { mayBeLocked, tryLockFile } from './file-lock';
 
 /** Where the guard lives: `abstract` needs Linux. */
 export type LockGuard = 'abstract' | 'file';
@@ -62,6 +62,12 @@ export async function holderOf(
   if ('heldBy' in lock) return lock.heldBy ?? UNKNOWN_HOLDER;
   await lock.release();
   return undefined;
+}
+
+/** Whether a directory may have a holder. Unlike {@link holderOf}, it leaves a stale file alone. */
+export async function mayBeHeld(directory: string): Promise<boolean> {
+  const socket = socketPath(await nameOf(directory), DEFAULT_LOCK_GUARD);
+  return (await answers(socket)) || mayBeLocked(join(directory, HOLDER_FILE));
 }
 
 async function nameOf(directory: string): Promise<string> {

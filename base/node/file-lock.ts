@@ -7,7 +7,7 @@ import { systemCode } from './errors';
 
 /** fs-native-extensions 1.5, which has no types. 1.6.0 crashes Node.js 20 when it is loaded. */
 interface Addon {
-  tryLock(fd: number): boolean;
+  tryLock(fd: number, options?: { readonly shared: boolean }): boolean;
   waitForLockSync(fd: number): void;
 }
 
@@ -41,9 +41,20 @@ export function withFileLock<T>(path: string, run: () => T): T {
   }
 }
 
-/** False where every lock is granted. */
-export function hasFileLocks(): boolean {
-  return loadAddon() !== undefined;
+/** Changes no file. Where every lock is granted, any file that exists may be locked. */
+export function mayBeLocked(path: string): boolean {
+  let fd: number;
+  try {
+    fd = openSync(path, 'r');
+  } catch (error) {
+    if (systemCode(error) === 'ENOENT') return false;
+    throw error;
+  }
+  try {
+    return loadAddon()?.tryLock(fd, { shared: true }) !== true;
+  } finally {
+    closeSync(fd);
+  }
 }
 
 function loadAddon(): Addon | undefined {

@@ -2,8 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
-import { holderOf, UNKNOWN_HOLDER } from '../../base/node/directory-lock';
-import { hasFileLocks } from '../../base/node/file-lock';
+import { mayBeHeld } from '../../base/node/directory-lock';
 import { dataPaths, readClusterFile, type ClusterFile, type DataPaths } from './data-directory';
 
 /** What a directory shares with its copies until they are separated from it. */
@@ -52,12 +51,11 @@ export async function foreignReplicaAt(
   const member = cluster.members.find((each) => each.address === address);
   if (member === undefined || !address.startsWith('127.0.0.1:')) return undefined;
   const directory = paths.member(member.name);
-  // Without a file lock, as in 0.1.0, a replica on another Node.js shows only by this file.
-  const locksFile = cluster.directory !== undefined && hasFileLocks();
-  if (!locksFile && existsSync(join(directory, 'lock'))) return undefined;
+  // 0.1.0 takes no file lock, so its replica on another Node.js shows only by this file.
+  if (cluster.directory === undefined && existsSync(join(directory, 'lock'))) return undefined;
   // A client's set-up has no member data, and another user's directory cannot be examined.
-  const holder = await holderOf(directory).catch(() => UNKNOWN_HOLDER);
-  return holder === undefined ? `no replica is running in ${directory}` : undefined;
+  const isRunning = await mayBeHeld(directory).catch(() => true);
+  return isRunning ? undefined : `no replica is running in ${directory}`;
 }
 
 /** Current addresses by former address: a copy's WAL and state still name the original's. */

@@ -83,7 +83,7 @@ function* checkMembers(bootstrap: BootstrapFlags, current: readonly Entry[]): Ge
   const listed = listedOf(bootstrap);
   const isOutdated = current.length > 0 && textOf(listed) !== textOf(current);
   if (isOutdated) {
-    // Nobody dials a lone member, so only its URL may differ.
+    // No peer dials a lone member, so only its URL may differ.
     const isAlone = new Set([...listed, ...current].map(([name]) => name)).size === 1;
     yield {
       level: isAlone ? 'warn' : 'fail',
