@@ -16,7 +16,6 @@ import type { ReplicaConfig } from './replica-options';
 t.setTimeout(120_000);
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
-/** Each takes a slice of its own. */
 const DELETES = KEYS.map((key): Operation => {
   return { kind: 'deleteRange', range: { key: utf8(key) }, withPrevious: false };
 });
@@ -50,9 +49,10 @@ async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = {})
   const write = (...success: Operation[]) => run(kv.txn({ compare: [], success, failure: [] }));
   await write(put('other'));
   for (const member of cluster.members) slowDown(member, 50);
-  const round = async () => {
-    await write(...KEYS.map(put));
-    await write(...DELETES);
+  // A slice ends one sweep at most, so deletes that arrive together outrun the slices.
+  const round = () => {
+    const txns = [1, 2, 3].flatMap(() => [KEYS.map(put), DELETES]);
+    return run(Promise.all(txns.map((success) => kv.txn({ compare: [], success, failure: [] }))));
   };
   const deleteUntil = async (what: string, isDone: () => boolean) => {
     let isSweeping = true;

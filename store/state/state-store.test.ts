@@ -249,10 +249,10 @@ t.test('S25 at the limit of operations and one beyond, nested ones included', as
   const bench = await Bench.open();
   const reads = (count: number): Operation[] => Array.from({ length: count }, () => read('a'));
   const inner: Operation = { kind: 'txn', txn: txn({ success: reads(23) }).txn };
-  t.match(await bench.one(txn({ success: reads(1024) })), { kind: 'txn' });
-  t.match(await bench.one(txn({ success: [...reads(1000), inner] })), { kind: 'txn' });
-  for (const operations of [reads(1025), [...reads(1001), inner]]) {
-    const error = { code: 'STORE_TOO_MANY_OPERATIONS', message: /got 1025/ };
+  t.match(await bench.one(txn({ success: reads(10_000) })), { kind: 'txn' });
+  t.match(await bench.one(txn({ success: [...reads(9_976), inner] })), { kind: 'txn' });
+  for (const operations of [reads(10_001), [...reads(9_977), inner]]) {
+    const error = { code: 'STORE_TOO_MANY_OPERATIONS', message: /got 10001/ };
     t.match(await bench.one(txn({ success: operations })), { kind: 'failed', error });
     t.match(await bench.one(txn({ failure: operations })), { kind: 'failed', error });
   }
