@@ -5,6 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { ReplicaRunningError } from '../../workloads';
 import { findProcess } from '../command/process-table';
@@ -53,6 +54,8 @@ for (const level of LEVELS) {
       t.ok(pids.length >= 2 && pids.includes(container.pid!));
       container.signal(signal);
       t.same(await container.ended, { code, output });
+      // The kernel ends a namespace's processes after they have closed their output.
+      for (let polls = 0; polls < 250 && pids.some(findProcess); polls++) await setTimeout(20);
       t.same(pids.filter(findProcess), [], 'its children end with it');
     }
   });
