@@ -65,7 +65,7 @@ t.test('a running member is checked', { skip: whyUnusable('etcd') ?? false }, as
     env: { ...process.env, TMPDIR: scratch },
   });
   unread.stdout.destroy();
-  t.equal((await once(unread, 'exit'))[0], 1, 'it fails also if nobody reads the findings');
+  t.equal((await once(unread, 'exit'))[0], 1, 'it fails also if its stdout is closed');
 
   const stale = `--initial-cluster=m0=${etcd.peerUrl},gone=http://127.0.0.1:1`;
   const bad = await check(
