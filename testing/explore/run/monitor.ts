@@ -52,6 +52,8 @@ export class Monitor {
   #stepStart = { timeMs: 0, changes: 0 };
   #lastChange = { timeMs: 0, count: 0, longestIdleMs: 0 };
   #isWaiting = false;
+  /** The observed time of the last sample that saw a controller's timer. */
+  #timerSeenMs = -Infinity;
 
   constructor(parts: MonitorParts) {
     this.#parts = parts;
@@ -66,12 +68,14 @@ export class Monitor {
     return describeStep(this.#parts.scenario, this.#parts.recorder.step);
   }
 
-  /** Whether one of keelson's own controllers is about to act, as on a Pod that stops slowly. */
+  /**
+   * Whether one of keelson's own controllers is about to act, as on a Pod that stops slowly. A
+   * timer that has just fired still counts, because its write may not have been recorded yet.
+   */
   get hasPendingTimer(): boolean {
-    const { testbed, operator, clock, scenario } = this.#parts;
-    const nowMs = clock.monotonicMs();
-    const horizonMs = this.#lastChange.timeMs + TIMER_HORIZON * scenario.timing.patienceMs;
-    return nowMs + testbed.nextTimerInMs <= horizonMs || nowMs < operator.retriesEndMs;
+    const { operator, clock, scenario } = this.#parts;
+    const isRecent = this.timer.observedMs - this.#timerSeenMs < scenario.timing.quietMs;
+    return isRecent || clock.monotonicMs() < operator.retriesEndMs;
   }
 
   /** See `Recording.pausesMs`. */
@@ -109,6 +113,7 @@ export class Monitor {
     const isBusy = this.timer.isActivity(activityCount) || this.#isBusy();
     this.timer.add({ timeMs: clock.monotonicMs(), activityCount, isBusy });
     this.#notePause();
+    this.#noteTimer();
     const isStarting = operator.isUp && !operator.hasConnected;
     const isWaiting = !isStarting && this.timer.leavesRoom;
     if (isWaiting !== this.#isWaiting) onIdle((this.#isWaiting = isWaiting));
@@ -133,6 +138,13 @@ export class Monitor {
 
   #isBusy(): boolean {
     return this.#parts.operator.launcher.isBusy || this.running?.process?.isBusy === true;
+  }
+
+  #noteTimer(): void {
+    const { testbed, clock, scenario } = this.#parts;
+    const horizonMs = this.#lastChange.timeMs + TIMER_HORIZON * scenario.timing.patienceMs;
+    if (clock.monotonicMs() + testbed.nextTimerInMs > horizonMs) return;
+    this.#timerSeenMs = this.timer.observedMs;
   }
 
   #notePause(): void {
