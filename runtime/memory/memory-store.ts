@@ -5,7 +5,7 @@ import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/by
 import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import type { Clock } from '../../base/ports/clock';
-import { MemoryEngine } from '../../store/engine';
+import { MemoryEngine, type MemoryEngineOptions } from '../../store/engine';
 import type { Operation, Revision, TxnKv } from '../../store/kv';
 import { openLocalStore, type LocalStore } from '../../store/replica/local/local-store';
 import type { ServiceContext } from '../service';
@@ -22,7 +22,7 @@ export class MemoryStore {
   readonly kv: TxnKv;
   /** Rejects on a fatal error, and never resolves. */
   readonly failed: Promise<never>;
-  /** Whose time compaction uses, once the server exists. The engine itself never waits. */
+  /** Whose time compaction and long scans use, once the server exists. */
   flow: Flow | undefined;
   readonly #engine: MemoryEngine;
   readonly #local: LocalStore;
@@ -32,10 +32,12 @@ export class MemoryStore {
     context: ServiceContext & { readonly leaseClock?: Clock },
     original?: MemoryStore,
   ): Promise<MemoryStore> {
-    const engine = original === undefined ? new MemoryEngine() : await original.#forkEngine();
+    let store: MemoryStore | undefined = undefined;
+    const turn = (): Promise<void> | undefined => store?.flow?.turn();
+    const engine =
+      original === undefined ? new MemoryEngine({ turn }) : await original.#forkEngine({ turn });
     let fail: (error: unknown) => void = () => undefined;
     const failed = new Promise<never>((_, reject) => (fail = reject));
-    let store: MemoryStore | undefined = undefined;
     const local = await openLocalStore({
       engine,
       clock: context.clock,
@@ -44,7 +46,7 @@ export class MemoryStore {
       logger: context.logger,
       historyKeptMs: HISTORY_KEPT_MS,
       historyKeptRevisionsMin: REVISIONS_KEPT,
-      maintenanceTurn: () => store?.flow?.turn(),
+      maintenanceTurn: turn,
       fail,
     });
     store = new MemoryStore(engine, local, failed);
@@ -156,9 +158,9 @@ export class MemoryStore {
     return (await this.kv.grantLease(ttlSeconds)).leaseId;
   }
 
-  async #forkEngine(): Promise<MemoryEngine> {
+  async #forkEngine(options: MemoryEngineOptions): Promise<MemoryEngine> {
     // Opening a store verifies all that was written since the last flush.
     await this.#local.state.flush();
-    return this.#engine.fork();
+    return this.#engine.fork(options);
   }
 }

@@ -67,6 +67,18 @@ t.test('a crash of the memory engine loses a suffix of unsynced batches', async 
   }
 });
 
+t.test('a long scan of the memory engine takes turns, and a short one does not', async (t) => {
+  let turns = 0;
+  const engine = new MemoryEngine({ turn: () => void turns++ });
+  const batch = engine.batch();
+  for (let key = 0; key < 5_000; key++) batch.put(utf8(String(key)), utf8('v'));
+  await batch.write();
+  const iterator = engine.iterate({ start: utf8('0'), end: utf8('a') });
+  const turnsAfterChunks = [];
+  while ((await iterator.next(1_000)).length > 0) turnsAfterChunks.push(turns);
+  t.same(turnsAfterChunks, [0, 0, 1, 2, 3]);
+});
+
 t.test('opening a locked LevelDB directory fails with a clear message', async (t) => {
   const directory = freshDirectory();
   const engine = await openLevelEngine({ directory });

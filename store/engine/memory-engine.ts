@@ -30,6 +30,9 @@ interface Change {
 /** The overhead per change beyond key and value, as in LevelDB's memory table. */
 const CHANGE_OVERHEAD_BYTES = 48;
 
+/** More than a page of a list, so that only long scans wait. */
+const PAIRS_BEFORE_TURNS = 2_000;
+
 /** Called before each batch becomes visible. A throw simulates a crash at that point. */
 export type WriteObserver = (batch: { readonly length: number; readonly sync: boolean }) => void;
 
@@ -44,6 +47,8 @@ export interface MemoryEngineOptions {
   readonly location?: string;
   readonly gate?: EngineGate;
   readonly onWrite?: WriteObserver;
+  /** Awaited between the chunks of a long scan, which would otherwise hold the event loop. */
+  readonly turn?: () => Promise<void> | undefined;
 }
 
 class MemorySnapshot implements EngineSnapshot {
@@ -69,6 +74,7 @@ export class MemoryEngine implements KvEngine {
   readonly location: string;
   readonly #onWrite: WriteObserver | undefined;
   readonly #gate: EngineGate | undefined;
+  readonly #turn: MemoryEngineOptions['turn'];
   #pairs: Pairs;
   /** Snapshots age as in LevelDB, so that tests meet their restrictions. */
   #writes = 0;
@@ -83,6 +89,7 @@ export class MemoryEngine implements KvEngine {
     this.location = options.location ?? 'memory';
     this.#onWrite = options.onWrite;
     this.#gate = options.gate;
+    this.#turn = options.turn;
     this.#pairs = pairs ?? new OrderedMap(compareBytes);
     this.#durable = this.#pairs.fork();
   }
@@ -162,10 +169,11 @@ export class MemoryEngine implements KvEngine {
     const { start: from, end: to } = range;
     const { reverse = false, keysOnly = false } = options;
     const entries = pairs.entries({ from, to, reverse });
+    let pairsRead = 0;
     return {
       next: async (count) => {
         assert(count >= 1, 'an iterator is asked for at least one pair', { count });
-        await Promise.resolve();
+        await (pairsRead < PAIRS_BEFORE_TURNS ? undefined : this.#turn?.());
         const chunk: EngineEntry[] = [];
         while (chunk.length < count) {
           const step = entries.next();
@@ -173,6 +181,7 @@ export class MemoryEngine implements KvEngine {
           const [key, value] = step.value;
           chunk.push({ key, value: keysOnly ? EMPTY_BYTES : value });
         }
+        pairsRead += chunk.length;
         return chunk;
       },
       close: async () => {
