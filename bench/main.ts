@@ -7,6 +7,7 @@ import { runtimeOf } from './harness/comparison';
 import { benchInspection } from './inspection/inspection';
 import { benchKind } from './kind/kind';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
+import { benchBackup } from './maintenance/backup';
 import { benchMaintenance } from './maintenance/maintenance';
 import { benchNodesFailover } from './nodes/failover';
 import { benchNodes, NODES_PARTS } from './nodes/nodes';
@@ -24,6 +25,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
                                     [--node PATH]...
+       npm run bench -- backup [--gib N] [--node PATH]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
                               [--interval N] [--events N] [--failover] [--node PATH]...
@@ -45,6 +47,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           of one request in each process; parts: ${Object.keys(WORK_PARTS).join(', ')}
   maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
           with a defragmentation; needs 2.5 times the data of all members on disk
+  backup  a member's backup, and a restore of etcd's backup, beside etcd and etcdctl (from PATH)
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   nodes   the same two under the Lease renewals, Pod watches and status changes of many
@@ -75,7 +78,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for maintenance)
-  --gib N       the size of the large store's values (default 8)
+  --gib N       the size of the large store's values (default 8, and 0.3 for backup)
   --minutes N   how long it is overwritten (default 10)
   --puts N      how many keys are overwritten in a second (default 250)`;
 
@@ -85,6 +88,7 @@ const BENCHMARKS = [
   'overload',
   'work',
   'maintenance',
+  'backup',
   'kubernetes',
   'nodes',
   'failover',
@@ -117,7 +121,7 @@ const FLAGS = {
   seconds: { type: 'string' },
   versions: { type: 'string', default: '1000000' },
   tries: { type: 'string', default: '20' },
-  gib: { type: 'string', default: '8' },
+  gib: { type: 'string' },
   members: { type: 'string' },
   minutes: { type: 'string', default: '10' },
   puts: { type: 'string', default: '250' },
@@ -141,6 +145,7 @@ async function main(): Promise<number> {
   }
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
   values.members ??= name === 'maintenance' ? '1' : '3';
+  values.gib ??= name === 'backup' ? '0.3' : '8';
   for (const flag of NUMBERS) {
     if (values[flag] === undefined || Number(values[flag]) > 0) continue;
     console.error(`Invalid --${flag} ${values[flag]}: a number above 0 is needed`);
@@ -149,6 +154,7 @@ async function main(): Promise<number> {
   const runtimes = (values.node ?? [process.execPath]).map(runtimeOf);
   if (name === 'testing') return benchTestKit(runtimes);
   if (name === 'kind') return benchKind();
+  if (name === 'backup') return benchBackup(Number(values.gib), runtimes);
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');

@@ -1,0 +1,80 @@
+/**
+ * `npm run bench -- backup`: what a backup costs a member of etcd and of `keelson etcd`, and how long
+ * each takes to turn etcd's backup into a data directory.
+ */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
+import {
+  planEtcdCluster,
+  startMember,
+  type EtcdOptions,
+} from '../../cluster-test/launch/etcd-process';
+import { KEELSON } from '../../cluster-test/launch/process-cluster';
+import { Workspace } from '../../cluster-test/launch/workspace';
+import { EtcdClient } from '../clients/etcd-client';
+import { printComparison, printHead, type Result, type Runtime } from '../harness/comparison';
+import { processUsage } from '../harness/process-usage';
+import { fill } from './data';
+
+const GIB = 2 ** 30;
+
+/** Prints a table, and returns the exit code. */
+export async function benchBackup(gib: number, runtimes: readonly Runtime[]): Promise<number> {
+  const version = etcdVersion('etcd');
+  if (version === undefined) {
+    console.error(
+      'This benchmark needs etcd and etcdctl on PATH (Debian: etcd-server, etcd-client)',
+    );
+    return 2;
+  }
+  const workspace = new Workspace('backup');
+  const pathOf = (name: string): string => join(workspace.directory, name);
+  try {
+    const restore = ['snapshot', 'restore', pathOf('etcd.db'), '--name=default', '--data-dir'];
+    const backups = [await backUp({ command: 'etcd' }, gib, pathOf('etcd.db'))];
+    const restores = [await secondsOf('etcdctl', [...restore, pathOf('etcd')])];
+    for (const [index, { execPath }] of runtimes.entries()) {
+      const launch = { command: execPath, leadingArgs: [KEELSON, 'etcd'] };
+      backups.push(await backUp(launch, gib, pathOf(`${index}.db`)));
+      restores.push(await secondsOf(execPath, [KEELSON, ...restore, pathOf(String(index))]));
+    }
+    printHead(`etcd ${version}`, runtimes);
+    const rows = {
+      backup: backups,
+      "backup: the member's CPU": backups.map(({ cpu = 0 }) => ({ value: cpu })),
+      "restore of etcd's backup": restores.map((value) => ({ value })),
+    };
+    for (const [title, results] of Object.entries(rows)) {
+      printComparison({ title, unit: ' s', better: 'lower', results });
+    }
+    return 0;
+  } finally {
+    await workspace.close();
+  }
+}
+
+/** Fills a new member, and saves its backup. The figures are in seconds. */
+async function backUp(launch: EtcdOptions, gib: number, file: string): Promise<Result> {
+  const flags = [`--quota-backend-bytes=${Math.ceil(2 * gib) * GIB}`];
+  const plan = await planEtcdCluster(1);
+  const member = await startMember(plan, 0, { ...launch, flags, isOnDisk: true });
+  const client = new EtcdClient([member.url], 1);
+  try {
+    await fill(client, gib * GIB);
+    const cpuSeconds = (): number => processUsage(member.process.pid).cpuSeconds;
+    const before = cpuSeconds();
+    const save = [`--endpoints=${member.url}`, '--command-timeout=1h', 'snapshot', 'save', file];
+    return { value: await secondsOf('etcdctl', save), cpu: cpuSeconds() - before };
+  } finally {
+    client.close();
+    await member.close();
+  }
+}
+
+async function secondsOf(command: string, args: readonly string[]): Promise<number> {
+  const startMs = performance.now();
+  await promisify(execFile)(command, args);
+  return (performance.now() - startMs) / 1000;
+}
