@@ -3,6 +3,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import type { RequestListener, Server } from 'node:http';
 import * as https from 'node:https';
 import type { TLSSocket } from 'node:tls';
+import { parseFromStream } from '../http1-over-tls';
 import { ClientTrust, peerChainOf, trustAnchors } from '../tls';
 import { plainIp } from './address';
 import { onHandshakeFailure } from './handshake-failure';
@@ -62,6 +63,7 @@ export function createTlsServer(
   { route, ...options }: TlsServerOptions,
 ): Server {
   const server = https.createServer({ ...secureOptions(identity, rules), ...options }, answer);
+  parseFromStream(server);
   route?.(server);
   if (rules?.onRejected) onHandshakeFailure(server, rules.onRejected);
   const { authority } = identity;

@@ -13,6 +13,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
 import { HEADER_BYTES_MAX } from '../../../base/http';
 import type { Logger } from '../../../base/ports/logger';
+import { parseFromStream } from '../../../base/http1-over-tls';
 import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../../../base/socket-options';
 import { ClientTrust, trustAnchors } from '../../../base/tls';
 import type { ApiServerLimits } from '../../limits';
@@ -103,6 +104,7 @@ export class ApiHttpServer {
     });
     this.#resets.track(this.#server);
     this.#limitHttp1();
+    parseFromStream(this.#server);
     this.#takeConnections();
     this.#clientTrust = new ClientTrust(this.#server, options.clientCa);
     // A failed handshake is the client's error, and has no request to respond to.

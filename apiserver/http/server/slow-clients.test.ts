@@ -195,6 +195,19 @@ t.test('HTTP/2: a burst of requests cannot hold more than the bound (K20)', asyn
   }
 });
 
+t.test('HTTP/1.1: a body may arrive before the previous response is flushed', async (t) => {
+  const target = await startServer(t, async ({ method, readBody }) => {
+    const text = method === 'GET' ? 'x'.repeat(16e6) : `got ${(await readBody(1e6)).length}`;
+    return { status: 200, headers: {}, body: Buffer.from(text) };
+  });
+  const head = 'POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 200000\r\n\r\n';
+  const text = await talk(target, (socket) => {
+    socket.once('data', () => socket.write(head + 'y'.repeat(200_000)));
+    socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+  });
+  t.equal(text.slice(-10), 'got 200000');
+});
+
 t.test('HTTP/1.1: pipelined requests are handled one at a time (K20)', async (t) => {
   const events: string[] = [];
   const target = await startServer(t, async ({ path }) => {
