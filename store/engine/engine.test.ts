@@ -69,7 +69,11 @@ t.test('a crash of the memory engine loses a suffix of unsynced batches', async 
 
 t.test('a long scan of the memory engine takes turns, and a short one does not', async (t) => {
   let turns = 0;
-  const engine = new MemoryEngine({ turn: () => void turns++ });
+  const turn = () => {
+    turns += 1;
+    return undefined;
+  };
+  const engine = new MemoryEngine({ turn });
   const batch = engine.batch();
   for (let key = 0; key < 5_000; key++) batch.put(utf8(String(key)), utf8('v'));
   await batch.write();

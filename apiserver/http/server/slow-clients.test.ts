@@ -196,8 +196,9 @@ t.test('HTTP/2: a burst of requests cannot hold more than the bound (K20)', asyn
 });
 
 t.test('HTTP/1.1: a body may arrive before the previous response is flushed', async (t) => {
-  const target = await startServer(t, async ({ method, readBody }) => {
-    const text = method === 'GET' ? 'x'.repeat(16e6) : `got ${(await readBody(1e6)).length}`;
+  const target = await startServer(t, async (request) => {
+    const { length } = await request.readBody(1e6);
+    const text = length === 0 ? 'x'.repeat(16e6) : `got ${length}`;
     return { status: 200, headers: {}, body: Buffer.from(text) };
   });
   const head = 'POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 200000\r\n\r\n';

@@ -15,7 +15,11 @@ t.test("a controller's timer counts until its write has had the time to arrive",
     signal: new AbortController().signal,
     onIdle: () => undefined,
   } as unknown as MonitorParts);
-  const sample = () => Promise.all([monitor.sample(), clock.runNext()]);
+  const sample = () => {
+    const sampled = monitor.sample();
+    clock.runNext();
+    return sampled;
+  };
   monitor.enterStep(0);
   await sample();
   t.ok(monitor.hasPendingTimer, 'before it fires');
