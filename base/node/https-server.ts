@@ -3,8 +3,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import type { RequestListener, Server } from 'node:http';
 import * as https from 'node:https';
 import type { TLSSocket } from 'node:tls';
-import { parseFromStream } from '../http1-over-tls';
-import { ClientTrust, peerChainOf, trustAnchors } from '../tls';
+import { ClientTrust, parseFromStream, peerChainOf, trustAnchors } from '../tls';
 import { plainIp } from './address';
 import { onHandshakeFailure } from './handshake-failure';
 

@@ -6,3 +6,4 @@ export { nextExpiryMs, withoutExpired } from './expiry';
 export { chainOf, leadsTo, peerChainOf, type PeerChain } from './peer-chain';
 export { certificatesIn, trustAnchors } from './trust-anchors';
 export { validityOf, type Validity } from './validity';
+export { parseFromStream } from './http1-parsing';
