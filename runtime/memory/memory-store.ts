@@ -26,6 +26,7 @@ export class MemoryStore {
   flow: Flow | undefined;
   readonly #engine: MemoryEngine;
   readonly #local: LocalStore;
+  #wholeReads = 0;
 
   /** Opens an empty store, or a copy of `original` with the same revisions. */
   static async open(
@@ -33,7 +34,8 @@ export class MemoryStore {
     original?: MemoryStore,
   ): Promise<MemoryStore> {
     let store: MemoryStore | undefined = undefined;
-    const turn = (): Promise<void> | undefined => store?.flow?.turn();
+    const turn = (): Promise<void> | undefined =>
+      store === undefined ? undefined : store.#scanTurn();
     const engine =
       original === undefined ? new MemoryEngine({ turn }) : await original.#forkEngine({ turn });
     let fail: (error: unknown) => void = () => undefined;
@@ -46,7 +48,7 @@ export class MemoryStore {
       logger: context.logger,
       historyKeptMs: HISTORY_KEPT_MS,
       historyKeptRevisionsMin: REVISIONS_KEPT,
-      maintenanceTurn: turn,
+      maintenanceTurn: () => store?.flow?.turn(),
       fail,
     });
     store = new MemoryStore(engine, local, failed);
@@ -64,9 +66,25 @@ export class MemoryStore {
     return this.#local.state.revision();
   }
 
-  /** Reads every key at one revision. Values share their bytes with the engine. */
+  /**
+   * Reads every key at one revision. Values share their bytes with the engine. It takes no turns,
+   * or a write could come between it and the reset that is planned from it.
+   */
   async read(): Promise<{ readonly revision: Revision; readonly state: State }> {
     const { revision } = this;
+    this.#wholeReads += 1;
+    try {
+      return { revision, state: await this.#stateAt(revision) };
+    } finally {
+      this.#wholeReads -= 1;
+    }
+  }
+
+  #scanTurn(): Promise<void> | undefined {
+    return this.#wholeReads > 0 ? undefined : this.flow?.turn();
+  }
+
+  async #stateAt(revision: Revision): Promise<State> {
     const state = new Map<string, Entry>();
     let start = utf8('/');
     for (;;) {
@@ -76,7 +94,7 @@ export class MemoryStore {
         state.set(fromUtf8(key), { value, ttlSeconds });
       }
       const last = page.keyValues.at(-1);
-      if (!page.more || last === undefined) return { revision, state };
+      if (!page.more || last === undefined) return state;
       start = keyAfter(last.key);
     }
   }

@@ -6,6 +6,7 @@ import { standardPlugins } from '../../apiserver/admission';
 import { createApiServer } from '../../apiserver/api-server';
 import { allowAllAuthorizer } from '../../apiserver/auth';
 import { atNewestRevision, decodeContinueToken } from '../../apiserver/storage';
+import { AT_ONCE } from '../../base/async/scheduler';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isCertificate, readApiFile, RealClock, requestedOrganizations } from '../../base/node';
 import { delay } from '../../base/ports/clock';
@@ -80,6 +81,22 @@ t.test('restored keys expire, also after their lease has, and share one lease', 
   const { leaseIds } = await store.kv.leaseList();
   t.strictSame(leaseIds, [(await store.kv.get(utf8('/event'))).keyValue?.leaseId]);
   t.has(await store.kv.leaseTimeToLive(leaseIds[0]!), { ttlSeconds: 3_600 });
+});
+
+t.test('a long list takes turns, but no write can come between the pages of a reset', async (t) => {
+  const store = await MemoryStore.open(context);
+  t.teardown(() => store.close());
+  const entry = { value: new Uint8Array(1), ttlSeconds: undefined };
+  await store.write([], new Map(Array.from({ length: 5_000 }, (_, i) => [`/${i}`, entry])));
+  let turns = 0;
+  const turn = () => {
+    turns += 1;
+    return undefined;
+  };
+  store.flow = { ...AT_ONCE, turn };
+  t.same([(await store.read()).state.size, turns], [5_000, 0]);
+  await store.kv.list({ start: utf8('/'), end: undefined });
+  t.ok(turns > 0);
 });
 
 t.test('a large state is read whole, and trimming keeps the last 1,000 revisions', async (t) => {
