@@ -41,6 +41,9 @@ const STEP_CHANGES_MAX = 3000;
 /** In units of the patience. A later timer is a deadline or a schedule, not unfinished work. */
 const TIMER_HORIZON = 3;
 
+/** Several samples, also when they are furthest apart. */
+const TIMER_GRACE_MS = 500;
+
 /** The observer of one run. */
 export class Monitor {
   readonly timer = new IdleTimer();
@@ -73,8 +76,8 @@ export class Monitor {
    * timer that has just fired still counts, because its write may not have been recorded yet.
    */
   get hasPendingTimer(): boolean {
-    const { operator, clock, scenario } = this.#parts;
-    const isRecent = this.timer.observedMs - this.#timerSeenMs < scenario.timing.quietMs;
+    const { operator, clock } = this.#parts;
+    const isRecent = this.timer.observedMs - this.#timerSeenMs < TIMER_GRACE_MS;
     return isRecent || clock.monotonicMs() < operator.retriesEndMs;
   }
 
