@@ -21,7 +21,9 @@ const LOAD = `(async () => {
 
 async function largestSemiSpace(args: readonly string[], NODE_OPTIONS = ''): Promise<number> {
   const env = { NODE_OPTIONS };
-  return Number((await promisify(execFile)(process.execPath, args, { env })).stdout) / MIB;
+  // During incremental marking V8 lets a semi-space overflow, for a time that depends on the load.
+  const all = ['--no-incremental-marking', ...args];
+  return Number((await promisify(execFile)(process.execPath, all, { env })).stdout) / MIB;
 }
 
 t.test('the young generation of a process stops growing, unless a flag sizes it', async (t) => {
