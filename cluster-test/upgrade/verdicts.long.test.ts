@@ -29,7 +29,7 @@ async function open({ StateStore }: typeof current, engine: MemoryEngine, keysMa
 }
 
 async function runSeed(seed: number, released: typeof current): Promise<void> {
-  /** The history hash of 0.4.0 is the fold of the revision log. */
+  /** The history hash of 0.4.0 is the running CRC of the revision log. */
   const hashesOf = async ({ store, engine }: Bench) => {
     await store.sweeper.finish();
     const reader = await open(released, engine.fork(), 1e6);

@@ -80,12 +80,12 @@ export {
 } from './meta';
 export { checkReadRevision, compactedError } from './read-revision';
 export {
-  continueFold,
+  continueLogCrc,
   decodeRevisionLog,
   loggedChange,
   putChange,
-  putFold,
-  startFold,
+  putLogCrc,
+  startLogCrc,
   type RevisionLogRecord,
 } from './revision-log';
 export { pairPicker, type OnPart, type PickedPairs, type WantedPairs } from './selection';
@@ -99,7 +99,7 @@ export {
   decodeSweeping,
   putSweeping,
   SweepQueue,
-  type RefoldPosition,
+  type LogCrcPosition,
   type SweepCursor,
 } from './sweep-queue';
 export { evaluateTxn, leaseNotFound, type TxnSource, type Verdict } from './txn';

@@ -5,8 +5,8 @@
  *   00 schema      varint version
  *   00 clusterId   id
  *   00 applied     varint index · varint term · varint revision · varint compactRevision ·
- *                  16 bytes state hash · u32 fold · u32 link · configuration
- *   00 flushed     varint index · varint term · varint revision · u32 fold · u32 link
+ *                  16 bytes state hash · u32 logCrc · u32 link · configuration
+ *   00 flushed     varint index · varint term · varint revision · u32 logCrc · u32 link
  *   00 compactDone varint revision: physical compaction has finished for it
  *   00 baseRevision varint revision: the initial revision of a cluster restored from a backup;
  *                  nothing up to it is in the revision log
@@ -82,7 +82,7 @@ export interface AppliedRecord {
   readonly revision: Revision;
   readonly compactRevision: Revision;
   readonly stateHash: Hash128;
-  readonly fold: number;
+  readonly logCrc: number;
   readonly link: number;
   readonly configuration: Configuration;
 }
@@ -92,7 +92,7 @@ export interface FlushedRecord {
   readonly index: number;
   readonly term: number;
   readonly revision: Revision;
-  readonly fold: number;
+  readonly logCrc: number;
   readonly link: number;
 }
 
@@ -110,7 +110,7 @@ export function emptyApplied(): AppliedRecord {
     revision: FIRST_REVISION,
     compactRevision: 0 as Revision,
     stateHash: emptyHash128(),
-    fold: 0,
+    logCrc: 0,
     link: 0,
     configuration: EMPTY_CONFIGURATION,
   };
@@ -122,7 +122,7 @@ export function putApplied(writer: RecordWriter, sink: RecordSink, applied: Appl
   writer.varint(applied.index).varint(applied.term);
   writer.varint(applied.revision).varint(applied.compactRevision);
   for (const lane of applied.stateHash) writer.u32(lane >>> 0);
-  writer.u32(applied.fold).u32(applied.link);
+  writer.u32(applied.logCrc).u32(applied.link);
   writeConfiguration(writer, applied.configuration);
   writer.putInto(sink);
 }
@@ -135,10 +135,10 @@ export function decodeApplied(location: string, value: Uint8Array): AppliedRecor
     const revision = body.next() as Revision;
     const compactRevision = body.next() as Revision;
     const stateHash = Int32Array.from({ length: 4 }, () => body.u32());
-    const fold = body.u32();
+    const logCrc = body.u32();
     const link = body.u32();
     const configuration = readConfiguration(body);
-    return { index, term, revision, compactRevision, stateHash, fold, link, configuration };
+    return { index, term, revision, compactRevision, stateHash, logCrc, link, configuration };
   });
 }
 
@@ -146,7 +146,7 @@ export function decodeApplied(location: string, value: Uint8Array): AppliedRecor
 export function putFlushed(writer: RecordWriter, sink: RecordSink, flushed: FlushedRecord): void {
   startMeta(writer, META_KEYS.flushed);
   writer.varint(flushed.index).varint(flushed.term).varint(flushed.revision);
-  writer.u32(flushed.fold).u32(flushed.link).putInto(sink);
+  writer.u32(flushed.logCrc).u32(flushed.link).putInto(sink);
 }
 
 /** Checks and reads `flushed`. */
@@ -155,7 +155,7 @@ export function decodeFlushed(location: string, value: Uint8Array): FlushedRecor
     const index = body.next();
     const term = body.next();
     const revision = body.next() as Revision;
-    return { index, term, revision, fold: body.u32(), link: body.u32() };
+    return { index, term, revision, logCrc: body.u32(), link: body.u32() };
   });
 }
 

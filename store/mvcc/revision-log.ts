@@ -7,10 +7,10 @@
  *   key    20 ‖ u64(main) ‖ u32(sub)
  *   body   u8 type · [sub 0: varint changeCount] · varint keyLength · key · varint create ·
  *          varint version · lease · varint prevMain · varint prevSub · u32 valueCrc
- *          [sub 0: · u32 fold]
+ *          [sub 0: · u32 logCrc]
  *
- * fold(main) = crc32 over fold(main - 1) and, in order, the bodies of all changes of main, each
- * without its fold: equal on two members exactly if their logs are.
+ * logCrc(main) = crc32 over logCrc(main - 1) and, in order, the bodies of all changes of main, each
+ * without its log CRC: equal on two members exactly if their logs are.
  */
 import { assert } from '../../base/assert';
 import { crc32 } from '../../base/encoding/crc32';
@@ -36,16 +36,16 @@ export interface LoggedChange {
 }
 
 export interface RevisionLogRecord extends LoggedChange {
-  /** Sub 0 only: the number of changes in the revision, and the fold after all of them. */
-  readonly head: { readonly changeCount: number; readonly fold: number } | undefined;
-  /** What the fold covers; a view on the engine's value. */
-  readonly folded: Uint8Array;
+  /** Sub 0 only: the number of changes in the revision, and the log CRC after all of them. */
+  readonly head: { readonly changeCount: number; readonly logCrc: number } | undefined;
+  /** What the log CRC covers; a view on the engine's value. */
+  readonly crcInput: Uint8Array;
 }
 
 const NO_REVISION = 0 as Revision;
 const TYPES = ['put', 'delete'] as const;
-const foldSeed = new Uint8Array(4);
-const foldSeedView = new DataView(foldSeed.buffer);
+const crcSeed = new Uint8Array(4);
+const crcSeedView = new DataView(crcSeed.buffer);
 
 /** The log record of a change from `previous` to `record`. */
 export function loggedChange(change: {
@@ -70,61 +70,61 @@ export function loggedChange(change: {
   };
 }
 
-/** Starts the fold of a revision from the one before. */
-export function startFold(previousFold: number): number {
-  foldSeedView.setUint32(0, previousFold);
-  return crc32(foldSeed);
+/** Starts the log CRC of a revision from the one before. */
+export function startLogCrc(previousLogCrc: number): number {
+  crcSeedView.setUint32(0, previousLogCrc);
+  return crc32(crcSeed);
 }
 
-/** Continues a fold over one change. */
-export function continueFold(fold: number, folded: Uint8Array): number {
-  return crc32(folded, fold);
+/** Continues a log CRC over one change. */
+export function continueLogCrc(logCrc: number, crcInput: Uint8Array): number {
+  return crc32(crcInput, logCrc);
 }
 
-/** Writes all changes of one revision; returns the new fold. */
+/** Writes all changes of one revision; returns the new log CRC. */
 export function putRevision(
   writer: RecordWriter,
   sink: RecordSink,
   changes: readonly LoggedChange[],
-  previousFold: number,
+  previousLogCrc: number,
 ): number {
   assert(changes.length > 0, 'a revision has a change');
-  let fold = startFold(previousFold);
-  // Sub 0 holds the fold over all, so it is written last; its part of the fold comes first.
-  fold = continueFold(fold, writeFolded(writer, changes[0] as LoggedChange, changes.length));
+  let logCrc = startLogCrc(previousLogCrc);
+  // Sub 0 holds the log CRC over all, so it is written last; its part of the CRC comes first.
+  logCrc = continueLogCrc(logCrc, writeBody(writer, changes[0] as LoggedChange, changes.length));
   for (let i = 1; i < changes.length; i++) {
-    fold = continueFold(fold, writeFolded(writer, changes[i] as LoggedChange, changes.length));
+    logCrc = continueLogCrc(logCrc, writeBody(writer, changes[i] as LoggedChange, changes.length));
     writer.putInto(sink);
   }
   // Written again only where other records have used the buffer meanwhile.
-  if (changes.length > 1) writeFolded(writer, changes[0] as LoggedChange, changes.length);
-  writer.u32(fold).putInto(sink);
-  return fold;
+  if (changes.length > 1) writeBody(writer, changes[0] as LoggedChange, changes.length);
+  writer.u32(logCrc).putInto(sink);
+  return logCrc;
 }
 
-/** Writes one change of a revision whose fold is not known yet; see {@link putFold}. */
+/** Writes one change of a revision whose log CRC is not known yet; see {@link putLogCrc}. */
 export function putChange(
   writer: RecordWriter,
   sink: RecordSink,
   change: LoggedChange,
   changeCount: number,
 ): void {
-  writeFolded(writer, change, changeCount);
+  writeBody(writer, change, changeCount);
   if (change.sub === 0) writer.u32(0);
   writer.putInto(sink);
 }
 
-/** Writes the first record of a revision again, with another fold. */
-export function putFold(
+/** Writes the first record of a revision again, with another log CRC. */
+export function putLogCrc(
   writer: RecordWriter,
   sink: RecordSink,
-  { main, folded }: RevisionLogRecord,
-  fold: number,
+  { main, crcInput }: RevisionLogRecord,
+  logCrc: number,
 ): void {
-  writer.key(NAMESPACE.revisionLog).u64(main).u32(0).body().raw(folded).u32(fold).putInto(sink);
+  writer.key(NAMESPACE.revisionLog).u64(main).u32(0).body().raw(crcInput).u32(logCrc).putInto(sink);
 }
 
-function writeFolded(writer: RecordWriter, change: LoggedChange, changeCount: number): Uint8Array {
+function writeBody(writer: RecordWriter, change: LoggedChange, changeCount: number): Uint8Array {
   writer.key(NAMESPACE.revisionLog).u64(change.main).u32(change.sub).body();
   writer.u8(change.type === 'put' ? 0 : 1);
   if (change.sub === 0) writer.varint(changeCount);
@@ -152,9 +152,9 @@ export function decodeRevisionLog(
     const previousMain = body.next() as Revision;
     const previousSub = body.next();
     const valueCrc = body.u32();
-    const folded = body.bytes.subarray(0, body.offset);
-    const head = sub === 0 ? { changeCount, fold: body.u32() } : undefined;
+    const crcInput = body.bytes.subarray(0, body.offset);
+    const head = sub === 0 ? { changeCount, logCrc: body.u32() } : undefined;
     const change = { type, main, sub, key, createRevision, version, leaseId };
-    return { previousMain, previousSub, valueCrc, head, folded, ...change };
+    return { previousMain, previousSub, valueCrc, head, crcInput, ...change };
   });
 }

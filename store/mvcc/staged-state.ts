@@ -93,7 +93,7 @@ export class StagedState {
   changedLeases: Map<string, LeaseRecord | undefined> | undefined;
   revision: Revision;
   compactRevision: Revision;
-  fold: number;
+  logCrc: number;
   /** The replicated layout. It never falls. */
   schema: number;
   sweeps: SweepQueue;
@@ -117,7 +117,7 @@ export class StagedState {
     this.#stateHash = before.applied.stateHash.slice();
     this.revision = before.applied.revision;
     this.compactRevision = before.applied.compactRevision;
-    this.fold = before.applied.fold;
+    this.logCrc = before.applied.logCrc;
     this.members = source.members;
     this.alarms = source.alarms;
     this.auth = source.auth;
@@ -188,7 +188,7 @@ export class StagedState {
     if (this.members !== this.#source.members) this.#writeMembers();
     putAlarms(writer, this.sink, this.#source.alarms, this.alarms);
     if (this.sessions.size > 0) this.schema = Math.max(this.schema, SESSION_SCHEMA_VERSION);
-    const { revision, compactRevision, fold } = this;
+    const { revision, compactRevision, logCrc } = this;
     const link = putJournal(writer, this.sink, {
       firstIndex: this.#base.index + 1,
       lastIndex: index,
@@ -203,7 +203,7 @@ export class StagedState {
       revision,
       compactRevision,
       stateHash,
-      fold,
+      logCrc,
       link,
       configuration,
     };

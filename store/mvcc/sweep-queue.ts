@@ -9,11 +9,11 @@
  *   shadow column                   │ live keys, moved up when the cursor passes
  *
  * Sweeps run in order, and where their ranges overlap, the newest one's column is the live one.
- * The fold of a revision covers its changes, so folds from the first sweep on are provisional.
+ * The log CRC of a revision covers its changes, so those from the first sweep on are provisional.
  * After each sweep they are recomputed, up to the next one.
  *
  *   key    00 "sweeping"
- *   body   varint schema · varint main · varint sub · u32 fold (the refold position) ·
+ *   body   varint schema · varint main · varint sub · u32 logCrc (where stale CRCs begin) ·
  *          varint done · key (the cursor)
  */
 import { EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
@@ -32,11 +32,11 @@ export interface SweepCursor {
   readonly done: number;
 }
 
-/** The next change to fold, and the fold of all before it. */
-export interface RefoldPosition {
+/** The next change to add to the log CRC, and the log CRC of all before it. */
+export interface LogCrcPosition {
   readonly main: Revision;
   readonly sub: number;
-  readonly fold: number;
+  readonly logCrc: number;
 }
 
 /** A part of a key range, and the column that holds it. */
@@ -58,13 +58,17 @@ export class SweepQueue {
   /** Oldest first. */
   readonly sweeps: readonly Sweep[];
   readonly cursor: SweepCursor;
-  /** Undefined if all folds are final, which implies that there are no sweeps. */
-  readonly refold: RefoldPosition | undefined;
+  /** Where provisional log CRCs begin. Undefined if all are final, and so there are no sweeps. */
+  readonly staleCrcs: LogCrcPosition | undefined;
 
-  constructor(sweeps: readonly Sweep[], cursor: SweepCursor, refold: RefoldPosition | undefined) {
+  constructor(
+    sweeps: readonly Sweep[],
+    cursor: SweepCursor,
+    staleCrcs: LogCrcPosition | undefined,
+  ) {
     this.sweeps = sweeps;
     this.cursor = cursor;
-    this.refold = refold;
+    this.staleCrcs = staleCrcs;
   }
 
   /** Whether the state must not be read until further sweeps have finished. */
@@ -77,19 +81,19 @@ export class SweepQueue {
     );
   }
 
-  /** Appends a sweep. `fold` is that of the revision before it. */
-  with(sweep: Sweep, fold: number): SweepQueue {
-    const refold = this.refold ?? { main: sweep.main, sub: 0, fold };
-    return new SweepQueue([...this.sweeps, sweep], this.cursor, refold);
+  /** Appends a sweep. `logCrc` is that of the revision before it. */
+  with(sweep: Sweep, logCrc: number): SweepQueue {
+    const staleCrcs = this.staleCrcs ?? { main: sweep.main, sub: 0, logCrc };
+    return new SweepQueue([...this.sweeps, sweep], this.cursor, staleCrcs);
   }
 
   /** Moves the cursor, or without one removes the first sweep. */
   advanced(cursor: SweepCursor | undefined): SweepQueue {
     const sweeps = cursor === undefined ? this.sweeps.slice(1) : this.sweeps;
-    return new SweepQueue(sweeps, cursor ?? START, this.refold);
+    return new SweepQueue(sweeps, cursor ?? START, this.staleCrcs);
   }
 
-  refolded(position: RefoldPosition): SweepQueue {
+  recomputedTo(position: LogCrcPosition): SweepQueue {
     return new SweepQueue(this.sweeps, this.cursor, position);
   }
 
@@ -97,7 +101,7 @@ export class SweepQueue {
   asOf(revision: Revision): SweepQueue {
     if (revision === 0 || this.sweeps.length === 0) return this;
     const earlier = this.sweeps.filter(({ main }) => main <= revision);
-    return new SweepQueue(earlier, this.cursor, this.refold);
+    return new SweepQueue(earlier, this.cursor, this.staleCrcs);
   }
 
   /** The engine key of a key's record, if a shadow column holds it. */
@@ -144,15 +148,15 @@ export class SweepQueue {
 export function putSweeping(
   writer: RecordWriter,
   sink: RecordSink,
-  { refold, cursor }: SweepQueue,
+  { staleCrcs, cursor }: SweepQueue,
   schema: number,
 ): void {
-  if (refold === undefined) {
+  if (staleCrcs === undefined) {
     sink.delete(META_KEYS.sweeping);
     return;
   }
   writer.key(NAMESPACE.meta).raw(META_KEYS.sweeping.subarray(1)).body().varint(schema);
-  writer.varint(refold.main).varint(refold.sub).u32(refold.fold);
+  writer.varint(staleCrcs.main).varint(staleCrcs.sub).u32(staleCrcs.logCrc);
   writer.varint(cursor.done).raw(cursor.key).putInto(sink);
 }
 
@@ -164,8 +168,8 @@ export function decodeSweeping(
 ): { readonly schema: number; readonly sweeps: SweepQueue } {
   return decodeBody(location, META_KEYS.sweeping, value, (body) => {
     const schema = body.next();
-    const refold = { main: body.next() as Revision, sub: body.next(), fold: body.u32() };
+    const staleCrcs = { main: body.next() as Revision, sub: body.next(), logCrc: body.u32() };
     const cursor = { done: body.next(), key: body.rest() };
-    return { schema, sweeps: new SweepQueue(sweeps, cursor, refold) };
+    return { schema, sweeps: new SweepQueue(sweeps, cursor, staleCrcs) };
   });
 }

@@ -76,7 +76,7 @@ export class WriteTxn {
       this.#queueSweep();
       return;
     }
-    state.fold = putRevision(state.encoders.writer, state.sink, this.#changes, state.fold);
+    state.logCrc = putRevision(state.encoders.writer, state.sink, this.#changes, state.logCrc);
     state.changes.push({ revision: this.main, events: this.#events });
   }
 
@@ -92,7 +92,7 @@ export class WriteTxn {
       puts: this.#changes.map(({ key }) => key),
     };
     putSweep(encoders.writer, sink, sweep);
-    state.sweeps = state.sweeps.with(sweep, state.fold);
+    state.sweeps = state.sweeps.with(sweep, state.logCrc);
   }
 
   #change(key: Uint8Array, previous?: CurrentRecord, record?: CurrentRecord): void {

@@ -127,7 +127,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       jobs.comparison.applied();
     },
     isDiskStuck: () => node.diskState() === 'stuck',
-    fail: condemning(state, fail),
+    fail: markingCorruption(state, fail),
     onDamage: (error) => jobs.damaged(error),
   });
   const onChange = (clientUrls.onChange = (): void => void server.tellMembers().catch(fail));
@@ -143,8 +143,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
 }
 
 /** Records corruption that background work has met, so that the next start rebuilds (S7). */
-function condemning(state: ReplicaState, fail: Parts['fail']): Parts['fail'] {
-  return (error) => void state.condemn(error).then(() => fail(error));
+function markingCorruption(state: ReplicaState, fail: Parts['fail']): Parts['fail'] {
+  return (error) => void state.markIfCorrupt(error).then(() => fail(error));
 }
 
 function logEndOf({ log }: Wal): NonNullable<AssemblyOptions['logEnd']> {

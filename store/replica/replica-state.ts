@@ -92,7 +92,7 @@ export class ReplicaState implements ServedState {
     const outcome = this.#current.apply(entries, confState);
     if (!(outcome instanceof Promise)) return outcome;
     return outcome.catch(async (error: unknown) => {
-      await this.condemn(error);
+      await this.markIfCorrupt(error);
       throw error;
     });
   }
@@ -102,10 +102,10 @@ export class ReplicaState implements ServedState {
    * peer to rebuild from, so it skips that and serves what is still readable. Never rejects: if the
    * record cannot be written, the next start fails anyway or finds the corruption again.
    */
-  async condemn(error: unknown): Promise<void> {
+  async markIfCorrupt(error: unknown): Promise<void> {
     const isDamage = isStoreError(error) && error.code === 'STORE_CORRUPT';
     if (!isDamage || isAlone(this.#current.applied().confState)) return;
-    await this.#current.checks.condemn(error).catch(() => undefined);
+    await this.#current.checks.markCorrupt(error).catch(() => undefined);
   }
 
   /** The snapshot that the state was installed from, while the log may lack its mark (R44). */

@@ -41,7 +41,7 @@ export class Flusher {
   readonly #requests = new Set<Flush | undefined>();
   #flushed: FlushedRecord;
   #trimmedFrom = journalKey(0);
-  #begun: Pick<AppliedRecord, 'index' | 'fold'>;
+  #begun: Pick<AppliedRecord, 'index' | 'logCrc'>;
   #ending: Promise<void> = Promise.resolve();
 
   constructor(options: FlusherOptions, flushed: FlushedRecord) {
@@ -108,7 +108,7 @@ export class Flusher {
     const [flush] = this.#options.isClosed() ? [] : this.#requests;
     this.#requests.delete(flush);
     // Sweeps and compaction write without advancing the index.
-    const isSame = applied.index === this.#begun.index && applied.fold === this.#begun.fold;
+    const isSame = applied.index === this.#begun.index && applied.logCrc === this.#begun.logCrc;
     const engine = this.#engine;
     if (flush === undefined && isSame && engine.unflushedBytes < SAME_INDEX_BYTES_MIN) return;
     this.#begun = applied;
@@ -126,8 +126,8 @@ export class Flusher {
 
   async #finish(applied: AppliedRecord): Promise<void> {
     await this.#options.faults('flushBeforeMeta');
-    const { index, term, revision, fold, link } = applied;
-    const flushed = { index, term, revision, fold, link };
+    const { index, term, revision, logCrc, link } = applied;
+    const flushed = { index, term, revision, logCrc, link };
     const batch = this.#engine.batch();
     putFlushed(this.#writer, batch, flushed);
     await batch.write();

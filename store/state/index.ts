@@ -2,7 +2,7 @@
 export type { Configuration, MemberTable } from '../mvcc';
 export type { AppliedPosition, BatchResult, BatchLimits, StateEntry } from './apply/batch-result';
 export { EventReader, type EventSlice, type SweepObstacle } from './read/event-reader';
-export { Pacer } from './read/pacer';
+export { TurnBudget } from './read/turn-budget';
 export { RangeReader } from './read/range-reader';
 export type { ForeignChange } from './snapshot/foreign-replay';
 export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';

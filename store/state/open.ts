@@ -108,8 +108,8 @@ async function create(
   const configuration =
     initialMembers.length === 0 ? EMPTY_CONFIGURATION : initialConfiguration(initialMembers);
   const applied = { ...emptyApplied(), configuration };
-  const { index, term, revision, fold, link } = applied;
-  const flushed = { index, term, revision, fold, link };
+  const { index, term, revision, logCrc, link } = applied;
+  const flushed = { index, term, revision, logCrc, link };
   const writer = new RecordWriter();
   const batch = engine.batch();
   putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);

@@ -32,7 +32,7 @@ import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
 import { openState, type OpenedState } from './open';
-import { Pacer } from './read/pacer';
+import { TurnBudget } from './read/turn-budget';
 import { RangeReader } from './read/range-reader';
 import { Reclaimer } from './reclaimer';
 import { StateExport, type ExportContent } from './snapshot/state-export';
@@ -50,7 +50,7 @@ export class StateStore {
   readonly #views: ReadViews;
   readonly #lookups: KeyLookups;
   readonly #source: CurrentSource;
-  readonly #pacer: Pacer;
+  readonly #budget: TurnBudget;
   /** The session table's share of the visible state hash. The table itself can be a batch ahead. */
   readonly #sessionsHash = emptyHash128();
   readonly #encoders = makeEncoders();
@@ -122,7 +122,7 @@ export class StateStore {
     });
     this.counter = new KeyCounter(engine, this.#serial, sweeps);
     this.ranges = new RangeReader(engine, this.#views, this.counter);
-    this.#pacer = new Pacer(this.ranges, clock && (() => delay(clock, 0)));
+    this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);
     this.checks = new StateChecks({
       ...common,
@@ -350,7 +350,7 @@ export class StateStore {
       engine: this.#engine,
       ranges: this.ranges,
       limits: this.#options.batchLimits,
-      pacer: this.#pacer,
+      budget: this.#budget,
       source: this.#source,
       lookups: this.#lookups,
       encoders: this.#encoders,
@@ -388,7 +388,7 @@ export class StateStore {
     this.#options.onApplied(outcome);
   }
 
-  /** Sweeps and refolding need the revision log from their position on. */
+  /** Sweeps, and the log CRCs that they make stale, need the revision log from there on. */
   get #compactTarget(): Revision {
     return Math.min(this.compactRevision(), this.sweeper.nextRevision) as Revision;
   }

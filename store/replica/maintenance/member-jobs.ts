@@ -49,7 +49,7 @@ export function addMemberJobs(scheduler: Scheduler, options: MemberJobsOptions):
   const damaged = (error: StoreError): void => {
     const isNoted = new AbortController();
     const timeout = delay(clock, NOTE_TIMEOUT_MS, isNoted.signal);
-    void Promise.race([state.condemn(error), timeout]).then(() => {
+    void Promise.race([state.markIfCorrupt(error), timeout]).then(() => {
       isNoted.abort();
       onDamage(error);
     });

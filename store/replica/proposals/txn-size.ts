@@ -16,7 +16,7 @@ import {
   needsOfTxn,
   type TxnSource,
 } from '../../mvcc';
-import { Pacer, verdictAt, type HistoricalState } from '../../state';
+import { TurnBudget, verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
 
@@ -133,10 +133,10 @@ async function excessOf(txn: Txn, state: MeasuredState): Promise<string | undefi
   if (readBytes > readBytesPerTxnMax) return `it reads more than ${readBytesPerTxnMax} bytes`;
   if ('failure' in verdict) return undefined;
   if (verdict.result === undefined) return `it returns more than ${heldBytesPerTxnMax} bytes`;
-  const pacer = new Pacer(ranges);
+  const budget = new TurnBudget(ranges);
   let replacedBytes = 0;
   for (const change of verdict.changes) {
-    if (change.kind === 'put') replacedBytes += pairBytes(await pacer.get(change.key));
+    if (change.kind === 'put') replacedBytes += pairBytes(await budget.get(change.key));
     if (replacedBytes > heldBytesPerTxnMax)
       return `it overwrites more than ${heldBytesPerTxnMax} bytes`;
   }

@@ -7,7 +7,7 @@ import type { KvEngine } from '../../engine';
 import { isEmptyRange, isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
 import type { CurrentRecord, StagedState, SweepQueue, TxnSource } from '../../mvcc';
-import type { Pacer } from '../read/pacer';
+import type { TurnBudget } from '../read/turn-budget';
 import type { RangeReader } from '../read/range-reader';
 import type { BatchLimits } from './batch-result';
 import type { CurrentSource } from './current-source';
@@ -19,7 +19,7 @@ export interface StoredState {
   readonly ranges: RangeReader;
   readonly sweeps: SweepQueue;
   readonly limits: BatchLimits;
-  readonly pacer: Pacer;
+  readonly budget: TurnBudget;
   readonly source: CurrentSource;
 }
 
@@ -38,7 +38,7 @@ export class CommandSource implements TxnSource {
   }
 
   get ranges(): TxnSource['ranges'] {
-    const { ranges, pacer } = this.#stored;
+    const { ranges, budget } = this.#stored;
     return {
       count: async (range, revision) => {
         const count = this.#cached(range, revision)?.length;
@@ -49,7 +49,7 @@ export class CommandSource implements TxnSource {
         const cached = this.#cached(range, revision);
         if (cached === undefined) return ranges.walk(range, this.#inEngine(revision, range), take);
         for (const { keyValue } of cached) {
-          if (pacer.isDueAfter(keyValue)) await pacer.pause();
+          if (budget.isDueAfter(keyValue)) await budget.pause();
           if (!take(keyValue)) return false;
         }
         return true;
@@ -69,13 +69,13 @@ export class CommandSource implements TxnSource {
   }
 
   *get(key: Uint8Array, revision: Revision): Steps<KeyValue | undefined> {
-    const { pacer } = this.#stored;
+    const { budget } = this.#stored;
     if (revision !== this.revision) {
       const stored = this.#inEngine(revision);
-      return yield* waitFor(() => pacer.get(key, stored));
+      return yield* waitFor(() => budget.get(key, stored));
     }
     const keyValue = this.#state.current(key)?.keyValue;
-    if (pacer.isDueAfter(keyValue)) yield pacer.pause;
+    if (budget.isDueAfter(keyValue)) yield budget.pause;
     return keyValue;
   }
 

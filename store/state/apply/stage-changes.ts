@@ -21,7 +21,7 @@ export function* stageChanges(
   state: StagedState,
   stored: StoredState,
 ): Steps<void> {
-  const { pacer } = stored;
+  const { budget } = stored;
   let deleted: DeletedRecords | undefined;
   for (const change of changes) {
     if (change.kind === 'delete')
@@ -33,10 +33,10 @@ export function* stageChanges(
     if (change.kind === 'put') {
       const previous = state.current(change.key);
       write.put(change, previous);
-      if (!pacer.isDueAfter(previous?.keyValue)) continue;
+      if (!budget.isDueAfter(previous?.keyValue)) continue;
       // Hashes what is staged so far, instead of everything in the batch's last turn.
       state.stateHash();
-      yield pacer.pause;
+      yield budget.pause;
     } else if (deleted?.fits === true) {
       for (const record of deleted.take(change.count)) write.delete(record);
     } else write.sweepRange(asRange(change.range), change.count);
@@ -109,11 +109,11 @@ class DeletedRecords {
   /** Loads the records of one delete, if they fit. */
   *load({ range, count }: Extract<TxnChange, { kind: 'delete' }>, state: StagedState): Steps<void> {
     if (!this.reserve(count)) return;
-    const { pacer, source } = this.#stored;
+    const { budget, source } = this.#stored;
     const atHand = 'key' in range ? [state.current(range.key)] : source.rangeCache.get(range);
     for (const record of atHand ?? []) {
       this.add(record);
-      if (pacer.isDueAfter(record?.keyValue)) yield pacer.pause;
+      if (budget.isDueAfter(record?.keyValue)) yield budget.pause;
     }
     if (atHand !== undefined) return;
     const bounds = asRange(range);

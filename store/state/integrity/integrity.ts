@@ -2,7 +2,7 @@
  * The integrity check at open. LevelDB may open without an error after losing batches from the
  * middle of its log. That log holds only writes since the last flush, so this checks those for
  * gaps: the journal must be linked from `flushed` to `applied`, and the revision log must be
- * complete and end with the fold that `applied` records.
+ * complete and end with the log CRC that `applied` records.
  *
  * A failed check is final: the directory is not repaired in place (S7).
  */
@@ -39,8 +39,8 @@ export async function checkIntegrity(
     );
   }
   await checkJournal(engine, applied, flushed);
-  // After a sweep the log is incomplete. Recomputing its folds finds the gaps instead.
-  if (sweeps.refold === undefined) await checkRevisionLog(engine, applied, flushed);
+  // After a sweep the log is incomplete. Recomputing its log CRCs finds the gaps instead.
+  if (sweeps.staleCrcs === undefined) await checkRevisionLog(engine, applied, flushed);
 }
 
 async function checkJournal(
@@ -99,7 +99,7 @@ async function checkRevisionLog(
   const check = new RevisionLogCheck({
     location,
     first,
-    fold: isTrimmed ? undefined : flushed.fold,
+    logCrc: isTrimmed ? undefined : flushed.logCrc,
   });
   const bounds = revisionBounds(NAMESPACE.revisionLog, first);
   for await (const { key, value } of entriesOf(engine, bounds)) {

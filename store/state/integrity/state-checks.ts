@@ -55,7 +55,7 @@ export class StateChecks {
   }
 
   /** Durably marks the state as corrupt, so that every later open fails. */
-  async condemn({ message }: StoreError): Promise<void> {
+  async markCorrupt({ message }: StoreError): Promise<void> {
     const { engine, serial } = this.#options;
     const write = async (): Promise<void> => {
       const batch = engine.batch();

@@ -45,7 +45,7 @@ t.test('a state that was found corrupt is rejected at every later start (S7)', a
     await bench.apply(put('a', '1'));
     if (hasFailed)
       await t.rejects(async () => bench.store.apply([], bench.store.applied().confState));
-    await bench.store.checks.condemn(corrupt('memory', 'its hash is not that of a majority'));
+    await bench.store.checks.markCorrupt(corrupt('memory', 'its hash is not that of a majority'));
     const engine = bench.engine.crash(0);
     for (let start = 0; start < 2; start++) {
       await t.rejects(Bench.open(engine), {

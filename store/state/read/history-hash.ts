@@ -1,7 +1,7 @@
 /**
  * Hashes the key versions that reads can see, for `HashKV`. It depends on nothing else: not on how
  * far sweeps and compaction have come, nor on whether the records were applied, received or
- * restored. The fold of the revision log would not do, since a restore starts it again.
+ * restored. The CRC of the revision log would not do, since a restore starts it again.
  */
 import { utf8 } from '../../../base/encoding/bytes';
 import { emptyHash128, hash128 } from '../../../base/encoding/hash128';

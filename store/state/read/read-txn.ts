@@ -5,7 +5,7 @@ import { storeError } from '../../errors';
 import type { Revision, Txn, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { evaluateTxn, type TxnSource, type Verdict } from '../../mvcc';
-import { Pacer } from './pacer';
+import { TurnBudget } from './turn-budget';
 import type { RangeReader } from './range-reader';
 
 /** No protocol sends a larger response. */
@@ -63,12 +63,12 @@ export async function verdictAt(
   resultBytesMax: number,
   ranges: TxnSource['ranges'] = state.ranges,
 ): Promise<Verdict> {
-  const pacer = new Pacer(state.ranges);
+  const budget = new TurnBudget(state.ranges);
   const source: TxnSource = {
     ranges,
     revision,
     compactRevision: state.compactRevision(),
-    get: (key, at) => waitFor(() => pacer.get(key, at)),
+    get: (key, at) => waitFor(() => budget.get(key, at)),
     hasLease: () => true,
   };
   return runSteps(evaluateTxn(txn, source, resultBytesMax));

@@ -59,8 +59,8 @@ export async function readExportMeta(
     delete: () => void meta.delete(key),
   });
   const stored = decodeApplied(location, required(META_KEYS.applied));
-  const fold = await swept.foldThrough(stored.revision, stored.stateHash);
-  const applied = { ...stored, fold: fold ?? stored.fold };
+  const logCrc = await swept.logCrcThrough(stored.revision, stored.stateHash);
+  const applied = { ...stored, logCrc: logCrc ?? stored.logCrc };
   if ('omittedSessions' in layout) subtractHash128(applied.stateHash, layout.omittedSessions);
   const schema = 'schema' in layout ? layout.schema : SCHEMA_VERSION;
   const writer = new RecordWriter();

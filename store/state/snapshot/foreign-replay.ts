@@ -6,7 +6,7 @@ import { bytesId } from '../../../base/encoding/bytes';
 import { chunksOf, type KvEngine } from '../../engine';
 import type { KeyValue, Revision } from '../../kv';
 import {
-  continueFold,
+  continueLogCrc,
   currentKey,
   CurrentRecordMaker,
   decodeCurrent,
@@ -15,10 +15,10 @@ import {
   NAMESPACE,
   namespaceBounds,
   putChange,
-  putFold,
+  putLogCrc,
   putSuperseded,
   RecordWriter,
-  startFold,
+  startLogCrc,
   type CurrentRecord,
   type RevisionLogRecord,
 } from '../../mvcc';
@@ -35,7 +35,7 @@ export interface ForeignChange {
 export interface Replayed {
   readonly firstLogged: number;
   readonly lastRevision: number;
-  readonly fold: number;
+  readonly logCrc: number;
 }
 
 /** Writes `changes` through `bulk` to `engine`. Those from `logFrom` on must have no gaps. */
@@ -79,25 +79,25 @@ export async function replayChanges(
   }
   if (head !== undefined) putChange(writer, bulk, head, count);
   await bulk.write();
-  return { firstLogged, lastRevision, fold: await writeFolds(engine, bulk) };
+  return { firstLogged, lastRevision, logCrc: await writeLogCrcs(engine, bulk) };
 }
 
-/** Completes the first record of each revision, and returns the last fold. */
-async function writeFolds(engine: KvEngine, bulk: BulkWriter): Promise<number> {
+/** Completes the first record of each revision, and returns the last log CRC. */
+async function writeLogCrcs(engine: KvEngine, bulk: BulkWriter): Promise<number> {
   const writer = new RecordWriter();
   let head: RevisionLogRecord | undefined;
-  let fold = 0;
+  let logCrc = 0;
   for await (const chunk of chunksOf(engine.iterate(namespaceBounds(NAMESPACE.revisionLog)))) {
     for (const { key, value } of chunk) {
       const record = decodeRevisionLog(engine.location, key, value);
       if (record.sub === 0) {
-        if (head !== undefined) putFold(writer, bulk, head, fold);
-        [head, fold] = [record, startFold(fold)];
+        if (head !== undefined) putLogCrc(writer, bulk, head, logCrc);
+        [head, logCrc] = [record, startLogCrc(logCrc)];
       }
-      fold = continueFold(fold, record.folded);
+      logCrc = continueLogCrc(logCrc, record.crcInput);
     }
     if (bulk.isDue) await bulk.write();
   }
-  if (head !== undefined) putFold(writer, bulk, head, fold);
-  return fold;
+  if (head !== undefined) putLogCrc(writer, bulk, head, logCrc);
+  return logCrc;
 }

@@ -1,6 +1,6 @@
 /**
  * Verifies a whole state that is being received or scrubbed: each record (checksum, namespace,
- * order) and their consistency (folds, state hash, cross-references). It writes nothing.
+ * order) and their consistency (log CRCs, state hash, cross-references). It writes nothing.
  */
 import { compareBytes, copyBytes, equalBytes } from '../../../base/encoding/bytes';
 import { emptyHash128, type Hash128 } from '../../../base/encoding/hash128';

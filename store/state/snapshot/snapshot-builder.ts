@@ -91,9 +91,9 @@ export async function buildSnapshot(
     addToStateHash(stateHash, record);
     bulk.put(record.engineKey, record.engineValue);
   }
-  const { firstLogged, fold } = replayed;
+  const { firstLogged, logCrc } = replayed;
   const compactRevision = keepsHistory ? state.compactRevision : revision;
-  putApplied(writer, bulk, { ...emptyApplied(), revision, compactRevision, stateHash, fold });
+  putApplied(writer, bulk, { ...emptyApplied(), revision, compactRevision, stateHash, logCrc });
   putMetaCounter(
     writer,
     bulk,

@@ -87,7 +87,7 @@ export class StateRestore {
   async finish(): Promise<AppliedPosition> {
     this.#check.finish();
     const { clusterId, members, revision } = this.#options;
-    const { stateHash, compactRevision, fold } = this.#check.header.applied;
+    const { stateHash, compactRevision, logCrc } = this.#check.header.applied;
     const applied: AppliedRecord = {
       // Not 0, so that a member that joins later gets a snapshot and not only the log.
       index: 1,
@@ -95,8 +95,8 @@ export class StateRestore {
       revision,
       compactRevision: revision,
       stateHash,
-      fold: 0,
-      ...(this.#keepsHistory && { compactRevision, fold }),
+      logCrc: 0,
+      ...(this.#keepsHistory && { compactRevision, logCrc }),
       link: 0,
       configuration: initialConfiguration(members),
     };

@@ -1,12 +1,12 @@
 /**
  * Finishes a state's sweeps in slices between applies, and resumes after a crash (S9).
  *
- *   sweeping ──its last key──> refolding ──log's end──> flushing ──> idle
+ *   sweeping ──its last key──> recomputing log CRCs ──log's end──> flushing ──> idle
  *       ▲─────── next sweep ───────┘
  *
  * It works in the order of revisions, so later deletes delay neither a sweep nor its compaction.
- * The flush replaces the provisional fold in `meta.flushed`, where the check at open starts. Until
- * it is idle the state is stored in the latest layout, because older releases would serve the
+ * The flush replaces the provisional log CRC in `meta.flushed`, where the check at open starts.
+ * Until it is idle the state is stored in the latest layout, because older releases would serve the
  * deleted keys. Afterwards its records are those that small deletes would have left.
  */
 import type { Serial } from '../../../base/async/serial';
@@ -34,7 +34,7 @@ import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
 import type { Reclaimer } from '../reclaimer';
-import { refoldSlice } from './refold-slice';
+import { logCrcSlice } from './log-crc-slice';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
 import { SweptView } from './swept-view';
 
@@ -63,7 +63,7 @@ export interface SweeperOptions {
 
 /** A slice is this much smaller than a batch, since it delays every apply while sweeps last. */
 const SLICES_PER_BATCH = 4;
-/** A put can cause three: it is refolded, its key is swept, and that is refolded. */
+/** A put can cause three: its new log CRC, the sweep of its key, and that sweep's log CRC. */
 const RECORDS_PER_CHANGE = 4;
 /** Less is not worth reclaiming. */
 const PIECE_BYTES_MIN = 32 * 1024 * 1024;
@@ -75,7 +75,7 @@ type Piece = KeyRange & { readonly bytes: number };
 
 /** The layout in `meta.schema`. */
 export function storedSchemaOf({ schema, sweeps }: StoredPosition): number {
-  return sweeps.refold === undefined ? schema : Math.max(schema, DELETION_SCHEMA_VERSION);
+  return sweeps.staleCrcs === undefined ? schema : Math.max(schema, DELETION_SCHEMA_VERSION);
 }
 
 /** Writes the sweep position and the layout, as far as they have changed. */
@@ -96,8 +96,8 @@ export class Sweeper {
   removedBytes = 0;
   readonly #options: SweeperOptions;
   readonly #writer = new RecordWriter();
-  /** The queue with which refolding has reached the log's end. */
-  #refolded: SweepQueue | undefined;
+  /** The queue with which recomputing the log CRCs has reached the log's end. */
+  #recomputed: SweepQueue | undefined;
   #changesSinceSlice = 0;
   /** The part of the first sweep's range that it has passed since its last piece. */
   #passed: Piece | undefined;
@@ -109,12 +109,12 @@ export class Sweeper {
 
   /** Whether work is left. */
   get isDue(): boolean {
-    return this.#options.position().sweeps.refold !== undefined && !this.#options.isClosed();
+    return this.#options.position().sweeps.staleCrcs !== undefined && !this.#options.isClosed();
   }
 
   /** The first revision whose records are not final; Infinity if all are. */
   get nextRevision(): number {
-    return this.#options.position().sweeps.refold?.main ?? Infinity;
+    return this.#options.position().sweeps.staleCrcs?.main ?? Infinity;
   }
 
   /** Counts applied changes. The next slice grows with them, to catch up with any load. */
@@ -127,12 +127,12 @@ export class Sweeper {
     const { serial, views, flusher, position, publish } = this.#options;
     // Waiting for a flush inside the queue would keep applies, and so reads, waiting too.
     await flusher.room();
-    const refolded = position().sweeps === this.#refolded ? this.#refolded : undefined;
-    if (refolded !== undefined) await flusher.request();
+    const recomputed = position().sweeps === this.#recomputed ? this.#recomputed : undefined;
+    if (recomputed !== undefined) await flusher.request();
     await serial.run(async () => {
       const before = position();
-      const isFlushed = before.sweeps === refolded;
-      if (!this.isDue || (before.sweeps === this.#refolded && !isFlushed)) return;
+      const isFlushed = before.sweeps === recomputed;
+      if (!this.isDue || (before.sweeps === this.#recomputed && !isFlushed)) return;
       views.beginWrite();
       publish(await this.#write(before, isFlushed));
       views.endWrite();
@@ -219,13 +219,13 @@ export class Sweeper {
     const writer = this.#writer;
     const sink = engine.batch();
     const slice = { ...before, engine, writer, sink, limits: this.#nextLimits() };
-    const { sweeps, refold } = before.sweeps;
+    const { sweeps, staleCrcs } = before.sweeps;
     let after = { ...before, sweeps: SweepQueue.EMPTY };
-    if (sweeps[0] !== undefined && sweeps[0].main === refold?.main) {
+    if (sweeps[0] !== undefined && sweeps[0].main === staleCrcs?.main) {
       after = { ...before, ...(await this.#sweep(sweeps[0], slice)) };
-    } else if (refold !== undefined && !isLast) {
-      after = { ...before, ...(await refoldSlice(refold, slice)) };
-      if (after.applied !== before.applied) this.#refolded = after.sweeps;
+    } else if (staleCrcs !== undefined && !isLast) {
+      after = { ...before, ...(await logCrcSlice(staleCrcs, slice)) };
+      if (after.applied !== before.applied) this.#recomputed = after.sweeps;
     } else mark('sweep finished');
     putApplied(writer, sink, after.applied);
     putPosition(writer, sink, before, after);

@@ -10,13 +10,13 @@ import type { Chunks, EngineEntry, EngineIterator, KvEngine } from '../../engine
 import { isInRange } from '../../key-range';
 import type { Revision } from '../../kv';
 import { decodeCurrent, decodeRevisionLog } from '../../mvcc';
-import { NAMESPACE, putFold, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
+import { NAMESPACE, putLogCrc, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
 import { checkedBody, removeFromStateHash, revisionLogKey, revisionOfKey } from '../../mvcc';
 import type { RecordSink, Sweep, SweptKey } from '../../mvcc';
 import { liveAttachments } from '../apply/attached-keys';
 import { iterateCurrent } from '../read/current-column';
 import type { ReadView } from '../read/read-view';
-import { Refolder } from './refold-slice';
+import { LogCrcUpdater } from './log-crc-slice';
 
 /**
  * A busy member reads only one chunk in each turn of its event loop. But entries that are held
@@ -30,8 +30,8 @@ export class SweptView {
   readonly #view: ReadView;
   readonly #checkOpen: () => void;
   readonly #writer = new RecordWriter();
-  /** The final folds of the revisions whose stored ones are provisional. */
-  readonly #folds: number[] = [];
+  /** The final log CRCs of the revisions whose stored ones are provisional. */
+  readonly #logCrcs: number[] = [];
 
   /** `checkOpen` is called for each chunk, and throws to abort. */
   constructor(engine: KvEngine, view: ReadView, checkOpen: () => void) {
@@ -41,24 +41,25 @@ export class SweptView {
   }
 
   /**
-   * The final fold of `revision`; undefined if the stored one is final. Also takes the records
+   * The final log CRC of `revision`; undefined if the stored one is final. Also takes the records
    * that are deleted by then out of `stateHash`. Call it once.
    */
-  async foldThrough(revision: Revision, stateHash?: Hash128): Promise<number | undefined> {
-    const { refold } = this.#view.sweeps;
-    if (refold === undefined || refold.main > revision) return undefined;
-    const refolder = await Refolder.open(this.#engine, refold, this.#view.snapshot);
-    const start = revisionLogKey(refold.main, refold.sub);
+  async logCrcThrough(revision: Revision, stateHash?: Hash128): Promise<number | undefined> {
+    const { staleCrcs } = this.#view.sweeps;
+    if (staleCrcs === undefined || staleCrcs.main > revision) return undefined;
+    const updater = await LogCrcUpdater.open(this.#engine, staleCrcs, this.#view.snapshot);
+    const start = revisionLogKey(staleCrcs.main, staleCrcs.sub);
     const bounds = { start, end: revisionLogKey(revision + 1, 0) };
     const stored = this.#chunks(this.#engine.iterate(bounds, { snapshot: this.#view.snapshot }));
     for await (const chunk of mergeChunks([stored, this.#sweptChanges(revision, stateHash)])) {
-      for (const entry of chunk) if (refolder.add(entry)) this.#folds.push(refolder.position.fold);
+      for (const entry of chunk)
+        if (updater.add(entry)) this.#logCrcs.push(updater.position.logCrc);
     }
-    refolder.endBefore(revision + 1);
-    return refolder.position.fold;
+    updater.endBefore(revision + 1);
+    return updater.position.logCrc;
   }
 
-  /** A namespace's records, given its stored ones. For the log, call {@link foldThrough} first. */
+  /** A namespace's records, given its stored ones. The log needs {@link logCrcThrough} first. */
   async *records(
     namespace: number,
     iterator: EngineIterator,
@@ -66,14 +67,14 @@ export class SweptView {
     const engine = this.#engine;
     const { sweeps, snapshot, revision } = this.#view;
     const stored = this.#chunks(iterator);
-    if (sweeps.refold === undefined) yield* stored;
+    if (sweeps.staleCrcs === undefined) yield* stored;
     else if (namespace === NAMESPACE.current) {
       const all = { start: EMPTY_BYTES, end: undefined };
       yield* this.#chunks(iterateCurrent(engine, sweeps, all, { snapshot }));
     } else if (namespace === NAMESPACE.revisionLog) {
-      const { main } = sweeps.refold;
+      const { main } = sweeps.staleCrcs;
       for await (const chunk of mergeChunks([stored, this.#sweptChanges(revision)])) {
-        yield chunk.map((entry) => this.#withFold(entry, main));
+        yield chunk.map((entry) => this.#withLogCrc(entry, main));
       }
     } else if (namespace === NAMESPACE.history) {
       const versions = sweeps.sweeps.map((sweep) => this.#sweptVersions(sweep));
@@ -127,13 +128,13 @@ export class SweptView {
     }
   }
 
-  #withFold(entry: EngineEntry, firstMain: Revision): EngineEntry {
+  #withLogCrc(entry: EngineEntry, firstMain: Revision): EngineEntry {
     checkedBody(this.#engine.location, entry.key, entry.value);
     const { main, sub } = revisionOfKey(entry.key);
-    const fold = sub === 0 && main >= firstMain ? this.#folds[main - firstMain] : undefined;
-    if (fold === undefined) return entry;
+    const logCrc = sub === 0 && main >= firstMain ? this.#logCrcs[main - firstMain] : undefined;
+    if (logCrc === undefined) return entry;
     const record = decodeRevisionLog(this.#engine.location, entry.key, entry.value);
-    return rewritten([entry], (sink) => putFold(this.#writer, sink, record, fold))[0] ?? entry;
+    return rewritten([entry], (sink) => putLogCrc(this.#writer, sink, record, logCrc))[0] ?? entry;
   }
 
   async *#chunks(iterator: EngineIterator, chunkBytes: number = CHUNK.bytes): Chunks {

@@ -7,7 +7,7 @@ import type { RangeReader } from './range-reader';
 const BYTES_PER_TURN = 1024 * 1024;
 
 /** Counts the values that were handled since the last pause. */
-export class Pacer {
+export class TurnBudget {
   /** Gives the event loop a turn. */
   readonly pause: () => Promise<void>;
   readonly #ranges: Pick<RangeReader, 'get'>;
