@@ -89,7 +89,9 @@ t.test('K74: claims can be expanded only if their StorageClass allows it', async
   const classes = '/apis/storage.k8s.io/v1/storageclasses';
   await make(api, classes, { metadata: { name: 'fixed' }, provisioner: 'p' });
   await make(api, classes, {
-    ...{ metadata: { name: 'growing' }, provisioner: 'p', allowVolumeExpansion: true },
+    metadata: { name: 'growing' },
+    provisioner: 'p',
+    allowVolumeExpansion: true,
   });
   const claims = `${NS}/persistentvolumeclaims`;
   const grow = async (storageClassName: string): Promise<TestAnswer> => {

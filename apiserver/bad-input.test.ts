@@ -133,8 +133,13 @@ const mostly = (usual: fc.Arbitrary<string>): fc.Arbitrary<string> =>
   fc.oneof({ weight: 15, arbitrary: usual }, { weight: 1, arbitrary: fc.string() });
 
 const collection = oneOf(
-  ...[CM, '/api/v1/pods', '/apis/apps/v1/namespaces/default/deployments', '/api/v1/nodes'],
-  ...['/api/v1/namespaces', '/apis/rbac.authorization.k8s.io/v1/clusterroles', '/api/v1/events'],
+  CM,
+  '/api/v1/pods',
+  '/apis/apps/v1/namespaces/default/deployments',
+  '/api/v1/nodes',
+  '/api/v1/namespaces',
+  '/apis/rbac.authorization.k8s.io/v1/clusterroles',
+  '/api/v1/events',
 );
 const segment = mostly(
   oneOf('a', 'b', '..', '.', '%2e%2e', 'a%2Fb', '%', 'status', 'scale', 'log'),
@@ -276,7 +281,9 @@ t.test('a schema of 1 MB and an object of 10,000 fields are accepted (K89)', asy
   const definition = {
     metadata: { name: 'larges.example.com' },
     spec: {
-      ...{ group: 'example.com', scope: 'Cluster', names: { plural: 'larges', kind: 'Large' } },
+      group: 'example.com',
+      scope: 'Cluster',
+      names: { plural: 'larges', kind: 'Large' },
       versions: [{ name: 'v1', served: true, storage: true, schema }],
     },
   };
@@ -288,7 +295,10 @@ t.test('a schema of 1 MB and an object of 10,000 fields are accepted (K89)', asy
   await api.until(async () => (await api.get(objects)).status === 200);
 
   const large = (of: object): object => ({
-    ...{ apiVersion: 'example.com/v1', kind: 'Large', metadata: { name: 'a' }, spec: of },
+    apiVersion: 'example.com/v1',
+    kind: 'Large',
+    metadata: { name: 'a' },
+    spec: of,
   });
   const values = Object.fromEntries(fields.map(([name], i) => [name, i]));
   t.same((await api.apply(`${objects}/a`, 'one', large(values))).json.spec, values);

@@ -1,50 +1,11 @@
 import t from 'tap';
 import { CONTROLLER_NAMES } from './controllers';
 import { startTestApi, TestApi, type TestBody, type TestDocument } from './test-support/test-api';
+import { SCHEMA, V1, widget, widgets } from './test-support/widgets';
 
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const DEFINITION = `${DEFINITIONS}/widgets.example.com`;
 const WIDGETS = '/apis/example.com/v1/namespaces/default/widgets';
-
-const SCHEMA = {
-  type: 'object',
-  properties: {
-    spec: {
-      type: 'object',
-      properties: {
-        n: { type: 'integer', minimum: 1 },
-        color: { type: 'string', default: 'red' },
-        replicas: { type: 'integer' },
-        open: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
-      },
-    },
-    status: {
-      type: 'object',
-      properties: { replicas: { type: 'integer' }, selector: { type: 'string' } },
-    },
-  },
-};
-
-const V1 = { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: SCHEMA } };
-
-/** The CRD of widgets in these versions. */
-function widgets(versions: readonly object[] = [V1], names: object = {}): TestBody {
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: 'widgets.example.com' },
-    spec: {
-      group: 'example.com',
-      scope: 'Namespaced',
-      names: { plural: 'widgets', kind: 'Widget', shortNames: ['wd'], ...names },
-      versions,
-    },
-  };
-}
-
-function widget(name: string, spec: object = {}, more: object = {}): TestBody {
-  return { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name }, spec, ...more };
-}
 
 type Test = Parameters<typeof startTestApi>[0];
 
@@ -244,7 +205,9 @@ t.test('versions are added and removed while watches are open (K78, K89)', async
     },
   };
   const v2 = {
-    ...{ name: 'v2', served: true, storage: false },
+    name: 'v2',
+    served: true,
+    storage: false,
     schema: { openAPIV3Schema: { type: 'object', properties: added } },
   };
   await redefine(api, [V1, v2], async () => (await api.get(inV2)).status === 200);

@@ -27,7 +27,9 @@ const labels = { a: 'b' };
 
 function deployment(name: string, spec: JsonObject = { containers: [plain] }) {
   return {
-    ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name } },
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name },
     spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
   };
 }

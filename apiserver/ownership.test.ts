@@ -301,7 +301,8 @@ t.test('the last-applied annotation is written as Go writes JSON (K55)', async (
   const key = 'kubectl.kubernetes.io/last-applied-configuration';
   await api.post(CM, { metadata: { name: 'a', annotations: { [key]: '{}' } } });
   const { json } = await api.apply(`${CM}/a`, 'kubectl', {
-    ...{ kind: 'ConfigMap', apiVersion: 'v1' },
+    kind: 'ConfigMap',
+    apiVersion: 'v1',
     metadata: { name: 'a', annotations: null },
     data: { b: '<&>' },
   });

@@ -148,7 +148,10 @@ t.test('a Service', async (t) => {
     await api.post('/apis/apiregistration.k8s.io/v1/apiservices', {
       metadata: { name: 'v1.birds.io' },
       spec: {
-        ...{ group: 'birds.io', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1 },
+        group: 'birds.io',
+        version: 'v1',
+        groupPriorityMinimum: 1,
+        versionPriority: 1,
         service: { namespace: 'default', name: 'real' },
         caBundle: hook.caBundle,
       },

@@ -260,8 +260,11 @@ t.test('a pod needs an existing service account, and gets its defaults (K74)', a
   await make(api, `${inNew}/serviceaccounts`, account);
   t.match((await waiting).json, {
     spec: {
-      ...{ serviceAccountName: 'default', serviceAccount: 'default', ...secrets },
-      ...{ priority: 0, preemptionPolicy: 'PreemptLowerPriority' },
+      serviceAccountName: 'default',
+      serviceAccount: 'default',
+      ...secrets,
+      priority: 0,
+      preemptionPolicy: 'PreemptLowerPriority',
       tolerations: [
         { key: 'node.kubernetes.io/not-ready', effect: 'NoExecute', tolerationSeconds: 300 },
         { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute', tolerationSeconds: 300 },

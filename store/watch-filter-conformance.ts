@@ -18,8 +18,10 @@ export async function watchFilterConformance(withKv: WithKv): Promise<void> {
       ['delete a= was 2'],
       ['put a=1 was undefined', 'put a=2 was 1', 'put b=3 was undefined'],
       [
-        ...['put a=1 was undefined', 'put a=2 was undefined'],
-        ...['delete a= was undefined', 'put b=3 was undefined'],
+        'put a=1 was undefined',
+        'put a=2 was undefined',
+        'delete a= was undefined',
+        'put b=3 was undefined',
       ],
     ];
     const early = filters.map((filter) => kv.watch(ALL, filter));

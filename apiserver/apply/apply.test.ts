@@ -342,7 +342,9 @@ t.test('managers own only existing fields, and apply is idempotent (K54, K55)', 
     isApply: fc.boolean(),
     fields: fc.record(
       {
-        ...{ a: fc.nat(2), b: fc.nat(2), list: fc.constant([1]) },
+        a: fc.nat(2),
+        b: fc.nat(2),
+        list: fc.constant([1]),
         struct: fc.record({ x: fc.nat(1), y: fc.nat(1) }, { requiredKeys: ['x'] }),
         set: fc.subarray(['p', 'q', 'r'], { minLength: 1 }),
         items: fc.uniqueArray(

@@ -44,8 +44,14 @@ export function visibleEntries(
 
 /** Metadata fields that the server manages or that identify the object (K54). */
 const unownedMetadata: ReadonlySet<string> = new Set([
-  ...['name', 'namespace', 'uid', 'resourceVersion', 'generation', 'creationTimestamp'],
-  ...['selfLink', 'managedFields'],
+  'name',
+  'namespace',
+  'uid',
+  'resourceVersion',
+  'generation',
+  'creationTimestamp',
+  'selfLink',
+  'managedFields',
 ]);
 
 /** The part of an object that can be owned through this write. */

@@ -7,8 +7,24 @@ import { isApiError } from '../machinery/status';
 import { Story } from './test-support/story';
 
 const name = fc.constantFrom(
-  ...['f:a', 'f:struct', 'f:x', 'f:items', 'f:set', 'f:list', 'f:labels', 'f:gone', 'f:__proto__'],
-  ...['k:{"name":"i"}', 'k:{}', 'k:{"name":{}}', 'v:"p"', 'v:[1]', 'i:0', 'i:-1', '.', 'z:later'],
+  'f:a',
+  'f:struct',
+  'f:x',
+  'f:items',
+  'f:set',
+  'f:list',
+  'f:labels',
+  'f:gone',
+  'f:__proto__',
+  'k:{"name":"i"}',
+  'k:{}',
+  'k:{"name":{}}',
+  'v:"p"',
+  'v:[1]',
+  'i:0',
+  'i:-1',
+  '.',
+  'z:later',
 );
 const { fields } = fc.letrec<{ fields: JsonObject }>((tie) => ({
   fields: fc.oneof(

@@ -83,8 +83,15 @@ export function parseAuditPolicy(text: string): AuditPolicy {
 
 function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): AuditRule {
   const rule = field.fields(
-    ...(['level', 'users', 'userGroups', 'verbs', 'resources', 'namespaces'] as const),
-    ...(['nonResourceURLs', 'omitStages', 'omitManagedFields'] as const),
+    'level',
+    'users',
+    'userGroups',
+    'verbs',
+    'resources',
+    'namespaces',
+    'nonResourceURLs',
+    'omitStages',
+    'omitManagedFields',
   );
   const namespaces = rule.namespaces.texts();
   const resources = rule.resources.items().map(resourceRuleOf);
@@ -102,7 +109,9 @@ function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): Audit
     users: rule.users.texts(),
     userGroups: rule.userGroups.texts(),
     verbs: rule.verbs.texts(),
-    ...{ namespaces, resources, nonResourceUrls },
+    namespaces,
+    resources,
+    nonResourceUrls,
   };
 }
 

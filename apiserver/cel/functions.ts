@@ -58,9 +58,19 @@ function byName(...libraries: readonly Partial<Library>[]): ReadonlyMap<string, 
 
 const declared = byName(
   Object.fromEntries(SPECIAL_FORMS.map((text) => [text, undefined])),
-  ...[operators, standardFunctions, optionalFunctions, stringFunctions, patternFunctions],
-  ...[listFunctions, timeFunctions, quantityFunctions, urlFunctions, addressFunctions],
-  ...[versionFunctions, formatFunctions, authorizerFunctions],
+  operators,
+  standardFunctions,
+  optionalFunctions,
+  stringFunctions,
+  patternFunctions,
+  listFunctions,
+  timeFunctions,
+  quantityFunctions,
+  urlFunctions,
+  addressFunctions,
+  versionFunctions,
+  formatFunctions,
+  authorizerFunctions,
 );
 const undeclared = byName(undeclaredOperators);
 

@@ -2,7 +2,14 @@
 import { isKind, kindOf, type CelValue } from './values';
 
 const ORDERED: ReadonlySet<string> = new Set([
-  ...['bool', 'bytes', 'double', 'duration', 'int', 'string', 'timestamp', 'uint'],
+  'bool',
+  'bytes',
+  'double',
+  'duration',
+  'int',
+  'string',
+  'timestamp',
+  'uint',
 ]);
 
 /** Whether values of this one's type have an order. */

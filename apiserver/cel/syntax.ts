@@ -193,7 +193,9 @@ export function macroOf(node: Node): Macro | undefined {
   const [first, second] = args.slice(variables);
   if (first === undefined) return undefined;
   return {
-    ...{ name, range, variables: namesOf(args.slice(0, variables)) },
+    name,
+    range,
+    variables: namesOf(args.slice(0, variables)),
     condition: second === undefined ? undefined : first,
     body: second ?? first,
   };

@@ -1,26 +1,19 @@
 /** The controllers, tested through the API with a manual clock (K72, K73, K87). */
 import t from 'tap';
-import { Scheduler } from '../../base/async/scheduler';
-import { STILL_CLOCK } from '../../base/test-support/still-clock';
-import { nullLogger } from '../../base/ports/logger';
-import { SeededRandom } from '../../base/ports/random';
-import { readApiFile } from '../../base/node';
 import type { Authorizer } from '../auth';
-import { Loopback } from '../loopback';
-import { builtinResources, DEFINITION_FINALIZER } from '../registry';
-import { loadBuiltinTypes } from '../schema';
+import { DEFINITION_FINALIZER } from '../registry';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { ModelKv } from '../storage/test-support/model-kv';
 import { startTestApi, type TestApi, type TestBody } from '../test-support/test-api';
-import { CONTROLLER_NAMES, Controllers } from './controllers';
+import { CONTROLLER_NAMES } from './controllers';
 import { ResourceTable } from './resource-table';
+import { builtins, separateControllers } from './test-support';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const PODS = '/api/v1/namespaces/default/pods';
 const NAMESPACES = '/api/v1/namespaces';
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const ROLES = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
-const scheduler = new Scheduler(STILL_CLOCK);
 
 /** A server with all controllers. */
 function startControllers(
@@ -30,21 +23,6 @@ function startControllers(
   return startTestApi(t, { controllers: CONTROLLER_NAMES, ...options });
 }
 
-function builtinTypes(): ReturnType<typeof loadBuiltinTypes> {
-  const read = (name: string): unknown => JSON.parse(readApiFile(name));
-  return loadBuiltinTypes({
-    resources: read('resources.json'),
-    schemas: () => read('schemas.json'),
-    messages: () => read('proto.json'),
-  });
-}
-
-/** The resources that every server has. */
-function builtins(): ReturnType<typeof builtinResources> {
-  return builtinResources(builtinTypes());
-}
-
-/** An owner reference to a ConfigMap. */
 function ownedBy(owner: { name: string; uid: string }, more: TestBody = {}): TestBody {
   return { apiVersion: 'v1', kind: 'ConfigMap', name: owner.name, uid: owner.uid, ...more };
 }
@@ -219,12 +197,10 @@ t.test('resources that are added later are garbage collected too (K87)', async (
   const api = await startTestApi(t);
   const all = builtins();
   const resources = new ResourceTable(all.filter(({ resource }) => resource !== 'configmaps'));
-  const client = new Loopback();
-  client.connect(api.server.handle);
-  const controllers = new Controllers({
-    ...{ client, resources, clock: api.clock, logger: nullLogger, keptObjects: [] },
-    ...{ types: builtinTypes(), realClock: api.clock, random: new SeededRandom('late') },
-    ...{ name: 'late', uid: '1', names: ['garbage-collection'], scheduler },
+  const controllers = separateControllers(api, {
+    name: 'late',
+    names: ['garbage-collection'],
+    resources,
   });
   const running = controllers.run();
   const owner = { name: 'absent', uid: 'x' };
@@ -301,7 +277,9 @@ t.test('servers that bootstrap a cluster concurrently agree on its objects (K73)
 t.test('aggregated roles get the rules of the roles they select (K72)', async (t) => {
   const api = await startControllers(t);
   const rule = (resource: string): TestBody => ({
-    ...{ apiGroups: [''], resources: [resource], verbs: ['get'] },
+    apiGroups: [''],
+    resources: [resource],
+    verbs: ['get'],
   });
   const labels = { 'to-view': 'true' };
   const clusterRoleSelectors = [{ matchLabels: labels }];
@@ -385,12 +363,10 @@ t.test('a CRD keeps its finalizer while its objects are unreachable (K89)', asyn
   }
   await api.delete(established!);
   await api.delete(never!);
-  const client = new Loopback();
-  client.connect(api.server.handle);
-  const controllers = new Controllers({
-    ...{ client, resources: new ResourceTable(builtins()), clock: api.clock, logger: nullLogger },
-    ...{ types: builtinTypes(), realClock: api.clock, random: new SeededRandom('blind') },
-    ...{ name: 'blind', uid: '1', scheduler, names: ['definition-removal'], keptObjects: [] },
+  const controllers = separateControllers(api, {
+    name: 'blind',
+    names: ['definition-removal'],
+    resources: new ResourceTable(builtins()),
     leadership: { run: (signal, lead) => lead(signal) },
   });
   controllers.run();

@@ -17,13 +17,27 @@ t.test(
       (await api.get(url)).json.items.map(({ metadata }) => metadata.name);
     const flows = '/apis/flowcontrol.apiserver.k8s.io/v1';
     t.same(await namesAt(`${flows}/prioritylevelconfigurations`), [
-      ...['catch-all', 'exempt', 'global-default', 'leader-election', 'node-high', 'system'],
-      ...['workload-high', 'workload-low'],
+      'catch-all',
+      'exempt',
+      'global-default',
+      'leader-election',
+      'node-high',
+      'system',
+      'workload-high',
+      'workload-low',
     ]);
     t.same(await namesAt(`${flows}/flowschemas`), [
-      ...['catch-all', 'exempt', 'global-default', 'kube-controller-manager', 'kube-scheduler'],
-      ...['kube-system-service-accounts', 'probes', 'service-accounts', 'system-leader-election'],
-      ...['system-node-high', 'system-nodes'],
+      'catch-all',
+      'exempt',
+      'global-default',
+      'kube-controller-manager',
+      'kube-scheduler',
+      'kube-system-service-accounts',
+      'probes',
+      'service-accounts',
+      'system-leader-election',
+      'system-node-high',
+      'system-nodes',
     ]);
     t.match((await api.get(`${SERVICES}/v1.`)).json, {
       spec: { version: 'v1', groupPriorityMinimum: 18_000 },
@@ -43,11 +57,9 @@ t.test(
     await api.post(DEFINITIONS, {
       metadata: { name: 'widgets.example.com' },
       spec: {
-        ...{
-          group: 'example.com',
-          scope: 'Namespaced',
-          names: { plural: 'widgets', kind: 'Widget' },
-        },
+        group: 'example.com',
+        scope: 'Namespaced',
+        names: { plural: 'widgets', kind: 'Widget' },
         versions: [
           {
             name: 'v1',

@@ -73,11 +73,18 @@ export function parseAuthenticationConfig(
 /** Reads one item of `jwt`. Throws a `ConfigError`. */
 export function jwtIssuerOf(item: ConfigField, ownIssuers: readonly string[]): JwtIssuer {
   const fields = item.fields(
-    ...(['issuer', 'claimValidationRules', 'claimMappings', 'userValidationRules'] as const),
+    'issuer',
+    'claimValidationRules',
+    'claimMappings',
+    'userValidationRules',
   );
   const issuer = fields.issuer.fields(
-    ...(['url', 'discoveryURL', 'certificateAuthority', 'egressSelectorType'] as const),
-    ...(['audiences', 'audienceMatchPolicy'] as const),
+    'url',
+    'discoveryURL',
+    'certificateAuthority',
+    'egressSelectorType',
+    'audiences',
+    'audienceMatchPolicy',
   );
   const { discoveryURL, egressSelectorType: egress } = issuer;
   const url = urlOf(issuer.url);

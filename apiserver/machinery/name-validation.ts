@@ -96,7 +96,9 @@ export function labelKeyProblems(key: string): readonly string[] {
       labelKeyExpression,
       `${subject} ${labelKeyText}`,
       labelPattern,
-      ...['MyName', 'my.name', '123-abc'],
+      'MyName',
+      'my.name',
+      '123-abc',
     );
   if (parts.length > 2) {
     const tail = "with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')";

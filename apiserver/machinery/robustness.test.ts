@@ -20,8 +20,20 @@ const { json } = fc.letrec<{ json: Json }>((tie) => ({
 
 t.test('a patch equals its operations applied one by one (RFC 6902, K52)', (t) => {
   const pointer = fc.constantFrom(
-    ...['/a', '/b', '/a/a', '/a/b', '/b/0', '/b/-', '/b/-1', '/a/a/a', '/a/b/a', '/b/0/a', '/c'],
-    ...['/a/__proto__', '/a/', '/a/~1'],
+    '/a',
+    '/b',
+    '/a/a',
+    '/a/b',
+    '/b/0',
+    '/b/-',
+    '/b/-1',
+    '/a/a/a',
+    '/a/b/a',
+    '/b/0/a',
+    '/c',
+    '/a/__proto__',
+    '/a/',
+    '/a/~1',
   );
   const op = fc.constantFrom('add', 'add', 'replace', 'remove', 'copy', 'copy', 'move', 'test');
   const operation = fc.record({ op, path: pointer, from: pointer, value: json });

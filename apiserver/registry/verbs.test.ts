@@ -117,8 +117,13 @@ t.test('an error names the kind or resource that Kubernetes names (K39)', async 
   const events = '/apis/events.k8s.io/v1/namespaces/default/events';
   const controllers = '/api/v1/namespaces/default/replicationcontrollers';
   const event = {
-    ...{ metadata, eventTime: '2020-01-01T00:00:00.000000Z', type: 'Normal', reason: 'a' },
-    ...{ action: 'a', reportingController: 'a', reportingInstance: 'a' },
+    metadata,
+    eventTime: '2020-01-01T00:00:00.000000Z',
+    type: 'Normal',
+    reason: 'a',
+    action: 'a',
+    reportingController: 'a',
+    reportingInstance: 'a',
   };
   const spec = { containers: [{ name: 'c', image: 'i' }] };
   await api.post(events, event);

@@ -88,10 +88,12 @@ t.test(
     };
     const schema = { openAPIV3Schema: { type: 'object', properties: { spec } } };
     const created = await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-      ...{ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition' },
+      apiVersion: 'apiextensions.k8s.io/v1',
+      kind: 'CustomResourceDefinition',
       metadata: { name: 'widgets.example.com' },
       spec: {
-        ...{ group: 'example.com', scope: 'Namespaced' },
+        group: 'example.com',
+        scope: 'Namespaced',
         names: { plural: 'widgets', kind: 'Widget' },
         versions: [{ name: 'v1', served: true, storage: true, schema }],
       },

@@ -67,9 +67,24 @@ function parameter(item: JsonObject): JsonObject {
 }
 
 const SAME_IN_BOTH: ReadonlySet<string> = new Set([
-  ...['title', 'description', 'required', 'enum', 'type', 'format', 'pattern'],
-  ...['minimum', 'maximum', 'exclusiveMinimum', 'exclusiveMaximum', 'multipleOf'],
-  ...['minLength', 'maxLength', 'minItems', 'maxItems', 'minProperties', 'maxProperties'],
+  'title',
+  'description',
+  'required',
+  'enum',
+  'type',
+  'format',
+  'pattern',
+  'minimum',
+  'maximum',
+  'exclusiveMinimum',
+  'exclusiveMaximum',
+  'multipleOf',
+  'minLength',
+  'maxLength',
+  'minItems',
+  'maxItems',
+  'minProperties',
+  'maxProperties',
 ]);
 
 const KINDS = 'x-kubernetes-group-version-kind';

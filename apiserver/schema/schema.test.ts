@@ -324,8 +324,13 @@ const scalar = fc.constantFrom<Json>('a', 'b', 1, null);
 /** Lists that are merged by key, as a set and not at all, and a map. */
 const fields = ['containers', 'ports', 'env', 'name', 'finalizers', 'tolerations', 'nodeSelector'];
 const directives = [
-  ...['$patch', '$retainKeys', '$setElementOrder/containers', '$setElementOrder/finalizers'],
-  ...['$deleteFromPrimitiveList/finalizers', '$deleteFromPrimitiveList/containers', '$other'],
+  '$patch',
+  '$retainKeys',
+  '$setElementOrder/containers',
+  '$setElementOrder/finalizers',
+  '$deleteFromPrimitiveList/finalizers',
+  '$deleteFromPrimitiveList/containers',
+  '$other',
 ];
 
 function valueOf(names: readonly string[], words: fc.Arbitrary<Json>): fc.Arbitrary<JsonObject> {

@@ -45,8 +45,15 @@ let parts = 0;
 /** One test's key prefix in the shared etcd. */
 export class EtcdTestKv implements TestKv {
   readonly calls: Calls = {
-    ...{ get: 0, list: 0, count: 0, put: 0, delete: 0 },
-    ...{ watch: 0, progress: 0, currentRevision: 0, lease: 0 },
+    get: 0,
+    list: 0,
+    count: 0,
+    put: 0,
+    delete: 0,
+    watch: 0,
+    progress: 0,
+    currentRevision: 0,
+    lease: 0,
   };
   readonly #kv: EtcdKv;
   readonly #clock: Clock;

@@ -35,8 +35,11 @@ async function makePki(): Promise<TestPki> {
   const authority = await createAuthority({ commonName: 'ca', validDays: 2, nowMs });
   const other = await createAuthority({ commonName: 'ca', validDays: 2, nowMs });
   const leaf = {
-    ...{ dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'], organizations: ['dev', 'ops'] },
-    ...{ validDays: 1, nowMs },
+    dnsNames: ['localhost'],
+    ipAddresses: ['127.0.0.1'],
+    organizations: ['dev', 'ops'],
+    validDays: 1,
+    nowMs,
   };
   const jane = { ...leaf, commonName: 'jane', usages: ['client'] as const };
   return {

@@ -50,7 +50,12 @@ export async function open1(
   }: Http1Request = {},
 ): Promise<{ readonly response: IncomingMessage; readonly abort: () => void }> {
   const response = await sendRequest({
-    ...{ host: '127.0.0.1', port, method, path, body, ca: authority },
+    host: '127.0.0.1',
+    port,
+    method,
+    path,
+    body,
+    ca: authority,
     ...(pair === undefined ? {} : { cert: pair.certificate, key: pair.key }),
     headers: { ...headers, ...(chunked ? { 'transfer-encoding': 'chunked' } : {}) },
     agent: agent ?? false,

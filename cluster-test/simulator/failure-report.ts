@@ -25,8 +25,14 @@ export function saveFailure(report: SeedReport): string {
   mkdirSync(FAILURES, { recursive: true });
   const path = join(FAILURES, `${seed.replaceAll(/[^\w.-]/g, '_')}.json`);
   const whole = {
-    ...{ seed, commit: commitOf(process.cwd()), node: process.version },
-    ...{ replay: `npm run sim -- --seed=${seed}`, options: swarm, digest, marks, ...failure },
+    seed,
+    commit: commitOf(process.cwd()),
+    node: process.version,
+    replay: `npm run sim -- --seed=${seed}`,
+    options: swarm,
+    digest,
+    marks,
+    ...failure,
   };
   writeFileSync(path, `${JSON.stringify(whole, undefined, 1)}\n`);
   return relative(process.cwd(), path);

@@ -201,7 +201,9 @@ class SeedRun {
 
   #members(): unknown {
     return this.cluster.members.map(({ name, node, process }) => ({
-      ...{ name, isAlive: process?.isAlive, isPaused: process?.isPaused },
+      name,
+      isAlive: process?.isAlive,
+      isPaused: process?.isPaused,
       status: node?.status(),
     }));
   }
@@ -314,7 +316,10 @@ class SeedRun {
     const { simulator, truth, raft } = cluster;
     const digest = `${cluster.digest >>> 0}.${truth.digest >>> 0}.${simulator.eventCount}`;
     return {
-      ...{ seed, swarm, digest, marks },
+      seed,
+      swarm,
+      digest,
+      marks,
       events: cluster.eventNumber,
       virtualMs: simulator.nowMs,
       faults: Object.fromEntries([...this.#plan.counts, ...this.#churn.counts].sort()),

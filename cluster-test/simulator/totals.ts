@@ -5,9 +5,16 @@ import { NOT_REQUIRED, REQUIRED_MARKS } from './required-marks';
 import type { SeedReport } from './run-seed';
 
 const SUMMED = [
-  ...(['events', 'revisions', 'elections', 'entries', 'answered', 'unknown', 'refused'] as const),
-  ...(['batches', 'leasesExpired'] as const),
-];
+  'events',
+  'revisions',
+  'elections',
+  'entries',
+  'answered',
+  'unknown',
+  'refused',
+  'batches',
+  'leasesExpired',
+] as const;
 
 /** Accumulates statistics and failures, and formats the summary. */
 export class SimTotals {

@@ -74,7 +74,8 @@ export class WorkloadClient {
   #failed(error: unknown): void {
     if (!isStoreError(error)) {
       this.#cluster.complaints.add('every error has a known code', {
-        ...{ client: this.#name, error: String(error) },
+        client: this.#name,
+        error: String(error),
         stack: error instanceof Error ? error.stack?.split('\n').slice(1, 5) : undefined,
       });
       this.isStopped = true;

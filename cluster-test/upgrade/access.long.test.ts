@@ -43,7 +43,11 @@ async function plan(t: Test, count: number) {
     return workspace.run(
       process.execPath,
       [
-        ...[command, 'etcd', `--name=${name}`, `--data-dir=${name}`, '--auth-token-ttl=900'],
+        command,
+        'etcd',
+        `--name=${name}`,
+        `--data-dir=${name}`,
+        '--auth-token-ttl=900',
         `--initial-cluster=${cluster.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
         ...['listen', 'advertise'].map((verb) => `--${verb}-client-urls=http://127.0.0.1:${port}`),
         ...['listen', 'initial-advertise'].map((verb) => `--${verb}-peer-urls=${peerUrl}`),

@@ -22,7 +22,9 @@ t.setTimeout(600_000);
 async function open({ StateStore }: typeof current, engine: MemoryEngine, keysMax: number) {
   const batches: current.BatchResult[] = [];
   const store = await StateStore.open({
-    ...{ engine, clusterId: CLUSTER, batchLimits: { keysMax, bytesMax: 1e6 } },
+    engine,
+    clusterId: CLUSTER,
+    batchLimits: { keysMax, bytesMax: 1e6 },
     onApplied: (batch) => void batches.push(batch),
   });
   return new Bench(engine, store, batches);

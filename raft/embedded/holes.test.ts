@@ -35,8 +35,15 @@ async function repair(
   const { clusterId, meta } = decodeSnapshotFile((await cluster.run(disk.readFile('snapshot')))!)!;
   return cluster.run(
     repairLog({
-      ...{ disk, directory: 'wal', clusterId, memberId: '', applied: meta, isLossAccepted },
-      ...{ clock: process.clock, random: cluster.simulator.random, logger: nullLogger },
+      disk,
+      directory: 'wal',
+      clusterId,
+      memberId: '',
+      applied: meta,
+      isLossAccepted,
+      clock: process.clock,
+      random: cluster.simulator.random,
+      logger: nullLogger,
       from: NAMES.filter((each) => each !== name).map((each) => ({
         disk: diskOf(each),
         location: each,

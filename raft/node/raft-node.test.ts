@@ -175,12 +175,7 @@ t.test(
     };
     // The other proposals queue up while the first is applied.
     machine.workMs = 1_000;
-    const sizes = [
-      1,
-      ...Array.from({ length: 1_000 }, () => 10),
-      300_000,
-      ...[60_000, 60_000, 60_000],
-    ];
+    const sizes = [1, ...Array.from({ length: 1_000 }, () => 10), 300_000, 60_000, 60_000, 60_000];
     for (const size of sizes) void node.propose(new Uint8Array(size));
     await cluster.simulator.runUntil('all is applied', () => {
       return calls.reduce((sum, { entries }) => sum + entries, 0) === sizes.length;

@@ -76,7 +76,10 @@ export function assessRemains(
   // Only what is in the log is applied (R28), so a log that ends earlier has lost its end.
   const isEndIntact = remains.isEndIntact && end.index >= applied.index && isAtLeast(end, applied);
   return {
-    ...{ ...remains, run, isEndIntact, hasPeers },
+    ...remains,
+    run,
+    isEndIntact,
+    hasPeers,
     end: { index: end.index, term: end.term },
     isComplete: isEndIntact && isAtLeast(endOf(run), end),
   };

@@ -26,7 +26,11 @@ export async function readLogExtent(
 ): Promise<LogExtent | undefined> {
   const { disk, directory, clusterId, memberId, logger } = options;
   const found = await recoverLog({
-    ...{ disk, directory, clusterId, memberId, logger },
+    disk,
+    directory,
+    clusterId,
+    memberId,
+    logger,
     releasedIndex: 0 as Index,
     durableAppliedIndex: 0 as Index,
     catchUpBytes: 0,

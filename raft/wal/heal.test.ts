@@ -45,9 +45,14 @@ function optionsOf(machine: LogMachine, index: number, voters: readonly string[]
   machine.process.kill();
   const process = (machine.process = simulator.process('a'));
   const options = {
-    ...{ disk: machine.disk.of(process), directory: 'wal', clock: process.clock },
-    ...{ clusterId: LOG_CLUSTER, memberId: LOG_MEMBER, logger: nullLogger },
-    ...{ random: simulator.random.fork(`${simulator.eventCount}`), segmentBytes: 16 * 1024 },
+    disk: machine.disk.of(process),
+    directory: 'wal',
+    clock: process.clock,
+    clusterId: LOG_CLUSTER,
+    memberId: LOG_MEMBER,
+    logger: nullLogger,
+    random: simulator.random.fork(`${simulator.eventCount}`),
+    segmentBytes: 16 * 1024,
   };
   const confState = simpleConfState(voters as MemberId[]);
   const applied = { index: index as Index, term: Math.min(index, 1) as Term, confState };

@@ -107,9 +107,18 @@ async function unreadableLog(options: RepairOptions): Promise<AllRuns> {
     throw rejected(`No WAL segments found in ${directory}`);
   }
   const header = {
-    ...{ clusterId, memberId, logId: randomHexId(random), incarnation: 0, sequence: 0 },
-    ...{ salt: 0, nextIndex: 0, previousSequence: 0, prevEnd: 0, prevChain: 0 },
-    ...{ firstBatch: 0, bytes: 0 },
+    clusterId,
+    memberId,
+    logId: randomHexId(random),
+    incarnation: 0,
+    sequence: 0,
+    salt: 0,
+    nextIndex: 0,
+    previousSequence: 0,
+    prevEnd: 0,
+    prevChain: 0,
+    firstBatch: 0,
+    bytes: 0,
   };
   const hardState = { term: applied.term, vote: undefined, commitIndex: applied.index };
   return { header, runs: [], hardState, isEndIntact: false, lostEnd: undefined };

@@ -73,14 +73,20 @@ export async function rewriteLog(
     incarnation: log.header.incarnation + (old.at(-1)?.sequence ?? 0) - log.header.sequence,
     sequence: (old.at(-1)?.sequence ?? 0) + 1,
     nextIndex: run.base + 1,
-    ...{ previousSequence: 0, prevEnd: 0, prevChain: 0, firstBatch: 1 },
+    previousSequence: 0,
+    prevEnd: 0,
+    prevChain: 0,
+    firstBatch: 1,
   };
   const { index: lastIndex, term: lastTerm } = endOf(run);
   const bytes = encodeBatch(
     new BatchBuffer(),
     { offset: SEGMENT_HEADER_BYTES, salt: fields.salt, chain: 0 },
     {
-      ...{ number: 1, hardState, hasHardState: true, records },
+      number: 1,
+      hardState,
+      hasHardState: true,
+      records,
       position: { lastIndex: run.base, lastTerm: run.baseTerm ?? 0 },
       end: { lastIndex, lastTerm },
     },

@@ -39,8 +39,16 @@ const nothing = (): void => undefined;
 /** Shows `lag.table` until a linearizable read or a command has made the member catch up. */
 function lagging(store: ServedStore, lag: { table?: AuthTable }): ServedStore {
   const names = [
-    ...['currentRevision', 'get', 'list', 'count', 'txn', 'openSnapshot'],
-    ...['optimisticPut', 'optimisticDelete', 'grantLease', 'revokeLease'],
+    'currentRevision',
+    'get',
+    'list',
+    'count',
+    'txn',
+    'openSnapshot',
+    'optimisticPut',
+    'optimisticDelete',
+    'grantLease',
+    'revokeLease',
   ];
   const catchingUp = names.map((name) => {
     const call = async (...given: ({ serializable?: boolean } | undefined)[]): Promise<unknown> => {
@@ -106,7 +114,10 @@ async function serve(
           resolve(JSON.stringify(message.body));
           connection.close('done');
         },
-        ...{ onGone: nothing, onHealth: nothing, onGoodbye: nothing, beforeFlush: nothing },
+        onGone: nothing,
+        onHealth: nothing,
+        onGoodbye: nothing,
+        beforeFlush: nothing,
       });
     });
   return { kv, lag, members, peerIds, native, ...etcd };

@@ -61,7 +61,12 @@ async function openStream(t: Test) {
     await settle();
   };
   return {
-    ...{ local, clock, call, rights, settle, send },
+    local,
+    clock,
+    call,
+    rights,
+    settle,
+    send,
     /** The responses since the last call. */
     taken: () => seen.splice(0),
     watch: (key: string, startRevision: number, progressNotify = false) =>

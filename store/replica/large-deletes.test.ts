@@ -176,7 +176,9 @@ t.test('a member that holds its format finishes its sweeps before it stops (S9)'
 t.test('members that sweep agree with one that does not, through crashes (S2, S9)', async (t) => {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1_000 };
   const { cluster, simulator, first, kv, run, fill } = await setUp(t, 3, {
-    ...{ ...SMALL, retention, flushEntries: 20 },
+    ...SMALL,
+    retention,
+    flushEntries: 20,
   });
   await cluster.stop(first);
   await cluster.start(first, { batchLimits: { keysMax: 1e6, bytesMax: 1e9 } });

@@ -20,12 +20,17 @@ const ALL = { start: new Uint8Array(0), end: undefined };
 const NONE = 0 as Revision;
 const KEY = utf8('k');
 const READ: Operation = {
-  ...{ kind: 'range', range: { key: KEY }, revision: NONE },
-  ...{ limit: 0, keysOnly: false, countOnly: false },
+  kind: 'range',
+  range: { key: KEY },
+  revision: NONE,
+  limit: 0,
+  keysOnly: false,
+  countOnly: false,
 };
 
 const DELETE_ALL: Txn = {
-  ...{ compare: [], failure: [] },
+  compare: [],
+  failure: [],
   success: [{ kind: 'deleteRange', range: ALL, withPrevious: true }],
 };
 const MIB = 1024 * 1024;
@@ -130,8 +135,12 @@ t.test('keys are counted as members would read them: at each revision', async (t
   };
   const check = (txn: Txn) => requireBoundedTxn(txn, state as never, () => undefined);
   const at = (revision: number): Operation => ({
-    ...{ kind: 'range', range: ALL, revision: revision as Revision },
-    ...{ limit: 1, keysOnly: true, countOnly: false },
+    kind: 'range',
+    range: ALL,
+    revision: revision as Revision,
+    limit: 1,
+    keysOnly: true,
+    countOnly: false,
   });
   const txn = (...revisions: number[]): Txn => ({ ...DELETE_ALL, success: revisions.map(at) });
   await check(txn(0, 0, 1, 5, 5));
@@ -242,7 +251,10 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
     state: {
       current: {
         members: () => ({ members: new Map() }),
-        ...{ alarms: () => [], revision: () => 1, compactRevision: () => 0, schema: () => 1 },
+        alarms: () => [],
+        revision: () => 1,
+        compactRevision: () => 0,
+        schema: () => 1,
         ranges: {
           count: () => Promise.resolve({ revision: NONE, count }),
           pause: () => Promise.resolve(),

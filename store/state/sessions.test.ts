@@ -84,12 +84,22 @@ t.test('writes may arrive out of order, and none below the first pending one', a
   const bench = await Bench.open();
   const session = await open(bench);
   const { results } = await bench.apply(
-    ...[write(session, 3), write(session, 1), write(session, 3), write(session, 4, 3)],
-    ...[write(session, 1), write(session, 2), write(session, 3)],
+    write(session, 3),
+    write(session, 1),
+    write(session, 3),
+    write(session, 4, 3),
+    write(session, 1),
+    write(session, 2),
+    write(session, 3),
   );
   t.same(results.map(verdict), [
-    ...['applied', 'applied', 'repeat', 'applied'],
-    ...['expired', 'expired', 'repeat'],
+    'applied',
+    'applied',
+    'repeat',
+    'applied',
+    'expired',
+    'expired',
+    'repeat',
   ]);
   const far = Number.MAX_SAFE_INTEGER;
   t.equal(verdict(await bench.one(write(session, far, far))), 'applied');

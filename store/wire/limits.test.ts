@@ -114,8 +114,11 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
         double(kv, { openSession, optimisticPut: () => Promise.resolve(done) }),
       );
       const put = (value: Uint8Array): ClientBody => ({
-        ...{ kind: 'optimisticPut', key: KEY, value },
-        ...{ expectedModRevision: NONE, leaseId: NO_ID },
+        kind: 'optimisticPut',
+        key: KEY,
+        value,
+        expectedModRevision: NONE,
+        leaseId: NO_ID,
       });
       const value = valueFor(bytes, (writer, each) =>
         writeClientMessage(writer, 1, put(each), { timeoutMs: 10_000 }),
@@ -128,7 +131,9 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
     largest: WIRE_LIMITS.answerBytesMax,
     use: async (bytes) => {
       const answer = (value: Uint8Array): ServerBody => ({
-        ...{ kind: 'get', revision: NONE, keyValue: pairOf(value) },
+        kind: 'get',
+        revision: NONE,
+        keyValue: pairOf(value),
       });
       const value = valueFor(bytes, (writer, each) => writeServerMessage(writer, 1, answer(each)));
       const keyValue = pairOf(value);
@@ -153,12 +158,10 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
     largest: WIRE_LIMITS.watchesPerConnectionMax,
     use: async (count) => {
       const openWatch: ServedStore['openWatch'] = (_range, startRevision) => ({
-        ...{
-          startRevision,
-          resume: () => undefined,
-          progressAt: () => undefined,
-          close: () => undefined,
-        },
+        startRevision,
+        resume: () => undefined,
+        progressAt: () => undefined,
+        close: () => undefined,
       });
       const { link, connection } = await connected({ openWatch });
       const filter = { noPuts: false, noDeletes: false, noPrevious: false };
@@ -203,8 +206,12 @@ t.test('a write whose response is too large is still applied, and the error says
     return { ...operation, leaseId: NO_ID, withPrevious: false };
   };
   const read: Operation = {
-    ...{ kind: 'range', range: { key: KEY }, revision: NONE },
-    ...{ limit: 0, keysOnly: false, countOnly: false },
+    kind: 'range',
+    range: { key: KEY },
+    revision: NONE,
+    limit: 0,
+    keysOnly: false,
+    countOnly: false,
   };
   for (const reads of [15, 0]) {
     const success = [put(`${reads}`), ...Array.from({ length: reads }, () => read)];
@@ -301,7 +308,10 @@ async function connected(store: Partial<ServedStore>) {
       hasLeader: true,
     }),
     isStopping: () => false,
-    ...{ onGone: nothing, onIdle: nothing, onMalformed: nothing, onAnswer: nothing },
+    onGone: nothing,
+    onIdle: nothing,
+    onMalformed: nothing,
+    onAnswer: nothing,
   });
   await turn();
   return { link, connection };
@@ -340,7 +350,9 @@ function pairOf(value: Uint8Array): KeyValue {
 /** An event that counts for so many bytes. */
 function eventOf(bytes: number): WatchEvent {
   const event = (length: number): WatchEvent => ({
-    ...{ kind: 'put', keyValue: pairOf(new Uint8Array(length)), previous: undefined },
+    kind: 'put',
+    keyValue: pairOf(new Uint8Array(length)),
+    previous: undefined,
   });
   return event(bytes - eventBytes(event(0)));
 }

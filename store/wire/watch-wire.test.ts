@@ -139,8 +139,11 @@ t.test('thousands of watches share a connection, and each gets only its events',
   t.ok(revisions.every((revision) => revision === 1));
   for (let i = 0; i < count; i += 100) {
     const operations = Array.from({ length: 100 }, (_, j) => ({
-      ...{ kind: 'put' as const, key: utf8(`${name(i + j)}/x`), value: utf8(name(i + j)) },
-      ...{ leaseId: '0000000000000000', withPrevious: false },
+      kind: 'put' as const,
+      key: utf8(`${name(i + j)}/x`),
+      value: utf8(name(i + j)),
+      leaseId: '0000000000000000',
+      withPrevious: false,
     }));
     await world.run(kv.txn({ compare: [], success: operations, failure: [] }));
   }

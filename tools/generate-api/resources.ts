@@ -37,8 +37,14 @@ const LIST_PATH = join(packageRoot(), 'tools', 'generate-api', 'kubernetes-resou
 
 const SUBRESOURCE_VERBS: readonly BuiltinVerb[] = ['get', 'patch', 'update'];
 const ALL_VERBS: readonly BuiltinVerb[] = [
-  ...(['create', 'delete', 'deletecollection', 'get', 'list'] as const),
-  ...(['patch', 'update', 'watch'] as const),
+  'create',
+  'delete',
+  'deletecollection',
+  'get',
+  'list',
+  'patch',
+  'update',
+  'watch',
 ];
 
 /** The resources that a version serves. */

@@ -32,7 +32,15 @@ export const PURPOSES: Readonly<Record<string, string>> = {
 
 /** Every value that `spec.usages` may have. */
 export const USAGES = [
-  ...['signing', 'digital signature', 'content commitment', 'key encipherment', 'key agreement'],
-  ...['data encipherment', 'cert sign', 'crl sign', 'encipher only', 'decipher only'],
+  'signing',
+  'digital signature',
+  'content commitment',
+  'key encipherment',
+  'key agreement',
+  'data encipherment',
+  'cert sign',
+  'crl sign',
+  'encipher only',
+  'decipher only',
   ...Object.keys(PURPOSES),
 ];

@@ -62,7 +62,9 @@ export function serviceProxyController(
   return {
     for: NETWORK_POLICIES,
     watches: [
-      ...[watch(SERVICES, routes), watch(ENDPOINT_SLICES, routes), watch(NODES, routes)],
+      watch(SERVICES, routes),
+      watch(ENDPOINT_SLICES, routes),
+      watch(NODES, routes),
       watch(NAMESPACES, peers),
       watchChanges(PODS, (before, after) =>
         isDeepStrictEqual(identityOf(before), identityOf(after)) ? [] : peers(),

@@ -167,15 +167,18 @@ t.test('K74: each kind is counted under its quota resource names', (t) => {
       'services',
       object({ type: 'LoadBalancer', ports: [{}, { nodePort: 30_000 }] }),
       {
-        ...{ 'count/services': '1', services: '1' },
-        ...{ 'services.nodeports': '2', 'services.loadbalancers': '1' },
+        'count/services': '1',
+        services: '1',
+        'services.nodeports': '2',
+        'services.loadbalancers': '1',
       },
     ],
     [
       'persistentvolumeclaims',
       object({ storageClassName: 'fast', resources: { requests: { storage: '1Gi' } } }),
       {
-        ...{ 'count/persistentvolumeclaims': '1', persistentvolumeclaims: '1' },
+        'count/persistentvolumeclaims': '1',
+        persistentvolumeclaims: '1',
         'requests.storage': '1Gi',
         'fast.storageclass.storage.k8s.io/requests.storage': '1Gi',
         'fast.storageclass.storage.k8s.io/persistentvolumeclaims': '1',

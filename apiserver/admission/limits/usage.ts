@@ -28,8 +28,12 @@ const DEVICE_CLAIMS = 'resourceclaims.resource.k8s.io';
 const DEVICES_MAX = 32;
 /** Resources that are counted under their own name as well as under `count/name`. */
 const NAMED: ReadonlySet<string> = new Set([
-  ...['configmaps', 'persistentvolumeclaims', 'replicationcontrollers', 'resourcequotas'],
-  ...['secrets', 'services'],
+  'configmaps',
+  'persistentvolumeclaims',
+  'replicationcontrollers',
+  'resourcequotas',
+  'secrets',
+  'services',
 ]);
 
 /** One object's usage, by quota resource name. `nowMs` is Unix time. */

@@ -51,8 +51,19 @@ function contextsOf(pod: CheckedPod): readonly JsonObject[] {
 }
 
 const DEFAULT_CAPABILITIES = [
-  ...['AUDIT_WRITE', 'CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'KILL', 'MKNOD'],
-  ...['NET_BIND_SERVICE', 'SETFCAP', 'SETGID', 'SETPCAP', 'SETUID', 'SYS_CHROOT'],
+  'AUDIT_WRITE',
+  'CHOWN',
+  'DAC_OVERRIDE',
+  'FOWNER',
+  'FSETID',
+  'KILL',
+  'MKNOD',
+  'NET_BIND_SERVICE',
+  'SETFCAP',
+  'SETGID',
+  'SETPCAP',
+  'SETUID',
+  'SYS_CHROOT',
 ];
 
 /** Describes the containers that add capabilities beyond `allowed`, and those capabilities. */
@@ -206,8 +217,11 @@ const SYSCTLS: readonly (readonly [minor: number, names: readonly string[]])[] =
   [
     0,
     [
-      ...['kernel.shm_rmid_forced', 'net.ipv4.ip_local_port_range', 'net.ipv4.tcp_syncookies'],
-      ...['net.ipv4.ping_group_range', 'net.ipv4.ip_unprivileged_port_start'],
+      'kernel.shm_rmid_forced',
+      'net.ipv4.ip_local_port_range',
+      'net.ipv4.tcp_syncookies',
+      'net.ipv4.ping_group_range',
+      'net.ipv4.ip_unprivileged_port_start',
     ],
   ],
   [27, ['net.ipv4.ip_local_reserved_ports']],

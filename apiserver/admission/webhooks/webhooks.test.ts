@@ -90,7 +90,10 @@ t.test('an API server with webhooks', async (t) => {
     await configure({ clientConfig: denying, rules });
     for (const [path, options] of Object.entries({
       [`${pod}/exec?command=ls&command=-l&container=a&stdout&tty=1&stdin=False`]: {
-        ...{ kind: 'PodExecOptions', stdout: true, tty: true, container: 'a' },
+        kind: 'PodExecOptions',
+        stdout: true,
+        tty: true,
+        container: 'a',
         command: ['ls', '-l'],
       },
       [`${pod}/exec`]: { kind: 'PodExecOptions', command: null },

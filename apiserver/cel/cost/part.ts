@@ -42,7 +42,12 @@ export function sizeOf({ size }: Part): Size {
 }
 
 const scalars: ReadonlySet<string> = new Set([
-  ...['bool', 'double', 'duration', 'int', 'timestamp', 'uint'],
+  'bool',
+  'double',
+  'duration',
+  'int',
+  'timestamp',
+  'uint',
 ]);
 
 /** The size of a type's values, if all have the same. */

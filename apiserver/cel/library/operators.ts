@@ -26,9 +26,19 @@ function remainder(a: bigint, b: bigint): bigint {
 
 const COMPARABLE = [
   'bool, bool',
-  ...['int, int', 'int, double', 'int, uint', 'uint, uint', 'uint, double', 'uint, int'],
-  ...['double, double', 'double, int', 'double, uint', 'string, string', 'bytes, bytes'],
-  ...['timestamp, timestamp', 'duration, duration'],
+  'int, int',
+  'int, double',
+  'int, uint',
+  'uint, uint',
+  'uint, double',
+  'uint, int',
+  'double, double',
+  'double, int',
+  'double, uint',
+  'string, string',
+  'bytes, bytes',
+  'timestamp, timestamp',
+  'duration, duration',
 ];
 
 function comparison(name: string, holds: (order: number) => boolean): Library {

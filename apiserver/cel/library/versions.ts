@@ -18,7 +18,8 @@ function parseVersion(text: string, isNormalized = false): SemanticVersion | und
   // Build metadata does not distinguish versions.
   const [shown = ''] = match[0].split('+');
   return {
-    ...{ kind: 'semver', text: shown },
+    kind: 'semver',
+    text: shown,
     numbers: [BigInt(major), BigInt(minor), BigInt(patch)],
     prerelease: prerelease?.split('.') ?? [],
   };

@@ -83,8 +83,15 @@ async function start(
   const stop = new AbortController();
   let context!: ControllerContext;
   const parts = {
-    ...{ loopback, resources, activity, clock, realClock: clock, logger },
-    ...{ random: new SeededRandom('framework'), scheduler, summaries },
+    loopback,
+    resources,
+    activity,
+    clock,
+    realClock: clock,
+    logger,
+    random: new SeededRandom('framework'),
+    scheduler,
+    summaries,
   };
   const factories = new Map<string, ControllerFactory>([['own', (c) => factory((context = c))]]);
   const running = runTerm(factories, parts, stop.signal);

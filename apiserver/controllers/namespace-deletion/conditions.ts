@@ -20,7 +20,9 @@ function findings(remaining: RemainingContent): Readonly<Record<string, Finding>
   return {
     NamespaceDeletionDiscoveryFailure: discoveryFinding(remaining.undiscovered),
     NamespaceDeletionGroupVersionParsingFailure: [
-      ...(['False', 'ParsedGroupVersions', 'All legacy kube types successfully parsed'] as const),
+      'False',
+      'ParsedGroupVersions',
+      'All legacy kube types successfully parsed',
     ],
     NamespaceDeletionContentFailure:
       failures.length > 0

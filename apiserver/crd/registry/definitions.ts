@@ -17,8 +17,14 @@ import { decodeCustom } from './decode';
 import { customStrategy } from './strategy';
 
 const verbs: readonly Verb[] = [
-  ...(['delete', 'deletecollection', 'get', 'list'] as const),
-  ...(['patch', 'create', 'update', 'watch'] as const),
+  'delete',
+  'deletecollection',
+  'get',
+  'list',
+  'patch',
+  'create',
+  'update',
+  'watch',
 ];
 const viewVerbs: readonly Verb[] = ['get', 'patch', 'update'];
 

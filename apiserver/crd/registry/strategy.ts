@@ -68,8 +68,11 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
 
 /** After these errors CEL rules are skipped, since they would fail on the same value. */
 const blocking: readonly string[] = [
-  ...['FieldValueNotSupported', 'FieldValueRequired', 'FieldValueTooLong'],
-  ...['FieldValueTooMany', 'FieldValueTypeInvalid'],
+  'FieldValueNotSupported',
+  'FieldValueRequired',
+  'FieldValueTooLong',
+  'FieldValueTooMany',
+  'FieldValueTypeInvalid',
 ];
 
 /** Appends the errors of the schema's CEL rules, which run last. */

@@ -142,7 +142,8 @@ function judgeNames(
   const { categories } = asked;
   const shortNames = short.length > 0 ? had.shortNames : asked.shortNames;
   const names = {
-    ...{ kind, plural },
+    kind,
+    plural,
     ...(listKind === '' ? {} : { listKind }),
     ...(singular === '' ? {} : { singular }),
     ...(shortNames.length === 0 ? {} : { shortNames }),

@@ -61,7 +61,8 @@ export class OpenapiEndpoint {
 
   constructor(documents: readonly BuiltinOpenapiDocument[], readApiFile: ReadApiFile) {
     this.#builtin = documents.map(({ path, hash, file }) => ({
-      ...{ path, hash },
+      path,
+      hash,
       read: () => new TextEncoder().encode(readApiFile(file)),
     }));
   }

@@ -144,7 +144,9 @@ class RequestAudit {
     const { request, record, auditId } = this.#context;
     const query = request.query.toString();
     const facts = {
-      ...{ stage, auditId, responseStatus },
+      stage,
+      auditId,
+      responseStatus,
       requestUri: query === '' ? request.path : `${request.path}?${query}`,
       attributes: this.#attributes,
       impersonatedUser: record.impersonatedUser,

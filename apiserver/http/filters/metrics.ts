@@ -86,7 +86,12 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
     terminations: counter(
       'apiserver_request_terminations_total',
       'Requests terminated by the server.',
-      ...['verb', 'group', 'version', 'resource', 'component', 'code'],
+      'verb',
+      'group',
+      'version',
+      'resource',
+      'component',
+      'code',
     ),
     ...accessCounters(counter),
   };
@@ -113,7 +118,9 @@ function accessCounters(
     decisions: counter(
       'apiserver_authorization_decisions_total',
       'Requests allowed by an authorizer.',
-      ...['type', 'name', 'decision'],
+      'type',
+      'name',
+      'decision',
     ),
     auditEvents: counter('apiserver_audit_event_total', 'Audit events.'),
     auditErrors: counter('apiserver_audit_error_total', 'Audit events dropped.'),

@@ -97,8 +97,12 @@ t.test('bodies that arrive together wait for their turns', async (t) => {
   const body = Buffer.from('{"metadata":{"generateName":"a"}}');
   const sent = new Promise<Uint8Array>((resolve) => (send = () => resolve(body)));
   const request = {
-    ...{ method: 'POST', path: CM, query: new URLSearchParams('dryRun=All'), headers: as('noisy') },
-    ...{ certificate: undefined, remoteAddress: '' },
+    method: 'POST',
+    path: CM,
+    query: new URLSearchParams('dryRun=All'),
+    headers: as('noisy'),
+    certificate: undefined,
+    remoteAddress: '',
     readBody: () => (arrived++, sent),
   };
   const flood = times(250, () =>

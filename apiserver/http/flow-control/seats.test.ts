@@ -194,8 +194,13 @@ t.test('the default levels have the seats that kube-apiserver reports', (t) => {
   t.strictSame(
     levels.map((each) => `${each.name} ${each.reservedSeats} ${each.nominalSeats}`),
     [
-      ...['exempt 0 0', 'catch-all 13 13', 'system 50 74', 'node-high 73 98'],
-      ...['leader-election 25 25', 'workload-high 49 98', 'workload-low 24 245'],
+      'exempt 0 0',
+      'catch-all 13 13',
+      'system 50 74',
+      'node-high 73 98',
+      'leader-election 25 25',
+      'workload-high 49 98',
+      'workload-low 24 245',
       'global-default 24 49',
     ],
   );

@@ -320,17 +320,13 @@ t.test('listening on a port in use rejects with EADDRINUSE', async (t) => {
   const target = await startServer(t, echo);
   const second = new ApiHttpServer({
     acceptWebSocket,
-    ...{
-      handle: echo,
-      clock: new RealClock(),
-      logger: nullLogger,
-      limits: DEFAULT_API_SERVER_LIMITS,
-    },
-    ...{
-      certificate: pki.serving.certificate,
-      key: pki.serving.key,
-      clientCa: pki.authority.certificate,
-    },
+    handle: echo,
+    clock: new RealClock(),
+    logger: nullLogger,
+    limits: DEFAULT_API_SERVER_LIMITS,
+    certificate: pki.serving.certificate,
+    key: pki.serving.key,
+    clientCa: pki.authority.certificate,
   });
   await t.rejects(second.listen({ host: '127.0.0.1', port: target.port }), {
     code: 'EADDRINUSE',
@@ -342,13 +338,13 @@ t.test('new connections get the renewed certificate', async (t) => {
   const target = await startServer(t, echo);
   const nowMs = Date.now();
   const renewed = await issueCertificate(pki.authority, {
-    ...{
-      commonName: 'renewed',
-      organizations: [],
-      dnsNames: ['localhost'],
-      ipAddresses: ['127.0.0.1'],
-    },
-    ...{ usages: ['server'], validDays: 1, nowMs },
+    commonName: 'renewed',
+    organizations: [],
+    dnsNames: ['localhost'],
+    ipAddresses: ['127.0.0.1'],
+    usages: ['server'],
+    validDays: 1,
+    nowMs,
   });
   target.server.renew({
     certificate: renewed.certificate,

@@ -128,13 +128,17 @@ const retired = (object: KubernetesObject): KubernetesObject =>
 export const BOOTSTRAP_FLOW_SCHEMAS: readonly KubernetesObject[] = [
   schema('exempt', { level: 'exempt', precedence: 1, subjects: groups('system:masters') }),
   schema('probes', {
-    ...{ level: 'exempt', precedence: 2, subjects: allUsers },
+    level: 'exempt',
+    precedence: 2,
+    subjects: allUsers,
     rules: {
       nonResourceRules: [{ verbs: ['get'], nonResourceURLs: ['/healthz', '/readyz', '/livez'] }],
     },
   }),
   schema('system-leader-election', {
-    ...{ level: 'leader-election', precedence: 100, by: 'ByUser' },
+    level: 'leader-election',
+    precedence: 100,
+    by: 'ByUser',
     subjects: [
       ...users('system:kube-controller-manager', 'system:kube-scheduler'),
       ...systemAccounts,
@@ -143,7 +147,9 @@ export const BOOTSTRAP_FLOW_SCHEMAS: readonly KubernetesObject[] = [
   }),
   retired(
     schema('endpoint-controller', {
-      ...{ level: 'workload-high', precedence: 150, by: 'ByUser' },
+      level: 'workload-high',
+      precedence: 150,
+      by: 'ByUser',
       subjects: [
         ...users('system:kube-controller-manager'),
         ...accounts('endpoint-controller', 'endpointslicemirroring-controller'),
@@ -153,34 +159,56 @@ export const BOOTSTRAP_FLOW_SCHEMAS: readonly KubernetesObject[] = [
   ),
   retired(
     schema('workload-leader-election', {
-      ...{ level: 'leader-election', precedence: 200, by: 'ByUser', subjects: systemAccounts },
+      level: 'leader-election',
+      precedence: 200,
+      by: 'ByUser',
+      subjects: systemAccounts,
       rules: { resourceRules: [rule('', ['endpoints', 'configmaps'], locking), leases(locking)] },
     }),
   ),
   schema('system-node-high', {
-    ...{ level: 'node-high', precedence: 400, by: 'ByUser', subjects: groups('system:nodes') },
+    level: 'node-high',
+    precedence: 400,
+    by: 'ByUser',
+    subjects: groups('system:nodes'),
     rules: { resourceRules: [rule('', ['nodes', 'nodes/status'], clusterScope), leases()] },
   }),
   schema('system-nodes', {
-    ...{ level: 'system', precedence: 500, by: 'ByUser', subjects: groups('system:nodes') },
+    level: 'system',
+    precedence: 500,
+    by: 'ByUser',
+    subjects: groups('system:nodes'),
   }),
   ...['kube-controller-manager', 'kube-scheduler'].map((name) =>
     schema(name, {
-      ...{ level: 'workload-high', precedence: 800, by: 'ByNamespace' },
+      level: 'workload-high',
+      precedence: 800,
+      by: 'ByNamespace',
       subjects: users(`system:${name}`),
     }),
   ),
   schema('kube-system-service-accounts', {
-    ...{ level: 'workload-high', precedence: 900, by: 'ByNamespace', subjects: systemAccounts },
+    level: 'workload-high',
+    precedence: 900,
+    by: 'ByNamespace',
+    subjects: systemAccounts,
   }),
   schema('service-accounts', {
-    ...{ level: 'workload-low', precedence: 9000, by: 'ByUser' },
+    level: 'workload-low',
+    precedence: 9000,
+    by: 'ByUser',
     subjects: groups('system:serviceaccounts'),
   }),
   schema('global-default', {
-    ...{ level: 'global-default', precedence: 9900, by: 'ByUser', subjects: allUsers },
+    level: 'global-default',
+    precedence: 9900,
+    by: 'ByUser',
+    subjects: allUsers,
   }),
   schema('catch-all', {
-    ...{ level: 'catch-all', precedence: 10_000, by: 'ByUser', subjects: allUsers },
+    level: 'catch-all',
+    precedence: 10_000,
+    by: 'ByUser',
+    subjects: allUsers,
   }),
 ];

@@ -44,7 +44,9 @@ export function homeOf({ object, isClusterScoped }: KeptObject): string | undefi
 
 /** The ServiceAccount of pods that specify none. */
 const DEFAULT_SERVICE_ACCOUNT: KeptObject = {
-  ...{ group: '', version: 'v1', resource: 'serviceaccounts' },
+  group: '',
+  version: 'v1',
+  resource: 'serviceaccounts',
   object: { kind: 'ServiceAccount', apiVersion: 'v1', metadata: { name: 'default' } },
 };
 
@@ -63,7 +65,9 @@ function configMap(
   data: Readonly<Record<string, string>>,
 ): KeptObject {
   return {
-    ...{ group: '', version: 'v1', resource: 'configmaps' },
+    group: '',
+    version: 'v1',
+    resource: 'configmaps',
     object: { kind: 'ConfigMap', apiVersion: 'v1', metadata, data },
   };
 }
@@ -92,7 +96,9 @@ function kubernetesServiceCidr(ranges: ClusterIpRanges): KeptObject {
   const metadata = { name: KUBERNETES.name };
   const object = { kind: 'ServiceCIDR', apiVersion: 'networking.k8s.io/v1', metadata };
   return {
-    ...{ group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' },
+    group: 'networking.k8s.io',
+    version: 'v1',
+    resource: 'servicecidrs',
     object,
     initial: { ...object, spec: { cidrs: ranges.map(({ cidr }) => cidr) } },
     isClusterScoped: true,
@@ -109,7 +115,9 @@ export function kubernetesEndpoints(at: {
   const skipMirror = { 'endpointslice.kubernetes.io/skip-mirror': 'true' };
   return [
     {
-      ...{ group: '', version: 'v1', resource: 'endpoints' },
+      group: '',
+      version: 'v1',
+      resource: 'endpoints',
       object: {
         kind: 'Endpoints',
         apiVersion: 'v1',
@@ -118,7 +126,9 @@ export function kubernetesEndpoints(at: {
       },
     },
     {
-      ...{ group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' },
+      group: 'discovery.k8s.io',
+      version: 'v1',
+      resource: 'endpointslices',
       object: {
         kind: 'EndpointSlice',
         apiVersion: 'discovery.k8s.io/v1',

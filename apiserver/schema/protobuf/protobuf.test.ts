@@ -345,8 +345,13 @@ t.test('metadata is transcoded to the bytes that are written from its parsed for
   const few = (item: fc.Arbitrary<unknown>) => fc.array(item, { maxLength: 3 });
   const fieldsV1 = fc.dictionary(text, fc.constant({ '.': {} }), { maxKeys: 3 });
   const metadata = some({
-    ...{ name: text, uid: text, unknown: few(text), generation: integer },
-    ...{ creationTimestamp: time, deletionTimestamp: time, deletionGracePeriodSeconds: integer },
+    name: text,
+    uid: text,
+    unknown: few(text),
+    generation: integer,
+    creationTimestamp: time,
+    deletionTimestamp: time,
+    deletionGracePeriodSeconds: integer,
     annotations: fc.dictionary(text, text, { maxKeys: 3 }),
     finalizers: few(text),
     ownerReferences: few(some({ kind: text, apiVersion: text, controller: fc.boolean() })),

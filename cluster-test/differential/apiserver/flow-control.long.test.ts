@@ -37,8 +37,14 @@ const CALLERS: readonly Record<string, string>[] = [
 
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases';
 const TARGETS = [
-  ...['/api/v1/nodes', '/api/v1/nodes/a', '/api/v1/nodes/a/status', '/api/v1/pods', LEASES],
-  ...[`${LEASES}/a`, '/apis/coordination.k8s.io/v1/leases', '/apis/unknown.io/v1/things'],
+  '/api/v1/nodes',
+  '/api/v1/nodes/a',
+  '/api/v1/nodes/a/status',
+  '/api/v1/pods',
+  LEASES,
+  `${LEASES}/a`,
+  '/apis/coordination.k8s.io/v1/leases',
+  '/apis/unknown.io/v1/things',
   ...[
     '',
     '/finalize',
@@ -52,8 +58,17 @@ const TARGETS = [
   '/api/v1/pods?watch=true&resourceVersion=x',
   '/api/v1/watch/namespaces/apps/pods?resourceVersion=x',
   '/api/v1/pods?timeout=x',
-  ...['/', '/api', '/apis/', '/apis/apps', '/version', '/version/', '/versions', '/nothing/a'],
-  ...['/healthz', '/livez/ping', '/readyzz'],
+  '/',
+  '/api',
+  '/apis/',
+  '/apis/apps',
+  '/version',
+  '/version/',
+  '/versions',
+  '/nothing/a',
+  '/healthz',
+  '/livez/ping',
+  '/readyzz',
 ];
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
 

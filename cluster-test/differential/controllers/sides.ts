@@ -14,12 +14,26 @@ const REAL_SIDE = {
   controllers: ['*', '-garbage-collection', '-storage-protection'],
 };
 const REAL_CONTROLLERS = [
-  ...['deployment', 'replicaset', 'replicationcontroller', 'statefulset', 'daemonset'],
-  ...['job', 'cronjob', 'ttl-after-finished'],
-  ...['endpoint', 'endpointslice', 'endpointslicemirroring'],
-  ...['persistentvolume-binder', 'attachdetach', 'ephemeral-volume'],
-  ...['garbagecollector', 'pvc-protection', 'pv-protection', 'podgc'],
-  ...['nodelifecycle', 'taint-eviction-controller'],
+  'deployment',
+  'replicaset',
+  'replicationcontroller',
+  'statefulset',
+  'daemonset',
+  'job',
+  'cronjob',
+  'ttl-after-finished',
+  'endpoint',
+  'endpointslice',
+  'endpointslicemirroring',
+  'persistentvolume-binder',
+  'attachdetach',
+  'ephemeral-volume',
+  'garbagecollector',
+  'pvc-protection',
+  'pv-protection',
+  'podgc',
+  'nodelifecycle',
+  'taint-eviction-controller',
 ];
 
 /** Both servers, with the record of their changes. */

@@ -26,8 +26,10 @@ const OPERATORS = ['equal', 'equal', 'notEqual', 'greater', 'less'] as const;
 const SORT_TARGETS = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const;
 const ORDERS = ['ascending', 'descending'] as const;
 const BOUNDS: readonly BoundName[] = [
-  ...(['minModRevision', 'maxModRevision'] as const),
-  ...(['minCreateRevision', 'maxCreateRevision'] as const),
+  'minModRevision',
+  'maxModRevision',
+  'minCreateRevision',
+  'maxCreateRevision',
 ];
 const FILTERS = [{}, { noPuts: true }, { noDeletes: true }, { noPrevious: true }] as const;
 

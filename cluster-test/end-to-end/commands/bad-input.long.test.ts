@@ -193,7 +193,14 @@ t.test('bad requests get a Status that says what is wrong', async (t) => {
         revision: number;
       };
       const watched = await cluster.kv(
-        ...['watch', 'n', '--revision', String(put.revision), '--limit', '1', '-o', 'json'],
+        'watch',
+        'n',
+        '--revision',
+        String(put.revision),
+        '--limit',
+        '1',
+        '-o',
+        'json',
       );
       t.match(watched.stdout, `"modRevision":${String(put.revision)}`);
       const created = await json({ metadata: { name: 'first' } });
@@ -274,7 +281,12 @@ t.test('foreign member directories and a damaged LevelDB are reported', async (t
     const own = join(cluster.dataDir, 'replica-3');
     for (const name of ['wal', 'state']) renameSync(join(own, name), join(cluster.dataDir, name));
     const result = await keelson([
-      ...['replica', '--existing', '--name', 'replica-3', '--data-dir', cluster.dataDir],
+      'replica',
+      '--existing',
+      '--name',
+      'replica-3',
+      '--data-dir',
+      cluster.dataDir,
     ]);
     t.not(result.exitCode, 0);
     t.match(result.stderr, /WAL of member .* is missing from .* could vote twice/);

@@ -47,13 +47,12 @@ t.test(
     });
 
     for (const each of [
-      ...[
-        'user add root:secret',
-        'user grant-role root root',
-        'user add eve:apple',
-        'role add own',
-      ],
-      ...['role grant-permission own readwrite own/ --prefix', 'user grant-role eve own'],
+      'user add root:secret',
+      'user grant-role root root',
+      'user add eve:apple',
+      'role add own',
+      'role grant-permission own readwrite own/ --prefix',
+      'user grant-role eve own',
       'auth enable',
     ]) {
       await etcdctl(each);

@@ -19,11 +19,9 @@ const POD = JSON.stringify({
     securityContext: { runAsUser: 1000 },
     containers: [
       {
-        ...{
-          name: 'c',
-          image: 'sh',
-          command: ['sh', '-c', 'cat /v/k; umask; ls -l /proc/self/fd/'],
-        },
+        name: 'c',
+        image: 'sh',
+        command: ['sh', '-c', 'cat /v/k; umask; ls -l /proc/self/fd/'],
         resources: { limits: { cpu: '1' } },
         volumeMounts: [{ name: 'v', mountPath: '/v' }],
       },

@@ -35,8 +35,11 @@ function shellOf(t: Test) {
   for (const [name, script] of Object.entries(PROGRAMS))
     writeFileSync(join(home, 'programs', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   const env = {
-    ...{ HOME: home, PATH: `${home}/programs:/usr/bin:/bin`, RUNNER_TOOL_CACHE: `${home}/tools` },
-    ...{ KIND_VERSION: 'v0.31.0', NAME: 'suite' },
+    HOME: home,
+    PATH: `${home}/programs:/usr/bin:/bin`,
+    RUNNER_TOOL_CACHE: `${home}/tools`,
+    KIND_VERSION: 'v0.31.0',
+    NAME: 'suite',
   };
   return async (script: string) =>
     (await promisify(execFile)('sh', ['-ec', script], { env, cwd: home })).stdout;

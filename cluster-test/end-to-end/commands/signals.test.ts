@@ -19,8 +19,10 @@ const SIGNALS = ['USR1', 'USR2', 'ALRM', 'VTALRM', 'XCPU', 'XFSZ', 'IO', 'PWR', 
 t.test('a member outlives them', async (t) => {
   const [client, peer] = [`http://${await reserveAddress()}`, `http://${await reserveAddress()}`];
   const flags = [
-    ...[`--data-dir=${t.testdir()}`, `--listen-peer-urls=${peer}`],
-    ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
+    `--data-dir=${t.testdir()}`,
+    `--listen-peer-urls=${peer}`,
+    `--listen-client-urls=${client}`,
+    `--advertise-client-urls=${client}`,
   ];
   const member = spawn(process.execPath, ['--inspect-port=0', KEELSON, 'etcd', ...flags]);
   t.teardown(() => void member.kill('SIGKILL'));

@@ -40,7 +40,11 @@ t.test('SIGTERM under load loses no acknowledged write (K41, T22)', async (t) =>
   };
   const secret = Buffer.alloc(32, 7).toString('base64');
   const cluster = await ProcessCluster.start([
-    ...['--replicas', '1', '--audit-log-path', file('audit.log'), '--audit-policy-file'],
+    '--replicas',
+    '1',
+    '--audit-log-path',
+    file('audit.log'),
+    '--audit-policy-file',
     file('policy', 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]'),
     '--encryption-provider-config',
     file(

@@ -87,8 +87,10 @@ t.test(
     // kube-apiserver reads its etcd flags and CA file only at its start.
     const kube = await oldCa('kube-apiserver');
     const second = await startKubeApiserver(t, [
-      ...[`--etcd-servers=${secure.join()}`, `--etcd-cafile=${both}`],
-      ...[`--etcd-certfile=${kube.cert}`, `--etcd-keyfile=${kube.key}`],
+      `--etcd-servers=${secure.join()}`,
+      `--etcd-cafile=${both}`,
+      `--etcd-certfile=${kube.cert}`,
+      `--etcd-keyfile=${kube.key}`,
     ]);
     writers.push(new KubernetesWriter(second, 'secure'));
     await writers[0]!.stop();

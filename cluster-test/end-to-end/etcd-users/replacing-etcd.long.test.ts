@@ -45,13 +45,13 @@ async function setUp(t: Test, settings: Record<string, string> = {}) {
       ETCD_LISTEN_PEER_URLS: peerUrls[index]!,
       ETCD_LISTEN_CLIENT_URLS: clientUrls[index]!,
       ETCD_ADVERTISE_CLIENT_URLS: clientUrls[index]!,
-      ...{
-        ETCD_CERT_FILE: server.cert,
-        ETCD_KEY_FILE: server.key,
-        ETCD_TRUSTED_CA_FILE: server.ca,
-      },
-      ...{ ETCD_PEER_CERT_FILE: peer.cert, ETCD_PEER_KEY_FILE: peer.key },
-      ...{ ETCD_PEER_TRUSTED_CA_FILE: peer.ca, ETCD_PEER_CLIENT_CERT_AUTH: 'true' },
+      ETCD_CERT_FILE: server.cert,
+      ETCD_KEY_FILE: server.key,
+      ETCD_TRUSTED_CA_FILE: server.ca,
+      ETCD_PEER_CERT_FILE: peer.cert,
+      ETCD_PEER_KEY_FILE: peer.key,
+      ETCD_PEER_TRUSTED_CA_FILE: peer.ca,
+      ETCD_PEER_CLIENT_CERT_AUTH: 'true',
       DAEMON_ARGS: '--snapshot-count 10000 --election-timeout 2000 --max-txn-ops 200',
       ...settings,
       ...initial,
@@ -85,12 +85,12 @@ async function setUp(t: Test, settings: Record<string, string> = {}) {
     {
       PATRONICTL_CONFIG_FILE: patronictl,
       ETCDCTL_ENDPOINTS: clientUrls.slice(0, 3).join(),
-      ...{ ETCDCTL_CACERT: tls.ca, ETCDCTL_CERT: tls.cert, ETCDCTL_KEY: tls.key },
-      ...{
-        ETCDCTL_USER: 'root:secret',
-        ETCDCTL_DIAL_TIMEOUT: '30s',
-        ETCDCTL_COMMAND_TIMEOUT: '30s',
-      },
+      ETCDCTL_CACERT: tls.ca,
+      ETCDCTL_CERT: tls.cert,
+      ETCDCTL_KEY: tls.key,
+      ETCDCTL_USER: 'root:secret',
+      ETCDCTL_DIAL_TIMEOUT: '30s',
+      ETCDCTL_COMMAND_TIMEOUT: '30s',
     },
   );
   const etcdctl = async (line: string) => (await admin.run(`etcdctl ${line}`)).trim();
@@ -281,8 +281,11 @@ t.test(
     await etcdctl(`put /service/leased value --lease ${lease}`);
     const { ca, cert, key } = await world.clientOf('root');
     const server = await startKubeApiserver(t, [
-      ...[`--etcd-servers=${urls.join()}`, '--etcd-compaction-interval=0'],
-      ...[`--etcd-cafile=${ca}`, `--etcd-certfile=${cert}`, `--etcd-keyfile=${key}`],
+      `--etcd-servers=${urls.join()}`,
+      '--etcd-compaction-interval=0',
+      `--etcd-cafile=${ca}`,
+      `--etcd-certfile=${cert}`,
+      `--etcd-keyfile=${key}`,
     ]);
     const writer = new KubernetesWriter(server);
     t.teardown(() => writer.stop());

@@ -16,7 +16,8 @@ t.test('a full store is emptied by kubectl delete namespace', { skip }, async (t
   const create = async (i: number): Promise<boolean> => {
     const data = { noise: noise(700_000).toString('base64') };
     const response = await cluster.request({
-      ...{ method: 'POST', path: '/api/v1/namespaces/big/configmaps' },
+      method: 'POST',
+      path: '/api/v1/namespaces/big/configmaps',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ metadata: { name: `c${i}` }, data }),
     });

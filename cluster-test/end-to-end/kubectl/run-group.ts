@@ -12,7 +12,9 @@ function fixture(namespace: string): string {
   const containers = [{ name: 'nginx', image: 'nginx' }];
   const template = { metadata: { labels }, spec: { containers } };
   const core = (kind: string, name: string, more: object): object => ({
-    ...{ apiVersion: 'v1', kind, metadata: { name, namespace, labels } },
+    apiVersion: 'v1',
+    kind,
+    metadata: { name, namespace, labels },
     ...more,
   });
   return JSON.stringify({

@@ -10,17 +10,21 @@ const list = (...items: readonly string[]): string =>
 
 const signingRequest = (name: string): string =>
   JSON.stringify({
-    ...{ apiVersion: 'certificates.k8s.io/v1', kind: 'CertificateSigningRequest' },
+    apiVersion: 'certificates.k8s.io/v1',
+    kind: 'CertificateSigningRequest',
     metadata: { name },
     spec: {
       request: pemRequest(STAFF_REQUEST),
-      ...{ signerName: 'example.com/signer', usages: ['client auth'] },
+      signerName: 'example.com/signer',
+      usages: ['client auth'],
     },
   });
 
 const busyWith = (cpu: string): string =>
   JSON.stringify({
-    ...{ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'busy' } },
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'busy' },
     spec: { containers: [{ name: 'c', image: 'i', resources: { requests: { cpu } } }] },
   });
 
@@ -124,7 +128,9 @@ export const writing: readonly KubectlGroup[] = [
       {
         command: 'auth reconcile -f -',
         input: JSON.stringify({
-          ...{ apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'Role', rules: [] },
+          apiVersion: 'rbac.authorization.k8s.io/v1',
+          kind: 'Role',
+          rules: [],
           metadata: { name: 'r', namespace: 'NS' },
         }),
         prints: /^role\.rbac\.authorization\.k8s\.io\/r reconciled\n/,

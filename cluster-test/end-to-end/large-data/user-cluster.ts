@@ -120,9 +120,14 @@ export class UserCluster {
     const { name, address, peerUrl } = member;
     const all = [...new Set([...this.founders, member])];
     const program = this.workspace.run(process.execPath, [
-      ...[command, 'etcd', `--name=${name}`, `--data-dir=${name}`],
-      ...[`--listen-client-urls=http://${address}`, `--advertise-client-urls=http://${address}`],
-      ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+      command,
+      'etcd',
+      `--name=${name}`,
+      `--data-dir=${name}`,
+      `--listen-client-urls=http://${address}`,
+      `--advertise-client-urls=http://${address}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
       `--initial-cluster=${all.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
       ...(this.founders.includes(member)
         ? ['--initial-cluster-state=new']

@@ -39,9 +39,14 @@ t.test('CoreDNS by kubectl and by client-node', async (t) => {
 
   await t.test('each object can be read by name', async (t) => {
     for (const name of [
-      ...['serviceaccount/coredns', 'configmap/coredns', 'secret/coredns-token-hpqbt'],
-      ...['service/kube-dns', 'deployment/coredns', 'replicaset/coredns-7fcc6d65dc'],
-      ...['clusterrole/system:coredns', 'clusterrolebinding/system:coredns'],
+      'serviceaccount/coredns',
+      'configmap/coredns',
+      'secret/coredns-token-hpqbt',
+      'service/kube-dns',
+      'deployment/coredns',
+      'replicaset/coredns-7fcc6d65dc',
+      'clusterrole/system:coredns',
+      'clusterrolebinding/system:coredns',
       ...POD_NAMES.map((pod) => `pod/${pod}`),
     ]) {
       const printed = await kubectl.ok(['get', ...NAMESPACED, name, '-o', 'name']);
@@ -65,7 +70,13 @@ t.test('CoreDNS by kubectl and by client-node', async (t) => {
 
   await t.test('a watch by label sees a pod that gains and loses the label', async (t) => {
     const watch = kubectl.start([
-      ...['get', 'pods', ...NAMESPACED, ...LABELLED, '-w', '--output-watch-events', '--no-headers'],
+      'get',
+      'pods',
+      ...NAMESPACED,
+      ...LABELLED,
+      '-w',
+      '--output-watch-events',
+      '--no-headers',
     ]);
     t.teardown(() => watch.kill());
     const lines: string[] = [];

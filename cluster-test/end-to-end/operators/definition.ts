@@ -36,7 +36,9 @@ export function definitionOf(kind: string): object {
       names: { kind, singular, plural: `${singular}s` },
       versions: [
         {
-          ...{ name: 'v1', served: true, storage: true },
+          name: 'v1',
+          served: true,
+          storage: true,
           subresources: { status: {} },
           schema: { openAPIV3Schema },
         },

@@ -9,7 +9,12 @@ import { fixturePackage } from '../../launch/fixtures/install';
 
 /** The fields of a CustomResourceDefinition that these tests use. */
 export interface Definition {
-  readonly metadata: { readonly name: string };
+  readonly apiVersion?: string;
+  readonly kind?: string;
+  readonly metadata: {
+    readonly name: string;
+    readonly annotations?: Readonly<Record<string, string>>;
+  };
   readonly spec: {
     readonly group: string;
     readonly scope: string;
@@ -20,7 +25,12 @@ export interface Definition {
 
 /** The packages, one for each project. */
 export const MODEL_PACKAGES: readonly string[] = [
-  ...['argo-cd', 'cert-manager', 'flux-cd', 'gateway-api', 'istio', 'keda'],
+  'argo-cd',
+  'cert-manager',
+  'flux-cd',
+  'gateway-api',
+  'istio',
+  'keda',
 ].map((project) => `@kubernetes-models/${project}`);
 
 type Schema = Readonly<Record<string, unknown>>;
@@ -46,10 +56,11 @@ export function modelDefinitions(name: string): readonly Definition[] {
       { name: version, served: true, storage: known.length === 0, schema },
     ];
     byName.set(`${plural}.${group}`, {
-      ...{ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition' },
+      apiVersion: 'apiextensions.k8s.io/v1',
+      kind: 'CustomResourceDefinition',
       metadata: {
         name: `${plural}.${group}`,
-        ...{ annotations: { 'api-approved.kubernetes.io': 'unapproved, from a model' } },
+        annotations: { 'api-approved.kubernetes.io': 'unapproved, from a model' },
       },
       spec: { group, scope: 'Namespaced', names: { kind, plural }, versions },
     });

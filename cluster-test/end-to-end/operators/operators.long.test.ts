@@ -46,7 +46,10 @@ t.test('operators reconcile their own kinds (K43, K57, K89, T15)', async (t) => 
   };
 
   const object = (kind: string, size: number): object => ({
-    ...{ apiVersion: `${GROUP}/v1`, kind, metadata: { name: 'a' }, spec: { size } },
+    apiVersion: `${GROUP}/v1`,
+    kind,
+    metadata: { name: 'a' },
+    spec: { size },
   });
 
   await t.test('create and update', () =>

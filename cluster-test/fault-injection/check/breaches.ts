@@ -36,7 +36,15 @@ export function eventOf(step: Step | undefined): EventRecord | undefined {
   const type = value === '' ? 'deleted' : version === 1 ? 'added' : 'modified';
   const previous = before?.value ?? '';
   return {
-    ...{ kind: 'event', client: TIMELINE, atMs, type, key, revision, value, version, previous },
+    kind: 'event',
+    client: TIMELINE,
+    atMs,
+    type,
+    key,
+    revision,
+    value,
+    version,
+    previous,
   };
 }
 

@@ -45,13 +45,19 @@ export class ConfigurationObserver {
     const last = this.#steps.at(-1);
     if (last !== undefined && index <= last.index) {
       this.#complaints.add('one configuration at an index', {
-        ...{ id, index, configuration, known: known?.configuration },
+        id,
+        index,
+        configuration,
+        known: known?.configuration,
       });
       return;
     }
     if (last !== undefined && !doMeet(last.configuration, configuration)) {
       this.#complaints.add('consecutive configurations have common quorums', {
-        ...{ id, index, before: last.configuration, configuration },
+        id,
+        index,
+        before: last.configuration,
+        configuration,
       });
     }
     // The first one seen is the initial configuration, whichever index it is first seen at.

@@ -159,7 +159,10 @@ export class LogObserver {
       this.#checkSurvives(index, hash, mayCommit);
     } else if (known.hash !== hash || known.term !== term) {
       this.#complaints.add('committed entries never differ', {
-        ...{ id, index, term, knownTerm: known.term },
+        id,
+        index,
+        term,
+        knownTerm: known.term,
       });
     }
   }
@@ -223,7 +226,11 @@ export class LogObserver {
       hash !== committed.hash
     ) {
       this.#complaints.add('committed entries never differ', {
-        ...{ id, index, term, knownTerm: committed.term, what: 'a log has another' },
+        id,
+        index,
+        term,
+        knownTerm: committed.term,
+        what: 'a log has another',
       });
     }
     const place = `${index} ${term}`;

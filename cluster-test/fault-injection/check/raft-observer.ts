@@ -123,7 +123,10 @@ export class RaftObserver {
       if (known === undefined) this.#entries.set(entry.index, { term: entry.term, digest });
       else if (known.digest !== digest) {
         this.#complaints.add('committed entries never differ', {
-          ...{ id, index: entry.index, term: entry.term, knownTerm: known.term },
+          id,
+          index: entry.index,
+          term: entry.term,
+          knownTerm: known.term,
         });
       }
       this.lastApplied = Math.max(this.lastApplied, entry.index);

@@ -135,8 +135,11 @@ export class WatchCheck {
     const short = (list: readonly WatchedEvent[]): string =>
       list.map((e) => `${e.revision} ${e.kind} ${e.key}`).join(', ');
     this.#complaints.add('a watch is complete, in order, each event once', {
-      ...{ watch: this.#name, next: this.next, revision },
-      ...{ wanted: short(wanted), got: short(events) },
+      watch: this.#name,
+      next: this.next,
+      revision,
+      wanted: short(wanted),
+      got: short(events),
     });
   }
 }

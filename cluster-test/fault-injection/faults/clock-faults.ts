@@ -21,7 +21,9 @@ function jump({ cluster, random }: Scene, names: readonly string[]): Ongoing {
 /** The faults of the `clocks` group. */
 export const CLOCK_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'move-clock', group: 'clocks', lastsMs: [1_000, 20_000] },
+    name: 'move-clock',
+    group: 'clocks',
+    lastsMs: [1_000, 20_000],
     summary: 'the wall clock of a process jumps by up to an hour, and back',
     begin: (scene) => {
       const { apiServers, replicas } = scene.cluster;
@@ -30,7 +32,9 @@ export const CLOCK_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'move-clocks', group: 'clocks', lastsMs: [1_000, 20_000] },
+    name: 'move-clocks',
+    group: 'clocks',
+    lastsMs: [1_000, 20_000],
     summary: 'the wall clocks of a majority of the replicas jump together',
     begin: (scene) => jump(scene, someOf(scene, Math.ceil(scene.cluster.replicas.length / 2))),
   },

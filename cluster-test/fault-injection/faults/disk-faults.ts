@@ -131,7 +131,9 @@ async function fillDisk(scene: Scene): Promise<Ongoing> {
 /** Faults in keelson's own syncs of the WAL. */
 const LOG_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'slow-disk', group, lastsMs: [1_000, 20_000] },
+    name: 'slow-disk',
+    group,
+    lastsMs: [1_000, 20_000],
     summary: "each sync of the leader's WAL takes 10 to 500 ms longer",
     begin: (scene) => {
       const name = leaderOf(scene);
@@ -143,7 +145,9 @@ const LOG_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'broken-disk', group, lastsMs: [500, 5_000] },
+    name: 'broken-disk',
+    group,
+    lastsMs: [500, 5_000],
     summary: "a replica's WAL syncs fail: it must exit and not rely on unsynced data",
     begin: (scene) => {
       const [name = ''] = someOf(scene, 1);
@@ -158,7 +162,10 @@ const LOG_FAULTS: readonly Fault[] = [
 /** Faults in LevelDB's syncs of its files. */
 const STATE_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'slow-state', group, lastsMs: [2_000, 20_000], ...NEEDS_DISKS },
+    name: 'slow-state',
+    group,
+    lastsMs: [2_000, 20_000],
+    ...NEEDS_DISKS,
     summary: 'LevelDB syncs of some replicas take 10 to 1,000 ms longer',
     begin: (scene) => {
       const names = someOf(scene, 1 + scene.random.below(scene.cluster.replicas.length));
@@ -168,7 +175,10 @@ const STATE_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'broken-state', group, lastsMs: [2_000, 15_000], ...NEEDS_DISKS },
+    name: 'broken-state',
+    group,
+    lastsMs: [2_000, 15_000],
+    ...NEEDS_DISKS,
     summary: "a replica's LevelDB syncs fail: it must exit and not rely on unsynced data",
     begin: (scene) => {
       const [name = ''] = someOf(scene, 1);
@@ -181,13 +191,19 @@ const STATE_FAULTS: readonly Fault[] = [
 /** Faults that fill a disk, or damage or remove data. */
 const LOSSES: readonly Fault[] = [
   {
-    ...{ name: 'full-disk', group, lastsMs: [3_000, 15_000], isAlone: true },
+    name: 'full-disk',
+    group,
+    lastsMs: [3_000, 15_000],
+    isAlone: true,
     summary: 'the disk of a replica is full: it must keep running, and resume by itself',
     obstacle: smallDiskObstacle,
     begin: fillDisk,
   },
   {
-    ...{ name: 'rot-state', group, lastsMs: [1, 1_000], isAlone: true },
+    name: 'rot-state',
+    group,
+    lastsMs: [1, 1_000],
+    isAlone: true,
     summary: "a bit flips in a stopped replica's LevelDB",
     begin: (scene) =>
       damage(scene, 'state', (directory, random) =>
@@ -195,18 +211,27 @@ const LOSSES: readonly Fault[] = [
       ),
   },
   {
-    ...{ name: 'rot-log', group, lastsMs: [1, 1_000], isAlone: true },
+    name: 'rot-log',
+    group,
+    lastsMs: [1, 1_000],
+    isAlone: true,
     summary: "a bit flips in a stopped replica's WAL",
     begin: (scene) =>
       damage(scene, 'wal', (directory, random) => flipBit(directory, /^wal\/.*\.wal$/, random)),
   },
   {
-    ...{ name: 'truncate-log', group, lastsMs: [1, 1_000], isAlone: true },
+    name: 'truncate-log',
+    group,
+    lastsMs: [1, 1_000],
+    isAlone: true,
     summary: "a stopped replica's WAL is truncated",
     begin: (scene) => damage(scene, 'wal', truncateLog),
   },
   {
-    ...{ name: 'delete-data', group, lastsMs: [1, 1_000], isAlone: true },
+    name: 'delete-data',
+    group,
+    lastsMs: [1, 1_000],
+    isAlone: true,
     summary: 'the directory of a replica is deleted',
     begin: (scene) =>
       damage(scene, 'all', (directory) => {

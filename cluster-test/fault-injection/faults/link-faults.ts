@@ -71,7 +71,9 @@ async function wakeDeposed(scene: Scene): Promise<Ongoing> {
 /** Links that carry no traffic. */
 const PARTITIONS: readonly Fault[] = [
   {
-    ...{ name: 'isolate-leader', group, lastsMs: [300, 20_000] },
+    name: 'isolate-leader',
+    group,
+    lastsMs: [300, 20_000],
     summary: 'the leader is partitioned from all other replicas',
     begin: (scene) => {
       const name = leaderOf(scene);
@@ -80,7 +82,9 @@ const PARTITIONS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'split', group, lastsMs: [300, 20_000] },
+    name: 'split',
+    group,
+    lastsMs: [300, 20_000],
     summary: 'a random minority of the replicas is partitioned',
     begin: (scene) => {
       const few = someOf(scene, 1 + scene.random.below(majorityOf(scene) - 1));
@@ -89,7 +93,9 @@ const PARTITIONS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'shatter', group, lastsMs: [300, 5_000] },
+    name: 'shatter',
+    group,
+    lastsMs: [300, 5_000],
     summary: 'no replica reaches any other',
     begin: (scene) => {
       const { replicas } = scene.cluster;
@@ -98,7 +104,9 @@ const PARTITIONS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'deafen-leader', group, lastsMs: [300, 20_000] },
+    name: 'deafen-leader',
+    group,
+    lastsMs: [300, 20_000],
     summary: 'one-way partition: the leader can send but not receive',
     begin: (scene) => {
       const name = leaderOf(scene);
@@ -107,7 +115,9 @@ const PARTITIONS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'mute-leader', group, lastsMs: [300, 20_000] },
+    name: 'mute-leader',
+    group,
+    lastsMs: [300, 20_000],
     summary: 'one-way partition: the leader can receive but not send',
     begin: (scene) => {
       const name = leaderOf(scene);
@@ -116,12 +126,16 @@ const PARTITIONS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'wake-deposed', group, lastsMs: [300, 3_000] },
+    name: 'wake-deposed',
+    group,
+    lastsMs: [300, 3_000],
     summary: 'the leader is isolated and paused, and resumes after a new election',
     begin: wakeDeposed,
   },
   {
-    ...{ name: 'bridge', group, lastsMs: [300, 20_000] },
+    name: 'bridge',
+    group,
+    lastsMs: [300, 20_000],
     summary: 'a partition in which only one replica reaches both sides',
     begin: (scene) => {
       const [middle = '', ...rest] = shuffled(scene.cluster.replicas, scene.random);
@@ -132,7 +146,9 @@ const PARTITIONS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'isolate-apiserver', group, lastsMs: [300, 20_000] },
+    name: 'isolate-apiserver',
+    group,
+    lastsMs: [300, 20_000],
     summary: 'an API server is partitioned from all replicas',
     begin: (scene) => {
       const { name } = scene.random.pick(scene.cluster.apiServers);
@@ -145,12 +161,16 @@ const PARTITIONS: readonly Fault[] = [
 /** Links that are degraded rather than cut. */
 const BAD_LINKS: readonly Fault[] = [
   {
-    ...{ name: 'flap', group, lastsMs: [2_000, 20_000] },
+    name: 'flap',
+    group,
+    lastsMs: [2_000, 20_000],
     summary: 'the link between two replicas flaps',
     begin: flap,
   },
   {
-    ...{ name: 'delay', group, lastsMs: [2_000, 20_000] },
+    name: 'delay',
+    group,
+    lastsMs: [2_000, 20_000],
     summary: 'all links between replicas have 5 to 100 ms of latency',
     begin: ({ cluster, random }) => {
       const targets = cluster.replicas;
@@ -161,7 +181,9 @@ const BAD_LINKS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'throttle', group, lastsMs: [2_000, 20_000] },
+    name: 'throttle',
+    group,
+    lastsMs: [2_000, 20_000],
     summary: 'outbound bandwidth of the leader is limited to between 50 and 500 kB/s',
     begin: (scene) => {
       const name = leaderOf(scene);
@@ -173,7 +195,9 @@ const BAD_LINKS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'reset', group, lastsMs: [1_000, 10_000] },
+    name: 'reset',
+    group,
+    lastsMs: [1_000, 10_000],
     summary: "the leader's connections are reset twice a second",
     begin: (scene) => {
       const name = leaderOf(scene);
@@ -185,7 +209,9 @@ const BAD_LINKS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'half-open', group, lastsMs: [1, 1] },
+    name: 'half-open',
+    group,
+    lastsMs: [1, 1],
     summary: "the leader's connections become half-open: only one side sees them close",
     begin: (scene) => {
       const name = leaderOf(scene);

@@ -58,7 +58,9 @@ async function backUp({ dataDir }: TestCluster): Promise<void> {
 /** The faults of the `members` group. */
 export const MEMBER_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'transfer', group, lastsMs: [1, 1] },
+    name: 'transfer',
+    group,
+    lastsMs: [1, 1],
     summary: 'leadership is transferred to another replica',
     begin: (scene) => {
       const name = followerOf(scene);
@@ -69,7 +71,9 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'replace-member', group, lastsMs: [1, 1] },
+    name: 'replace-member',
+    group,
+    lastsMs: [1, 1],
     summary: 'a random replica, possibly the leader, is replaced by a new member',
     begin: (scene) => {
       const [name = ''] = someOf(scene, 1);
@@ -78,7 +82,9 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'grow-and-shrink', group, lastsMs: [1, 1] },
+    name: 'grow-and-shrink',
+    group,
+    lastsMs: [1, 1],
     summary: 'two replicas are added, then any two removed',
     begin: (scene) => {
       const { replicas } = scene.cluster;
@@ -87,7 +93,9 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'back-up', group, lastsMs: [1, 1] },
+    name: 'back-up',
+    group,
+    lastsMs: [1, 1],
     summary: 'a backup is taken, checked and restored beside the cluster',
     begin: ({ cluster }) => underway(backUp(cluster), 'backup and restore', []),
   },

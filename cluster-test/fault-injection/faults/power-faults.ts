@@ -71,17 +71,27 @@ async function cutAtElection(scene: Scene): Promise<Ongoing> {
 /** The power faults, which belong to the `processes` group. */
 export const POWER_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'power-cut', group, lastsMs: [1, 1_000], ...NEEDS_DISKS },
+    name: 'power-cut',
+    group,
+    lastsMs: [1, 1_000],
+    ...NEEDS_DISKS,
     summary: 'all replicas lose power, and any of their unsynced pages and names',
     begin: (scene) => cutPower(scene, scene.cluster.replicas),
   },
   {
-    ...{ name: 'power-cut-one', group, lastsMs: [1, 3_000], ...NEEDS_DISKS },
+    name: 'power-cut-one',
+    group,
+    lastsMs: [1, 3_000],
+    ...NEEDS_DISKS,
     summary: 'the same for one replica',
     begin: (scene) => cutPower(scene, someOf(scene, 1)),
   },
   {
-    ...{ name: 'cut-at-election', group, lastsMs: [1, 1_000], isAlone: true, usesDisks: true },
+    name: 'cut-at-election',
+    group,
+    lastsMs: [1, 1_000],
+    isAlone: true,
+    usesDisks: true,
     summary: 'the leader dies, disks hang while others vote, then all lose power',
     begin: cutAtElection,
   },

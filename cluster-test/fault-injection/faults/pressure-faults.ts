@@ -69,12 +69,17 @@ function exhaustSpace(scene: Scene): Ongoing {
 /** The faults of the `pressure` group. */
 export const PRESSURE_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'preempt', group, lastsMs: [10_000, 30_000], usesNativePauses: true },
+    name: 'preempt',
+    group,
+    lastsMs: [10_000, 30_000],
+    usesNativePauses: true,
     summary: 'every thread and process pauses for up to 80 ms at random points',
     begin: preempt,
   },
   {
-    ...{ name: 'overload', group, lastsMs: [5_000, 20_000] },
+    name: 'overload',
+    group,
+    lastsMs: [5_000, 20_000],
     summary: '400 more clients write values of 100 KB',
     begin: ({ workloads, random }) => ({
       what: 'hundreds of writers of large values',
@@ -83,14 +88,20 @@ export const PRESSURE_FAULTS: readonly Fault[] = [
     }),
   },
   {
-    ...{ name: 'many-connections', group, lastsMs: [6_000, 20_000], openFilesMax: OPEN_FILES_MAX },
+    name: 'many-connections',
+    group,
+    lastsMs: [6_000, 20_000],
+    openFilesMax: OPEN_FILES_MAX,
     summary: 'some processes get more connections than their 1,024 descriptors',
     obstacle: () =>
       floodedMax() < 1 ? `it needs ulimit -n ${CONNECTIONS + OPEN_FILES_MAX}` : undefined,
     begin: exhaustDescriptors,
   },
   {
-    ...{ name: 'no-space', group, lastsMs: [3_000, 20_000], ...NEEDS_DISKS },
+    name: 'no-space',
+    group,
+    lastsMs: [3_000, 20_000],
+    ...NEEDS_DISKS,
     summary: 'the simulated disks of some or all replicas are full',
     begin: exhaustSpace,
   },

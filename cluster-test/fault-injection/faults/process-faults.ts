@@ -46,47 +46,65 @@ async function restartEach({ cluster }: Scene): Promise<void> {
 /** The faults of the `processes` group, except power cuts. */
 export const PROCESS_FAULTS: readonly Fault[] = [
   {
-    ...{ name: 'kill-leader', group, lastsMs: [1, 3_000] },
+    name: 'kill-leader',
+    group,
+    lastsMs: [1, 3_000],
     summary: 'SIGKILL of the leader',
     begin: (scene) => kill(scene, [leaderOf(scene)]),
   },
   {
-    ...{ name: 'kill-follower', group, lastsMs: [1, 10_000] },
+    name: 'kill-follower',
+    group,
+    lastsMs: [1, 10_000],
     summary: 'SIGKILL of a follower',
     begin: (scene) => kill(scene, [followerOf(scene)]),
   },
   {
-    ...{ name: 'kill-majority', group, lastsMs: [1, 3_000] },
+    name: 'kill-majority',
+    group,
+    lastsMs: [1, 3_000],
     summary: 'SIGKILL of a majority of the replicas at once',
     begin: (scene) => kill(scene, someOf(scene, majorityOf(scene))),
   },
   {
-    ...{ name: 'kill-all', group, lastsMs: [1, 1_000] },
+    name: 'kill-all',
+    group,
+    lastsMs: [1, 1_000],
     summary: 'SIGKILL of all replicas at once',
     begin: (scene) => kill(scene, scene.cluster.replicas),
   },
   {
-    ...{ name: 'stop-leader', group, lastsMs: [1, 3_000] },
+    name: 'stop-leader',
+    group,
+    lastsMs: [1, 3_000],
     summary: 'SIGTERM to the leader, which transfers leadership first',
     begin: (scene) => stop(scene, [leaderOf(scene)]),
   },
   {
-    ...{ name: 'stop-all', group, lastsMs: [1, 1_000] },
+    name: 'stop-all',
+    group,
+    lastsMs: [1, 1_000],
     summary: 'SIGTERM to all replicas at once',
     begin: (scene) => stop(scene, scene.cluster.replicas),
   },
   {
-    ...{ name: 'pause-leader', group, lastsMs: [100, 30_000] },
+    name: 'pause-leader',
+    group,
+    lastsMs: [100, 30_000],
     summary: 'SIGSTOP of the leader',
     begin: (scene) => pause(scene, leaderOf(scene)),
   },
   {
-    ...{ name: 'pause-follower', group, lastsMs: [100, 30_000] },
+    name: 'pause-follower',
+    group,
+    lastsMs: [100, 30_000],
     summary: 'SIGSTOP of a follower',
     begin: (scene) => pause(scene, followerOf(scene)),
   },
   {
-    ...{ name: 'restart-each', group, lastsMs: [1, 1] },
+    name: 'restart-each',
+    group,
+    lastsMs: [1, 1],
     summary: 'a rolling restart: each replica shuts down gracefully and restarts',
     begin: (scene) => {
       const done = restartEach(scene);
@@ -97,12 +115,16 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     },
   },
   {
-    ...{ name: 'kill-apiserver', group, lastsMs: [1, 5_000] },
+    name: 'kill-apiserver',
+    group,
+    lastsMs: [1, 5_000],
     summary: 'SIGKILL of an API server',
     begin: (scene) => kill(scene, [scene.random.pick(scene.cluster.apiServers).name]),
   },
   {
-    ...{ name: 'lose-supervisor', group, lastsMs: [1, 1_000] },
+    name: 'lose-supervisor',
+    group,
+    lastsMs: [1, 1_000],
     summary: 'the supervisor dies: all processes exit and are restarted',
     begin: async ({ cluster }) => {
       const targets = [...cluster.replicas, ...cluster.apiServers.map(({ name }) => name)];

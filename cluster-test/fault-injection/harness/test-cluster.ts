@@ -260,7 +260,9 @@ export class TestCluster implements RunningCluster {
     const disk = role === 'replica' ? this.disks?.prepare(name, this.directoryOf(name)) : undefined;
     const libraries = [pauses?.['LD_PRELOAD'], disk?.['LD_PRELOAD']].filter(Boolean);
     const env = {
-      ...{ ...spec.env, ...pauses, ...disk },
+      ...spec.env,
+      ...pauses,
+      ...disk,
       ...(libraries.length > 0 && { LD_PRELOAD: libraries.join(':') }),
       [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
     };

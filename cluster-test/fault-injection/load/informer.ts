@@ -55,8 +55,16 @@ export class Informer {
     const { client, resource } = this.api;
     const atMs = nowMs();
     this.#notebook.add({
-      ...{ kind: 'read', client, startMs: atMs, endMs: atMs, error: '', range: resource.folder },
-      ...{ label: this.label, freshness: 'final', revision: 0, found: this.copy },
+      kind: 'read',
+      client,
+      startMs: atMs,
+      endMs: atMs,
+      error: '',
+      range: resource.folder,
+      label: this.label,
+      freshness: 'final',
+      revision: 0,
+      found: this.copy,
     });
     await this.stop();
   }
@@ -90,7 +98,12 @@ export class Informer {
     const { label } = this;
     const after = this.#reached;
     this.#notebook.add({
-      ...{ kind: 'watch', client, atMs: nowMs(), range: resource.folder, label, after },
+      kind: 'watch',
+      client,
+      atMs: nowMs(),
+      range: resource.folder,
+      label,
+      after,
     });
     // Short watches, so that many of them resume in the middle of activity.
     const seconds = 3 + this.#random.below(20);
@@ -131,8 +144,15 @@ export class Informer {
     else this.#copy.set(key, found);
     this.#reached = revision;
     this.#notebook.add({
-      ...{ kind: 'event', client, atMs, type: TYPES[type], key, revision, version: 0 },
-      ...{ value: isGone ? '' : text, previous: isGone ? text : null },
+      kind: 'event',
+      client,
+      atMs,
+      type: TYPES[type],
+      key,
+      revision,
+      version: 0,
+      value: isGone ? '' : text,
+      previous: isGone ? text : null,
     });
   }
 }

@@ -67,9 +67,16 @@ export class NotedApi {
     const isAnswered = answer.status === 200 || answer.status === 404;
     const found = answer.status === 200 ? [this.#see(answer.body as ApiObject)] : [];
     this.#notebook.add({
-      ...{ kind: 'read', client: this.client, startMs, endMs: nowMs() },
-      ...{ error: isAnswered ? '' : answer.error, range: this.#keyOf(name), label: '' },
-      ...{ freshness: 'linearizable', revision: 0, found },
+      kind: 'read',
+      client: this.client,
+      startMs,
+      endMs: nowMs(),
+      error: isAnswered ? '' : answer.error,
+      range: this.#keyOf(name),
+      label: '',
+      freshness: 'linearizable',
+      revision: 0,
+      found,
     });
     return isAnswered ? found : undefined;
   }
@@ -80,8 +87,16 @@ export class NotedApi {
     const startMs = nowMs();
     const { error, revision, found } = await this.#pages(options);
     this.#notebook.add({
-      ...{ kind: 'read', client: this.client, startMs, endMs: nowMs(), error },
-      ...{ range: this.resource.folder, label, freshness, revision, found },
+      kind: 'read',
+      client: this.client,
+      startMs,
+      endMs: nowMs(),
+      error,
+      range: this.resource.folder,
+      label,
+      freshness,
+      revision,
+      found,
     });
     return error === '' ? { revision, found } : undefined;
   }

@@ -18,9 +18,20 @@ import { wordLists } from './word-lists';
 import type { Worker, Workload } from './workload';
 
 const WORKLOADS: readonly Workload[] = [
-  ...[registers, registerLists, steadyReads, wordLists, bank, leases, observers],
-  ...[slowObserver, etcdObservers],
-  ...[objects, objectLists, objectLocks, elections, controllers],
+  registers,
+  registerLists,
+  steadyReads,
+  wordLists,
+  bank,
+  leases,
+  observers,
+  slowObserver,
+  etcdObservers,
+  objects,
+  objectLists,
+  objectLocks,
+  elections,
+  controllers,
 ];
 
 /** Resolves when the initial objects are written and all clients are running. */

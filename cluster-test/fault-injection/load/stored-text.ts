@@ -50,7 +50,10 @@ export function eventRecordOf(client: string, atMs: number, event: WatchEvent): 
   const key = fromUtf8(keyValue.key);
   const isNew = keyValue.createRevision === keyValue.modRevision;
   return {
-    ...{ kind: 'event', client, atMs, key },
+    kind: 'event',
+    client,
+    atMs,
+    key,
     type: kind === 'delete' ? 'deleted' : isNew ? 'added' : 'modified',
     revision: keyValue.modRevision,
     value: kind === 'delete' ? '' : storedText(key, keyValue.value),

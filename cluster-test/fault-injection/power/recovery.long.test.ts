@@ -30,9 +30,14 @@ t.test('a forced recovery keeps every write, wherever it is interrupted', option
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const start = async (...flags: string[]) => {
     machine.start([
-      ...[KEELSON, 'etcd', `--data-dir=${dataDir}`, ...flags],
-      ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
-      ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+      KEELSON,
+      'etcd',
+      `--data-dir=${dataDir}`,
+      ...flags,
+      `--listen-client-urls=${client}`,
+      `--advertise-client-urls=${client}`,
+      `--listen-peer-urls=${peer}`,
+      `--initial-advertise-peer-urls=${peer}`,
     ]);
     await waitFor('it serves or ends', () =>
       machine.exit !== undefined || machine.output.includes('serving clients')

@@ -140,7 +140,9 @@ async function play(
   const onChange = progress.fault.bind(progress);
   const player = new Player({ ...scene, seed, totalMs: minutes * 60_000, signal, onChange });
   const audit = new WalAudit({
-    ...{ cluster, observer, acknowledged: () => workloads.acknowledged },
+    cluster,
+    observer,
+    acknowledged: () => workloads.acknowledged,
     isMembershipChanging: () =>
       player.spans.some(({ group, endMs }) => group === 'members' && endMs === Infinity),
     onBreach: ({ rule }) => {

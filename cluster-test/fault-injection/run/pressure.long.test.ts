@@ -21,8 +21,14 @@ const options = { skip: process.platform !== 'linux' && 'it needs Linux', timeou
 
 t.test('nothing is lost, and no process exits, under mixed pressure', options, async (t) => {
   const args = [
-    ...[KEELSON, 'cluster-test', '--minutes', `${MINUTES}`, '--scenario', FAULTS.join()],
-    ...['--directory', join(packageRoot(), 'cluster-test', 'failures')],
+    KEELSON,
+    'cluster-test',
+    '--minutes',
+    `${MINUTES}`,
+    '--scenario',
+    FAULTS.join(),
+    '--directory',
+    join(packageRoot(), 'cluster-test', 'failures'),
     ...(isLongRun ? [] : ['--seed', SHORT_SEED]),
   ];
   const { exitCode, stdout, stderr } = await run(process.execPath, args, { ms: DEADLINE_MS });

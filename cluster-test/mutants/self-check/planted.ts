@@ -230,7 +230,10 @@ const REQUESTS: readonly Planted[] = [
     name: 'an API server leaves a request without an answer',
     rule: 'API requests never hang',
     plant: changeRead(isTold, ({ startMs }) => ({
-      ...{ endMs: startMs + 10_000, error: SILENCE, revision: 0, found: [] },
+      endMs: startMs + 10_000,
+      error: SILENCE,
+      revision: 0,
+      found: [],
     })),
   },
   {

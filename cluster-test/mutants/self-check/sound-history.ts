@@ -125,7 +125,10 @@ class ModelRun {
     const is = coversValue(watch, value);
     if (!coversKey(watch, key) || (!was && !is)) return;
     this.#records.push({
-      ...{ kind: 'event', client: watch.client, atMs: this.#nowMs + 2, key },
+      kind: 'event',
+      client: watch.client,
+      atMs: this.#nowMs + 2,
+      key,
       type: is ? (was ? 'modified' : 'added') : 'deleted',
       revision: this.#revision,
       value: is ? value : '',

@@ -85,7 +85,11 @@ function schedule(member: string, after: number): Schedule {
     { kind: 'isolate', links, atMs: 400, lastsMs: 300 },
   ];
   return {
-    ...{ name: 'power', why: 'S4', seed: 'power', swarm: SWARM, faults },
+    name: 'power',
+    why: 'S4',
+    seed: 'power',
+    swarm: SWARM,
+    faults,
     healing: { core: MEMBERS, mute: [] },
   };
 }

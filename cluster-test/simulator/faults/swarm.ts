@@ -207,7 +207,11 @@ function focused(swarm: Swarm, focus: Focus, random: Random): Swarm {
       return swarm;
     case 'snapshots':
       return {
-        ...{ ...swarm, ...often, focus, size: random.pick([3, 3, 5]), damageable: [] },
+        ...swarm,
+        ...often,
+        focus,
+        size: random.pick([3, 3, 5]),
+        damageable: [],
         raft: { ...swarm.raft, snapshotRetryTicks: random.pick([1, 10, 50]) },
         retention: { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 },
         snapshotStream: {
@@ -216,23 +220,38 @@ function focused(swarm: Swarm, focus: Focus, random: Random): Swarm {
           resumeMs: random.pick([200, 1_000, 3_000]),
           stallMs: random.pick([100, 500]),
         },
-        ...{ flushEveryEntries: 1, keys: random.pick([10, 40]), valueBytes: 100 },
+        flushEveryEntries: 1,
+        keys: random.pick([10, 40]),
+        valueBytes: 100,
         thinkMs: random.pick([5, 50]),
         faultLastsMs: random.pick([electionMs / 8, electionMs, 1_500]),
         weights: more(SNAPSHOT_KINDS),
       };
     case 'members':
       return {
-        ...{ ...swarm, ...often, focus, size: 3, damageable: [] },
+        ...swarm,
+        ...often,
+        focus,
+        size: 3,
+        damageable: [],
         churnEveryMs: random.pick([500, 2_000]),
         weights: more([
-          ...(['crashAfterChange', 'crashAfterChange', 'crashAfterChange'] as const),
-          ...(['slowLink', 'isolate', 'transfer', 'slowEngine'] as const),
+          'crashAfterChange',
+          'crashAfterChange',
+          'crashAfterChange',
+          'slowLink',
+          'isolate',
+          'transfer',
+          'slowEngine',
         ]),
       };
     case 'rot':
       return {
-        ...{ ...swarm, ...often, focus, size: 3, churnEveryMs: 0 },
+        ...swarm,
+        ...often,
+        focus,
+        size: 3,
+        churnEveryMs: 0,
         damageable: [random.pick(['r1', 'r2', 'r3'])],
         retention: DEFAULT_LOG_RETENTION,
         weights: more(['logRot', 'engineRot', 'engineHole', 'staleRead', 'kill']),
@@ -241,9 +260,19 @@ function focused(swarm: Swarm, focus: Focus, random: Random): Swarm {
 }
 
 const SNAPSHOT_KINDS = [
-  ...(['oneWay', 'isolate', 'clog', 'pause', 'kill', 'slowEngine', 'snapshotSink'] as const),
-  ...(['slowLink', 'flippedFrames', 'tailNetwork', 'lossyNetwork', 'transfer'] as const),
-];
+  'oneWay',
+  'isolate',
+  'clog',
+  'pause',
+  'kill',
+  'slowEngine',
+  'snapshotSink',
+  'slowLink',
+  'flippedFrames',
+  'tailNetwork',
+  'lossyNetwork',
+  'transfer',
+] as const;
 
 const CHURN_EVERY_MS = {
   busy: [500, 3_000, 10_000],

@@ -199,7 +199,9 @@ export class ObservedCluster implements TapSink {
     this.note(`${member.name} exited unexpectedly: ${ending}, ${String(error)}`);
     if (ending === 'bug') {
       this.complaints.add('no member exits unexpectedly', {
-        ...{ member: member.name, life: member.lives, error: String(error) },
+        member: member.name,
+        life: member.lives,
+        error: String(error),
         stack: error instanceof Error ? error.stack?.split('\n').slice(1, 6) : undefined,
       });
       return;
@@ -291,7 +293,9 @@ export class ObservedCluster implements TapSink {
     member.durableIndex = durable;
     if (member.state !== undefined && status.firstIndex > durable + 1) {
       this.complaints.add('only what the state holds durably is released', {
-        ...{ member: member.name, firstIndex: status.firstIndex, durable },
+        member: member.name,
+        firstIndex: status.firstIndex,
+        durable,
       });
     }
     const said = sayStatus(status);

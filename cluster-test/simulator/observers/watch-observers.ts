@@ -86,7 +86,9 @@ export class WatchObserver {
     const isTrue = at > next && at <= this.#cluster.truth.revision;
     if (!isTrue) {
       this.#cluster.complaints.add('only compacted revisions are rejected', {
-        ...{ watch: this.#name, next, details },
+        watch: this.#name,
+        next,
+        details,
       });
     }
     this.next = isTrue ? at : this.#cluster.truth.revision + 1;
@@ -94,7 +96,8 @@ export class WatchObserver {
 
   #complain(error: unknown): void {
     this.#cluster.complaints.add('every error has a known code', {
-      ...{ watch: this.#name, error: String(error) },
+      watch: this.#name,
+      error: String(error),
     });
   }
 }

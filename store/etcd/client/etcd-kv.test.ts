@@ -29,8 +29,12 @@ const KEY = utf8('k');
  * etcd's size limit counts more than keys and values. A short election timeout speeds up startup.
  */
 const FLAGS = [
-  ...['--max-request-bytes', '2000000'],
-  ...['--heartbeat-interval', '10', '--election-timeout', '100'],
+  '--max-request-bytes',
+  '2000000',
+  '--heartbeat-interval',
+  '10',
+  '--election-timeout',
+  '100',
 ];
 
 function clientOf(
@@ -157,14 +161,25 @@ t.test('behavior specific to etcd and etcd clusters', { skip }, async (t) => {
       nowMs: Date.now(),
     });
     const { certificate, key } = await issueCertificate(authority, {
-      ...{ commonName: 'both', organizations: [], dnsNames: [], ipAddresses: ['127.0.0.1'] },
-      ...{ usages: ['client', 'server'], validDays: 1, nowMs: Date.now() },
+      commonName: 'both',
+      organizations: [],
+      dnsNames: [],
+      ipAddresses: ['127.0.0.1'],
+      usages: ['client', 'server'],
+      validDays: 1,
+      nowMs: Date.now(),
     });
     const files = { ca: authority.certificate, crt: certificate, key };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
     const etcd = await startEtcd('etcd', [
-      ...[...FLAGS, '--client-cert-auth', '--trusted-ca-file', join(directory, 'ca')],
-      ...['--cert-file', join(directory, 'crt'), '--key-file', join(directory, 'key')],
+      ...FLAGS,
+      '--client-cert-auth',
+      '--trusted-ca-file',
+      join(directory, 'ca'),
+      '--cert-file',
+      join(directory, 'crt'),
+      '--key-file',
+      join(directory, 'key'),
     ]);
     t.teardown(() => etcd.close());
     const tls = { authority: authority.certificate };

@@ -21,7 +21,10 @@ async function schedule(
   const attempts: string[] = [];
   let compacted = 0 as Revision;
   const compactor = new AutoCompactor({
-    ...{ ...retention, clock, logger: nullLogger, isLeader: () => true },
+    ...retention,
+    clock,
+    logger: nullLogger,
+    isLeader: () => true,
     revision: () => (now() + 1) as Revision,
     compactRevision: () => compacted,
     compact: (target) => {

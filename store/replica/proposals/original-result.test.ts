@@ -24,8 +24,11 @@ async function setUp(seed: string) {
 }
 
 const put = (key: string, value: string, withPrevious = false): Operation => ({
-  ...{ kind: 'put', key: utf8(key), value: utf8(value) },
-  ...{ leaseId: NO_ID, withPrevious },
+  kind: 'put',
+  key: utf8(key),
+  value: utf8(value),
+  leaseId: NO_ID,
+  withPrevious,
 });
 const txnOf = (...success: Operation[]): Txn => ({ compare: [], success, failure: [] });
 
@@ -41,7 +44,8 @@ function randomTxn(random: Random, revision: number, depth = 0): Txn {
   const compare = (): Compare => ({
     range: range(),
     operator: random.pick(['greater', 'less', 'notEqual']),
-    ...{ target: 'modRevision', number: Math.max(0, revision - random.below(8)) },
+    target: 'modRevision',
+    number: Math.max(0, revision - random.below(8)),
   });
   const operation = (): Operation => {
     const withPrevious = random.below(2) === 0;

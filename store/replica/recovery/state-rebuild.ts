@@ -182,7 +182,12 @@ function checkPosition({ header }: StateImport, { firstIndex }: LogExtent): void
 function statusOf(config: ReplicaConfig, { term, commitIndex }: LogExtent): MemberStatus {
   const { name, memberId, clusterId, address } = config;
   return {
-    ...{ name, memberId, clusterId, address, term, commitIndex },
+    name,
+    memberId,
+    clusterId,
+    address,
+    term,
+    commitIndex,
     role: 'rebuilding',
     leaderId: undefined,
     appliedIndex: 0,

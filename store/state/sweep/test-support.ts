@@ -83,9 +83,13 @@ export class Commands {
       { sortBy: 'modRevision', order: 'descending' } as const,
     ]);
     return {
-      ...{ kind: 'range', range: this.#target(), limit: random.pick([0, 0, 1, 3]), selection },
+      kind: 'range',
+      range: this.#target(),
+      limit: random.pick([0, 0, 1, 3]),
+      selection,
       revision: random.below(4) === 0 ? this.past() : at(0),
-      ...{ keysOnly: random.below(4) === 0, countOnly: random.below(4) === 0 },
+      keysOnly: random.below(4) === 0,
+      countOnly: random.below(4) === 0,
     };
   }
 

@@ -86,7 +86,9 @@ function send(
       onReady: (connection) => void connection.write(1, body, undefined, attempt),
       onMessage: (_from, message) => resolve(message.body),
       onGone: (_gone, reason) => resolve(reason),
-      ...{ onHealth: nothing, onGoodbye: nothing, beforeFlush: nothing },
+      onHealth: nothing,
+      onGoodbye: nothing,
+      beforeFlush: nothing,
     });
   });
 }

@@ -124,12 +124,21 @@ t.test('an established connection outlives its dial timeout', async (t) => {
   const nothing = (): void => undefined;
   const selector = new ReplicaSelector(
     {
-      ...{ network: network as Network, clock, logger: nullLogger },
-      ...{ random: new SeededRandom('dial'), endpoints: ['a:1', 'b:1'] },
+      network: network as Network,
+      clock,
+      logger: nullLogger,
+      random: new SeededRandom('dial'),
+      endpoints: ['a:1', 'b:1'],
     },
     {
-      ...{ onCurrent: nothing, onMessage: nothing, beforeFlush: nothing, onLost: nothing },
-      ...{ onAbandoned: nothing, onPing: nothing, isWaiting: () => true, isUsing: () => true },
+      onCurrent: nothing,
+      onMessage: nothing,
+      beforeFlush: nothing,
+      onLost: nothing,
+      onAbandoned: nothing,
+      onPing: nothing,
+      isWaiting: () => true,
+      isUsing: () => true,
     },
   );
   selector.want();

@@ -151,11 +151,13 @@ t.test('a CRD with an invalid rule is rejected', (t) => {
 t.test('the estimated cost of a rule equals that in Kubernetes', (t) => {
   const text = { type: 'string' } as const;
   const list = (items: StructuralSchema, maxItems?: number): StructuralSchema => ({
-    ...{ type: 'array', items },
+    type: 'array',
+    items,
     ...(maxItems === undefined ? {} : { maxItems }),
   });
   const map = (values: StructuralSchema): StructuralSchema => ({
-    ...{ type: 'object', additionalProperties: values },
+    type: 'object',
+    additionalProperties: values,
   });
   const named = { type: 'object', properties: { a: text, b: text }, required: ['a'] } as const;
   const number = { type: 'number' } as const;
@@ -195,7 +197,8 @@ t.test('the estimated cost of a rule equals that in Kubernetes', (t) => {
 t.test('rules that can cost too much are rejected when they are written (K89)', (t) => {
   const each = { rule: 'self.all(x, self.all(y, x == y))' };
   const tags = (maxItems?: number): StructuralSchema => ({
-    ...{ type: 'array', items: { type: 'string', maxLength: 100 } },
+    type: 'array',
+    items: { type: 'string', maxLength: 100 },
     ...(maxItems === undefined ? {} : { maxItems }),
     'x-kubernetes-validations': [each],
   });

@@ -7,7 +7,8 @@ const TEXT = { type: 'string', maxLength: 10 };
 
 /** The schema of an object with these rules. */
 export const objectOf = (properties: JsonObject, ...rules: string[]): JsonObject => ({
-  ...{ type: 'object', properties },
+  type: 'object',
+  properties,
   'x-kubernetes-validations': rules.map((rule) => ({ rule })),
 });
 const ruled = (schema: JsonObject, rule: string) => ({
@@ -31,7 +32,8 @@ export const EXPRESSIONS: readonly (readonly [KubernetesVersion, string, RegExp?
 ];
 
 const QUANTITY = {
-  ...{ 'x-kubernetes-int-or-string': true, maxLength: 32 },
+  'x-kubernetes-int-or-string': true,
+  maxLength: 32,
   'x-kubernetes-validations': [{ rule: 'isQuantity(self) && quantity(self).isInteger()' }],
 };
 const LONG = { type: 'array', maxItems: 9950, items: INTEGER };

@@ -14,7 +14,14 @@ type Errors = readonly FieldError[];
 
 const columnTypes = ['boolean', 'date', 'integer', 'number', 'string'];
 const columnFormats = [
-  ...['byte', 'date', 'date-time', 'double', 'float', 'int32', 'int64', 'password'],
+  'byte',
+  'date',
+  'date-time',
+  'double',
+  'float',
+  'int32',
+  'int64',
+  'password',
 ];
 
 /** Validates the names, types, formats and paths of `additionalPrinterColumns`. */

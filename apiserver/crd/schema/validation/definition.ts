@@ -232,7 +232,8 @@ function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
   );
   const paths = [
     ...(isEstablished ? [['scope'], ['names', 'kind']] : []),
-    ...[['group'], ['names', 'plural']],
+    ['group'],
+    ['names', 'plural'],
   ];
   return paths
     .filter((path) => !sameJson(valueAt(spec, ...path), valueAt(old, 'spec', ...path)))

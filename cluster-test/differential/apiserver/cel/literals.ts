@@ -13,7 +13,13 @@ export const LITERALS: Readonly<Record<string, readonly string[]>> = {
   double: words(`0.0 -0.0 1.0 2.0 0.5 2.5 -1.5 0.125 1e-7 1234567.891 1e21 1e308 5e-324 999.9999999
     9007199254740992.0 9223372036854775808.0 -9223372036854775808.0 (0.0/0.0) (1.0/0.0)`),
   string: [
-    ...["''", "' a b '", "'\\u0085x\\ufeff'", '"it\'s"', 'r"\\d"', "'a\\tb\\n'", "'\\x00\\x7f'"],
+    "''",
+    "' a b '",
+    "'\\u0085x\\ufeff'",
+    '"it\'s"',
+    'r"\\d"',
+    "'a\\tb\\n'",
+    "'\\x00\\x7f'",
     ...texts('a a b k ab abc aBc a,b,,c héllo 😀x \\uffff a/b~c 1 -5 +7 1.5 true T'),
   ],
   bytes: words(`b'' b'a' b'ab' b'é' b'\\xff' b'\\000\\001' b'\\xef\\xbb\\xbfa'`),

@@ -44,7 +44,9 @@ export class Definition {
 
   #manifest(): JsonObject {
     const version = (name: string, spec: JsonObject): JsonObject => ({
-      ...{ name, served: true, storage: name === 'v1' },
+      name,
+      served: true,
+      storage: name === 'v1',
       schema: { openAPIV3Schema: { type: 'object', properties: { spec } } },
     });
     const ruled = { ...this.#schema, 'x-kubernetes-validations': this.#rules };
@@ -52,7 +54,9 @@ export class Definition {
     return {
       metadata: { name: `crates.${this.group}` },
       spec: {
-        ...{ group: this.group, scope: 'Namespaced', names: { plural: 'crates', kind: 'Crate' } },
+        group: this.group,
+        scope: 'Namespaced',
+        names: { plural: 'crates', kind: 'Crate' },
         versions: this.#rules.length === 0 ? versions.slice(0, 1) : versions,
       },
     };

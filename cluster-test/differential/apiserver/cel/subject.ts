@@ -12,11 +12,14 @@ interface Field {
 const integer = { type: 'integer' };
 const text = (format?: string): JsonObject => ({ type: 'string', maxLength: 40, format });
 const list = (items: JsonObject, more: JsonObject = {}): JsonObject => ({
-  ...{ type: 'array', maxItems: 5, items },
+  type: 'array',
+  maxItems: 5,
+  items,
   ...more,
 });
 const map = (values: JsonObject): JsonObject => ({
-  ...{ type: 'object', maxProperties: 5 },
+  type: 'object',
+  maxProperties: 5,
   additionalProperties: values,
 });
 const record = { type: 'object', required: ['name'], properties: { name: text(), n: integer } };

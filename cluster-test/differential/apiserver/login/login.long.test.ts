@@ -63,8 +63,10 @@ function configuration(providers: readonly IdentityProvider[], prefix: string): 
   const org = 'claims.?example__dot__com__slash__org';
   const jwt = providers.map(({ url, authority }) => ({
     issuer: {
-      ...{ url, certificateAuthority: authority },
-      ...{ audiences: [CLIENT_ID, 'second'], audienceMatchPolicy: 'MatchAny' },
+      url,
+      certificateAuthority: authority,
+      audiences: [CLIENT_ID, 'second'],
+      audienceMatchPolicy: 'MatchAny',
     },
     claimValidationRules: [
       { claim: 'team', requiredValue: 'a,b' },
@@ -132,12 +134,18 @@ t.test('logins', { skip }, async (t) => {
   const hooks = ['authentication-token', 'authorization'];
   const common = hooks.map((hook) => `--${hook}-webhook-config-file=${write(hook, kubeconfig)}`);
   const oidcFlags = [
-    ...[...common, `--oidc-issuer-url=${provider.url}`, `--oidc-client-id=${CLIENT_ID}`],
-    ...[`--oidc-ca-file=${write('ca', provider.authority)}`, '--oidc-required-claim=team=a,b'],
-    ...['--oidc-username-claim=email', '--oidc-groups-claim=groups', '--oidc-groups-prefix=id:'],
+    ...common,
+    `--oidc-issuer-url=${provider.url}`,
+    `--oidc-client-id=${CLIENT_ID}`,
+    `--oidc-ca-file=${write('ca', provider.authority)}`,
+    '--oidc-required-claim=team=a,b',
+    '--oidc-username-claim=email',
+    '--oidc-groups-claim=groups',
+    '--oidc-groups-prefix=id:',
   ];
   const fileFlags = [
-    ...[...common, ...hooks.map((hook) => `--${hook}-webhook-version=v1`)],
+    ...common,
+    ...hooks.map((hook) => `--${hook}-webhook-version=v1`),
     `--authentication-config=${write('config', configuration([provider, late], 'id:'))}`,
   ];
   const launch = async (program: string, flags: readonly string[]): Promise<Target> => {
@@ -150,7 +158,9 @@ t.test('logins', { skip }, async (t) => {
     return each;
   };
   const cluster = await ProcessCluster.start([
-    ...['--replicas=1', '--authorization-mode=RBAC,Webhook', ...oidcFlags],
+    '--replicas=1',
+    '--authorization-mode=RBAC,Webhook',
+    ...oidcFlags,
     `--token-file=${write('tokens', tokenFileText([ADMIN]))}`,
   ]);
   t.teardown(() => cluster.destroy());
@@ -185,7 +195,9 @@ t.test('logins', { skip }, async (t) => {
     }
     const token = await provider.sign({ aud: 'second', 'example.com/org': { units: 'x' } });
     t.strictSame(await whoami(byFile[1], token), {
-      ...{ username: `id:${ALICE}`, uid: 'alice', groups: ['dev', 'system:authenticated'] },
+      username: `id:${ALICE}`,
+      uid: 'alice',
+      groups: ['dev', 'system:authenticated'],
       extra: { 'example.com/units': ['x'] },
     });
   });
@@ -213,7 +225,10 @@ t.test('logins', { skip }, async (t) => {
   await t.test('the webhooks get the same reviews, with the same effect', async (t) => {
     const reviews = (): unknown[] =>
       webhook.takeRequests().map(({ url, headers, json: { apiVersion, kind, spec } }) => ({
-        ...{ url, apiVersion, kind, spec },
+        url,
+        apiVersion,
+        kind,
+        spec,
         authorization: headers.authorization,
       }));
     const tokens = {

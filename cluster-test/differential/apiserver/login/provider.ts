@@ -69,7 +69,10 @@ export class IdentityProvider {
     const validity = { validDays: 1, nowMs: Date.now() };
     const ca = await createAuthority({ commonName: 'provider-ca', ...validity });
     const { certificate: cert, key } = await issueCertificate(ca, {
-      ...{ commonName: 'provider', organizations: [], dnsNames: [], ipAddresses: ['127.0.0.1'] },
+      commonName: 'provider',
+      organizations: [],
+      dnsNames: [],
+      ipAddresses: ['127.0.0.1'],
       usages: ['server'],
       ...validity,
     });

@@ -20,11 +20,9 @@ function definition(spec: JsonObject, status = LOOSE_STATUS): JsonObject {
   return {
     metadata: { name: 'things.$NS.example.com' },
     spec: {
-      ...{
-        group: '$NS.example.com',
-        scope: 'Namespaced',
-        names: { plural: 'things', kind: 'Thing' },
-      },
+      group: '$NS.example.com',
+      scope: 'Namespaced',
+      names: { plural: 'things', kind: 'Thing' },
       versions: [{ name: 'v1', served: true, storage: true, subresources: { status: {} }, schema }],
     },
   };

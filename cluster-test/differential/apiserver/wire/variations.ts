@@ -66,7 +66,11 @@ const READING: Parameters = {
     ...[`%3D${NAME}`, `==${NAME}`, `!=${NAME}`, '=absent', '=', '=a/b', ''].map(
       (test) => `metadata.name${test}`,
     ),
-    ...['metadata.namespace=$NS', 'metadata.namespace=other', 'spec.none=a', ',', ''],
+    'metadata.namespace=$NS',
+    'metadata.namespace=other',
+    'spec.none=a',
+    ',',
+    '',
   ],
 };
 
@@ -108,9 +112,19 @@ const FORMS = ['Table', 'Table', 'PartialObjectMetadata', 'PartialObjectMetadata
 );
 
 const OTHER_FORMS = [
-  ...[';as=Table', ';v=v1', ';as=Table;v=v2;g=meta.k8s.io', ';as="Table";v=v1;g=meta.k8s.io'],
-  ...['; as=Table; v=v1; g=meta.k8s.io', ';stream=watch', ';stream=x', ';sv=v1', ';pretty=1'],
-  ...[';charset=utf-8', ';q=0.5', ';q=0', ';q=x'],
+  ';as=Table',
+  ';v=v1',
+  ';as=Table;v=v2;g=meta.k8s.io',
+  ';as="Table";v=v1;g=meta.k8s.io',
+  '; as=Table; v=v1; g=meta.k8s.io',
+  ';stream=watch',
+  ';stream=x',
+  ';sv=v1',
+  ';pretty=1',
+  ';charset=utf-8',
+  ';q=0.5',
+  ';q=0',
+  ';q=x',
 ];
 
 const accept: Variation = ({ headers }, random) => {
@@ -162,6 +176,17 @@ const user: Variation = ({ headers }) => ({
 
 /** Repeated entries are drawn more often. */
 export const VARIATIONS: readonly Variation[] = [
-  ...[method, path, path, contentType, encoding, user],
-  ...[parameter, parameter, parameter, parameter, accept, accept, accept],
+  method,
+  path,
+  path,
+  contentType,
+  encoding,
+  user,
+  parameter,
+  parameter,
+  parameter,
+  parameter,
+  accept,
+  accept,
+  accept,
 ];

@@ -10,9 +10,19 @@ import { qualifiedName } from '../../../validation/formats';
 
 /** All fields that a reference may name. Each place of use allows a subset. */
 const knownFields: readonly string[] = [
-  ...['metadata.annotations', 'metadata.labels', 'metadata.name', 'metadata.namespace'],
-  ...['metadata.uid', 'spec.nodeName', 'spec.restartPolicy', 'spec.serviceAccountName'],
-  ...['spec.schedulerName', 'status.phase', 'status.hostIP', 'status.hostIPs', 'status.podIP'],
+  'metadata.annotations',
+  'metadata.labels',
+  'metadata.name',
+  'metadata.namespace',
+  'metadata.uid',
+  'spec.nodeName',
+  'spec.restartPolicy',
+  'spec.serviceAccountName',
+  'spec.schedulerName',
+  'status.phase',
+  'status.hostIP',
+  'status.hostIPs',
+  'status.podIP',
   'status.podIPs',
 ];
 
@@ -53,8 +63,19 @@ const containerFields = ['limits', 'requests'].flatMap((kind) =>
   amounts.map((name) => `${kind}.${name}`),
 );
 const byteDivisors = [
-  ...['1', '1k', '1M', '1G', '1T', '1P', '1E'],
-  ...['1Ki', '1Mi', '1Gi', '1Ti', '1Pi', '1Ei'],
+  '1',
+  '1k',
+  '1M',
+  '1G',
+  '1T',
+  '1P',
+  '1E',
+  '1Ki',
+  '1Mi',
+  '1Gi',
+  '1Ti',
+  '1Pi',
+  '1Ei',
 ];
 
 /** `{containerName, resource, divisor}` */
