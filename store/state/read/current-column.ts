@@ -36,8 +36,8 @@ export async function fetchCurrent(
 }
 
 /**
- * Iterates forward over the records of a range, all under their keys in the current column. Without
- * a snapshot, the state must not change meanwhile.
+ * Iterates over the records of a range, all under their keys in the current column. With sweeps, it
+ * only runs forward. Without a snapshot, the state must not change meanwhile.
  */
 export function iterateCurrent(
   engine: KvEngine,

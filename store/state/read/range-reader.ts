@@ -4,7 +4,15 @@
  */
 import { keyAfter } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
-import type { CountResult, GetResult, KeyRange, KeyValue, ListResult, Revision } from '../../kv';
+import type {
+  CountResult,
+  GetResult,
+  KeyRange,
+  KeyValue,
+  ListResult,
+  Revision,
+  Selection,
+} from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import {
   checkReadRevision,
@@ -17,7 +25,7 @@ import {
 } from '../../mvcc';
 import { fetchCurrent, readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
-import { walkRange } from './range-walk';
+import { canReverse, walkRange } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
 
 export interface RangeRead extends WantedPairs {
@@ -78,22 +86,35 @@ export class RangeReader {
 
   /** Pairs of a range. */
   async list(range: KeyRange, read: RangeRead = {}): Promise<ListResult> {
-    const { revision = LATEST, limit = 0, withCount = false, selection } = read;
+    const { revision = LATEST, limit = 0, withCount = false } = read;
     const view = this.#views.acquire();
     try {
       check(revision, view);
       const plan = withCount ? this.#counter.plan(range) : undefined;
+      const walk = { engine: this.#engine, view, range, revision };
+      // A walk from the end needs no sorting, and so can stop at the limit.
+      const reverse = isReversal(read.selection) && canReverse(walk);
+      const wanted: WantedPairs = reverse
+        ? {
+            limit,
+            keysOnly: read.keysOnly === true,
+            bytesMax: read.bytesMax ?? STORE_LIMITS.listBytesMax,
+          }
+        : read;
+      const { selection } = wanted;
       // Fetch no more than the limit needs, where that is known.
       const chunkSize = limit > 0 && selection === undefined ? limit + 1 : undefined;
       const takesAll = selection === undefined && read.keysOnly !== true;
       const expectedBytes = takesAll ? read.bytesMax : undefined;
-      const picker = pairPicker({ bytesMax: STORE_LIMITS.listBytesMax, ...read });
-      const walk = { engine: this.#engine, view, range, revision };
+      const picker = pairPicker({ bytesMax: STORE_LIMITS.listBytesMax, ...wanted });
       let count = 0;
-      const isWhole = await walkRange({ ...walk, chunkSize, expectedBytes }, (keyValue) => {
-        count += 1;
-        return picker.take(keyValue);
-      });
+      const isWhole = await walkRange(
+        { ...walk, chunkSize, expectedBytes, reverse },
+        (keyValue) => {
+          count += 1;
+          return picker.take(keyValue);
+        },
+      );
       if (plan !== undefined && !isWhole) count = await this.#counter.count(walk, plan);
       const counted = plan === undefined ? undefined : count;
       return { revision: view.revision, ...picker.finish(), count: counted };
@@ -145,6 +166,11 @@ export class RangeReader {
       await iterator.close();
     }
   }
+}
+
+/** Whether a selection only turns the key order round. */
+function isReversal({ sortBy = 'key', order, ...bounds }: Selection = {}): boolean {
+  return sortBy === 'key' && order === 'descending' && Object.values(bounds).every((at) => !at);
 }
 
 function ignore(): undefined {

@@ -21,6 +21,14 @@ export interface Walk {
   readonly chunkSize?: number | undefined;
   /** The size at which the caller will stop, if known; nothing is read ahead beyond it. */
   readonly expectedBytes?: number | undefined;
+  /** From the last key to the first. Only if {@link canReverse}. */
+  readonly reverse?: boolean;
+}
+
+/** Whether one engine iterator holds all pairs, and can run backward (S64). */
+export function canReverse({ view, revision }: Walk): boolean {
+  const isLatest = revision === 0 || revision === view.revision;
+  return isLatest && !view.snapshot.isAged && view.sweeps.asOf(revision).sweeps.length === 0;
 }
 
 /** Caps `chunkSize`. Enough for a page of 500 and the extra pair that determines `more`. */
@@ -54,9 +62,9 @@ export async function walkRange(
 }
 
 function currentStream(walk: Walk): EntryStream<KeyValue> {
-  const { engine, view, range, revision, chunkSize, expectedBytes } = walk;
+  const { engine, view, range, revision, chunkSize, expectedBytes, reverse = false } = walk;
   const { location } = engine;
-  const options = { snapshot: view.snapshot, expectsTextKeys: true };
+  const options = { snapshot: view.snapshot, expectsTextKeys: true, reverse };
   return new EntryStream({
     iterator: iterateCurrent(engine, view.sweeps.asOf(revision), range, options),
     expectedBytes,
