@@ -20,6 +20,7 @@ export type {
   Lock,
   LockOptions,
   OperationInput,
+  OrderOptions,
   PutOptions,
   PutResult,
   RangeInput,
@@ -28,6 +29,23 @@ export type {
   Target,
   TxnInput,
   Watch,
+} from '../store/client';
+export type {
+  EntryQuery,
+  ExpiryOptions,
+  Feed,
+  FollowOptions,
+  LiveState,
+  SchemaIssue,
+  SetOptions,
+  Transaction,
+  TransactionOptions,
+  ValueChange,
+  ValueCodec,
+  ValueEntry,
+  Values,
+  ValueSchema,
+  ValuesOptions,
 } from '../store/client';
 export type { EndpointStatus, KvClient } from '../store/wire';
 export type { ConnectStoreOptions } from './library/store/connect-store';

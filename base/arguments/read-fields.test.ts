@@ -16,7 +16,7 @@ t.test('a typo is at most one edit', (t) => {
   t.end();
 });
 
-t.test('extra fields are dropped, and a typo gets one warning', (t) => {
+t.test('an extra field is dropped, with one warning', (t) => {
   const warnings = t.capture(process, 'emitWarning');
   t.strictSame(read({ owner: 'a', owners: 'b', user: 'c', expected: 200 }), { owner: 'a' });
   t.strictSame(read({ verbos: true }), {});
@@ -24,10 +24,9 @@ t.test('extra fields are dropped, and a typo gets one warning', (t) => {
   t.strictSame(read({ owners: ['a', 'b'] }), {}, 'no value of the option');
   t.strictSame(
     warnings.args().map(([message]) => message),
-    [
-      'call: unknown option "verbos" is ignored. Did you mean "verbose"?',
-      'call: unknown option "owners" is ignored. Did you mean "owner"?',
-    ],
+    ['owners', 'user', 'expected', 'verbos'].map(
+      (name) => `call: unknown option "${name}" is ignored. Available: owner, verbose, timeoutMs.`,
+    ),
   );
   t.end();
 });

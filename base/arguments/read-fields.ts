@@ -1,7 +1,7 @@
 /**
  * Reads options that may be part of a larger object, such as a result, a row of a test table or
- * parsed flags. An extra field is ignored, unless the call would then do something else than its
- * caller meant. A function that has always rejected extra fields keeps doing so.
+ * parsed flags. No unknown field is ignored in silence. One that the last release accepted gets a
+ * warning, and one that it rejected stays an error. The names of those are fixed: add none.
  */
 import {
   BOOLEAN,
@@ -37,7 +37,9 @@ export const FLAG: LenientRule = {
 /** A timeout, also as digits from an environment variable. */
 export const TIMEOUT: LenientRule = orDigits(DURATION);
 
-const warnedNames = new Set<string>();
+/** Names may come from data, so the record of warnings is bounded. */
+const WARNED_MAX = 1_000;
+const warned = new Set<string>();
 
 /**
  * The rule of an option that changes what a call does. If it is absent, a field that has its name
@@ -60,13 +62,15 @@ export function orFalsy(rule: Rule): LenientRule {
 
 /**
  * Returns the known options, converted and checked; null counts as absent. Throws a `TypeError` for
- * a field that stands for an essential option, or that is named in `unsupported`.
+ * a field that stands for an essential option, or that is named in `unsupported`. Warns of any
+ * other, unless the caller reads it `elsewhere`.
  */
 export function readFields<Options>(
   caller: string,
   given: Options,
   rules: Rules<Options>,
   unsupported: readonly string[] = [],
+  elsewhere: readonly string[] = [],
 ): Options {
   const fields = fieldsOf(caller, given);
   const known = knownFields(fields, rules);
@@ -76,12 +80,11 @@ export function readFields<Options>(
     const absent = Object.entries<LenientRule>(rules).filter(([option]) => !(option in known));
     if (unsupported.includes(name)) return true;
     if (absent.some(([, { aliases }]) => aliases?.includes(name))) return true;
-    const [meant, rule] = absent.find(([option]) => isTypoOf(name, option)) ?? [];
-    if (rule?.aliases !== undefined && rule.accepts(value)) return true;
-    if (meant !== undefined) warnOnce(caller, name, meant);
-    return false;
+    const [, rule] = absent.find(([option]) => isTypoOf(name, option)) ?? [];
+    return rule?.aliases !== undefined && rule.accepts(value);
   });
   checkValues(caller, known, rules, misread);
+  warnOfUnknown(caller, fields, Object.keys(rules), elsewhere);
   return known as Options;
 }
 
@@ -116,11 +119,25 @@ function knownFields(fields: Fields, rules: Readonly<Record<string, LenientRule>
   return known;
 }
 
-function warnOnce(caller: string, name: string, meant: string): void {
-  if (warnedNames.has(name)) return;
-  warnedNames.add(name);
-  // eslint-disable-next-line no-restricted-globals -- for the programmer, who may have no logger
-  process.emitWarning(`${caller}: unknown option "${name}" is ignored. Did you mean "${meant}"?`, {
-    code: 'KEELSON_UNKNOWN_OPTION',
-  });
+/** Emits a process warning for each field that is set but unknown, once for each caller. */
+export function warnOfUnknown(
+  caller: string,
+  given: unknown,
+  known: readonly string[],
+  elsewhere: readonly string[] = [],
+): void {
+  if (!isOptions(given)) return;
+  for (const name of Object.keys(given)) {
+    if (known.includes(name) || elsewhere.includes(name) || (given[name] ?? null) === null)
+      continue;
+    // The operations of a transaction count as one caller.
+    const id = `${caller.replace(/\d+/g, '')} ${name}`;
+    if (warned.has(id)) continue;
+    if (warned.size === WARNED_MAX) warned.clear();
+    warned.add(id);
+    const available = known.join(', ') || 'none';
+    const message = `${caller}: unknown option "${name}" is ignored. Available: ${available}.`;
+    // eslint-disable-next-line no-restricted-globals -- for the programmer, who may have no logger
+    process.emitWarning(message, { code: 'KEELSON_UNKNOWN_OPTION' });
+  }
 }

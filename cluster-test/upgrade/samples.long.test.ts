@@ -64,6 +64,7 @@ async function runInProject(t: Test, files: Files, ...command: string[]) {
   });
   for (const folder of ['bin', 'node_modules', 'tmp']) fs.mkdirSync(join(project, folder));
   fs.symlinkSync(packageRoot(), join(project, 'node_modules', 'keelson'));
+  fs.symlinkSync(join(packageRoot(), 'node_modules', 'zod'), join(project, 'node_modules', 'zod'));
   for (const [name, text] of Object.entries({ ...STUBS, ...files })) {
     fs.writeFileSync(join(project, name), text, { mode: 0o755 });
   }

@@ -18,7 +18,7 @@ import {
   type LockOptions,
   type Ownership,
 } from './lock';
-import { signalOf, type RequestOptions } from './options';
+import { soleSignalOf, type RequestOptions } from './options';
 import { isTransient, RETRY_DELAY_MS } from './retry';
 
 /** The leadership of a candidate that was elected. */
@@ -51,7 +51,9 @@ export function electionOf(host: LockHost, name: Uint8Array, closed: AbortSignal
       return leadershipOf(host, claim);
     },
     leader: async (options) =>
-      maybeKeyValueOf((await firstEntry(host.kv.withSignal(signalOf(options)), name)).first),
+      maybeKeyValueOf(
+        (await firstEntry(host.kv.withSignal(soleSignalOf('leader', options)), name)).first,
+      ),
     observe: (options = {}) => {
       const { signal } = readExactFields('observe', options, { signal: SIGNAL });
       return observe(host, name, closed, signal);
@@ -67,7 +69,11 @@ function leadershipOf({ kv }: LockHost, claim: Claim): Leadership {
       const bytes = toBytes('proclaim', 'value', value);
       lease.signal.throwIfAborted();
       // Not retried: a late first attempt could overwrite a later value.
-      const written = await setValue(kv.withSignal(signalOf(options)), entry, bytes);
+      const written = await setValue(
+        kv.withSignal(soleSignalOf('proclaim', options)),
+        entry,
+        bytes,
+      );
       if (written === undefined) throw deleted(entry);
     },
     resign: () => lease.revoke(),

@@ -7,10 +7,13 @@ export type {
   DeleteOptions,
   DeleteResult,
   IterateOptions,
+  OrderOptions,
   PutOptions,
   PutResult,
   RequestOptions,
 } from './options';
 export { StoreClient } from './store-client';
 export type { CompareInput, OperationInput, TxnInput } from './txn';
+export type * from './values/types';
+export type { Transaction, Values } from './values/values';
 export type { Watch } from './watch';

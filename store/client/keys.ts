@@ -44,6 +44,9 @@ const RANGE_RULES = {
   end: essential(BYTES, ...END_ALIASES),
 };
 
+/** The fields of a range. */
+export const RANGE_FIELDS: readonly string[] = Object.keys(RANGE_RULES);
+
 type Fields = Readonly<Record<string, unknown>>;
 
 function isByte(value: unknown): boolean {
@@ -58,18 +61,19 @@ export function toBytes(caller: string, name: string, value: unknown): Uint8Arra
   return typeof value === 'string' ? utf8(value) : Buffer.from(value as Uint8Array);
 }
 
-/** Checks and converts a {@link Target}. It may have fields of its own, except `unsupported`. */
+/** Checks and converts a {@link Target}. See `readFields` for its other fields. */
 export function toTarget(
   caller: string,
   target: unknown,
   unsupported: readonly string[] = [],
+  elsewhere: readonly string[] = [],
 ): RangeOrKey {
   if (!isOptions(target)) return { key: toBytes(caller, 'key', target) };
   const isKeyValue = 'createRevision' in target && 'modRevision' in target;
   if (isKeyValue) return { key: toBytes(caller, 'key', target['key']) };
   // In a range without an end, other bytes are probably that end.
   const bounds = isOpenEnded(target) ? namesOf(target, types.isUint8Array) : [];
-  const fields = readFields(caller, target, RANGE_RULES, [...unsupported, ...bounds]);
+  const fields = readFields(caller, target, RANGE_RULES, [...unsupported, ...bounds], elsewhere);
   const { key, prefix, start, end } = fields;
   const isRange =
     isBare(target) || hasBounds(target) || (start !== undefined && prefix === undefined);
@@ -96,14 +100,19 @@ export function checkWithin(caller: string, range: RangeOrKey, prefix: unknown):
 }
 
 /** Checks and converts a {@link RangeInput}. A bare string could mean a key or a prefix. */
-export function toRange(caller: string, range: unknown = {}, unsupported?: string[]): KeyRange {
+export function toRange(
+  caller: string,
+  range: unknown = {},
+  unsupported?: string[],
+  elsewhere?: string[],
+): KeyRange {
   if (!isOptions(range)) {
     throw new TypeError(
       `${caller}: "range" must be { key }, { prefix } or { start, end }, but is ${show(range)}`,
     );
   }
   const keys = hasBounds(range) && 'key' in range ? { ...range, key: undefined } : range;
-  return asRange(toTarget(caller, keys, unsupported));
+  return asRange(toTarget(caller, keys, unsupported, elsewhere));
 }
 
 /** Like {@link toTarget}, but an unset variable or a misspelled bound deletes nothing. */

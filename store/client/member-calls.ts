@@ -5,7 +5,7 @@ import { abortable } from '../../base/async/abortable';
 import type { TransferResult } from '../kv';
 import type { MemberAddress, MemberList } from '../membership';
 import type { AbortableKvClient, EndpointStatus } from '../wire';
-import { ID, signalOf, toTimeout, type RequestOptions } from './options';
+import { ID, soleSignalOf, toTimeout, type RequestOptions } from './options';
 
 /** The base of `StoreClient`. */
 export class MemberCalls {
@@ -28,11 +28,11 @@ export class MemberCalls {
     options?: RequestOptions,
   ): Promise<readonly EndpointStatus[]> {
     const statuses = this.#cluster.endpointStatus(toTimeout('endpointStatus', timeoutMs));
-    return abortable(statuses, signalOf(options));
+    return abortable(statuses, soleSignalOf('endpointStatus', options));
   }
 
   memberList(options?: RequestOptions): Promise<MemberList> {
-    return this.#kv.withSignal(signalOf(options)).memberList();
+    return this.#kv.withSignal(soleSignalOf('memberList', options)).memberList();
   }
 
   /** The members as the replica at `address` knows them; undefined if it is unreachable. */
@@ -43,7 +43,7 @@ export class MemberCalls {
   ): Promise<MemberList | undefined> {
     checkArgument('memberListAt', 'address', address, STRING);
     const list = this.#cluster.memberListAt(address, toTimeout('memberListAt', timeoutMs));
-    return abortable(list, signalOf(options));
+    return abortable(list, soleSignalOf('memberListAt', options));
   }
 
   /** Adds a learner. */
@@ -52,18 +52,18 @@ export class MemberCalls {
     checkArgument('memberAdd', 'memberId', member.memberId, ID);
     checkArgument('memberAdd', 'name', member.name, STRING);
     checkArgument('memberAdd', 'address', member.address, STRING);
-    return this.#cluster.withSignal(signalOf(options)).memberAdd(member);
+    return this.#cluster.withSignal(soleSignalOf('memberAdd', options)).memberAdd(member);
   }
 
   /** Makes a learner a voter, once it has caught up. */
   async memberPromote(memberId: string, options?: RequestOptions): Promise<MemberList> {
     checkArgument('memberPromote', 'memberId', memberId, ID);
-    return this.#cluster.withSignal(signalOf(options)).memberPromote(memberId);
+    return this.#cluster.withSignal(soleSignalOf('memberPromote', options)).memberPromote(memberId);
   }
 
   async memberRemove(memberId: string, options?: RequestOptions): Promise<MemberList> {
     checkArgument('memberRemove', 'memberId', memberId, ID);
-    return this.#cluster.withSignal(signalOf(options)).memberRemove(memberId);
+    return this.#cluster.withSignal(soleSignalOf('memberRemove', options)).memberRemove(memberId);
   }
 
   /** Changes a member's address. */
@@ -74,12 +74,16 @@ export class MemberCalls {
   ): Promise<MemberList> {
     checkArgument('memberMove', 'memberId', memberId, ID);
     checkArgument('memberMove', 'address', address, STRING);
-    return this.#cluster.withSignal(signalOf(options)).memberMove(memberId, address);
+    return this.#cluster
+      .withSignal(soleSignalOf('memberMove', options))
+      .memberMove(memberId, address);
   }
 
   /** Asks the connected replica, which must lead, to hand over. */
   async transferLeadership(targetId?: string, options?: RequestOptions): Promise<TransferResult> {
     checkFields('transferLeadership', { targetId }, { targetId: ID });
-    return this.#kv.withSignal(signalOf(options)).transferLeadership(targetId);
+    return this.#kv
+      .withSignal(soleSignalOf('transferLeadership', options))
+      .transferLeadership(targetId);
   }
 }

@@ -16,9 +16,11 @@ import {
   orFalsy,
   readFields,
   TIMEOUT,
+  warnOfUnknown,
   type LenientRule,
 } from '../../base/arguments/read-fields';
 import type { KeyValue, ListOptions, ReadOptions, Revision, Selection, WatchOptions } from '../kv';
+import { BYTES, type BytesInput } from './keys';
 
 /** Options of every request. */
 export interface RequestOptions {
@@ -51,8 +53,16 @@ export interface DeleteResult {
   readonly previous: readonly KeyValue<Buffer>[];
 }
 
-export interface IterateOptions extends ReadOptions {
-  /** The most keys per request; 1000 by default. */
+/** The direction of a read in key order, and where it resumes. */
+export interface OrderOptions {
+  /** From the last key to the first. */
+  readonly reverse?: boolean | undefined;
+  /** Only the keys that follow this one, which in reverse means those below it. */
+  readonly after?: BytesInput | undefined;
+}
+
+export interface IterateOptions extends ReadOptions, OrderOptions {
+  /** The most keys per request; by default 1,000, or 20,000 in reverse. */
   readonly pageSize?: number;
   readonly keysOnly?: boolean;
 }
@@ -93,8 +103,11 @@ const SELECTION_RULES: Record<keyof Selection, LenientRule> = {
   ...FILTER_RULES,
 };
 
+const ORDER_RULES = { reverse: FLAG, after: BYTES };
+
 /** Of `list`, and of a read in a transaction. See also {@link withSelection}. */
 export const PAGE_RULES = {
+  ...ORDER_RULES,
   limit: INTEGER,
   keysOnly: FLAG,
   selection: essential(
@@ -105,6 +118,7 @@ export const PAGE_RULES = {
 
 export const ITERATE_RULES: Record<keyof IterateOptions, LenientRule> = {
   ...READ_RULES,
+  ...ORDER_RULES,
   pageSize: INTEGER,
   keysOnly: FLAG,
 };
@@ -128,7 +142,7 @@ export const WATCH_RULES: Record<keyof WatchOptions, LenientRule> = {
   signal: SIGNAL,
 };
 
-export const LIST_RULES: Record<keyof ListOptions, LenientRule> = {
+export const LIST_RULES: Record<keyof (ListOptions & OrderOptions), LenientRule> = {
   ...READ_RULES,
   ...PAGE_RULES,
   withCount: FLAG,
@@ -155,6 +169,12 @@ export function unsetOf(options: object, names: readonly string[]): string[] {
 export function signalOf(options: unknown): AbortSignal | undefined {
   const signal = isRecord(options) ? options['signal'] : undefined;
   return SIGNAL.accepts(signal) ? (signal as AbortSignal) : undefined;
+}
+
+/** The signal of a request that has no other option. */
+export function soleSignalOf(caller: string, options: unknown): AbortSignal | undefined {
+  warnOfUnknown(caller, options, ['signal']);
+  return signalOf(options);
 }
 
 /** Checks a timeout that is an argument of its own. */

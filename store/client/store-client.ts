@@ -57,10 +57,12 @@ import {
   LEASE_RULES,
   PUT_RULES,
   signalOf,
+  soleSignalOf,
   toExpectedRevision,
   type DeleteOptions,
   type DeleteResult,
   type IterateOptions,
+  type OrderOptions,
   type PutOptions,
   type PutResult,
   type RequestOptions,
@@ -69,6 +71,9 @@ import { iterateRange } from './pages';
 import { toCount, toGet, toIterate, toList, toWatch } from './reads';
 import { toPut, toTxn, type TxnInput } from './txn';
 import type { BranchedResult, Kinds, PlainResult, PlainTxn, TxnOfKinds } from './typed-txn';
+import { Transactions } from './values/transactions';
+import type { TransactionOptions, ValuesOptions } from './values/types';
+import { transact, Values, type Transaction, type ValuesHost } from './values/values';
 import { watchOf, type Watch } from './watch';
 
 /** A connection to a cluster's store. See docs/store/store-client.md. */
@@ -81,6 +86,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   };
   readonly #kv: AbortableKvClient;
   readonly #host: LockHost;
+  readonly #values: ValuesHost;
   readonly #closing = new AbortController();
 
   static {
@@ -93,6 +99,24 @@ export class StoreClient extends MemberCalls implements KvClient {
     allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
     this.#host = { kv, clock, leases: new Leases(kv, clock) };
+    const transactions = new Transactions(kv, clock);
+    this.#values = { kv, clock, closing: this.#closing.signal, transactions };
+  }
+
+  /** A typed view of the keys under a prefix, with JSON values. See docs/store/values.md. */
+  values<Value = unknown, Input = Value>(
+    prefix: string,
+    options: ValuesOptions<Value, Input> = {},
+  ): Values<Value, Input> {
+    return new Values(this.#values, prefix, options);
+  }
+
+  /** Reads and writes keys of views atomically. After a conflict, `work` runs again. */
+  transaction<T>(
+    work: (transaction: Transaction) => T | Promise<T>,
+    options: TransactionOptions = {},
+  ): Promise<T> {
+    return transact(this.#values, work, options);
   }
 
   /** Reads one key. `keyValue` is undefined if it does not exist. */
@@ -105,7 +129,10 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   /** Reads one page of a range: up to `limit` keys or 4 MiB. `iterate` reads all pages. */
-  async list(range: RangeInput, options: ListOptions = {}): Promise<ListResult<Buffer>> {
+  async list(
+    range: RangeInput,
+    options: ListOptions & OrderOptions = {},
+  ): Promise<ListResult<Buffer>> {
     const page = await this.#kv.list(...toList(range, options));
     return { ...page, keyValues: page.keyValues.map(keyValueOf) };
   }
@@ -151,7 +178,7 @@ export class StoreClient extends MemberCalls implements KvClient {
       toBytes('optimisticPut', 'key', key),
       toBytes('optimisticPut', 'value', value),
       toExpectedRevision('optimisticPut', expectedModRevision),
-      readFields<{ leaseId?: string }>('optimisticPut', options, LEASE_RULES),
+      readFields<{ leaseId?: string }>('optimisticPut', options, LEASE_RULES, [], ['signal']),
     );
     return optimisticResultOf(result);
   }
@@ -162,7 +189,7 @@ export class StoreClient extends MemberCalls implements KvClient {
     expectedModRevision: number | undefined,
     options?: RequestOptions,
   ): Promise<OptimisticResult<Buffer>> {
-    const result = await this.#kvFor(options).optimisticDelete(
+    const result = await this.#only('optimisticDelete', options).optimisticDelete(
       toBytes('optimisticDelete', 'key', key),
       toExpectedRevision('optimisticDelete', expectedModRevision),
     );
@@ -184,7 +211,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   >(txn: TxnOfKinds<Success, Failure>, options?: RequestOptions): Promise<Result>;
   txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>>;
   async txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>> {
-    return txnResultOf(await this.#kvFor(options).txn(toTxn('txn', txn)));
+    return txnResultOf(await this.#only('txn', options).txn(toTxn('txn', txn)));
   }
 
   /** Watches a key or a range, without gaps or repetitions across failovers. */
@@ -195,7 +222,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   /** Grants a lease, and renews it until it is revoked or lost. */
   async lease(ttlSeconds: number, options?: RequestOptions): Promise<Lease> {
     checkArgument('lease', 'ttlSeconds', ttlSeconds, INTEGER);
-    return this.#host.leases.grant(ttlSeconds, signalOf(options));
+    return this.#host.leases.grant(ttlSeconds, soleSignalOf('lease', options));
   }
 
   /** Waits for a lock. Clients get it in the order of their arrival. It is not reentrant. */
@@ -232,13 +259,13 @@ export class StoreClient extends MemberCalls implements KvClient {
   ): Promise<LeaseGrant> {
     checkArgument('grantLease', 'ttlSeconds', ttlSeconds, INTEGER);
     const rules = { leaseId: essential(ID) };
-    const chosen = readFields<{ leaseId?: string }>('grantLease', options, rules);
+    const chosen = readFields<{ leaseId?: string }>('grantLease', options, rules, [], ['signal']);
     return this.#kvFor(options).grantLease(ttlSeconds, chosen);
   }
 
   /** Renews a lease once. `ttlSeconds` is 0 if the lease does not exist. */
   keepAliveLease(leaseId: string, options?: RequestOptions): Promise<LeaseRenewal> {
-    return keepAlive(this.#kvFor(options), leaseId);
+    return keepAlive(this.#only('keepAliveLease', options), leaseId);
   }
 
   /** Ends a lease and deletes its keys in one revision. */
@@ -247,7 +274,7 @@ export class StoreClient extends MemberCalls implements KvClient {
     options?: RequestOptions,
   ): Promise<{ readonly revision: Revision }> {
     checkArgument('revokeLease', 'leaseId', leaseId, ID);
-    return this.#kvFor(options).revokeLease(leaseId);
+    return this.#only('revokeLease', options).revokeLease(leaseId);
   }
 
   /** The time that a lease has left, and optionally its keys. */
@@ -259,7 +286,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   leaseList(options?: RequestOptions): Promise<LeaseList> {
-    return this.#kvFor(options).leaseList();
+    return this.#only('leaseList', options).leaseList();
   }
 
   /** Drops the history below `revision`. */
@@ -268,17 +295,17 @@ export class StoreClient extends MemberCalls implements KvClient {
     options?: RequestOptions,
   ): Promise<{ readonly revision: Revision }> {
     checkArgument('compact', 'revision', revision, INTEGER);
-    return this.#kvFor(options).compact(revision as Revision);
+    return this.#only('compact', options).compact(revision as Revision);
   }
 
   /** The revision that a linearizable read would see. */
   currentRevision(options?: RequestOptions): Promise<Revision> {
-    return this.#kvFor(options).currentRevision();
+    return this.#only('currentRevision', options).currentRevision();
   }
 
   /** The status of the connected replica. */
   status(options?: RequestOptions): Promise<MemberStatus> {
-    return this.#kvFor(options).status();
+    return this.#only('status', options).status();
   }
 
   /** Ends all requests, watches and renewals at once. Leases and locks expire by their TTL. */
@@ -306,6 +333,11 @@ export class StoreClient extends MemberCalls implements KvClient {
     return this.#kv.withSignal(signalOf(options));
   }
 
+  /** For a request whose only option is the signal. */
+  #only(caller: string, options: RequestOptions | undefined): KvClient {
+    return this.#kv.withSignal(soleSignalOf(caller, options));
+  }
+
   #run(operation: Operation, options: RequestOptions): Promise<TxnResult> {
     return this.#kvFor(options).txn({ compare: [], success: [operation], failure: [] });
   }
@@ -322,7 +354,13 @@ async function timeToLive(
   options: { readonly withKeys?: boolean } = {},
 ): Promise<LeaseTimeToLive<Buffer>> {
   checkArgument('leaseTimeToLive', 'leaseId', leaseId, ID);
-  const wanted = readFields('leaseTimeToLive', options, { withKeys: essential(FLAG, 'keys') });
+  const wanted = readFields(
+    'leaseTimeToLive',
+    options,
+    { withKeys: essential(FLAG, 'keys') },
+    [],
+    ['signal'],
+  );
   const lease = await clocks.leaseTimeToLive(leaseId, wanted);
   return { ...lease, keys: lease.keys.map(asBuffer) };
 }

@@ -35,10 +35,11 @@ import {
   PAGE_RULES,
   PREVIOUS_RULES,
   READ_RULES,
-  unsetOf,
   withSelection,
+  type OrderOptions,
   type PutOptions,
 } from './options';
+import { inOrder, misplacedIn } from './reads';
 
 /** The keys that a comparison or an operation applies to. */
 type Keys =
@@ -69,14 +70,15 @@ type PutInput = Omit<PutOptions, 'signal'> & {
 
 type DeleteInput = Keys & { readonly kind: 'deleteRange'; readonly withPrevious?: boolean };
 
-type ReadInput = Keys & {
-  readonly kind: 'range';
-  readonly revision?: number;
-  readonly limit?: number;
-  readonly keysOnly?: boolean;
-  readonly countOnly?: boolean;
-  readonly selection?: Selection;
-};
+type ReadInput = Keys &
+  OrderOptions & {
+    readonly kind: 'range';
+    readonly revision?: number;
+    readonly limit?: number;
+    readonly keysOnly?: boolean;
+    readonly countOnly?: boolean;
+    readonly selection?: Selection;
+  };
 
 /** One operation of a transaction. */
 export type OperationInput =
@@ -149,7 +151,8 @@ export function toTxn(path: string, txn: TxnInput): Txn {
   };
 }
 
-function toCompare(path: string, given: CompareInput): Compare {
+/** Checks and converts one comparison. */
+export function toCompare(path: string, given: CompareInput): Compare {
   // In the short form, an unknown field may be the operator or a second condition.
   const isFull = isOptions(given) && 'target' in given && 'operator' in given;
   const read = isFull ? readFields : readExactFields;
@@ -228,10 +231,12 @@ export function toPut(
 }
 
 function toRead(path: string, read: ReadInput): Operation {
-  const { revision = 0, limit = 0, keysOnly = false, countOnly = false, selection } = read;
+  const { revision = 0, limit = 0, keysOnly = false, countOnly = false } = read;
+  const target = targetOf(path, { ...read });
+  const [range, selection] = inOrder(path, toTarget(path, target, misplacedIn(target, read)), read);
   return {
     kind: 'range',
-    range: toTarget(path, targetOf(path, read), unsetOf(read, [...NARROWING, 'revision'])),
+    range,
     revision: revision as Revision,
     limit,
     keysOnly,

@@ -1,5 +1,5 @@
 /**
- * The samples of docs/store/store-client.md, and of that page in each release, compile against the
+ * The samples of store-client.md and values.md, also those of each release, compile against the
  * built declarations. `upgrade/samples.long.test.ts` runs them. The API reference is generated from
  * the same declarations.
  */
@@ -44,15 +44,18 @@ const TYPE_CHECKS = `
 
 t.test('the samples compile', async (t) => {
   const project = t.testdir({ 'package.json': '{}', 'types.mts': TYPE_CHECKS });
-  const pages = readPages().filter(({ path }) => basename(path) === 'store-client.md');
+  const pages = readPages().filter(({ path }) =>
+    ['store-client.md', 'values.md'].includes(basename(path)),
+  );
   t.ok(pages.length > 0);
-  for (const { version, programs } of pages) {
+  for (const { version, path, programs } of pages) {
     const [first = '', ...others] = programs;
     const program = first + others.map((sample) => `{\n${sample}}\n`).join('');
-    writeFileSync(join(project, `${version}.mts`), program);
+    writeFileSync(join(project, `${version}-${basename(path, '.md')}.mts`), program);
   }
   mkdirSync(join(project, 'node_modules'));
   symlinkSync(packageRoot(), join(project, 'node_modules', 'keelson'));
+  symlinkSync(join(packageRoot(), 'node_modules', 'zod'), join(project, 'node_modules', 'zod'));
   const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: ['node'] };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
 

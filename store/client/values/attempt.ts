@@ -1,0 +1,135 @@
+/**
+ * One run of an optimistic transaction. It reads at the revision of its first read, collects its
+ * writes, and commits them only if no key that it read has changed.
+ */
+import { abortable } from '../../../base/async/abortable';
+import { utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { hasCode } from '../../../base/error';
+import { storeError } from '../../errors';
+import type { Compare, GetResult, Operation, Revision, Txn, TxnKv, TxnResult } from '../../kv';
+import type { ExpiryLeases } from './expiry-leases';
+import type { ExpiryOptions } from './types';
+
+/** A shared lease can be revoked by hand, or expire while a write waits for a leader. */
+const LEASE_TRIES = 3;
+
+/** What an attempt runs on. */
+export interface AttemptOptions {
+  /** Its requests end with `signal`. */
+  readonly kv: Pick<TxnKv, 'get' | 'txn'>;
+  readonly leases: ExpiryLeases;
+  readonly signal: AbortSignal | undefined;
+  readonly fence: Compare | undefined;
+}
+
+interface Write extends ExpiryOptions {
+  /** Undefined deletes the key. */
+  readonly bytes: Promise<Uint8Array> | undefined;
+}
+
+/** Keys are whole, with the prefix of their view. */
+export class Attempt {
+  readonly #options: AttemptOptions;
+  readonly #reads = new Map<string, Promise<GetResult>>();
+  readonly #writes = new Map<string, Write>();
+  #first: Promise<GetResult> | undefined;
+  #isCompacted = false;
+  #hasEnded = false;
+
+  constructor(options: AttemptOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a read has failed because the attempt's revision was compacted. */
+  get isCompacted(): boolean {
+    return this.#isCompacted;
+  }
+
+  /** The key's value and lease, with the attempt's own writes applied. */
+  async get(path: string): Promise<{ value: Uint8Array; leaseId?: string } | undefined> {
+    this.#checkRunning();
+    const write = this.#writes.get(path);
+    if (write !== undefined) return write.bytes && { value: await write.bytes };
+    const read = this.#reads.get(path) ?? this.#read(path);
+    this.#first ??= read;
+    this.#reads.set(path, read);
+    return (await read).keyValue;
+  }
+
+  /** Replaces an earlier write of the key. If `bytes` rejects, so does the commit. */
+  write(path: string, bytes: Write['bytes'], expiry: ExpiryOptions = {}): void {
+    bytes?.catch(() => undefined);
+    this.#checkRunning();
+    this.#writes.set(path, { ...expiry, bytes });
+  }
+
+  /** Makes later calls fail, which would otherwise be lost. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /** Whether the reads alone are the result. They are consistent, so they need no commit. */
+  get isReadOnly(): boolean {
+    return this.#writes.size === 0 && this.#options.fence === undefined;
+  }
+
+  /** Applies the writes. `succeeded` is false after a conflict. */
+  async commit(): Promise<TxnResult> {
+    const { leases, signal } = this.#options;
+    const compare = await Promise.all([...this.#reads].map(unchanged));
+    const writes = [...this.#writes];
+    const sharesLeases = writes.some(([, { ttlSeconds }]) => ttlSeconds !== undefined);
+    for (let tries = 1; ; tries++) {
+      const operations = Promise.all(writes.map((each) => this.#operationOf(each)));
+      const success = await abortable(operations, signal);
+      try {
+        return await this.#send({ compare, success, failure: [] });
+      } catch (error) {
+        const isLeaseGone = sharesLeases && hasCode(error, 'STORE_LEASE_NOT_FOUND');
+        if (!isLeaseGone || tries === LEASE_TRIES) throw error;
+        leases.clear();
+      }
+    }
+  }
+
+  async #send(txn: Txn): Promise<TxnResult> {
+    const { kv, fence } = this.#options;
+    if (fence === undefined) return kv.txn(txn);
+    // Nested, to tell a lost lock from a conflict.
+    const fenced = await kv.txn({ compare: [fence], success: [{ kind: 'txn', txn }], failure: [] });
+    const [inner] = fenced.results;
+    if (inner?.kind === 'txn') return { ...inner.result, revision: fenced.revision };
+    throw storeError('STORE_KEY_NOT_FOUND', 'Nothing was written: the lock of "fence" is not held');
+  }
+
+  async #read(path: string): Promise<GetResult> {
+    const revision = this.#first === undefined ? (0 as Revision) : (await this.#first).revision;
+    const { kv, signal } = this.#options;
+    try {
+      return await kv.get(utf8(path), { revision, ...(signal && { signal }) });
+    } catch (error) {
+      if (hasCode(error, 'STORE_COMPACTED')) this.#isCompacted = true;
+      throw error;
+    }
+  }
+
+  async #operationOf([path, write]: readonly [string, Write]): Promise<Operation> {
+    const key = utf8(path);
+    const value = await write.bytes;
+    if (value === undefined) return { kind: 'deleteRange', range: { key }, withPrevious: false };
+    const { ttlSeconds, leaseId: given = NO_ID } = write;
+    const leaseId = ttlSeconds === undefined ? given : await this.#options.leases.take(ttlSeconds);
+    return { kind: 'put', key, value, leaseId, withPrevious: false };
+  }
+
+  #checkRunning(): void {
+    if (!this.#hasEnded) return;
+    throw new TypeError('transaction: it has ended. Await all its reads before you return.');
+  }
+}
+
+async function unchanged([path, read]: readonly [string, Promise<GetResult>]): Promise<Compare> {
+  const number = (await read).keyValue?.modRevision ?? 0;
+  return { range: { key: utf8(path) }, operator: 'equal', target: 'modRevision', number };
+}

@@ -1,0 +1,137 @@
+/**
+ * Converts between the keys and values of a view and the bytes in the store. It rejects a value
+ * that would not be read back as written, since one such value would fail every later list.
+ */
+import { isUtf8 } from 'node:buffer';
+import { checkArgument, isOptions, show, type Rule } from '../../../base/arguments/check-fields';
+import { utf8 } from '../../../base/encoding/bytes';
+import { describeWithCauses } from '../../../base/thrown';
+import { storeError, type StoreError } from '../../errors';
+import type { KeyValue } from '../../kv';
+import { asBuffer } from '../buffers';
+import { STRICT_BYTES, toBytes } from '../keys';
+import type { SchemaIssue, ValueCodec, ValueEntry, ValuesOptions } from './types';
+
+/** A key or a prefix. */
+export const TEXT: Rule = {
+  expected: 'a well-formed string',
+  accepts: (value) => typeof value === 'string' && STRICT_BYTES.accepts(value),
+};
+
+/** The format of one view. */
+export class ValueFormat<Value> {
+  readonly prefix: string;
+  readonly #options: ValuesOptions<Value, unknown>;
+  readonly #codec: ValueCodec<Value>;
+
+  constructor(prefix: string, options: ValuesOptions<Value, unknown>) {
+    this.prefix = prefix;
+    this.#options = options;
+    this.#codec = options.codec ?? jsonCodec(options.schema !== undefined);
+  }
+
+  /** Checks a key of the view, and returns the whole key. */
+  pathOf(caller: string, key: string): string {
+    checkArgument(caller, 'key', key, TEXT);
+    return this.prefix + key;
+  }
+
+  /** The key within the view. Undefined for bytes that no string encodes. */
+  keyOf({ key }: KeyValue): string | undefined {
+    return isUtf8(key) ? asBuffer(key).toString().slice(this.prefix.length) : undefined;
+  }
+
+  /** Rejects with `STORE_INVALID`. */
+  async encode(path: string, input: unknown): Promise<Uint8Array> {
+    const encode = (value: Value): Uint8Array =>
+      toBytes('encode', 'result', this.#codec.encode(value));
+    try {
+      if (input === undefined) throw new Error('it is undefined. To remove a key, delete it');
+      if (this.#options.schema === undefined) return encode(input as Value);
+      const bytes = encode(await this.#validate(input));
+      const again = await this.#read(bytes, 'the schema rejects its own output, as stored: ');
+      if (Buffer.compare(encode(again), bytes) === 0) return bytes;
+      throw new Error('the schema changes its own output, so a read would return another value');
+    } catch (cause) {
+      throw invalid(`The value for "${path}" cannot be stored`, path, cause);
+    }
+  }
+
+  /** Rejects with `STORE_INVALID`. */
+  async decode(path: string, bytes: Uint8Array): Promise<Value> {
+    try {
+      return await this.#read(bytes);
+    } catch (cause) {
+      throw invalid(`The stored value of "${path}" is invalid`, path, cause);
+    }
+  }
+
+  /** Undefined if the pair is invalid and `onInvalid` has been told. */
+  async entryOf(keyValue: KeyValue): Promise<ValueEntry<Value> | undefined> {
+    const key = this.keyOf(keyValue);
+    const path = asBuffer(keyValue.key).toString();
+    try {
+      if (key === undefined) throw invalid(`The key "${path}" is invalid`, path, 'it is not UTF-8');
+      const value = await this.decode(path, keyValue.value);
+      return { key, value, revision: keyValue.modRevision };
+    } catch (error) {
+      if (this.#options.onInvalid === undefined) throw error;
+      this.#options.onInvalid(error as StoreError);
+      return undefined;
+    }
+  }
+
+  async #read(bytes: Uint8Array, context?: string): Promise<Value> {
+    return this.#validate(this.#codec.decode(asBuffer(bytes)), context);
+  }
+
+  async #validate(value: unknown, context = ''): Promise<Value> {
+    if (this.#options.schema === undefined) return value as Value;
+    const verdict = await this.#options.schema['~standard'].validate(value);
+    if (verdict.issues === undefined) return verdict.value;
+    throw new SchemaFailure(context, verdict.issues);
+  }
+}
+
+class SchemaFailure extends Error {
+  readonly issues: readonly SchemaIssue[];
+
+  constructor(context: string, issues: readonly SchemaIssue[]) {
+    super(context + issues.map(describeIssue).join('; '));
+    this.issues = issues;
+  }
+}
+
+function describeIssue({ path = [], message }: SchemaIssue): string {
+  const names = path.map((part) => String(typeof part === 'object' ? part.key : part));
+  return names.length === 0 ? message : `${names.join('.')}: ${message}`;
+}
+
+function invalid(what: string, key: string, cause: unknown): StoreError {
+  const issues = cause instanceof SchemaFailure ? cause.issues : [];
+  const message = `${what}: ${describeWithCauses(cause)}`;
+  return storeError('STORE_INVALID', message, { cause, details: { key, issues } });
+}
+
+/** Only a schema can restore what has a `toJSON`, such as a Date. */
+function jsonCodec(allowsToJson: boolean): ValueCodec<unknown> {
+  function check(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+    const original = this[name];
+    const isKept = value === undefined ? !Array.isArray(this) : isJson(value);
+    if (isKept && (allowsToJson || value === original)) return value;
+    const where = name === '' ? '' : ` in "${name}"`;
+    throw new Error(`JSON cannot hold ${show(original)}${where}. Convert it, or pass a codec`);
+  }
+  return {
+    encode: (value) => utf8(JSON.stringify(value, check)),
+    decode: (bytes) => {
+      if (!isUtf8(bytes)) throw new Error('it is not UTF-8');
+      return JSON.parse(bytes.toString()) as unknown;
+    },
+  };
+}
+
+function isJson(value: unknown): boolean {
+  if (typeof value === 'object') return value === null || Array.isArray(value) || isOptions(value);
+  return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+}
