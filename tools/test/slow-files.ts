@@ -84,6 +84,7 @@ export const SLOW: readonly string[] = [
   'apiserver/resumed-watches.test.ts',
   'store/replica/commit-path.test.ts',
   'store/client/lock.test.ts',
+  'runtime/library/store/forms.test.ts',
 ];
 
 /** Whether the path `file` starts with one of `prefixes`. */

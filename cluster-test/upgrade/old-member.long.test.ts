@@ -1,0 +1,44 @@
+/**
+ * Goal: the current client gets right results from a member that knows nothing of its new options.
+ * Method: the `openStore` of each release that has one serves it from this process.
+ */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import t from 'tap';
+import { freeMembers, memberOptions } from '../../runtime/library/store/test-support';
+import { connectStore, type openStore } from '../../runtime/store-entry';
+import { ALL_RELEASES, releaseFolder, whyUnavailable } from './release';
+
+for (const release of ALL_RELEASES.slice(ALL_RELEASES.indexOf('0.4.0'))) {
+  t.test(`ranges and typed values on ${release}`, { skip: whyUnavailable(release) }, async (t) => {
+    const load = createRequire(join(releaseFolder(release), 'package.json'));
+    const released = load('keelson/store') as { openStore: typeof openStore };
+    const members = await freeMembers('a');
+    // 0.4.0 has no `bootstrap`.
+    const { directory, logger } = memberOptions(t.testdir(), 'a', members);
+    await using member = await released.openStore({ directory, logger, id: 'a', members });
+    await member.ready();
+    await using store = connectStore({
+      endpoints: Object.values(members),
+      insecurePlaintext: true,
+    });
+
+    const view = store.values<number>('/log/');
+    for (const key of ['1', '2', '3']) await view.set(key, 1, { ttlSeconds: 600 });
+    const keys = async (query: object) => (await view.list(query)).map(({ key }) => key).join();
+    t.equal(await keys({ reverse: true, limit: 1 }), '3');
+    t.equal(await keys({ reverse: true, after: '3' }), '2,1');
+    t.equal(await keys({ after: '1' }), '2,3');
+    t.strictSame((await store.list({ prefix: '' }, { reverse: true, after: '' })).keyValues, []);
+    const paged = [];
+    for await (const { key } of store.iterate(
+      { prefix: '/log/' },
+      { reverse: true, pageSize: 1 },
+    )) {
+      paged.push(String(key));
+    }
+    t.strictSame(paged, ['/log/3', '/log/2', '/log/1']);
+    await store.withLock('/lock', ({ fence }) => view.update('2', (n = 0) => n + 1, { fence }));
+    t.strictSame(await view.getMany(['1', '2', '4']), [1, 2, undefined]);
+  });
+}
