@@ -78,14 +78,7 @@ module.exports = tseslint.config(
   },
   {
     // What a command does is loaded when it runs, and `require` is what the bundler follows.
-    files: [
-      'bin/**',
-      'cli/**',
-      'runtime/**',
-      'examples/**',
-      'testing/**',
-      'base/node/{file-lock,real-credentials}.ts',
-    ],
+    files: ['bin/**', 'cli/**', 'runtime/**', 'examples/**', 'testing/**'],
     rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
   {

@@ -1,5 +1,5 @@
 /** Authentication by the JWTs of identity providers (K94). A token's `iss` selects the provider. */
-import { decodeJwt } from 'jose';
+import { decodeJwt } from '../../base/esm/jose';
 import { LRUCache } from 'lru-cache';
 import type { AuthenticationResult } from '../auth';
 import type { Json, JsonObject } from '../machinery/object';

@@ -16,6 +16,7 @@ import {
 } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { AuthorityRequest, CertificateRequest, CertifiedKey } from './certificate-request';
+import { isError } from '../is-error';
 
 export type { AuthorityRequest, CertificateRequest, CertifiedKey };
 
@@ -83,7 +84,7 @@ export function certificateFault(
       ? undefined
       : `missing subject alternative names: ${missing.join(', ')}`;
   } catch (error) {
-    return `invalid certificate or key (${error instanceof Error ? error.message : String(error)})`;
+    return `invalid certificate or key (${isError(error) ? error.message : String(error)})`;
   }
 }
 

@@ -1,5 +1,6 @@
 /** The closed table of errors from the Node adapters (network addresses, directories, keys). */
 import { KeelsonError, type KeelsonErrorOptions } from '../error';
+import { isError } from '../is-error';
 
 /** What each code means for a caller that could try again. */
 export const NODE_ERRORS = {
@@ -27,6 +28,6 @@ export function nodeError(
 
 /** The system's code of a failed call (`ENOENT`, …), or undefined for anything else. */
 export function systemCode(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !('code' in error)) return undefined;
+  if (!isError(error) || !('code' in error)) return undefined;
   return typeof error.code === 'string' ? error.code : undefined;
 }

@@ -4,6 +4,7 @@
  */
 import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { systemCode } from './errors';
+import { requireNative } from './package-info';
 
 /** fs-native-extensions 1.5, which has no types. 1.6.0 crashes Node.js 20 when it is loaded. */
 interface Addon {
@@ -59,7 +60,7 @@ export function mayBeLocked(path: string): boolean {
 
 function loadAddon(): Addon | undefined {
   try {
-    return require('fs-native-extensions') as Addon;
+    return requireNative('fs-native-extensions') as Addon;
   } catch (error) {
     const code = systemCode(error);
     if (code === 'ADDON_NOT_FOUND' || code === 'CANNOT_LOAD') return undefined;

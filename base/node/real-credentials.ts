@@ -8,6 +8,7 @@ import {
   verify,
 } from 'node:crypto';
 import type { Credentials, Signer } from '../ports/credentials';
+import { requireNative } from './package-info';
 
 /** The bcrypt cost, as in etcd: about 60 ms. Each increment doubles it. */
 const COST = 10;
@@ -54,5 +55,5 @@ function sign(text: string, secret: string): string {
  * unavailable to code loaded from the compile cache.
  */
 function bcrypt(): typeof import('@node-rs/bcrypt') {
-  return require('@node-rs/bcrypt') as typeof import('@node-rs/bcrypt');
+  return requireNative('@node-rs/bcrypt') as typeof import('@node-rs/bcrypt');
 }

@@ -32,25 +32,29 @@ function sourceOf(root: string, entry: string) {
 /** By package root. The entries share most of their sources. */
 const programs = new Map<string, ts.Program>();
 
-/** The exported types with their properties. */
-function exportedTypes(root: string, entry: string) {
+/** The exports of an entry's source, each with the symbol that it stands for. */
+function declaredExports(root: string, entry: string) {
   const sources = ENTRIES.map((each) => sourceOf(root, each));
   const program =
     programs.get(root) ?? ts.createProgram(sources, { module: ts.ModuleKind.NodeNext, types: [] });
   programs.set(root, program);
   const checker = program.getTypeChecker();
   const source = checker.getSymbolAtLocation(program.getSourceFile(sourceOf(root, entry))!)!;
-  return checker
-    .getExportsOfModule(source)
-    .map((symbol) => ({
-      symbol,
-      target: symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol,
-    }))
-    .flatMap(({ symbol, target }) => {
-      const properties = checker.getDeclaredTypeOfSymbol(target).getProperties();
-      const visible = properties.filter(({ name }) => !/^(#|__)/.test(name));
-      return [symbol.name, ...visible.map(({ name }) => `${symbol.name}.${name}`)];
-    });
+  const declared = checker.getExportsOfModule(source).map((symbol) => ({
+    symbol,
+    target: symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol,
+  }));
+  return { checker, declared };
+}
+
+/** The exported types with their properties. */
+function exportedTypes(root: string, entry: string) {
+  const { checker, declared } = declaredExports(root, entry);
+  return declared.flatMap(({ symbol, target }) => {
+    const properties = checker.getDeclaredTypeOfSymbol(target).getProperties();
+    const visible = properties.filter(({ name }) => !/^(#|__)/.test(name));
+    return [symbol.name, ...visible.map(({ name }) => `${symbol.name}.${name}`)];
+  });
 }
 
 /** Each command and flag that the help pages list: `kv put`, `kv put --lease`. */
@@ -77,6 +81,22 @@ for (const entry of ENTRIES) {
     t.ok(values.length > 1 && types.length > 10, `${values.length} values, ${types.length} types`);
     t.strictSame(missing(values, exportedValues(packageRoot(), entry)), []);
     t.strictSame(missing(types, exportedTypes(packageRoot(), entry)), []);
+    t.end();
+  });
+}
+
+for (const entry of ENTRIES) {
+  t.test(`${entry} declares only values that exist`, (t) => {
+    const { Function, Variable, Class } = ts.SymbolFlags;
+    // A class that is exported with `type` names its instances.
+    const isValue = (symbol: ts.Symbol, { flags }: ts.Symbol) =>
+      (flags & (Function | Variable)) !== 0 ||
+      ((flags & Class) !== 0 && !symbol.declarations?.some(ts.isTypeOnlyExportDeclaration));
+    const values = declaredExports(packageRoot(), entry)
+      .declared.filter(({ symbol, target }) => isValue(symbol, target))
+      .map(({ symbol }) => symbol.name);
+    t.ok(values.length > 1);
+    t.strictSame(missing(values, exportedValues(packageRoot(), entry)), []);
     t.end();
   });
 }

@@ -19,6 +19,7 @@ import {
   type SegmentName,
 } from './segment';
 import { StableLog } from './stable-log';
+import { isError } from '../../base/is-error';
 
 /** The contents and condition of one segment file. */
 export interface SegmentReport {
@@ -159,7 +160,7 @@ function replayBatches(replay: Replay, { name, batches }: SegmentReport): LogDam
     try {
       replay.apply(name, batch);
     } catch (error) {
-      return { name, at: batch.start, what: error instanceof Error ? error.message : 'unreadable' };
+      return { name, at: batch.start, what: isError(error) ? error.message : 'unreadable' };
     }
   }
   return undefined;

@@ -21,6 +21,7 @@ export const NOT_IN_CI: Readonly<Record<string, string>> = {
     'It installs and builds everything again. The examples use the tarball.',
   'cluster-test/end-to-end/operators/operators': DOWNLOADS,
   'cluster-test/end-to-end/operators/published-definitions': DOWNLOADS,
+  'cluster-test/end-to-end/package/runners': DOWNLOADS,
   'testing/test-runners': DOWNLOADS,
 };
 

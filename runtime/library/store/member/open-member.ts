@@ -5,7 +5,7 @@
 import { KeelsonError } from '../../../../base/error';
 import { RealClock, systemRandom } from '../../../../base/node';
 import { libraryLogger } from '../../../../base/node/library-logger';
-import { builtPath } from '../../../../base/node/package-info';
+import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { dialPort } from '../../../../base/node/port-link';
 import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields } from '../../../../base/ports/logger';
@@ -33,7 +33,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const plan = await planMember(options, () => askClusterId(options, joining, sink));
   const { config } = plan;
   // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
-  require('level');
+  requireNative('level');
   const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
   const logger = adaptLogger(sink, names, { member: config.name });
   if (options.members !== undefined) warnOfDefaultBootstrap(options, logger);

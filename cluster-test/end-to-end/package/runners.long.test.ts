@@ -1,0 +1,130 @@
+/**
+ * The packed libraries under jest and vitest, as an ES module, and in a bundle of esbuild. Needs the
+ * npm registry for the test runners.
+ */
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { buildSync, type BuildOptions } from 'esbuild';
+import t, { type Test } from 'tap';
+import { packageRoot, packageVersion } from '../../../base/node/package-info';
+import { reserveAddress } from '../../../base/test-support/free-ports';
+import { freeMembers, memberOptions } from '../../../runtime/library/store/test-support';
+import { openStore } from '../../../runtime/store-entry';
+import { npm } from '../../launch/fixtures/cache';
+import { installedFixture } from '../../launch/fixtures/install';
+import { run } from '../../launch/kubectl';
+
+const REQUIRES = `
+  const api = require('keelson'), raft = require('keelson/raft'), store = require('keelson/store');
+  const scenario = require('./library-scenario.js');`;
+const IMPORTS = `
+  import * as api from 'keelson';
+  import * as raft from 'keelson/raft';
+  import * as store from 'keelson/store';
+  import scenario from './library-scenario.js';`;
+const TESTS = `
+  test('memory', () => scenario.memory(store));
+  test('directory', () => scenario.directory(store));
+  test('remote', () => scenario.remote(store, process.env.MEMBER));
+  test('raft', () => scenario.raft(raft, process.env.FREE));
+  test('api', () => scenario.api(api));`;
+const BUNDLED = `
+  import * as store from 'keelson/store';
+  import scenario from './library-scenario.js';
+  scenario[process.argv[2]](store, process.env.MEMBER).then(() => console.log('done'));`;
+/** As in docs/store/store-client.md. */
+const BANNER = `import { createRequire } from 'node:module';
+  const require = createRequire(import.meta.url), __filename = import.meta.filename, __dirname = import.meta.dirname;`;
+
+const fixture = installedFixture('test-runners');
+const root = fs.mkdtempSync(join(tmpdir(), 'keelson-libraries-'));
+const app = join(root, 'app');
+const env = { MEMBER: '', FREE: '', NO_COLOR: '1' };
+
+function install(): void {
+  npm(packageRoot(), 'pack', '--pack-destination', root);
+  const installed = join(app, 'node_modules', 'keelson');
+  fs.mkdirSync(installed, { recursive: true });
+  const tarball = join(root, `keelson-${packageVersion()}.tgz`);
+  execFileSync('tar', ['-xzf', tarball, '-C', installed, '--strip-components=1']);
+  const manifest = fs.readFileSync(join(installed, 'package.json'), 'utf8');
+  const { dependencies } = JSON.parse(manifest) as { dependencies: object };
+  for (const name of [...Object.keys(dependencies), 'vitest']) {
+    const link = join(app, 'node_modules', name);
+    fs.mkdirSync(dirname(link), { recursive: true });
+    fs.symlinkSync(join(name === 'vitest' ? fixture : packageRoot(), 'node_modules', name), link);
+  }
+}
+
+/** A folder with these files. Only below `app` can it require keelson. */
+function project(parent: string, files: Record<string, string>): string {
+  const folder = fs.mkdtempSync(join(parent, 'project-'));
+  fs.copyFileSync(join(fixture, 'library-scenario.js'), join(folder, 'library-scenario.js'));
+  for (const [name, text] of Object.entries({ 'package.json': '{}', ...files })) {
+    fs.writeFileSync(join(folder, name), text);
+  }
+  return folder;
+}
+
+async function node(cwd: string, ...args: string[]) {
+  const { exitCode, stdout, stderr } = await run(process.execPath, args, { cwd, env, ms: 180_000 });
+  return { exitCode, output: stdout + stderr };
+}
+
+async function passes(t: Test, files: Record<string, string>, ...args: string[]) {
+  const { exitCode, output } = await node(project(app, files), ...args);
+  t.equal(exitCode, 0, output);
+  t.match(output, /pass 5|5 passed/);
+  t.notMatch(output, /open handle|not exit|failed to exit|KEELSON_UNKNOWN_OPTION/);
+}
+
+t.before(async () => {
+  install();
+  const members = await freeMembers('a');
+  const member = await openStore(memberOptions(root, 'a', members));
+  Object.assign(env, { MEMBER: members['a'], FREE: await reserveAddress() });
+  t.teardown(async () => {
+    await member.close();
+    fs.rmSync(root, { recursive: true, force: true });
+  });
+});
+
+t.test('under jest', (t) => {
+  const jest = join(fixture, 'node_modules/jest/bin/jest.js');
+  const flags = ['--no-cache', '--transform={}', '--testTimeout=60000', '--detectOpenHandles'];
+  return passes(t, { 'a.test.js': REQUIRES + TESTS }, jest, ...flags);
+});
+
+for (const pool of ['forks', 'threads']) {
+  t.test(`under vitest, in ${pool}`, (t) => {
+    const vitest = [join(fixture, 'node_modules/vitest/vitest.mjs'), 'run', '--testTimeout=60000'];
+    const files = { 'a.test.mjs': `import { test } from 'vitest';${IMPORTS}${TESTS}` };
+    return passes(t, files, ...vitest, `--pool=${pool}`);
+  });
+}
+
+t.test('as an ES module', (t) => {
+  const files = { 'a.mjs': `import { test } from 'node:test';${IMPORTS}${TESTS}` };
+  return passes(t, files, '--test-reporter=tap', 'a.mjs');
+});
+
+const BUNDLES: Record<string, BuildOptions> = {
+  'out.cjs': { format: 'cjs', minify: true },
+  'out.mjs': { format: 'esm', banner: { js: BANNER } },
+};
+
+for (const [name, options] of Object.entries(BUNDLES)) {
+  t.test(`keelson/store in the bundle ${name}`, async (t) => {
+    const beside = project(app, { 'main.mjs': BUNDLED });
+    const [entry, outfile] = [join(beside, 'main.mjs'), join(beside, name)];
+    buildSync({ entryPoints: [entry], outfile, bundle: true, platform: 'node', ...options });
+    const alone = project(root, { [name]: fs.readFileSync(outfile, 'utf8') });
+    const done = { exitCode: 0, output: 'done\n' };
+    t.strictSame(await node(alone, name, 'memory'), done);
+    t.strictSame(await node(alone, name, 'remote'), done);
+    t.strictSame(await node(beside, name, 'directory'), done);
+    t.match((await node(alone, name, 'directory')).output, /Error: .* Install keelson where/);
+  });
+}
