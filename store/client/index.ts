@@ -14,6 +14,6 @@ export type {
 } from './options';
 export { StoreClient } from './store-client';
 export type { CompareInput, OperationInput, TxnInput } from './txn';
-export type * from './values/types';
+export type * from './values/contract';
 export type { Transaction, Values } from './values/values';
 export type { Watch } from './watch';

@@ -72,7 +72,7 @@ import { toCount, toGet, toIterate, toList, toWatch } from './reads';
 import { toPut, toTxn, type TxnInput } from './txn';
 import type { BranchedResult, Kinds, PlainResult, PlainTxn, TxnOfKinds } from './typed-txn';
 import { Transactions } from './values/transactions';
-import type { TransactionOptions, ValuesOptions } from './values/types';
+import type { TransactionOptions, ValuesOptions } from './values/contract';
 import { transact, Values, type Transaction, type ValuesHost } from './values/values';
 import { watchOf, type Watch } from './watch';
 

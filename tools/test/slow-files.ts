@@ -84,6 +84,7 @@ export const SLOW: readonly string[] = [
   'apiserver/resumed-watches.test.ts',
   'store/replica/commit-path.test.ts',
   'store/client/lock.test.ts',
+  'store/client/values/',
   'runtime/library/store/forms.test.ts',
 ];
 

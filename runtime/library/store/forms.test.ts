@@ -152,7 +152,7 @@ const GUARANTEES: Record<string, (t: Test, clients: Clients) => Promise<void>> =
       [() => a.put('k'.repeat(STORE_LIMITS.keyBytesMax + 1), ''), 'STORE_TOO_LARGE'],
       [() => a.put('k', '', { leaseId: '0000000000000001' }), 'STORE_LEASE_NOT_FOUND'],
     ] as const;
-    for (const [call, code] of cases) await t.rejects(call(), { code, outcome: 'none' });
+    for (const [call, code] of cases) await t.rejects<unknown>(call(), { code, outcome: 'none' });
     t.equal(await a.currentRevision(), revision);
   },
 

@@ -29,6 +29,8 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
     clock,
     random: random.fork('store'),
     historyKeptMs: historyKeptMsOf(options),
+    // As with a directory.
+    watchProgressMs: 5_000,
     fail,
   });
   const { clusterId, memberId } = await local.kv.status();

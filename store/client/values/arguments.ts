@@ -13,7 +13,7 @@ import type { KeyRange } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { ID, INTEGER } from '../options';
 import { TEXT } from './format';
-import type { EntryQuery, ExpiryOptions, FollowOptions } from './types';
+import type { EntryQuery, ExpiryOptions, FollowOptions } from './contract';
 
 /** Leaves room to round a TTL up to its slot. */
 const TTL_SECONDS_MAX = STORE_LIMITS.leaseTtlSecondsMax / 2;

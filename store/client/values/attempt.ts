@@ -9,7 +9,7 @@ import { hasCode } from '../../../base/error';
 import { storeError } from '../../errors';
 import type { Compare, GetResult, Operation, Revision, Txn, TxnKv, TxnResult } from '../../kv';
 import type { ExpiryLeases } from './expiry-leases';
-import type { ExpiryOptions } from './types';
+import type { ExpiryOptions } from './contract';
 
 /** A shared lease can be revoked by hand, or expire while a write waits for a leader. */
 const LEASE_TRIES = 3;
@@ -23,7 +23,12 @@ export interface AttemptOptions {
   readonly fence: Compare | undefined;
 }
 
-interface Write extends ExpiryOptions {
+interface Expiry extends ExpiryOptions {
+  /** Naming the key's lease instead would need permission for all keys that share it. */
+  readonly ignoreLease?: boolean;
+}
+
+interface Write extends Expiry {
   /** Undefined deletes the key. */
   readonly bytes: Promise<Uint8Array> | undefined;
 }
@@ -46,19 +51,19 @@ export class Attempt {
     return this.#isCompacted;
   }
 
-  /** The key's value and lease, with the attempt's own writes applied. */
-  async get(path: string): Promise<{ value: Uint8Array; leaseId?: string } | undefined> {
+  /** The key's value, with the attempt's own writes applied. */
+  async get(path: string): Promise<Uint8Array | undefined> {
     this.#checkRunning();
     const write = this.#writes.get(path);
-    if (write !== undefined) return write.bytes && { value: await write.bytes };
+    if (write !== undefined) return write.bytes;
     const read = this.#reads.get(path) ?? this.#read(path);
     this.#first ??= read;
     this.#reads.set(path, read);
-    return (await read).keyValue;
+    return (await read).keyValue?.value;
   }
 
   /** Replaces an earlier write of the key. If `bytes` rejects, so does the commit. */
-  write(path: string, bytes: Write['bytes'], expiry: ExpiryOptions = {}): void {
+  write(path: string, bytes: Write['bytes'], expiry: Expiry = {}): void {
     bytes?.catch(() => undefined);
     this.#checkRunning();
     this.#writes.set(path, { ...expiry, bytes });
@@ -118,9 +123,9 @@ export class Attempt {
     const key = utf8(path);
     const value = await write.bytes;
     if (value === undefined) return { kind: 'deleteRange', range: { key }, withPrevious: false };
-    const { ttlSeconds, leaseId: given = NO_ID } = write;
+    const { ttlSeconds, leaseId: given = NO_ID, ignoreLease = false } = write;
     const leaseId = ttlSeconds === undefined ? given : await this.#options.leases.take(ttlSeconds);
-    return { kind: 'put', key, value, leaseId, withPrevious: false };
+    return { kind: 'put', key, value, leaseId, ignoreLease, withPrevious: false };
   }
 
   #checkRunning(): void {

@@ -6,7 +6,7 @@ import type { KeyRange, Kv, KvWatch, Revision, WatchEvent } from '../../kv';
 import { pagesOf } from '../pages';
 import { isTransient, RETRY_DELAY_MS } from '../retry';
 import type { ValueFormat } from './format';
-import type { Feed, LiveState, ValueChange } from './types';
+import type { Feed, LiveState, ValueChange } from './contract';
 
 /** The keys that a feed follows, and their client. */
 export interface Source<Value> {

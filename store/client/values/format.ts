@@ -3,6 +3,7 @@
  * that would not be read back as written, since one such value would fail every later list.
  */
 import { isUtf8 } from 'node:buffer';
+import { isDeepStrictEqual } from 'node:util';
 import { checkArgument, isOptions, show, type Rule } from '../../../base/arguments/check-fields';
 import { utf8 } from '../../../base/encoding/bytes';
 import { describeWithCauses } from '../../../base/thrown';
@@ -10,7 +11,7 @@ import { storeError, type StoreError } from '../../errors';
 import type { KeyValue } from '../../kv';
 import { asBuffer } from '../buffers';
 import { STRICT_BYTES, toBytes } from '../keys';
-import type { SchemaIssue, ValueCodec, ValueEntry, ValuesOptions } from './types';
+import type { SchemaIssue, ValueCodec, ValueEntry, ValuesOptions } from './contract';
 
 /** A key or a prefix. */
 export const TEXT: Rule = {
@@ -49,8 +50,12 @@ export class ValueFormat<Value> {
       if (input === undefined) throw new Error('it is undefined. To remove a key, delete it');
       if (this.#options.schema === undefined) return encode(input as Value);
       const bytes = encode(await this.#validate(input));
-      const again = await this.#read(bytes, 'the schema rejects its own output, as stored: ');
-      if (Buffer.compare(encode(again), bytes) === 0) return bytes;
+      const read = await this.#read(bytes, 'the schema rejects its own output, as stored: ');
+      const again = encode(read);
+      if (Buffer.compare(again, bytes) === 0) return bytes;
+      // A codec may encode one value in several ways, as one that encrypts does.
+      const [first, second] = [bytes, again].map((each) => this.#codec.decode(Buffer.from(each)));
+      if (isDeepStrictEqual(first, second)) return bytes;
       throw new Error('the schema changes its own output, so a read would return another value');
     } catch (cause) {
       throw invalid(`The value for "${path}" cannot be stored`, path, cause);

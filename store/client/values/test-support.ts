@@ -4,6 +4,7 @@ import { delay } from '../../../base/ports/clock';
 import { double, World } from '../../test-support/wire-world';
 import type { ServedStore } from '../../wire';
 import { StoreClient } from '../store-client';
+import type { Feed } from './contract';
 
 /** What a test gets. */
 export interface Setting {
@@ -15,6 +16,12 @@ export interface Setting {
   readonly overrides: { -readonly [Name in keyof ServedStore]?: ServedStore[Name] };
   /** Waits on the simulated clock. */
   readonly pass: (ms: number) => Promise<void>;
+}
+
+/** Takes the next item of a feed; undefined at its end. */
+export function readerOf<Item>(feed: Feed<Item>): () => Promise<Item | undefined> {
+  const items = feed[Symbol.asyncIterator]();
+  return async () => (await items.next()).value as Item | undefined;
 }
 
 /** A test with two clients of an empty store. */

@@ -6,7 +6,7 @@ import type { AbortableKvClient } from '../../wire';
 import { toCompare } from '../txn';
 import { Attempt } from './attempt';
 import { ExpiryLeases } from './expiry-leases';
-import type { TransactionOptions } from './types';
+import type { TransactionOptions } from './contract';
 
 const BACKOFF_MS_MAX = 100;
 
@@ -43,7 +43,7 @@ export class Transactions {
     for (let conflicts = 0; ; conflicts++) {
       const attempt = this.begin(options);
       try {
-        const result = await work(attempt);
+        const result = await abortable(Promise.resolve(work(attempt)), options.signal);
         attempt.end();
         const isDone = attempt.isReadOnly || (await attempt.commit()).succeeded;
         if (isDone && !attempt.isCompacted) return result;

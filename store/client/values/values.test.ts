@@ -2,17 +2,11 @@
 import { deserialize, serialize } from 'node:v8';
 import { z } from 'zod';
 import { storeError } from '../../errors';
-import { withClients } from './test-support';
-import type { Feed } from './types';
+import { readerOf, withClients } from './test-support';
+import type { Feed } from './contract';
 import type { Transaction } from './values';
 
 const keysOf = (entries: readonly { key: string }[]) => entries.map(({ key }) => key).join(' ');
-
-/** Takes the next item of a feed; undefined at its end. */
-function readerOf<Item>(feed: Feed<Item>) {
-  const items = feed[Symbol.asyncIterator]();
-  return async () => (await items.next()).value as Item | undefined;
-}
 
 withClients('values are JSON under plain keys', async (t, { store }) => {
   const view = store.values('/v/');
@@ -42,6 +36,13 @@ withClients('what would not be read back is not stored', async (t, { store }) =>
   const rich = store.values('/v/', { codec: { encode: serialize, decode: deserialize } });
   await rich.set('k', new Map([[1n, new Date(5)]]));
   t.strictSame(await rich.get('k'), new Map([[1n, new Date(5)]]));
+
+  let salt = 0;
+  const salted = store.values('/v/', {
+    schema: z.string(),
+    codec: { encode: (text) => `${salt++}${text}`, decode: (bytes) => String(bytes).slice(1) },
+  });
+  t.equal(await salted.update('salted', () => 'text'), 'text');
 });
 
 withClients('a schema validates both ways, and supplies the types', async (t, { store }) => {
@@ -177,17 +178,22 @@ withClients('an update that fails or is aborted holds up no other', async (t, { 
   ]);
   controller.abort(reason);
   t.match(await outcomes, [{ value: 'slow' }, { reason }, { reason }, { value: 'slow last' }]);
+
+  const stuck = new AbortController();
+  const never = () => (stuck.abort(reason), new Promise<string>(() => undefined));
+  await t.rejects(view.update('k', never, { signal: stuck.signal }), reason);
+  t.equal(await view.update('k', (text = '') => text), 'slow last');
 });
 
 withClients('an unknown outcome is not retried', async (t, { store, overrides, served }) => {
   overrides.txn = async (...given) => {
     await served.txn(...given);
-    throw storeError('STORE_SESSION_EXPIRED', 'unknown');
+    throw storeError('STORE_TIMEOUT', 'The response is lost');
   };
   const view = store.values<number>('/');
   await t.rejects(
     view.update('n', (n = 0) => n + 1),
-    { code: 'STORE_SESSION_EXPIRED', outcome: 'unknown' },
+    { code: 'STORE_TIMEOUT', outcome: 'unknown' },
   );
   t.equal(await view.get('n'), 1);
 });
@@ -279,6 +285,8 @@ withClients('update keeps an expiry, and set replaces it', async (t, { store, pa
     code: 'STORE_LEASE_NOT_FOUND',
   });
   t.equal(keysOf(await view.list()), 'permanent renewed');
+  const outlasting = (n = 0) => pass(70_000).then(() => n + 1);
+  t.equal(await view.update('renewed', outlasting), 1, 'the key expired during the first attempt');
 });
 
 withClients(

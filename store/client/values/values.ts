@@ -33,7 +33,7 @@ import type {
   ValueChange,
   ValueEntry,
   ValuesOptions,
-} from './types';
+} from './contract';
 
 /** The reads of `getMany` that are in flight together. */
 const READS_AT_ONCE = 256;
@@ -151,9 +151,9 @@ export class Values<Value, Input = Value> {
     const path = format.pathOf('update', key);
     const work = async (attempt: Attempt): Promise<Value | undefined> => {
       const current = await attempt.get(path);
-      const next = await change(current && (await format.decode(path, current.value)));
+      const next = await change(current && (await format.decode(path, current)));
       const bytes = next === undefined ? undefined : format.encode(path, next);
-      attempt.write(path, bytes, expiry ?? { leaseId: current?.leaseId });
+      attempt.write(path, bytes, expiry ?? { ignoreLease: current !== undefined });
       return read(attempt, format, path);
     };
     const { transactions } = this.#host;
@@ -248,5 +248,5 @@ async function read<Value>(
   path: string,
 ): Promise<Value | undefined> {
   const stored = await attempt.get(path);
-  return stored && format.decode(path, stored.value);
+  return stored && format.decode(path, stored);
 }

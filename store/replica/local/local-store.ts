@@ -27,6 +27,8 @@ export interface LocalStoreOptions {
   readonly historyKeptMs?: number;
   /** This many revisions outlast `historyKeptMs`. */
   readonly historyKeptRevisionsMin?: number | undefined;
+  /** How often an idle watch gets progress; every 10 minutes by default. */
+  readonly watchProgressMs?: number;
   /** Awaited before each slice of compaction, which on a memory engine waits for nothing else. */
   readonly maintenanceTurn?: (() => Promise<void> | undefined) | undefined;
   /** Called with an error that must end the process (R95). The default throws it. */
@@ -74,6 +76,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     historyKeptMs,
     historyKeptRevisionsMin: options.historyKeptRevisionsMin,
     maintenanceTurn: options.maintenanceTurn,
+    ...(options.watchProgressMs !== undefined && { watchProgressMs: options.watchProgressMs }),
     askLeader: (ask) => ask(assembled.store.atLeader),
     status: async () => ({
       name: 'local',
