@@ -13,6 +13,7 @@ import {
 } from '../storage/conformance/harness';
 import { everything } from '../storage/index';
 import { WatchCache } from './watch-cache';
+import { WatchHistory } from './watch-history';
 import type { CacherLimits } from './limits';
 import { makeCached } from './test-support/cached-subject';
 
@@ -49,6 +50,22 @@ t.test('they see what they would have seen on the first, and share the reads', a
   const all = await WatchReader.from(other, '1');
   await createPods(storage, 'ns/e');
   t.same(await all.texts(8), await (await WatchReader.from(storage, '1')).texts(8));
+});
+
+t.test('the history grows by a revision at a time, and a watch takes only its own', async (t) => {
+  const { other } = await restarted(t);
+  /* eslint-disable @typescript-eslint/unbound-method -- a capture passes `this` on */
+  const steps = t.capture(WatchHistory.prototype, 'prepend', WatchHistory.prototype.prepend);
+  const backlogs = t.capture(WatchHistory.prototype, 'since', WatchHistory.prototype.since);
+  /* eslint-enable @typescript-eslint/unbound-method */
+  const predicate = selecting('', 'spec.nodeName=one');
+  const watch = await WatchReader.from(other, '1', { predicate });
+  t.same(await watch.arrived(), ['added ns/a 4', 'deleted ns/a 5']);
+  t.same(
+    steps().map(({ args: [{ after, events }] }) => [after, events.length]),
+    [6, 5, 4, 3, 2, 1].map((after) => [after, 1]),
+  );
+  t.match(backlogs(), [{ returned: { length: 2 } }]);
 });
 
 t.test('a watch that resumes late gets a bookmark, for the next failure', async (t) => {

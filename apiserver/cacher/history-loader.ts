@@ -86,8 +86,7 @@ export class HistoryLoader {
       // Ends the read even if the resource is idle. A failure also shows in the stream.
       watch.requestProgress().catch(() => undefined);
       const events = await this.#read(watch, until);
-      if (events !== undefined && this.#isOpen() && cache.history.prepend({ after, until, events }))
-        return;
+      if (events !== undefined && (await this.#prepend(after, until, events))) return;
       // There may be too many events. Halving bounds the number of such attempts.
       this.#floor = (after + until) / 2;
     } catch (error) {
@@ -99,6 +98,20 @@ export class HistoryLoader {
       this.#watch = undefined;
       watch.close();
     }
+  }
+
+  /** Extends the history by one revision at a time, so that other work gets its turns. */
+  async #prepend(start: Revision, end: Revision, changes: ChangeEvent[]): Promise<boolean> {
+    const { cache, flow } = this.#parts;
+    for (let until = end; until > start;) {
+      await flow.turn();
+      const newest = changes.at(-1)?.revision;
+      const events = changes.splice(changes.findLastIndex((each) => each.revision !== newest) + 1);
+      const after = changes.at(-1)?.revision ?? start;
+      if (!this.#isOpen() || !cache.history.prepend({ after, until, events })) return false;
+      until = after;
+    }
+    return true;
   }
 
   /** Undefined if the events do not fit the history, or cannot all be read. */

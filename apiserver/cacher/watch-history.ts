@@ -78,17 +78,20 @@ export class WatchHistory {
   }): boolean {
     if (past.until !== this.#oldestDeliverable) return false;
     const { historyEventsMax, historyBytesMax } = this.#limits;
-    const events = past.events.concat(this.since(past.until) ?? []);
-    const bytes = events.reduce((sum, event) => sum + weightOf(event), 0);
-    if (events.length > historyEventsMax || bytes > historyBytesMax) return false;
-    const capacity = Math.max(this.capacity, events.length);
-    this.#events = Array.from({ length: capacity }, (_, i) => events[i]);
-    this.#start = 0;
-    this.#size = events.length;
+    // The rest of a partly dropped revision comes again with the past.
+    while (this.#size > 0 && this.#at(0).revision === past.until) this.#dropOldest();
+    const size = this.#size + past.events.length;
+    const bytes = past.events.reduce((sum, event) => sum + weightOf(event), this.#bytes);
+    if (size > historyEventsMax || bytes > historyBytesMax) return false;
+    if (size > this.capacity) this.#moveTo(Math.min(2 * size, historyEventsMax));
+    this.#start = (this.#start + this.capacity - past.events.length) % this.capacity;
+    for (const [i, event] of past.events.entries()) {
+      this.#events[(this.#start + i) % this.capacity] = event;
+      this.#index(event);
+    }
+    this.#size = size;
     this.#bytes = bytes;
     this.#oldestDeliverable = past.after;
-    this.#byTerm.clear();
-    for (const event of events) this.#index(event);
     return true;
   }
 
@@ -101,7 +104,10 @@ export class WatchHistory {
     const first = this.#firstAbove(revision);
     if (term !== undefined && this.#byTerm.count(term[0], [term[1]]) < this.#size - first) {
       const found = [...this.#byTerm.members(term[0], [term[1]])];
-      return found.filter((event) => event.revision > revision);
+      // Prepended events are indexed after newer ones.
+      return found
+        .filter((event) => event.revision > revision)
+        .sort((a, b) => a.revision - b.revision);
     }
     const events: ChangeEvent[] = [];
     for (let i = first; i < this.#size; i++) events.push(this.#at(i));
