@@ -40,7 +40,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   store   puts on three replicas during a compaction, next to three etcd members where etcd
           is installed (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
-          in the part native, keelson over its own protocol; the last part needs kube-apiserver
+          in the part requests, also over keelson's own protocol; the last needs kube-apiserver
           and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
   overload  acknowledged puts against the offered load, up to ten times the capacity, beside
           etcd (from PATH); parts: ${Object.keys(OVERLOAD_PARTS).join(', ')}

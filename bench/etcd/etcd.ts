@@ -25,11 +25,19 @@ interface Context {
   readonly seconds: number;
 }
 
+/** A way to call keelson. Its label starts the titles of its rows. */
+interface Protocol {
+  readonly label: string;
+  readonly driverOf: (peer: EtcdPeer) => Driver;
+}
+
+const GRPC: Protocol = { label: '', driverOf: grpcDriver };
+const NATIVE: Protocol = { label: 'native ', driverOf: nativeDriver };
+
 /** The parts, in the order in which they run by default. Later ones find the earlier ones' keys. */
 export const ETCD_PARTS = {
   list: benchList,
-  requests: benchGrpc,
-  native: benchNative,
+  requests: (context: Context) => benchRequests(context, [GRPC, NATIVE]),
   watch: benchWatch,
   'kube-apiserver': benchKubeApiserver,
 } as const;
@@ -38,6 +46,7 @@ const REQUEST_ROWS = [
   ['put', 1],
   ['get', 1],
   ['put', 100],
+  ['get', 100],
   ['put', 1_000],
   ['get', 1_000],
 ] as const;
@@ -73,29 +82,12 @@ export async function benchEtcd(
   return 0;
 }
 
-async function benchGrpc(context: Context): Promise<void> {
-  await benchRequests(context, '', grpcDriver);
-  const results = context.peers.map((peer) => ({
-    value: sumUsage(peer.pids()).residentPeakBytes / 1e6,
-  }));
-  const title = 'peak resident memory of all members so far';
-  printComparison({ title, unit: ' MB', better: 'lower', results });
-}
-
-/** etcd keeps the client that does not limit it. */
-function benchNative(context: Context): Promise<void> {
-  const driverOf = (peer: EtcdPeer): Driver =>
-    peer.name === 'keelson' ? nativeDriver(peer) : grpcDriver(peer);
-  return benchRequests(context, 'native ', driverOf);
-}
-
-async function benchRequests(
-  { peers, seconds }: Context,
-  label: string,
-  driverOf: (peer: EtcdPeer) => Driver,
-): Promise<void> {
-  for (const peer of peers) await peer.put(READ_KEY, VALUE);
-  const drivers = peers.map(driverOf);
+/** etcd is measured once for each workload, and stands beside both of keelson's protocols. */
+async function benchRequests(context: Context, protocols: readonly Protocol[]): Promise<void> {
+  const [etcd, ...ours] = context.peers;
+  if (etcd === undefined) return;
+  for (const peer of context.peers) await peer.put(READ_KEY, VALUE);
+  const drivers = [grpcDriver(etcd), ...protocols.flatMap(({ driverOf }) => ours.map(driverOf))];
   try {
     for (const driver of drivers) {
       for (const load of [WARM_UP, WARM_UP_SINGLES]) {
@@ -104,14 +96,25 @@ async function benchRequests(
       }
     }
     for (const [verb, inFlight] of REQUEST_ROWS) {
-      const samples = await alternate(drivers, (driver) => driver[verb]({ inFlight, seconds }));
+      const load = { inFlight, seconds: context.seconds };
+      const samples = [...(await alternate(drivers, (driver) => driver[verb](load)))];
+      const etcdSamples = samples.splice(0, 1);
       const name = verb === 'get' ? 'linearizable get' : verb;
-      const title = `${label}${name}, ${inFlight.toLocaleString('en-US')} in flight`;
-      printComparison(compareRates(title, samples));
+      for (const { label } of protocols) {
+        const title = `${label}${name}, ${inFlight.toLocaleString('en-US')} in flight`;
+        printComparison(compareRates(title, [...etcdSamples, ...samples.splice(0, ours.length)]));
+      }
     }
   } finally {
     for (const driver of drivers) driver.close();
   }
+  printPeakMemory(context.peers);
+}
+
+function printPeakMemory(peers: readonly EtcdPeer[]): void {
+  const results = peers.map((peer) => ({ value: sumUsage(peer.pids()).residentPeakBytes / 1e6 }));
+  const title = 'peak resident memory of all members so far';
+  printComparison({ title, unit: ' MB', better: 'lower', results });
 }
 
 async function benchList(context: Context): Promise<void> {
