@@ -1,11 +1,11 @@
 /**
  * Files of a real directory tree as a `Disk`. Log writes (`writeAndSync`) go through a dedicated
- * thread (`disk-worker.ts`, R91); all else is asynchronous and may share libuv's pool. Files are
+ * thread (`disk-worker.ts`, R91); all other I/O may share libuv's pool. Files are
  * readable by their owner alone. A failure of a write, sync or close is final for the file: the
  * caller ends the process and never syncs again (R61).
  */
 import * as fs from 'node:fs';
-import { open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
+import { open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../assert';
@@ -116,9 +116,12 @@ export class RealDisk implements Disk {
     await withDescriptors(this.#wait, () => syncDirectory(this.#resolve(path)));
   }
 
-  async freeBytes(path: string): Promise<number> {
-    const { bavail, bsize } = await statfs(this.#resolve(path));
-    return bavail * bsize;
+  /** Precedes every write of the state. Reading the counters costs less than using the pool. */
+  freeBytes(path: string): Promise<number> {
+    return new Promise((resolve) => {
+      const { bavail, bsize } = fs.statfsSync(this.#resolve(path));
+      resolve(bavail * bsize);
+    });
   }
 
   async lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }> {
