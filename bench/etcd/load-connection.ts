@@ -55,8 +55,13 @@ export class LoadConnection {
   constructor(url: string, path: string, onError: (error: Error) => void, timeout?: string) {
     const { host, hostname, port } = new URL(url);
     const fields = Object.entries({
-      ...{ ':method': 'POST', ':scheme': 'http', ':path': path, ':authority': host },
-      ...{ 'content-type': 'application/grpc', 'user-agent': 'keelson-bench', te: 'trailers' },
+      ':method': 'POST',
+      ':scheme': 'http',
+      ':path': path,
+      ':authority': host,
+      'content-type': 'application/grpc',
+      'user-agent': 'keelson-bench',
+      te: 'trailers',
       ...(timeout !== undefined && { 'grpc-timeout': timeout }),
     });
     // As Go does: the first request adds its fields to the table, and later ones refer to them.

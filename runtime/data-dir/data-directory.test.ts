@@ -256,7 +256,9 @@ t.test('what kubectl has changed in the kubeconfig stays, and the rest is renewe
   const { kubeconfig } = temporaryPaths(t);
   const write = (port: number): void =>
     writeKubeconfig(kubeconfig, {
-      ...{ authority: 'CA', certificate: 'CERT', key: String(port) },
+      authority: 'CA',
+      certificate: 'CERT',
+      key: String(port),
       contexts: [{ name: 'keelson', server: `https://127.0.0.1:${port}` }],
     });
   const read = (): string => readFileSync(kubeconfig, 'utf8');

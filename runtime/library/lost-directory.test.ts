@@ -37,7 +37,11 @@ async function setUp(t: Test) {
   const start = async (id: string, ids: string, extra: object = {}) => {
     let count = 0;
     const node = await startRaftNode({
-      ...{ id, members: only(ids), directory: join(root, id), logger: nullLogger, ...extra },
+      id,
+      members: only(ids),
+      directory: join(root, id),
+      logger: nullLogger,
+      ...extra,
       apply: (n: number) => (count += n),
       snapshot: () => count,
       restore: (saved) => (count = saved),

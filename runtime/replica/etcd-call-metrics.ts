@@ -47,8 +47,14 @@ const COMMON_METHODS: readonly MeteredMethod[] = [
  * calls with which a series first appears.
  */
 const WATCHED_CODES = [
-  ...['OK', 'Unknown', 'FailedPrecondition', 'ResourceExhausted', 'Internal', 'Unavailable'],
-  ...['DataLoss', 'DeadlineExceeded'],
+  'OK',
+  'Unknown',
+  'FailedPrecondition',
+  'ResourceExhausted',
+  'Internal',
+  'Unavailable',
+  'DataLoss',
+  'DeadlineExceeded',
 ];
 
 /** Counts the calls of one member's etcd API. */

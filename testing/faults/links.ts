@@ -105,7 +105,10 @@ export class Links {
     const far = connect({ host, port, allowHalfOpen: true, noDelay: true });
     const flow = (from: string, to: string) => (): Flow => this.#flow(from, to);
     const connection: Connection = {
-      ...{ dialler, listener, near, far },
+      dialler,
+      listener,
+      near,
+      far,
       out: new Relay(near, far, flow(dialler, listener)),
       back: new Relay(far, near, flow(listener, dialler)),
     };

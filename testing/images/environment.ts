@@ -32,9 +32,24 @@ const INHERITED = ['LANG', 'LC_ALL', 'TZ'];
 /** In the home folder. */
 const CREDENTIALS = [
   '.config/containers/auth.json',
-  ...['.kube', '.kube/config', '.minikube', '.aws', '.azure', '.oci', '.docker/config.json'],
-  ...['.ssh', '.gnupg', '.netrc', '.npmrc', '.pypirc', '.git-credentials', '.vault-token'],
-  ...['.config/gcloud', '.config/gh', '.config/helm', '.config/doctl'],
+  '.kube',
+  '.kube/config',
+  '.minikube',
+  '.aws',
+  '.azure',
+  '.oci',
+  '.docker/config.json',
+  '.ssh',
+  '.gnupg',
+  '.netrc',
+  '.npmrc',
+  '.pypirc',
+  '.git-credentials',
+  '.vault-token',
+  '.config/gcloud',
+  '.config/gh',
+  '.config/helm',
+  '.config/doctl',
 ];
 
 /** By the variable that names its folder, which may also hold the caller's project. */

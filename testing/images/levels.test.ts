@@ -273,8 +273,12 @@ testAt(t, 'isolated', "a registry's login is hidden, but not the folder that has
     writeFileSync(join(cwd, name), '');
   }
   const env = {
-    ...{ ...process.env, HOME: cwd, DOCKER_CONFIG: 'docker', REGISTRY_AUTH_FILE: 'named.json' },
-    ...{ XDG_CONFIG_HOME: join(cwd, 'xdg'), XDG_RUNTIME_DIR: join(cwd, 'run') },
+    ...process.env,
+    HOME: cwd,
+    DOCKER_CONFIG: 'docker',
+    REGISTRY_AUTH_FILE: 'named.json',
+    XDG_CONFIG_HOME: join(cwd, 'xdg'),
+    XDG_RUNTIME_DIR: join(cwd, 'run'),
   };
   const { openPod } = await openRuntime(t, 'isolated', { cwd, env });
   t.equal(await run(await openPod(), `cd ${cwd}; find . -name '*.json'`), './docker/plain.json');

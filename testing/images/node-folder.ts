@@ -25,8 +25,21 @@ interface Place {
 const OF_KERNEL = ['/proc', '/sys', '/dev'];
 /** A real Node has files here. An empty folder in their place could hide those of the image. */
 const OF_SYSTEM = [
-  ...['/bin', '/boot', '/etc', '/kind', '/lib', '/lib64', '/opt/cni', '/run', '/sbin', '/usr'],
-  ...['/var/lib/containerd', '/var/lib/etcd', '/var/lib/kubelet', '/var/log', '/var/run'],
+  '/bin',
+  '/boot',
+  '/etc',
+  '/kind',
+  '/lib',
+  '/lib64',
+  '/opt/cni',
+  '/run',
+  '/sbin',
+  '/usr',
+  '/var/lib/containerd',
+  '/var/lib/etcd',
+  '/var/lib/kubelet',
+  '/var/log',
+  '/var/run',
   ...OF_KERNEL,
 ];
 const EMPTY_FOLDERS = ['home', 'media', 'mnt', 'opt', 'root', 'srv', 'var/lib', 'var/local'];

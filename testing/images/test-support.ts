@@ -44,7 +44,13 @@ export async function start(pod: Sandbox, launch: Partial<ContainerLaunch>) {
   const events = new EventEmitter();
   let output = '';
   const container = await pod.start({
-    ...{ name: 'main', image: 'sh', command: [], args: [], env: {}, mounts: [], ports: [] },
+    name: 'main',
+    image: 'sh',
+    command: [],
+    args: [],
+    env: {},
+    mounts: [],
+    ports: [],
     workingDir: undefined,
     onOutput: (chunk) => events.emit('output', (output += Buffer.from(chunk).toString())),
     ...launch,

@@ -56,8 +56,12 @@ const ONLY_IPV4 =
   'and no IPv6 address of a Service can be reached';
 const SERVICE_SUBNETS = { ipv4: '10.96.0.0/16', dual: '10.96.0.0/16,fd00:10:96::/112' };
 const NO_EFFECT = [
-  ...['runtimeConfig', 'kubeadmConfigPatchesJSON6902', 'podSubnet', 'dnsSearch'],
-  ...['containerdConfigPatches', 'containerdConfigPatchesJSON6902'],
+  'runtimeConfig',
+  'kubeadmConfigPatchesJSON6902',
+  'podSubnet',
+  'dnsSearch',
+  'containerdConfigPatches',
+  'containerdConfigPatchesJSON6902',
 ];
 
 /** Throws for an invalid file, and for a cluster that keelson cannot be. */

@@ -24,8 +24,14 @@ t.test('a run that cannot start says why, and ends; what was there before stays'
     return true;
   };
   await runClusterTestCommand({
-    ...{ seed: 'photos', directory, minutes: 1, load: 100, scenario: 'kill-leader' },
-    ...{ replicas: 3, apiservers: 0, profile: 'none' as 'up' },
+    seed: 'photos',
+    directory,
+    minutes: 1,
+    load: 100,
+    scenario: 'kill-leader',
+    replicas: 3,
+    apiservers: 0,
+    profile: 'none' as 'up',
   });
   t.match(said, /^keelson: Replica failed to start: exit code 1/);
   t.same(exits, [1]);

@@ -95,7 +95,8 @@ const METHODS = [
 const MORE_METHODS = [
   ...['RS384', 'RS512', 'PS256', 'PS384'].map((method) => `${method},priv-key=rsa1`),
   ...['HS256', 'HS384', 'HS512'].map((method) => `${method},priv-key=secret`),
-  ...['ES384,priv-key=p384', 'ES512,priv-key=p521'],
+  'ES384,priv-key=p384',
+  'ES512,priv-key=p521',
 ];
 
 for (const options of isLongRun ? [...METHODS, ...MORE_METHODS] : METHODS) {
@@ -121,9 +122,14 @@ for (const start of [keelson, etcd]) {
     t.equal(await put(signed(claims)), 'ok', 'from another issuer, without an expiry');
     t.equal(await put(signed({ ...claims, username: 'adam' })), 'etcdserver: permission denied');
     for (const token of [
-      ...['..', 'a.b.c', `${signed(claims)}!`],
-      ...[signed(claims, 'none'), signed(claims, 'HS512'), signed(claims, 'HS256', SECRET.trim())],
-      ...[signed({ ...claims, exp: 1 }), signed({ ...claims, nbf: 2 ** 33 })],
+      '..',
+      'a.b.c',
+      `${signed(claims)}!`,
+      signed(claims, 'none'),
+      signed(claims, 'HS512'),
+      signed(claims, 'HS256', SECRET.trim()),
+      signed({ ...claims, exp: 1 }),
+      signed({ ...claims, nbf: 2 ** 33 }),
     ]) {
       t.equal(await put(token), INVALID, token);
     }

@@ -127,8 +127,10 @@ t.test(
     const [planned] = await planEtcdCluster(1);
     const peerUrl = planned!.peerUrl.replace('http:', 'https:');
     const member = [
-      ...['--name=new', `--data-dir=${join(directory, 'restored')}`],
-      ...[`--initial-advertise-peer-urls=${peerUrl}`, `--initial-cluster=new=${peerUrl}`],
+      '--name=new',
+      `--data-dir=${join(directory, 'restored')}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=new=${peerUrl}`,
     ];
     etcdctl('snapshot', 'restore', first, ...member);
     const { ca, cert, key } = await (await newAuthority(directory, 'peers'))('peer');

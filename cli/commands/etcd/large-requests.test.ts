@@ -136,7 +136,9 @@ t.test('members with different limits carry the largest requests, and agree', as
     const [both, joiner] = (await planCluster(root, 2)) as [Flags, Flags];
     const sole: Flags = { ...both, 'initial-cluster': `m0=${String(both['listen-peer-urls'])}` };
     await restoreMember(file, {
-      ...{ name: 'm0', dataDir: String(sole['data-dir']), bumpRevision: 0 },
+      name: 'm0',
+      dataDir: String(sole['data-dir']),
+      bumpRevision: 0,
       initialCluster: String(sole['initial-cluster']),
       initialAdvertisePeerUrls: String(sole['initial-advertise-peer-urls']),
     });

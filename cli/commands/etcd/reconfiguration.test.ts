@@ -38,10 +38,16 @@ async function plan(t: Test, count: number, urlsOf: (at: string[], index: number
     const [name, urls] = [`m${index}`, urlsOf(at, index)];
     let running: Member | undefined;
     let flags: Flags = {
-      ...{ name, 'data-dir': join(root, name), 'election-timeout': '500' },
-      ...{ 'peer-cert-file': cert, 'peer-key-file': key, 'peer-trusted-ca-file': ca },
-      ...{ 'listen-peer-urls': urls.join(), 'initial-advertise-peer-urls': urls.join() },
-      ...{ 'listen-client-urls': `http://${client}`, 'advertise-client-urls': `http://${client}` },
+      name,
+      'data-dir': join(root, name),
+      'election-timeout': '500',
+      'peer-cert-file': cert,
+      'peer-key-file': key,
+      'peer-trusted-ca-file': ca,
+      'listen-peer-urls': urls.join(),
+      'initial-advertise-peer-urls': urls.join(),
+      'listen-client-urls': `http://${client}`,
+      'advertise-client-urls': `http://${client}`,
     };
     const stop = async () => running?.close();
     const start = async (changes: Flags = {}) => {

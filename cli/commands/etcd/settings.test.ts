@@ -238,7 +238,9 @@ t.test('a text that looks like a number is kept as written', (t) => {
   const bootstrapOf = (text: string) =>
     translate(`--config-file ${fileWith(text)}`).options.bootstrap;
   t.has(bootstrapOf('Name: 1.10\ndata-dir: &n 0x1f\ninitial-cluster-token: *n'), {
-    ...{ name: '1.10', dataDir: '0x1f', initialClusterToken: '0x1f' },
+    name: '1.10',
+    dataDir: '0x1f',
+    initialClusterToken: '0x1f',
   });
   const before = process.cwd();
   process.chdir(directory);

@@ -41,7 +41,9 @@ t.test('a member serves Unix sockets, with and without TLS', async (t) => {
   spawnSync(process.execPath, ['-e', killed, plain]);
   t.ok(existsSync(plain), 'a killed process leaves its socket');
   const member = await start(t, `unix://${plain},unixs://${secure}`, {
-    ...{ 'cert-file': files.cert, 'key-file': files.key, 'trusted-ca-file': files.ca },
+    'cert-file': files.cert,
+    'key-file': files.key,
+    'trusted-ca-file': files.ca,
     'listen-metrics-urls': `unix://${metrics}`,
   });
   const etcd = etcdCaller(t, `unix://${plain}`);

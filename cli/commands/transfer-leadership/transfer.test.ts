@@ -7,9 +7,19 @@ import { runTransfer } from './transfer';
 
 function memberAnswer(name: string, role: MemberStatus['role'], term = 3): EndpointStatus {
   const status = {
-    ...{ name, memberId: `id of ${name}`, clusterId: 'c', role, leaderId: undefined, term },
-    ...{ commitIndex: 1, appliedIndex: 1, revision: 1, databaseBytes: 1, address: `${name}:1` },
-    ...{ alarms: [], rebuiltMs: 0 },
+    name,
+    memberId: `id of ${name}`,
+    clusterId: 'c',
+    role,
+    leaderId: undefined,
+    term,
+    commitIndex: 1,
+    appliedIndex: 1,
+    revision: 1,
+    databaseBytes: 1,
+    address: `${name}:1`,
+    alarms: [],
+    rebuiltMs: 0,
   };
   return { address: status.address, reachable: true, status };
 }
@@ -30,8 +40,14 @@ t.test('a transfer is asked of the leader, or refused in a sentence (R12)', asyn
   t.throws(() => choose(undefined, followers), /no leader among 2 reachable members; try again/);
   t.throws(() => choose(undefined, [r3]), /among 0 reachable .*; 1 unreachable/);
   const reasons: readonly TransferReason[] = [
-    ...(['notLeader', 'alreadyLeader', 'notVoter', 'noTarget', 'busy', 'timeout'] as const),
-    ...(['noLeader', 'stopped'] as const),
+    'notLeader',
+    'alreadyLeader',
+    'notVoter',
+    'noTarget',
+    'busy',
+    'timeout',
+    'noLeader',
+    'stopped',
   ];
   const sentences = reasons.map((reason) => describeRefusal(reason, 'r1', 'r2'));
   t.equal(new Set(sentences).size, reasons.length);

@@ -233,7 +233,10 @@ t.test('a single member of startRaftNode goes on by the command in its error', a
   let count = 0;
   const start = () =>
     startRaftNode({
-      ...{ id: 'a', members, directory, logger: nullLogger },
+      id: 'a',
+      members,
+      directory,
+      logger: nullLogger,
       apply: () => ++count,
       snapshot: () => count,
       restore: (saved) => (count = saved),

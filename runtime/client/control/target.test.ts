@@ -122,8 +122,12 @@ t.test('an exec plugin provides the credentials', (t) => {
   writeFileSync(join(directory, 'login'), script, { mode: 0o755 });
   const find = (fields: object, user = '') => {
     const exec = {
-      ...{ apiVersion, command: './login', interactiveMode: 'Never', provideClusterInfo: true },
-      ...{ env: [{ name: 'WHO', value: 'alice' }], ...fields },
+      apiVersion,
+      command: './login',
+      interactiveMode: 'Never',
+      provideClusterInfo: true,
+      env: [{ name: 'WHO', value: 'alice' }],
+      ...fields,
     };
     return finder(directory)(withUser(`exec: ${JSON.stringify(exec)}, ${user}`));
   };

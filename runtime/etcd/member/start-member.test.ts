@@ -52,7 +52,9 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
     dataDir: join(root, url.replace(/\D/g, '')),
     initialCluster: urls.map((each, i) => `m${i}=${each}`).join(),
     initialAdvertisePeerUrls: url,
-    ...{ isExisting: false, discovery: [], ...changes },
+    isExisting: false,
+    discovery: [],
+    ...changes,
   };
   const ports = {
     peer: { listenUrls: [url], tls: await certificate },

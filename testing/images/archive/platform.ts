@@ -1,8 +1,14 @@
 /** The platforms of images, and which of them containerd runs on this machine. */
 
 const ARCHITECTURES: Readonly<Record<string, string>> = {
-  ...{ x64: 'amd64', x86_64: 'amd64', 'x86-64': 'amd64', ia32: '386', i386: '386' },
-  ...{ aarch64: 'arm64', armhf: 'arm', armel: 'arm' },
+  x64: 'amd64',
+  x86_64: 'amd64',
+  'x86-64': 'amd64',
+  ia32: '386',
+  i386: '386',
+  aarch64: 'arm64',
+  armhf: 'arm',
+  armel: 'arm',
 };
 /** A 64-bit machine also runs the programs of its predecessor. */
 const PREDECESSORS: Readonly<Record<string, string>> = {

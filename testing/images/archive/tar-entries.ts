@@ -39,8 +39,16 @@ const METADATA_BYTES_MAX = 2 ** 20;
 const TIME_MS_MAX = 2 ** 63 / 1e6;
 /** By the type flag. */
 const TYPES: Readonly<Record<string, TarEntry['type']>> = {
-  ...{ '\0': 'file', 0: 'file', 7: 'file', S: 'file', 1: 'link', 2: 'symlink', 5: 'folder' },
-  ...{ 3: 'special', 4: 'special', 6: 'special' },
+  '\0': 'file',
+  0: 'file',
+  7: 'file',
+  S: 'file',
+  1: 'link',
+  2: 'symlink',
+  5: 'folder',
+  3: 'special',
+  4: 'special',
+  6: 'special',
 };
 /** GNU's entries that stand for a PAX record. */
 const LONG_NAMES: Readonly<Record<string, string>> = { L: 'path', K: 'linkpath' };

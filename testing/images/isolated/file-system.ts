@@ -63,12 +63,14 @@ export function fileSystemOptions(view: View): readonly string[] {
   layers.sort((a, b) => a.target.length - b.target.length);
   return [
     ...entryOptions('/', omitted),
-    ...['--proc', '/proc', '--dev', '/dev', ...own.flatMap((each) => ['--dir', each])],
+    ['--proc', '/proc'],
+    ['--dev', '/dev'],
+    ...own.flatMap((each) => ['--dir', each]),
     ...layers.flatMap((layer, index) =>
       layerOptions(layer, layers.slice(0, index), { ...view, omitted }),
     ),
     ...folders.flatMap((folder) => (createInVolume(folder, layers) ? [] : ['--dir', folder])),
-  ];
+  ].flat();
 }
 
 function withRealTargets(mounts: readonly Mount[], own: readonly string[]): readonly Mount[] {

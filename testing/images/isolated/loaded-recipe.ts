@@ -170,8 +170,11 @@ function fileOptionsOf(
   for (const mount of container.mounts) mounts.push({ ...mount, target: real(mount.target) });
   mounts.sort((a, b) => a.target.length - b.target.length);
   return [
-    ...['--bind', own, '/', ...volumes],
-    ...['--proc', '/proc', '--dev', '/dev', '--ro-bind-try', '/sys', '/sys'],
+    ['--bind', own, '/'],
+    ...volumes,
+    ['--proc', '/proc'],
+    ['--dev', '/dev'],
+    ['--ro-bind-try', '/sys', '/sys'],
     ...mounts.flatMap((mount, index) => {
       const kind = mount.isFile ? 'file' : 'folder';
       if (createInVolume(mount.target, mounts.slice(0, index), kind)) return bind(mount);
@@ -179,5 +182,5 @@ function fileOptionsOf(
       return ['--dir', dirname(mount.target), ...bind(mount)];
     }),
     ...(createInVolume(real(workingDir), mounts) ? [] : ['--dir', real(workingDir)]),
-  ];
+  ].flat();
 }

@@ -32,9 +32,13 @@ export interface Bubblewrap {
 }
 
 const HOLDER_OPTIONS = [
-  ...['--cap-add', 'ALL', '--unshare-ipc', '--unshare-pid', '--as-pid-1'],
-  ...['--dev-bind', '/', '/', '--info-fd', '3'],
-];
+  ['--cap-add', 'ALL'],
+  '--unshare-ipc',
+  '--unshare-pid',
+  '--as-pid-1',
+  ['--dev-bind', '/', '/'],
+  ['--info-fd', '3'],
+].flat();
 /**
  * bubblewrap's own /proc has parts covered, and the kernel would then refuse a container another.
  * `wait` collects the orphans of containers that share the PID namespace.

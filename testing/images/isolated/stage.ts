@@ -11,17 +11,23 @@ const ROOT = '/sys';
 
 /** The options that give a process the file system of the stage's container. */
 export const ENTER_ROOT: readonly string[] = [
-  ...['--dev-bind', ROOT, '/', '--proc', '/proc'],
+  ['--dev-bind', ROOT, '/'],
+  ['--proc', '/proc'],
   // Terminals are opened in the stage.
-  ...['--dev-bind', '/dev/pts', '/dev/pts'],
-];
+  ['--dev-bind', '/dev/pts', '/dev/pts'],
+].flat();
 
 /** The options that build a stage, from those that would build the container's file system. */
 export function stageOptions(fileOptions: readonly string[]): readonly string[] {
   const options = [
-    ...['--cap-add', 'ALL', '--die-with-parent', '--chdir', '/', '--ro-bind', '/', '/'],
-    ...['--bind', '/proc', '/proc', '--dev', '/dev', '--tmpfs', ROOT],
-  ];
+    ['--cap-add', 'ALL'],
+    '--die-with-parent',
+    ['--chdir', '/'],
+    ['--ro-bind', '/', '/'],
+    ['--bind', '/proc', '/proc'],
+    ['--dev', '/dev'],
+    ['--tmpfs', ROOT],
+  ].flat();
   for (let at = 0; at < fileOptions.length;) {
     const name = fileOptions[at++] as string;
     // Each process mounts its own /proc, which would hide a volume below it without an error.

@@ -132,7 +132,9 @@ async function startModel() {
   for (const name of ['x', 'y', 'z'])
     await k.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   const container = {
-    ...{ name: 'c', image: 'node', args: ['-e', AGENT] },
+    name: 'c',
+    image: 'node',
+    args: ['-e', AGENT],
     ports: PORTS.map(({ port, ...rest }) => ({ ...rest, containerPort: port })),
     readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1, timeoutSeconds: 30 },
   };
@@ -176,7 +178,10 @@ async function startModel() {
     const [port, protocol = ''] = way.split('/');
     const rows = PODS.map(async (from) => {
       const attempts = PODS.filter((to) => to !== from).map((to) => ({
-        ...{ pair: `${from}>${to}`, host: serviceIps.get(to)!, port: Number(port), protocol },
+        pair: `${from}>${to}`,
+        host: serviceIps.get(to)!,
+        port: Number(port),
+        protocol,
         isExpected: !denied.test(`${from}>${to}`),
       }));
       const results = await attempt(from, attempts);

@@ -37,9 +37,14 @@ export const PRIVATE_FOLDER = '/dev/pts';
 export const AS_ROOT: readonly string[] = ['--unshare-user', '--uid', '0', '--gid', '0'];
 
 const NEW_NETWORK_OPTIONS = [
-  ...['--unshare-net', '--die-with-parent', '--dev-bind', '/', '/', '--tmpfs', PRIVATE_FOLDER],
-  ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_BIND_SERVICE', '--'],
-];
+  '--unshare-net',
+  '--die-with-parent',
+  ['--dev-bind', '/', '/'],
+  ['--tmpfs', PRIVATE_FOLDER],
+  ['--cap-drop', 'ALL'],
+  ['--cap-add', 'CAP_NET_BIND_SERVICE'],
+  '--',
+].flat();
 
 /** Finds and runs the programs. */
 export class Programs {

@@ -39,7 +39,10 @@ const DIALECTS: Readonly<Record<string, Dialect>> = {
       return `sha256:${createHash('sha256').update(manifest).digest('hex')}`;
     },
     write: ({ pinned }, path) => [
-      ...['copy', '--quiet', '--remove-signatures', ...source(pinned, '--src-tls-verify')],
+      'copy',
+      '--quiet',
+      '--remove-signatures',
+      ...source(pinned, '--src-tls-verify'),
       `oci:${path}`,
     ],
   },
