@@ -188,7 +188,7 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `wait(false ?`,
   ),
   verdict('several founders do not listen', `voterCount() > 0 &&`, `false &&`),
-  verdict('an election makes empty founders safe', `!isHearing && !hasData()`, `false`),
+  verdict('an election makes empty founders safe', `!isStarting && !hasData()`, `false`),
   verdict('an old copy needs a majority', `if (network.isOldCopy) return true;`, ``),
   verdict('learners count as voters', `.filter(isVoterAt)`, ``),
   verdict('a rejection is forgotten', `if (saved !== undefined) throw`, `if (saved === '') throw`),

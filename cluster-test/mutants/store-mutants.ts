@@ -10,7 +10,7 @@ const HUB = test('store/watch/watch-hub');
 const KV = test('store/replica/kv');
 const CLUSTER = test('store/replica/cluster');
 const PROPOSALS = test('store/replica/proposals/proposals');
-const ENGINE_HOME = test('store/engine/engine-home');
+const ENGINE_SET = test('store/engine/engine-set');
 const LESSOR = test('store/lease/lessor');
 
 /** Source of a value that differs between members, as a local clock or cache would. */
@@ -251,12 +251,12 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'R43',
     patches: [
       {
-        file: 'store/engine/level-home.ts',
+        file: 'store/engine/level-engine-set.ts',
         old: `    await this.#writePointer(generation);\n        this.#pointer = generation;`,
         new: `    this.#pointer = generation;`,
       },
     ],
-    killers: [ENGINE_HOME],
+    killers: [ENGINE_SET],
   },
   {
     name: '29 a snapshot leaves out the leases',

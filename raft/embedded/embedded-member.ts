@@ -150,10 +150,10 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     await Promise.allSettled([this.ended]);
   }
 
-  /** Holds requests until `heard`, which may deny them, and fails the member on `refused` (R66). */
-  obeyPeers(heard: Promise<Error | undefined>, refused: Promise<Error>): void {
+  /** Holds requests until `checked`, which may deny them. Fails the member on `refused` (R66). */
+  obeyPeers(checked: Promise<Error | undefined>, refused: Promise<Error>): void {
     void refused.then(this.#fail);
-    this.#verdict = heard.finally(() => (this.#verdict = undefined));
+    this.#verdict = checked.finally(() => (this.#verdict = undefined));
   }
 
   /** Whether its state may have changed since the cluster was founded. */

@@ -3,7 +3,7 @@ import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../bas
 import { nullLogger } from '../../base/ports/logger';
 import { inspectLog } from '../../raft';
 import type { OfflineMember } from '../../store/backup/offline-member';
-import { LevelHome } from '../../store/engine/level-home';
+import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
 
 /** Locks an existing member's directory while `use` runs. `verb` names the operation in errors. */
@@ -31,7 +31,7 @@ export async function withMemberStorage<T>(
 ): Promise<T> {
   installNativeCrc32();
   const disk = new RealDisk(root);
-  const engines = new LevelHome({ disk, root, logger });
+  const engines = new LevelEngineSet({ disk, root, logger });
   const clock = new RealClock();
   const { random } = systemRandom();
   try {

@@ -1,7 +1,7 @@
 /** Opens a replica whose disk may be full. LevelDB needs some space to open, even for reads. */
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
-import type { EngineHome } from '../../store/engine';
+import type { EngineSet } from '../../store/engine';
 import { isShortage } from '../../store/engine/level-errors';
 import { Replica } from '../../store/replica';
 
@@ -10,16 +10,16 @@ const RETRY_MS = { first: 500, max: 8_000 } as const;
 const SPARE_SEGMENT = 'wal/spare';
 
 type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {
-  readonly createHome: () => EngineHome;
+  readonly createEngines: () => EngineSet;
   /** Whether to wait for space, if the WAL's spare segment does not free enough. */
   readonly waitsForSpace: boolean;
 };
 
-/** Like `Replica.open`. Each attempt has a home of its own. */
+/** Like `Replica.open`. Each attempt has an engine set of its own. */
 export async function openOnFullDisk(given: Options): Promise<Replica> {
-  const { createHome, waitsForSpace, ...options } = given;
+  const { createEngines, waitsForSpace, ...options } = given;
   for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(RETRY_MS.first, 2 * pauseMs), RETRY_MS.max)) {
-    const engines = createHome();
+    const engines = createEngines();
     try {
       return await Replica.open({ ...options, engines });
     } catch (error) {

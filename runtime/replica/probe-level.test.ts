@@ -4,7 +4,7 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { RealDisk } from '../../base/node';
 import { levelChecksum } from '../../store/engine/level-checksum';
-import { LevelHome } from '../../store/engine/level-home';
+import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import { probeLevel } from './probe-level';
 
 // With two tables a scan compares keys and aborts. With one, only a point read does.
@@ -15,7 +15,7 @@ for (const [keys, message] of [
   t.test(`a suspect state is corrupt only if LevelDB fails on it: keys ${keys} (S7)`, async (t) => {
     const root = t.testdir();
     const open = () =>
-      new LevelHome({ disk: new RealDisk(root), root, probe: probeLevel }).open({
+      new LevelEngineSet({ disk: new RealDisk(root), root, probe: probeLevel }).open({
         isSuspect: true,
       });
     const engine = await open();

@@ -128,7 +128,7 @@ export class ReplicaMetrics {
   /** For `RealDisk`. */
   readonly onLogSync = (seconds: number): void => this.#syncs.observe(seconds);
 
-  /** For `LevelHome`. */
+  /** For `LevelEngineSet`. */
   readonly onWrite = (): (() => void) => {
     const startMs = this.#clock.monotonicMs();
     return () => this.#commits.observe((this.#clock.monotonicMs() - startMs) / 1_000);

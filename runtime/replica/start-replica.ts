@@ -15,7 +15,7 @@ import {
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
-import { LevelHome } from '../../store/engine/level-home';
+import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
 import {
@@ -139,7 +139,8 @@ async function assemble(
     peerUrlsOf,
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
-    createHome: () => new LevelHome({ disk, root: directory, clock, logger, quotaBytes, ...level }),
+    createEngines: () =>
+      new LevelEngineSet({ disk, root: directory, clock, logger, quotaBytes, ...level }),
     waitsForSpace: true,
     logger,
   });

@@ -4,7 +4,7 @@ import type { Disk } from '../../base/ports/disk';
 import { nullLogger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import type { createLog } from '../../raft';
-import type { EngineHome } from '../engine';
+import type { EngineSet } from '../engine';
 
 /** The storage of a stopped member. The caller has exclusive access to it, and closes it. */
 export interface OfflineMember {
@@ -14,7 +14,7 @@ export interface OfflineMember {
   readonly location: string;
   /** Rooted at the member's directory, which holds `wal/` and `state/`. */
   readonly disk: Disk;
-  readonly engines: EngineHome;
+  readonly engines: EngineSet;
   readonly clock: Clock;
   readonly random: Random;
 }

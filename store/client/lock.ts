@@ -114,7 +114,7 @@ export async function tryAcquire(host: LockHost, request: LockRequest): Promise<
   return undefined;
 }
 
-/** The public face of a claim that has its turn. */
+/** What the caller receives once its claim is first in the queue. */
 export function ownershipOf({ entry, lease }: Claim): Ownership {
   return {
     key: asBuffer(entry.key),

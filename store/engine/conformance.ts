@@ -60,7 +60,7 @@ export async function engineConformance<Engine extends KvEngine>(
     await engine.reclaim({ start: utf8('a'), end: utf8('c') });
     await engine.reclaim({ start: utf8('a') });
     t.same(await dump(engine), { a: '1', c: '3' });
-    t.ok(snapshot.isAged);
+    t.ok(snapshot.isIteratorBacked);
     t.equal(text(await readValue(engine, utf8('b'), snapshot)), '2');
     snapshot.close();
   });

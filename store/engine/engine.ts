@@ -22,8 +22,11 @@ export interface EngineEntry {
 
 /** A point-in-time view. It pins memory and disk space until it is closed. */
 export interface EngineSnapshot {
-  /** Any write or flush may age it. It is then slower, and has no `getSync` or `reverse` (S64). */
-  readonly isAged: boolean;
+  /**
+   * Any write or flush may replace the engine's own snapshot with an iterator (S64). It is then
+   * slower, and has no `getSync` or `reverse`.
+   */
+  readonly isIteratorBacked: boolean;
   close(): void;
 }
 
@@ -124,13 +127,13 @@ export interface KvEngine {
   close(): Promise<void>;
 }
 
-/** Reads one value from a snapshot of any age. */
+/** Reads one value from a snapshot, even an iterator-backed one. */
 export async function readValue(
   engine: KvEngine,
   key: Uint8Array,
   snapshot: EngineSnapshot | undefined,
 ): Promise<Uint8Array | undefined> {
-  if (snapshot?.isAged !== true) return engine.getSync(key, { snapshot });
+  if (snapshot?.isIteratorBacked !== true) return engine.getSync(key, { snapshot });
   return (await engine.getMany([key], { snapshot }))[0];
 }
 

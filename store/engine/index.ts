@@ -1,6 +1,6 @@
 /**
- * Engines and their homes without native code; `level-engine.ts` and `level-home.ts` are imported
- * by `bin` and tests alone.
+ * Engines and engine sets without native code; `level-engine.ts` and `level-engine-set.ts` are
+ * imported by `bin` and tests alone.
  */
 export {
   chunksOf,
@@ -16,9 +16,9 @@ export {
   type Flush,
   type KvEngine,
 } from './engine';
-export type { EngineHome } from './engine-home';
+export type { EngineSet, EngineSet as EngineHome } from './engine-set';
 export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memory-engine';
-export { MemoryHome } from './memory-home';
+export { MemoryEngineSet } from './memory-engine-set';
 export { OverlayEngine } from './overlay/overlay-engine';
-export { OverlayHome } from './overlay/overlay-home';
+export { OverlayEngineSet } from './overlay/overlay-engine-set';
 export { mergeChunks, type Chunks } from './merge-chunks';

@@ -310,7 +310,7 @@ class LevelEngine implements OpenedLevel {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(!this.#isFlushing, 'one flush at a time');
     await this.flushBlocker;
-    await this.#snapshots.age();
+    await this.#snapshots.convertOutdated();
     const { files, directory } = this.#options;
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);

@@ -9,7 +9,7 @@
  * linearizable reads depend on.
  */
 import { delay, type Cancel } from '../../base/ports/clock';
-import type { ShortageHandler } from './engine-home';
+import type { ShortageHandler } from './engine-set';
 
 const MIB = 1024 * 1024;
 /** For the manifest, the file system's rounding, and small files beside the state. */

@@ -3,8 +3,8 @@
  *
  * `level-headroom.ts` holds writes back in time, but another program can fill the disk during a
  * merge. LevelDB then still reads, but fails every write, and after a failed append its log would
- * hide later batches. So writes go one at a time, and the first that fails makes the home reopen
- * the files in another directory, as after a crash. The write is repeated there. The failed
+ * hide later batches. So writes go one at a time, and the first that fails makes the engine set
+ * reopen the files in another directory, as after a crash. The write is repeated there. The failed
  * database serves reads until then, and its snapshots and iterators until they close.
  */
 import { isAborted } from '../../base/async/is-aborted';
@@ -24,7 +24,7 @@ import type {
   KvEngine,
   ReclaimOptions,
 } from './engine';
-import type { ShortageHandler } from './engine-home';
+import type { ShortageHandler } from './engine-set';
 import type { OpenedLevel } from './level-engine';
 import { isShortage } from './level-errors';
 import { Headroom } from './level-headroom';
@@ -34,7 +34,7 @@ const CHANGE_OVERHEAD_BYTES = 48;
 /** Opening verifies every table, and the merge that failed may fail again. */
 const REOPEN_MS = { first: 100, max: 8_000 } as const;
 
-/** What a {@link PatientEngine} needs of its home. */
+/** What a {@link PatientEngine} needs of its engine set. */
 export interface PatientOptions {
   readonly freeBytes: () => Promise<number>;
   /** Opens another database with all that the failed one has written. */
@@ -65,8 +65,8 @@ class HeldSnapshot implements EngineSnapshot {
     this.#release = release;
   }
 
-  get isAged(): boolean {
-    return this.inner.isAged;
+  get isIteratorBacked(): boolean {
+    return this.inner.isIteratorBacked;
   }
 
   close(): void {

@@ -50,15 +50,18 @@ t.test('no reader makes a merge keep old versions (S64)', async (t) => {
   await t.rejects(engine.getMany([KEY], { snapshot }), { code: 'STORE_STOPPED' });
 });
 
-t.test('a snapshot ages before LevelDB switches its log by itself (S64)', async (t) => {
-  const engine = await setUp(t).open({ writeBufferBytes: 1_000_000 });
-  const snapshot = engine.snapshot();
-  for (const value of VERSIONS.slice(0, 3)) await put(engine, [KEY], value);
-  t.ok(snapshot.isAged);
-  await engine.close();
-});
+t.test(
+  'an iterator replaces a snapshot before LevelDB switches its log by itself (S64)',
+  async (t) => {
+    const engine = await setUp(t).open({ writeBufferBytes: 1_000_000 });
+    const snapshot = engine.snapshot();
+    for (const value of VERSIONS.slice(0, 3)) await put(engine, [KEY], value);
+    t.ok(snapshot.isIteratorBacked);
+    await engine.close();
+  },
+);
 
-t.test('concurrent readers of an aged snapshot see its state', async (t) => {
+t.test('concurrent readers of an iterator-backed snapshot see its state', async (t) => {
   const engine = await setUp(t).open();
   const keys = Array.from({ length: 2_500 }, (_, i) => utf8(`k${1_000 + i}`));
   keys.push(Uint8Array.of(0x6b, 0xff));
@@ -76,7 +79,7 @@ t.test('concurrent readers of an aged snapshot see its state', async (t) => {
   const asText = engine.iterate(lastTwo, { snapshot, expectsTextKeys: true });
   await put(engine, [...keys, utf8('z')], utf8('new'));
   await engine.reclaim(ALL);
-  t.ok(snapshot.isAged);
+  t.ok(snapshot.isIteratorBacked);
   t.equal(await read(), before);
   t.same(
     (await asText.next(9)).map(({ value }) => fromUtf8(value)),
@@ -85,7 +88,7 @@ t.test('concurrent readers of an aged snapshot see its state', async (t) => {
   await engine.close();
 });
 
-t.test('an aged snapshot reports a block that LevelDB cannot read (S7)', async (t) => {
+t.test('an iterator-backed snapshot reports a block that LevelDB cannot read (S7)', async (t) => {
   const { directory, open } = setUp(t);
   const engine = await open();
   await put(engine, [KEY, utf8('later')], new Uint8Array(100_000));
@@ -105,7 +108,7 @@ t.test('an aged snapshot reports a block that LevelDB cannot read (S7)', async (
   await engine.close();
 });
 
-t.test('no chunk of an aged snapshot lacks what LevelDB has skipped', async (t) => {
+t.test('no chunk of an iterator-backed snapshot lacks what LevelDB has skipped', async (t) => {
   const { directory, open } = setUp(t);
   const engine = await open();
   await put(engine, [KEY, utf8('later'), utf8('m')], new Uint8Array(100_000));
@@ -116,7 +119,7 @@ t.test('no chunk of an aged snapshot lacks what LevelDB has skipped', async (t) 
   await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
   await put(engine, [utf8('z')], KEY);
   await engine.flush();
-  t.ok(snapshot.isAged);
+  t.ok(snapshot.isIteratorBacked);
   await t.rejects(engine.iterate({ start: KEY }, { snapshot }).next(1), { code: 'STORE_CORRUPT' });
   await engine.close();
 });

@@ -4,7 +4,7 @@
  * down alone, after which reads return the older version (google/leveldb issue 320).
  *
  * So no native snapshot may be older than a table. Before LevelDB makes one, each snapshot that
- * lacks a write becomes *aged*: an iterator replaces it, which pins files instead of versions.
+ * lacks a write is replaced with an iterator, which pins files instead of versions.
  */
 import type { Level } from 'level';
 import { assert } from '../../base/assert';
@@ -39,12 +39,12 @@ export class LevelSnapshot implements EngineSnapshot {
     this.#onReleased = onReleased;
   }
 
-  get isAged(): boolean {
+  get isIteratorBacked(): boolean {
     return this.#cursor !== undefined;
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {
-    assert(!this.isAged, 'an aged snapshot is read asynchronously');
+    assert(!this.isIteratorBacked, 'an iterator-backed snapshot is read asynchronously');
     return this.#database.getSync(key, this.#getOptions);
   }
 
@@ -56,7 +56,7 @@ export class LevelSnapshot implements EngineSnapshot {
     assert(!this.#isClosed, 'a closed snapshot is not read');
     const { reverse = false, keysOnly = false, expectsTextKeys = false } = options;
     if (this.#cursor !== undefined) {
-      assert(!reverse, 'an aged snapshot is read forward');
+      assert(!reverse, 'an iterator-backed snapshot is read forward');
       return this.#cursor.iterate(range, keysOnly);
     }
     const all = { reverse, maySkipTables: this.#maySkipTables, ...this.#iteratorOptions() };
@@ -66,7 +66,7 @@ export class LevelSnapshot implements EngineSnapshot {
   }
 
   /** Resolves when LevelDB has forgotten the snapshot. */
-  age(): Promise<void> {
+  convertToIterator(): Promise<void> {
     if (!this.#isClosed) {
       this.#cursor ??= new LevelCursor(
         this.#database,
@@ -132,8 +132,8 @@ export class LevelSnapshots {
 
   /** Runs a write. A log that it closes also has the writes that are in flight now. */
   write(write: () => Promise<void>, maySwitchLogs: boolean): Promise<void> {
-    const age = (): Promise<void> => this.age();
-    const written = maySwitchLogs ? this.#lastWrite.then(age, age).then(write) : write();
+    const convert = (): Promise<void> => this.convertOutdated();
+    const written = maySwitchLogs ? this.#lastWrite.then(convert, convert).then(write) : write();
     this.#lastWrite = written.then(() => {
       this.#writes += 1;
     });
@@ -141,8 +141,8 @@ export class LevelSnapshots {
   }
 
   /** Call it before LevelDB may switch its log, whose writes then go into a table. */
-  async age(): Promise<void> {
+  async convertOutdated(): Promise<void> {
     const old = [...this.#native].filter(([, writes]) => writes < this.#writes);
-    await Promise.all(old.map(([snapshot]) => snapshot.age()));
+    await Promise.all(old.map(([snapshot]) => snapshot.convertToIterator()));
   }
 }

@@ -53,15 +53,15 @@ export interface MemoryEngineOptions {
 
 class MemorySnapshot implements EngineSnapshot {
   readonly pairs: ReadonlyPairs;
-  readonly #isAged: () => boolean;
+  readonly #isIteratorBacked: () => boolean;
 
-  constructor(pairs: ReadonlyPairs, isAged: () => boolean) {
+  constructor(pairs: ReadonlyPairs, isIteratorBacked: () => boolean) {
     this.pairs = pairs;
-    this.#isAged = isAged;
+    this.#isIteratorBacked = isIteratorBacked;
   }
 
-  get isAged(): boolean {
-    return this.#isAged();
+  get isIteratorBacked(): boolean {
+    return this.#isIteratorBacked();
   }
 
   close(): void {
@@ -76,7 +76,7 @@ export class MemoryEngine implements KvEngine {
   readonly #gate: EngineGate | undefined;
   readonly #turn: MemoryEngineOptions['turn'];
   #pairs: Pairs;
-  /** Snapshots age as in LevelDB, so that tests meet their restrictions. */
+  /** Snapshots become iterator-backed as in LevelDB, so that tests meet their restrictions. */
   #writes = 0;
   #flushedWrites = 0;
   /** The state that survives a power cut, and the batches written since. */
@@ -150,7 +150,10 @@ export class MemoryEngine implements KvEngine {
   }
 
   getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
-    assert(options.snapshot?.isAged !== true, 'an aged snapshot is read asynchronously');
+    assert(
+      options.snapshot?.isIteratorBacked !== true,
+      'an iterator-backed snapshot is read asynchronously',
+    );
     return this.#pairsOf(options).get(key);
   }
 

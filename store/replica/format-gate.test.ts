@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { Term } from '../../raft';
 import type { QuotaExemption } from '../alarm';
-import { MemoryHome } from '../engine';
+import { MemoryEngineSet } from '../engine';
 import type { StoreError } from '../errors';
 import type { Revision } from '../kv';
 import { HIGHEST_LIMITS } from '../limits';
@@ -133,7 +133,7 @@ t.test('a member that lags catches up before it moves the format (S60)', async (
 });
 
 t.test('an exempt entry moves the format even if it is fenced out (S59)', async (t) => {
-  const { applier, state } = await SnapshotMember.open(new MemoryHome({ location: 'fenced' }));
+  const { applier, state } = await SnapshotMember.open(new MemoryEngineSet({ location: 'fenced' }));
   const txn = optimisticPutTxn(utf8('k'), utf8('v'), 0 as Revision);
   const [entry] = entries(0, [{ kind: 'txn', txn, isQuotaExempt: true }]);
   const revision = state.current.revision();

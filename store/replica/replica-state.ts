@@ -12,7 +12,7 @@ import { noFaults } from '../../base/ports/fault-point';
 import { randomHexId } from '../../base/encoding/hex-id';
 import type { Random } from '../../base/ports/random';
 import type { SnapshotMeta, SnapshotSink, StateSnapshot } from '../../raft';
-import type { EngineHome, KvEngine } from '../engine';
+import type { EngineSet, KvEngine } from '../engine';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import {
   StateStore,
@@ -47,8 +47,8 @@ export function following(
 
 /** The storage and settings of a {@link ReplicaState}. */
 export interface ReplicaStateOptions {
-  readonly home: EngineHome;
-  /** The home's active engine. */
+  readonly engines: EngineSet;
+  /** The engine set's active engine. */
   readonly engine: KvEngine;
   /** Options for this state and each one that replaces it. */
   readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
@@ -135,9 +135,9 @@ export class ReplicaState implements ServedState {
 
   async receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
     await this.#receiving?.abort();
-    const { home, store } = this.#options;
+    const { engines, store } = this.#options;
     const receiver = await SnapshotReceiver.begin({
-      home,
+      engines,
       clusterId: store.clusterId,
       header,
       flushBytes: store.flushBytes,
@@ -166,14 +166,14 @@ export class ReplicaState implements ServedState {
     });
     receiver.take();
     this.#received = this.#received.filter((each) => each !== receiver);
-    const { home, store } = this.#options;
+    const { engines, store } = this.#options;
     const { engine } = receiver;
     const next = await openCounted({ ...store, engine });
     this.#checkForward(next);
     next.setSyncEveryBatch(isAlone(next.applied().confState));
     const { faults = noFaults } = store;
     await faults('installBeforeSwitch');
-    await home.switchTo(engine);
+    await engines.switchTo(engine);
     await faults('installAfterSwitch');
     this.#replaced.push(this.#current);
     this.#current = next;
@@ -181,7 +181,7 @@ export class ReplicaState implements ServedState {
   }
 
   async installed(): Promise<void> {
-    const { home, store } = this.#options;
+    const { engines, store } = this.#options;
     const { faults = noFaults } = store;
     await this.#current.forgetInstalled();
     await faults('installBeforeDrop');
@@ -193,14 +193,14 @@ export class ReplicaState implements ServedState {
     this.#replaced = [];
     // Wait for readers first, because closing the engine would fail reads that could finish.
     for (const each of replaced) await each.retire();
-    await home.dropOthers();
+    await engines.dropOthers();
   }
 
-  /** Flushes, and closes the home. */
+  /** Flushes, and closes the engine set. */
   async close(): Promise<void> {
     await this.#receiving?.abort();
     await this.#current.close();
-    await this.#options.home.close();
+    await this.#options.engines.close();
   }
 
   #checkForward(next: StateStore): void {

@@ -289,7 +289,7 @@ export class StateStore {
     const view = this.#views.acquire();
     const each = new StateExport(this.#engine, view, layout, () => {
       this.#exports.delete(each);
-      if (view.snapshot.isAged) this.reclaimer.freeUnpinned();
+      if (view.snapshot.isIteratorBacked) this.reclaimer.freeUnpinned();
     });
     this.#exports.add(each);
     return each;

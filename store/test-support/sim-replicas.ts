@@ -13,7 +13,7 @@ import {
 } from '../../base/test-support/simulator';
 import { observeRebuilds } from './observe-rebuilds';
 import { RAFT_UP } from '../../raft';
-import { MemoryHome } from '../engine';
+import { MemoryEngineSet } from '../engine';
 import type { MemberStatus } from '../kv';
 import { Replica, type ReplicaConfig } from '../replica';
 import { createKvClient, type AbortableKvClient } from '../wire';
@@ -25,7 +25,7 @@ export interface SimMember {
   readonly memberId: string;
   readonly address: string;
   disk: SimDisk;
-  engines: MemoryHome;
+  engines: MemoryEngineSet;
   process: FaultyProcess | undefined;
   replica: Replica | undefined;
   lives: number;
@@ -67,7 +67,7 @@ export class SimReplicas {
       memberId: `00000000000000${(i + 17).toString(16)}`,
       address: `r${i + 1}:1`,
       disk: new SimDisk(this.simulator, `r${i + 1}`),
-      engines: new MemoryHome({ location: `r${i + 1}` }),
+      engines: new MemoryEngineSet({ location: `r${i + 1}` }),
       process: undefined,
       replica: undefined,
       lives: 0,
@@ -144,7 +144,7 @@ export class SimReplicas {
   /** Empties the directory of a member that is not running. */
   wipe(member: SimMember): void {
     member.disk = new SimDisk(this.simulator, `${member.name} wiped`);
-    member.engines = new MemoryHome({ location: member.name });
+    member.engines = new MemoryEngineSet({ location: member.name });
   }
 
   /** Ends members at this instant and cuts their power: what was not synced is lost. */

@@ -1,6 +1,6 @@
 /**
  * One member without Raft: its state, its applier and its store, to which a test gives entries and
- * snapshots by hand. The homes of its engines outlive it.
+ * snapshots by hand. Its engine set outlives it.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
@@ -9,7 +9,7 @@ import { Simulator } from '../../base/test-support/simulator';
 import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../../raft';
 import { simpleConfState } from '../../raft';
 import type { CommandBody } from '../command';
-import { MemoryHome, type EngineHome } from '../engine';
+import { MemoryEngineSet, type EngineSet } from '../engine';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { Membership } from '../membership';
 import { Applier } from '../replica/applier';
@@ -27,8 +27,8 @@ const MEMBERS = ['0000000000000001', '0000000000000002', '0000000000000003'] as 
 export const CONF = simpleConfState(MEMBERS);
 
 /** A member as a test drives it. */
-export class SnapshotMember<Home extends EngineHome = EngineHome> {
-  readonly home: Home;
+export class SnapshotMember<Engines extends EngineSet = EngineSet> {
+  readonly engines: Engines;
   readonly state: ReplicaState;
   readonly applier: Applier;
   readonly proposer = new ScriptedProposer({ term: 1, isLeader: false, leaderId: MEMBERS[0] });
@@ -37,32 +37,32 @@ export class SnapshotMember<Home extends EngineHome = EngineHome> {
   readonly failures: unknown[];
   readonly simulator: Simulator;
 
-  static async open<Home extends EngineHome>(
-    home: Home,
+  static async open<Engines extends EngineSet>(
+    engines: Engines,
     options: Partial<ReplicaStateOptions['store']> = {},
-  ): Promise<SnapshotMember<Home>> {
-    const opened: { member?: SnapshotMember<Home> } = {};
+  ): Promise<SnapshotMember<Engines>> {
+    const opened: { member?: SnapshotMember<Engines> } = {};
     const failures: unknown[] = [];
     const state = await ReplicaState.open({
-      home,
-      engine: await home.open(),
+      engines,
+      engine: await engines.open(),
       store: {
         clusterId: CLUSTER,
         onApplied: (outcome) => opened.member?.applier.visible(outcome),
         ...options,
       },
-      random: new SeededRandom(home.location),
+      random: new SeededRandom(engines.location),
       onDamage: (error) => failures.push(error),
     });
-    opened.member = new SnapshotMember(home, state, failures);
+    opened.member = new SnapshotMember(engines, state, failures);
     return opened.member;
   }
 
-  private constructor(home: Home, state: ReplicaState, failures: unknown[]) {
-    this.home = home;
+  private constructor(engines: Engines, state: ReplicaState, failures: unknown[]) {
+    this.engines = engines;
     this.state = state;
     this.failures = failures;
-    this.simulator = new Simulator(home.location);
+    this.simulator = new Simulator(engines.location);
     const fail = (error: unknown): number => failures.push(error);
     this.applier = new Applier(state);
     this.assembled = assembleStore({
@@ -155,11 +155,11 @@ export async function applyAll(member: SnapshotMember, all: readonly CommandBody
 export async function snapshotWorld(
   name: string,
   count = 600,
-): Promise<{ source: SnapshotMember<MemoryHome>; away: SnapshotMember<MemoryHome> }> {
+): Promise<{ source: SnapshotMember<MemoryEngineSet>; away: SnapshotMember<MemoryEngineSet> }> {
   const random = new SeededRandom(name);
   const all = commands(random, count);
-  const source = await SnapshotMember.open(new MemoryHome({ location: `${name} source` }));
-  const away = await SnapshotMember.open(new MemoryHome({ location: `${name} away` }));
+  const source = await SnapshotMember.open(new MemoryEngineSet({ location: `${name} source` }));
+  const away = await SnapshotMember.open(new MemoryEngineSet({ location: `${name} away` }));
   await applyAll(source, all);
   await applyAll(away, all.slice(0, 100));
   return { source, away };

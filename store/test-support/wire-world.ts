@@ -11,13 +11,13 @@ import { createKvClient, KvServer, type AbortableKvClient, type ServedStore } fr
 export class World {
   readonly simulator: Simulator;
   readonly network: SimNetwork;
-  readonly #home: SimProcess;
+  readonly #process: SimProcess;
   #clients = 0;
 
   constructor(seed: string) {
     this.simulator = new Simulator(seed);
     this.network = new SimNetwork(this.simulator);
-    this.#home = this.simulator.process('home');
+    this.#process = this.simulator.process('home');
   }
 
   /** Lets time pass until `promise` settles. */
@@ -27,7 +27,7 @@ export class World {
 
   /** A store in a process of its own. */
   store(): Promise<LocalStore> {
-    const { clock } = this.#home;
+    const { clock } = this.#process;
     return this.run(
       openLocalStore({ engine: new MemoryEngine(), clock, random: this.simulator.random }),
     );

@@ -61,6 +61,7 @@ export const SLOW: readonly string[] = [
   'raft/wal/rot.test.ts',
   'apiserver/patches.test.ts',
   'apiserver/auth/auth.test.ts',
+  'apiserver/auth/rbac.test.ts',
   'apiserver/registry/resources/workloads/workloads.test.ts',
   'apiserver/crd/serving/serving.test.ts',
   'store/state/layout.test.ts',

@@ -114,7 +114,7 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/wal/heal.ts',
   'store/engine/level-engine.ts',
   'store/engine/level-errors.ts',
-  'store/engine/level-home.ts',
+  'store/engine/level-engine-set.ts',
 ];
 
 /** For each restricted external module, the files that may import it. */

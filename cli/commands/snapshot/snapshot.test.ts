@@ -10,7 +10,7 @@ import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../
 import { SeededRandom } from '../../../base/ports/random';
 import { SimNetwork, Simulator } from '../../../base/test-support/simulator';
 import { createLog, type SnapshotMeta } from '../../../raft';
-import { LevelHome } from '../../../store/engine/level-home';
+import { LevelEngineSet } from '../../../store/engine/level-engine-set';
 import type { Revision } from '../../../store/kv';
 import { Replica } from '../../../store/replica';
 import { StateImport, StateStore } from '../../../store/state';
@@ -209,19 +209,19 @@ t.test(
     const log = { disk, directory: 'wal', clusterId, memberId, random, logger: nullLogger };
     await createLog({ ...log, clock: new RealClock() }, bench.store.applied() as SnapshotMeta);
     await bench.apply(put('a', '2'), put('a', '3'));
-    const home = new LevelHome({ disk, root: directory });
-    const engine = await home.open();
+    const engines = new LevelEngineSet({ disk, root: directory });
+    const engine = await engines.open();
     const source = bench.store.export();
     const sink = new StateImport({ engine, clusterId, header: (await source.meta()).header });
     for (let piece = await source.next(999); piece !== undefined; piece = await source.next(999)) {
       await sink.write(piece);
     }
     await sink.finish();
-    await home.close();
+    await engines.close();
     const said = await verified(directory);
     t.match(said, /^member: ok, revision 4, 1 keys, last log index 3, term 1/);
     // What was applied after the snapshot has to be in the log.
-    const later = new LevelHome({ disk, root: directory });
+    const later = new LevelEngineSet({ disk, root: directory });
     const store = await StateStore.open({ engine: await later.open(), clusterId });
     await store.apply(bench.entries([put('a', '4')]), CONF);
     await later.close();
@@ -250,7 +250,7 @@ t.test('a restored cluster elects a leader and goes on above the old revisions',
     random: simulator.random,
     disk,
     network: new SimNetwork(simulator).of(process),
-    engines: new LevelHome({ disk, root: directory }),
+    engines: new LevelEngineSet({ disk, root: directory }),
   });
   const ended = replica.run();
   const put = replica.kv.optimisticPut(utf8('new'), utf8('1'), 0 as Revision);

@@ -19,7 +19,7 @@ import {
 } from '../../../raft';
 import { encodeConfChange } from '../../../raft/core';
 import { openOrHealWal } from '../../../raft/wal/heal';
-import { LevelHome } from '../../../store/engine/level-home';
+import { LevelEngineSet } from '../../../store/engine/level-engine-set';
 import { StateStore } from '../../../store/state';
 import { punchHoles } from '../../../raft/test-support/holes';
 import { startRaftNode } from '../../../runtime/raft-entry';
@@ -161,13 +161,13 @@ t.test('a member of a larger cluster gives up nothing that its peers may have (R
 async function addState(root: string, disk: RealDisk): Promise<void> {
   const identity = JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER });
   writeFileSync(join(root, 'member.json'), identity);
-  const home = new LevelHome({ disk, root });
-  const engine = await home.open();
+  const engines = new LevelEngineSet({ disk, root });
+  const engine = await engines.open();
   const state = await StateStore.open({ engine, clusterId: CLUSTER });
   const entries = [{ index: 1, term: 1, kind: 'normal' as const, data: new Uint8Array(0) }];
   await state.apply(entries as never, simpleConfState([MEMBER]));
   await state.close();
-  await home.close();
+  await engines.close();
 }
 
 t.test('the command asks for consent, a member, damage and a store that knows it', async (t) => {

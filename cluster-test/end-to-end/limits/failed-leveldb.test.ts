@@ -7,7 +7,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../../base/node';
 import { readAll, type KvEngine } from '../../../store/engine';
-import { LevelHome } from '../../../store/engine/level-home';
+import { LevelEngineSet } from '../../../store/engine/level-engine-set';
 import {
   empty,
   fill,
@@ -37,34 +37,34 @@ async function keysOf(...read: Parameters<typeof readAll>): Promise<string> {
   return whole.map(({ key }) => Buffer.from(key).toString()).join('');
 }
 
-/** A home with the key "a". `failure` resolves with the cause of the first shortage. */
-async function openHome(t: Test) {
+/** An engine set with the key "a". `failure` resolves with the cause of the first shortage. */
+async function openEngines(t: Test) {
   const root = mkdtempSync(join(tmpdir(), 'keelson-failed-'));
   moveToSmallDisk(root);
   const options = { disk: new OptimisticDisk(root), root, clock: new RealClock() };
-  const [home, next] = [new LevelHome(options), new LevelHome(options)];
+  const [engines, next] = [new LevelEngineSet(options), new LevelEngineSet(options)];
   const stop = new AbortController();
   t.teardown(async () => {
     stop.abort();
-    await home.close();
+    await engines.close();
     await next.close();
     empty(root);
     moveFromSmallDisk(root);
     rmSync(root, { recursive: true });
   });
-  const engine = await home.open();
+  const engine = await engines.open();
   const failure = new Promise<string>((resolve) => {
     const begin = (cause: string) => (resolve(cause), () => undefined);
-    home.waitOnShortage({ clock: options.clock, signal: stop.signal, begin });
+    engines.waitOnShortage({ clock: options.clock, signal: stop.signal, begin });
   });
   await put(engine, 'a');
-  const restart = () => home.close().then(() => next.open());
-  return { root, home, engine, failure, stop, restart };
+  const restart = () => engines.close().then(() => next.open());
+  return { root, engines, engine, failure, stop, restart };
 }
 
 for (const step of ['append', 'flush']) {
   t.test(`after a failed ${step}, reads go on and no write is lost (S66)`, { skip }, async (t) => {
-    const { root, engine, failure, restart } = await openHome(t);
+    const { root, engine, failure, restart } = await openEngines(t);
     const before = engine.snapshot();
     await put(engine, 'b');
     fill(root);
@@ -85,8 +85,8 @@ for (const step of ['append', 'flush']) {
 }
 
 t.test('a snapshot that was received before the failure still takes over', { skip }, async (t) => {
-  const { root, home, engine, failure, restart } = await openHome(t);
-  const received = await home.create();
+  const { root, engines, engine, failure, restart } = await openEngines(t);
+  const received = await engines.create();
   await put(received, 's');
   await received.flush();
   fill(root);
@@ -94,14 +94,14 @@ t.test('a snapshot that was received before the failure still takes over', { ski
   await failure;
   empty(root);
   await written;
-  await home.switchTo(received);
-  await home.dropOthers();
+  await engines.switchTo(received);
+  await engines.dropOthers();
   t.same(readdirSync(join(root, 'state')).sort(), ['2', 'CURRENT-STATE']);
   t.equal(await keysOf(await restart(), ALL), 's');
 });
 
 t.test('a stop fails the write that waits', { skip }, async (t) => {
-  const { root, engine, failure, stop, restart } = await openHome(t);
+  const { root, engine, failure, stop, restart } = await openEngines(t);
   fill(root);
   const written = put(engine, 'b');
   await failure;

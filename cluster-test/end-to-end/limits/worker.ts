@@ -9,7 +9,7 @@ import { reserveAddress } from '../../../base/test-support/free-ports';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
 import type { EngineIterateOptions } from '../../../store/engine/engine';
-import { LevelHome } from '../../../store/engine/level-home';
+import { LevelEngineSet } from '../../../store/engine/level-engine-set';
 import { startKeelson } from '../../../testing';
 
 const [scene = '', directory = ''] = process.argv.slice(2);
@@ -82,8 +82,8 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
     const disk = new RealDisk(directory);
     const options = { disk, root: directory, clock: new RealClock(), openFilesLimit: 512 };
     for (const keys of ['ab', 'c', 'defgh']) {
-      const home = new LevelHome(options);
-      const engine = await home.open();
+      const engines = new LevelEngineSet(options);
+      const engine = await engines.open();
       const batch = engine.batch();
       for (const key of keys) batch.put(utf8(key), utf8(key));
       await batch.write();
@@ -93,7 +93,7 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
         return entries.map(({ key }) => Buffer.from(key).toString()).join('');
       }
       await engine.flush();
-      await home.close();
+      await engines.close();
     }
     return undefined;
   },
@@ -101,16 +101,16 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
   uncachedScan: async () => {
     const options = { disk: new RealDisk(directory), root: directory, clock: new RealClock() };
     const put = async (keys: string) => {
-      const home = new LevelHome(options);
-      const engine = await home.open();
+      const engines = new LevelEngineSet(options);
+      const engine = await engines.open();
       const batch = engine.batch();
       for (const key of keys) batch.put(utf8(key), utf8(key));
       await batch.write();
-      return { home, engine };
+      return { engines, engine };
     };
     const first = await put('cx');
     await first.engine.flush();
-    await first.home.close();
+    await first.engines.close();
     const { engine } = await put('abdefghyz');
     const page = (how: EngineIterateOptions): Promise<unknown> =>
       engine

@@ -5,7 +5,7 @@
  */
 import { fromUtf8 } from '../../../base/encoding/bytes';
 import type { Message, RaftNode, RaftStatus } from '../../../raft';
-import { MemoryHome, type KvEngine } from '../../../store/engine';
+import { MemoryEngineSet, type KvEngine } from '../../../store/engine';
 import { Replica } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
 import { createKvClient, type KvClient } from '../../../store/wire';
@@ -94,7 +94,7 @@ export class ObservedCluster implements TapSink {
     return member;
   }
 
-  #engines(name: string, life: number): MemoryHome {
+  #engines(name: string, life: number): MemoryEngineSet {
     const { simulator } = this;
     const options = engineOptions(name, {
       member: () => this.members.find((each) => each.name === name),
@@ -102,7 +102,7 @@ export class ObservedCluster implements TapSink {
       random: simulator.random.fork(`engine ${name} ${life}`),
       onPowerCut: (member) => this.onCrashed(member, 'powerCutAllAtWrite'),
     });
-    return new MemoryHome(options);
+    return new MemoryEngineSet(options);
   }
 
   /** Creates a member that has yet to join, without starting it. */

@@ -1,7 +1,7 @@
 /** The per-member state and settings of a simulated run. */
 import type { RaftNode, RaftSettings } from '../../../raft';
 import { decodeBatch } from '../../../raft/transport/codec';
-import type { MemoryHome } from '../../../store/engine';
+import type { MemoryEngineSet } from '../../../store/engine';
 import type { Replica } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
 import type { Injuries } from './endings';
@@ -17,7 +17,7 @@ export interface ObservedMember {
   readonly memberId: string;
   readonly address: string;
   readonly disk: SimDisk;
-  engines: MemoryHome;
+  engines: MemoryEngineSet;
   process: FaultyProcess | undefined;
   node: RaftNode | undefined;
   state: StateStore | undefined;

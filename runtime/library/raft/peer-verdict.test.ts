@@ -6,7 +6,7 @@ import { Simulator } from '../../../base/test-support/simulator';
 import { EmbeddedCluster } from '../../../raft/test-support/embedded-cluster';
 import { RAFT_PROFILES } from '../../../raft';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
-import { hearPeers, requireNotRejected } from './peer-verdict';
+import { checkWithPeers, requireNotRejected } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
 /** A member on simulated time, whose known peers answer at once. */
@@ -22,7 +22,7 @@ function judged(t: Test, facts: { term: number; voters: number; hasData?: boolea
     },
   });
   const directory = t.testdir();
-  const { refused } = hearPeers({
+  const { refused } = checkWithPeers({
     directory,
     network,
     clock: process.clock,

@@ -2,9 +2,9 @@
  * Decides from its peers' answers whether a member of either library has lost its directory (R66).
  *
  * Peers reject such a member, but that stops nothing if emptied founders are a quorum.
- * So after a start a member serves nothing until it has heard the peers. The peer that rejects may
- * be the one with the wrong directory, so a single one stops only an empty member, a sole voter or
- * an old copy. The verdict is saved, because the peers may be down at the next start.
+ * So after a start a member serves nothing until it has checked with them. The peer that rejects
+ * may be the one with the wrong directory, so a single one stops only an empty member, a sole voter
+ * or an old copy. The verdict is saved, because the peers may be down at the next start.
  */
 import { join } from 'node:path';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -41,7 +41,7 @@ export interface JudgedMember {
 /** Neither promise rejects. */
 export interface PeerVerdict {
   /** Resolves once the peers have had their chance, with an error if the member must not serve. */
-  readonly heard: Promise<Error | undefined>;
+  readonly checked: Promise<Error | undefined>;
   /** Resolves when the member must stop, which may be at any time. */
   readonly refused: Promise<Error>;
 }
@@ -62,11 +62,11 @@ export function otherClusterError(directory: string, address: string): Error {
   );
 }
 
-/** Begins to listen to the peers. */
-export function hearPeers(member: JudgedMember): PeerVerdict {
+/** Starts watching for peers that reject the member. */
+export function checkWithPeers(member: JudgedMember): PeerVerdict {
   const { directory, network, term, voterCount, isVoterAt, hasData } = member;
   const isNew = term() === 0;
-  let isHearing = true;
+  let isStarting = true;
   let error: Error | undefined;
   let refuse: (error: Error) => void = () => undefined;
   const refused = new Promise<Error>((resolve) => (refuse = resolve));
@@ -75,7 +75,7 @@ export function hearPeers(member: JudgedMember): PeerVerdict {
   const isOverruled = (): boolean => {
     if (network.isOldCopy) return true;
     // A member with a log is judged afterwards, since it may still be replaying its membership.
-    if (isHearing) return isNew;
+    if (isStarting) return isNew;
     const voters = voterCount();
     const against = [...network.rejecters].filter(isVoterAt).length;
     return term() === 0 || voters === 1 || against > Math.max(1, voters / 2);
@@ -85,7 +85,7 @@ export function hearPeers(member: JudgedMember): PeerVerdict {
     if (hasEnded || error !== undefined || rejection === undefined) return;
     if (isOverruled()) {
       refuse((error = saveRejection(member, rejection)));
-    } else if (!isHearing && !hasData()) {
+    } else if (!isStarting && !hasData()) {
       // Emptied founders may have raised their term. Not saved: a healthy log may be unapplied.
       const hint = 'If the peer has the wrong directory, stop it and start this member again.';
       error = raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText} ${hint} ${rejection}`);
@@ -95,17 +95,19 @@ export function hearPeers(member: JudgedMember): PeerVerdict {
   network.onRejection = judge;
   judge();
   const mayHaveForgotten = voterCount() === 1 || (voterCount() > 0 && (isNew || !hasData()));
-  const heard = waitForPeers(member, mayHaveForgotten, Promise.race([refused, ended])).then(() => {
-    if (hasEnded) return error;
-    isHearing = false;
-    judge();
-    // A member with data must still serve while a misconfigured process dials it.
-    if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
-      refuse((error ??= otherClusterError(directory, network.foreignCaller)));
-    }
-    return error;
-  });
-  return { heard, refused };
+  const checked = waitForPeers(member, mayHaveForgotten, Promise.race([refused, ended])).then(
+    () => {
+      if (hasEnded) return error;
+      isStarting = false;
+      judge();
+      // A member with data must still serve while a misconfigured process dials it.
+      if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
+        refuse((error ??= otherClusterError(directory, network.foreignCaller)));
+      }
+      return error;
+    },
+  );
+  return { checked, refused };
 }
 
 /** Peers that the member has forgotten dial it at least once per election timeout (N8). */

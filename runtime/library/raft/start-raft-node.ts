@@ -32,7 +32,7 @@ import {
   type IndexedRaftNodeOptions,
   type StartRaftNodeOptions,
 } from './options';
-import { hearPeers, requireNotRejected } from './peer-verdict';
+import { checkWithPeers, requireNotRejected } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -75,7 +75,7 @@ async function openMember(
   requireNotRejected(directory);
   const member = await EmbeddedMember.open(options);
   const voters = () => member.status().members.filter(({ role }) => role === 'voter');
-  const { heard, refused } = hearPeers({
+  const { checked, refused } = checkWithPeers({
     directory,
     network,
     clock,
@@ -87,7 +87,7 @@ async function openMember(
     hasData: () => member.hasData(),
     rejectedText: `The cluster rejects ${directory} as empty or an old copy. ${REMEDY}.`,
   });
-  member.obeyPeers(heard, refused);
+  member.obeyPeers(checked, refused);
   return member;
 }
 

@@ -45,8 +45,8 @@ export class OverlaySnapshot implements EngineSnapshot, Moment {
     this.base = base.retain();
   }
 
-  get isAged(): boolean {
-    return this.base.snapshot.isAged;
+  get isIteratorBacked(): boolean {
+    return this.base.snapshot.isIteratorBacked;
   }
 
   close(): void {

@@ -7,9 +7,9 @@ import { SeededRandom } from '../../../base/ports/random';
 import { engineConformance } from '../conformance';
 import { readAll, type EngineIterateOptions, type EngineSnapshot, type KvEngine } from '../engine';
 import { MemoryEngine } from '../memory-engine';
-import { MemoryHome } from '../memory-home';
+import { MemoryEngineSet } from '../memory-engine-set';
 import { OVERLAY_LIMITS, OverlayEngine } from './overlay-engine';
-import { OverlayHome } from './overlay-home';
+import { OverlayEngineSet } from './overlay-engine-set';
 
 const ALL = { start: new Uint8Array(0) };
 const turn = () => new Promise((resolve) => setImmediate(resolve));
@@ -122,27 +122,30 @@ t.test('after a failed drain reads are complete and every write fails', async (t
 t.test('a failed drain is fatal for the engine in use only', async (t) => {
   const { clock, fire } = manualClock();
   const failures: unknown[] = [];
-  const base = new MemoryHome({ gate: ({ location }) => Promise.reject(new Error(location)) });
-  const home = new OverlayHome(base, { clock, onFailure: (error) => void failures.push(error) });
-  for (const engine of [await home.open(), await home.create()]) await put(engine, 'a', '1');
+  const base = new MemoryEngineSet({ gate: ({ location }) => Promise.reject(new Error(location)) });
+  const engines = new OverlayEngineSet(base, {
+    clock,
+    onFailure: (error) => void failures.push(error),
+  });
+  for (const engine of [await engines.open(), await engines.create()]) await put(engine, 'a', '1');
   fire();
   await turn();
   t.same(failures, [new Error('memory/1')]);
 });
 
-t.test('a home drains an engine before it closes it', async (t) => {
+t.test('an engine set drains an engine before it closes it', async (t) => {
   const { clock, timers } = manualClock();
-  const base = new MemoryHome();
-  const home = new OverlayHome(base, { clock });
-  await put(await home.open(), 'old', '1');
-  const [discarded, next] = [await home.create(), await home.create()];
+  const base = new MemoryEngineSet();
+  const engines = new OverlayEngineSet(base, { clock });
+  await put(await engines.open(), 'old', '1');
+  const [discarded, next] = [await engines.create(), await engines.create()];
   await put(discarded, 'discarded', '1');
-  await home.discard(discarded);
-  await home.switchTo(next);
-  await home.dropOthers();
+  await engines.discard(discarded);
+  await engines.switchTo(next);
+  await engines.dropOthers();
   t.equal(timers.size, 0);
   await put(next, 'new', '1');
-  await home.close();
+  await engines.close();
   t.same(await pairs(base.current), [['new', '1']]);
 });
 

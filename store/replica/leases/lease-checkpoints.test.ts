@@ -7,7 +7,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { observeMarks } from '../../../base/mark';
 import type { ConfState, Term } from '../../../raft';
 import type { CommandBody } from '../../command';
-import { MemoryHome } from '../../engine';
+import { MemoryEngineSet } from '../../engine';
 import type { Revision } from '../../kv';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import { entries, SnapshotMember } from '../../test-support/snapshot-member';
@@ -74,7 +74,7 @@ t.test("an old leader's lease commands have no effect in a later term (S40)", as
   const marks = new Set<string>();
   const before = observeMarks((name) => marks.add(name));
   t.teardown(() => observeMarks(before));
-  const member = await SnapshotMember.open(new MemoryHome({ location: 'old leader' }));
+  const member = await SnapshotMember.open(new MemoryEngineSet({ location: 'old leader' }));
   const leaseId = '00000000000000aa';
   await member.apply({ kind: 'leaseGrant', leaseId, ttlSeconds: 600 });
   const bodies: CommandBody[] = [

@@ -9,7 +9,7 @@ import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { MemoryHome, readAll } from '../../engine';
+import { MemoryEngineSet, readAll } from '../../engine';
 import type { Revision } from '../../kv';
 import { CurrentRecordMaker, decodeCurrent, currentKey } from '../../mvcc';
 import { CONF } from '../../state/test-support';
@@ -32,13 +32,13 @@ async function changeBehindItsBack(member: SimMember, value: string): Promise<vo
 }
 
 /** Engines that hold what those of another member hold. */
-async function copyOf(member: SimMember): Promise<MemoryHome> {
-  const home = new MemoryHome({ location: 'copy' });
-  const batch = home.current.batch();
+async function copyOf(member: SimMember): Promise<MemoryEngineSet> {
+  const engines = new MemoryEngineSet({ location: 'copy' });
+  const batch = engines.current.batch();
   const everything = await readAll(member.engines.current, { start: new Uint8Array(0) });
   for (const { key, value } of everything) batch.put(key, value);
   await batch.write({ sync: true });
-  return home;
+  return engines;
 }
 
 interface World {

@@ -1,7 +1,7 @@
 /** Opens a replica's state, or rebuilds it from a peer if it is corrupt (S7). */
 import { hasCode } from '../../../base/error';
 import { nullLogger } from '../../../base/ports/logger';
-import { OverlayHome, type KvEngine } from '../../engine';
+import { OverlayEngineSet, type KvEngine } from '../../engine';
 import { corrupt, META_KEYS } from '../../mvcc';
 import type { Parts } from '../join-parts';
 import type { ReplicaOptions } from '../replica-options';
@@ -28,7 +28,7 @@ export async function openReplicaState(
   const { config, engines, random, faults, disk, logger = nullLogger } = options;
   const open = (engine: KvEngine): Promise<ReplicaState> =>
     ReplicaState.open({
-      home: engines,
+      engines,
       engine,
       store: {
         clusterId: config.clusterId,
@@ -80,8 +80,8 @@ export async function openReplicaState(
 function withOverlay(
   { engines, clock, faults }: ReplicaOptions,
   onFailure: (error: unknown) => void,
-): OverlayHome {
-  return new OverlayHome(engines, { clock, faults, onFailure });
+): OverlayEngineSet {
+  return new OverlayEngineSet(engines, { clock, faults, onFailure });
 }
 
 /**

@@ -5,7 +5,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
-import { MemoryHome } from '../../engine';
+import { MemoryEngineSet } from '../../engine';
 import { isStoreError } from '../../errors';
 import type { MemberStatus, Revision } from '../../kv';
 import { corrupt } from '../../mvcc';
@@ -93,7 +93,7 @@ t.test('an empty state is not replayed from the current members (R56)', async (t
   await simulator.runUntilSettled(cluster.client().kv.memberRemove(removed!.memberId));
   await simulator.runFor(1_000);
   for (const each of [member!, removed!]) cluster.kill(each);
-  member!.engines = new MemoryHome();
+  member!.engines = new MemoryEngineSet();
   await cluster.start(member!, { peers: [leader, member!] });
   await simulator.runFor(2_000);
   t.ok((await statusOf(cluster, member!)).rebuiltMs > 0, 'a replay would forget the removed ID');

@@ -1,7 +1,7 @@
 /** A crash at any step of receiving and installing a snapshot (R43, R44, R46). */
 import t from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
-import { MemoryHome } from '../../engine';
+import { MemoryEngineSet } from '../../engine';
 import { hashOf, put, SnapshotMember, snapshotWorld } from '../../test-support/snapshot-member';
 
 /** Counts the steps at which a process may end, and ends it at one of them. */
@@ -20,17 +20,17 @@ class Ends {
 async function endAt(
   source: SnapshotMember,
   at: number,
-  remains: (home: MemoryHome) => MemoryHome,
-): Promise<{ home: MemoryHome | undefined; isSwitched: boolean }> {
+  remains: (engines: MemoryEngineSet) => MemoryEngineSet,
+): Promise<{ engines: MemoryEngineSet | undefined; isSwitched: boolean }> {
   const ends = new Ends();
-  const home = new MemoryHome({ location: 'ends', onWrite: ends.step });
-  home.beforeChange = ends.step;
-  const next: { home: MemoryHome | undefined } = { home: undefined };
+  const engines = new MemoryEngineSet({ location: 'ends', onWrite: ends.step });
+  engines.beforeChange = ends.step;
+  const next: { engines: MemoryEngineSet | undefined } = { engines: undefined };
   const step = (): Promise<void> | void => {
     ends.step();
-    if (next.home !== undefined) return new Promise(() => undefined);
+    if (next.engines !== undefined) return new Promise(() => undefined);
   };
-  const member = await SnapshotMember.open(home, { faults: step, flushBytes: 5_000 });
+  const member = await SnapshotMember.open(engines, { faults: step, flushBytes: 5_000 });
   await member.apply(put('old', 'state'));
   await member.state.current.compactSlice();
   let isSwitched = false;
@@ -38,18 +38,18 @@ async function endAt(
   ends.at = at;
   const ended = new Promise<void>((resolve) => {
     ends.end = () => {
-      next.home = remains(home);
+      next.engines = remains(engines);
       resolve();
     };
   });
   const done = (async () => {
     const meta = await source.send(member, 5_000);
     await member.applier.install(meta);
-    isSwitched = next.home === undefined;
+    isSwitched = next.engines === undefined;
     await member.applier.installed();
   })();
   await Promise.race([done.catch(() => ended), ended]);
-  return { home: next.home, isSwitched };
+  return { engines: next.engines, isSwitched };
 }
 
 t.test('a crash at each step leaves the old state or the new one, whole (R43, R46)', async (t) => {
@@ -57,20 +57,20 @@ t.test('a crash at each step leaves the old state or the new one, whole (R43, R4
   const found = new Map<string, number>();
   const random = new SeededRandom('steps');
   const ways = [
-    (home: MemoryHome) => home.killed(),
-    (home: MemoryHome) => home.powerCut(random),
-    (home: MemoryHome) => home.powerCut(random),
+    (engines: MemoryEngineSet) => engines.killed(),
+    (engines: MemoryEngineSet) => engines.powerCut(random),
+    (engines: MemoryEngineSet) => engines.powerCut(random),
   ];
   const whole = await hashOf(source);
   let steps = 0;
   for (const way of ways) {
     for (let step = 1; ; step++) {
-      const { home, isSwitched } = await endAt(source, step, way);
-      if (home === undefined) break;
+      const { engines, isSwitched } = await endAt(source, step, way);
+      if (engines === undefined) break;
       steps = step;
-      home.beforeChange = () => undefined;
-      const after = await SnapshotMember.open(home);
-      t.equal(home.count, 1, `one state is left after step ${step}`);
+      engines.beforeChange = () => undefined;
+      const after = await SnapshotMember.open(engines);
+      t.equal(engines.count, 1, `one state is left after step ${step}`);
       const isNew = (await hashOf(after)) === whole;
       if (isSwitched) t.ok(isNew, `durable after the switch, at step ${step}`);
       if (!isNew) t.ok(after.state.current.applied().index <= 1, 'what was not synced may be gone');

@@ -5,13 +5,13 @@
 import { assert } from '../../../base/assert';
 import type { SnapshotSink } from '../../../raft';
 import { Serial } from '../../../base/async/serial';
-import type { EngineHome, KvEngine } from '../../engine';
+import type { EngineSet, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import { StateImport } from '../../state';
 
-/** The home to receive into, and the snapshot's header. */
+/** The engine set to receive into, and the snapshot's header. */
 export interface SnapshotReceiverOptions {
-  readonly home: EngineHome;
+  readonly engines: EngineSet;
   readonly clusterId: string;
   readonly header: Uint8Array;
   readonly flushBytes?: number | undefined;
@@ -23,7 +23,7 @@ export interface SnapshotReceiverOptions {
 export class SnapshotReceiver implements SnapshotSink {
   /** The engine being filled. */
   readonly engine: KvEngine;
-  readonly #home: EngineHome;
+  readonly #engines: EngineSet;
   readonly #import: StateImport;
   readonly #onFinished: (receiver: SnapshotReceiver) => void;
   readonly #serial = new Serial();
@@ -33,19 +33,19 @@ export class SnapshotReceiver implements SnapshotSink {
 
   /** Creates the engine and checks the header. On failure it removes the engine again. */
   static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
-    const engine = await options.home.create();
+    const engine = await options.engines.create();
     try {
       return new SnapshotReceiver(options, engine);
     } catch (error) {
-      await options.home.discard(engine);
+      await options.engines.discard(engine);
       throw error;
     }
   }
 
   private constructor(options: SnapshotReceiverOptions, engine: KvEngine) {
-    const { home, clusterId, header, flushBytes, onFinished } = options;
+    const { engines, clusterId, header, flushBytes, onFinished } = options;
     this.engine = engine;
-    this.#home = home;
+    this.#engines = engines;
     this.#onFinished = onFinished;
     const flush = flushBytes === undefined ? {} : { flushBytes };
     this.#import = new StateImport({ engine, clusterId, header, ...flush });
@@ -98,7 +98,7 @@ export class SnapshotReceiver implements SnapshotSink {
   async #discard(): Promise<void> {
     // Wait for the write in flight. Its outcome no longer matters.
     await this.#serial.idle().catch(() => undefined);
-    await this.#home.discard(this.engine);
+    await this.#engines.discard(this.engine);
   }
 
   #checkGoingOn(): void {

@@ -12,7 +12,7 @@ import { KeelsonError } from '../../../base/error';
 import { RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import type { CommandBody } from '../../command';
-import { LevelHome } from '../../engine/level-home';
+import { LevelEngineSet } from '../../engine/level-engine-set';
 import type { StoreError } from '../../errors';
 import type { ListResult, Revision, WatchBatch } from '../../kv';
 import {
@@ -216,7 +216,7 @@ t.test(
   'a second snapshot replaces a half-received one, and follows an installed one',
   async (t) => {
     const { source, away } = await world('twice');
-    const { home } = away;
+    const { engines } = away;
     const half = await source.applier.snapshot();
     const sink = await away.applier.receive(half.id, half.meta, half.header);
     await sink.write((await half.next(100))!);
@@ -224,9 +224,9 @@ t.test(
     const meta = await source.send(away);
     await t.rejects(sink.write((await half.next(100))!), { code: 'STORE_STOPPED' });
     half.close();
-    t.equal(home.count, 2, 'the one in use and the new one');
+    t.equal(engines.count, 2, 'the one in use and the new one');
     await away.install(meta);
-    t.equal(home.count, 1);
+    t.equal(engines.count, 1);
     await source.apply(put('a', 'third'));
     await away.install(await source.send(away));
     t.equal(await hashOf(away), await hashOf(source));
@@ -235,7 +235,7 @@ t.test(
     await last.abort();
     await last.abort();
     unwanted.close();
-    t.equal(home.count, 1, 'what is not wanted leaves nothing');
+    t.equal(engines.count, 1, 'what is not wanted leaves nothing');
   },
 );
 
@@ -256,7 +256,7 @@ t.test('a corrupt snapshot is rejected, removed, and affects nothing else (R46)'
   await t.rejects(refusal, { code: 'STORE_CORRUPT' });
   await sink.abort();
   snapshot.close();
-  t.equal(away.home.count, 1);
+  t.equal(away.engines.count, 1);
   t.equal(await hashOf(away), before);
   await away.install(await source.send(away));
   t.equal(await hashOf(away), await hashOf(source), 'the next one is taken');
@@ -264,7 +264,7 @@ t.test('a corrupt snapshot is rejected, removed, and affects nothing else (R46)'
 
 t.test('corruption at the source is reported there, so that it stops serving (S7)', async (t) => {
   const { source, away } = await world('rot');
-  const engine = source.home.current;
+  const engine = source.engines.current;
   const iterator = engine.iterate({ start: Uint8Array.of(0x30) });
   const [entry] = await iterator.next(1);
   engine.corrupt(entry!.key, Uint8Array.of(9, 9, 9, 9, 9, 9));
@@ -278,16 +278,16 @@ t.test('a snapshot replaces a state on LevelDB during a long read', async (t) =>
   const root = mkdtempSync(join(tmpdir(), 'keelson-snapshot-'));
   t.teardown(() => rm(root, { recursive: true, force: true }));
   const directory = (name: string): string => join(root, name);
-  const homeOf = (name: string): LevelHome =>
-    new LevelHome({ disk: new RealDisk(directory(name)), root: directory(name) });
-  const source = await SnapshotMember.open(homeOf('source'));
+  const enginesOf = (name: string): LevelEngineSet =>
+    new LevelEngineSet({ disk: new RealDisk(directory(name)), root: directory(name) });
+  const source = await SnapshotMember.open(enginesOf('source'));
   const reading: Promise<ListResult>[] = [];
   const faults = (step: string): void => {
     // The last moment at which the old state is the one in use.
     if (step !== 'installAfterSwitch') return;
     for (let i = 0; i < 50; i++) reading.push(away.state.current.ranges.list(ALL));
   };
-  const away = await SnapshotMember.open(homeOf('away'), { faults });
+  const away = await SnapshotMember.open(enginesOf('away'), { faults });
   const all = commands(new SeededRandom('level'), 2_000);
   await applyAll(source, all);
   await applyAll(away, [...all.slice(0, 100), ...entriesOfSize(20)]);
@@ -303,7 +303,7 @@ t.test('a snapshot replaces a state on LevelDB during a long read', async (t) =>
   const hash = await hashOf(away);
   await away.state.close();
   await source.state.close();
-  const again = await SnapshotMember.open(homeOf('away'));
+  const again = await SnapshotMember.open(enginesOf('away'));
   t.equal(await hashOf(again), hash, 'and is what the next start finds');
   await again.state.close();
 });

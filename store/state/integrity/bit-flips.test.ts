@@ -15,8 +15,8 @@ import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
-import { MemoryEngine, type EngineHome } from '../../engine';
-import { LevelHome } from '../../engine/level-home';
+import { MemoryEngine, type EngineSet } from '../../engine';
+import { LevelEngineSet } from '../../engine/level-engine-set';
 import { isStoreError } from '../../errors';
 import type { KeyValue } from '../../kv';
 import { StateImport } from '../snapshot/state-import';
@@ -38,8 +38,8 @@ const SNAPSHOT = 'a snapshot';
 const root = mkdtempSync(join(tmpdir(), 'keelson-flips-'));
 t.teardown(() => rmSync(root, { recursive: true, force: true }));
 
-const homeAt = (directory: string): EngineHome =>
-  new LevelHome({ disk: new RealDisk(directory), root: directory });
+const enginesAt = (directory: string): EngineSet =>
+  new LevelEngineSet({ disk: new RealDisk(directory), root: directory });
 
 /** Every readable revision as text: key, value, revisions. */
 type Model = ReadonlyMap<number, ReadonlyMap<string, string>>;
@@ -61,8 +61,8 @@ const asMap = (keyValues: readonly KeyValue[]): Map<string, string> =>
 
 /** Writes a state of some hundred keys; some changes are in tables, some in LevelDB's log. */
 async function writeSound(directory: string): Promise<Sound> {
-  const home = homeAt(directory);
-  const engine = await home.open();
+  const engines = enginesAt(directory);
+  const engine = await engines.open();
   const store = await StateStore.open({ engine, clusterId: CLUSTER });
   const bench = new Bench(engine, store);
   const random = new SeededRandom(SEED);
@@ -100,7 +100,7 @@ async function writeSound(directory: string): Promise<Sound> {
     snapshot: Buffer.concat(pieces),
   };
   // Not `store.close()`: that would flush, and leave nothing in LevelDB's log.
-  await home.close();
+  await engines.close();
   return sound;
 }
 
@@ -171,23 +171,23 @@ async function judgeSnapshot(sound: Sound, random: SeededRandom): Promise<FlipRe
   return judge(open, sound);
 }
 
-/** Copies the intact home, replacing the contents of `file` with `bytes`. */
-function copyWith(file: string, bytes: Uint8Array): EngineHome {
+/** Copies the intact engine set, replacing the contents of `file` with `bytes`. */
+function copyWith(file: string, bytes: Uint8Array): EngineSet {
   const directory = join(root, 'flipped');
   rmSync(directory, { recursive: true, force: true });
   cpSync(join(root, 'sound'), directory, { recursive: true });
   writeFileSync(join(directory, file), bytes);
-  return homeAt(directory);
+  return enginesAt(directory);
 }
 
 async function judgeFile(sound: Sound, file: string, random: SeededRandom): Promise<FlipResult> {
-  const home = copyWith(file, flipBit(readFileSync(join(root, 'sound', file)), random));
+  const engines = copyWith(file, flipBit(readFileSync(join(root, 'sound', file)), random));
   try {
     const open = async (): Promise<StateStore> =>
-      StateStore.open({ engine: await home.open(), clusterId: CLUSTER });
+      StateStore.open({ engine: await engines.open(), clusterId: CLUSTER });
     return await judge(open, sound);
   } finally {
-    await home.close();
+    await engines.close();
   }
 }
 
@@ -226,13 +226,13 @@ t.test('a table that rots under a running member is found by the next scrub', as
   const tables = filesIn(join(root, 'sound')).filter((file) => file.endsWith('.ldb'));
   for (const file of tables) {
     const bytes = readFileSync(join(root, 'sound', file));
-    const home = copyWith(file, bytes);
-    const engine = await home.open();
+    const engines = copyWith(file, bytes);
+    const engine = await engines.open();
     const store = await StateStore.open({ engine, clusterId: CLUSTER });
     await store.checks.scrub(() => Promise.resolve());
     writeFileSync(join(root, 'flipped', file), flipBit(bytes, new SeededRandom(file)));
     const scrub = store.checks.scrub(() => Promise.resolve());
     await t.rejects(scrub, { code: 'STORE_CORRUPT', message: /is corrupt: file \d+\.ldb/ });
-    await home.close();
+    await engines.close();
   }
 });

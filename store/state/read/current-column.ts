@@ -23,7 +23,7 @@ export function readCurrent(
   return value && decodeCurrent(engine.location, engineKey, value);
 }
 
-/** Like {@link readCurrent}, from a snapshot of any age. */
+/** Like {@link readCurrent}, but the snapshot may be iterator-backed. */
 export async function fetchCurrent(
   engine: KvEngine,
   sweeps: SweepQueue,

@@ -70,7 +70,7 @@ export class RangeReader {
     try {
       check(revision, view);
       const sweeps = view.sweeps.asOf(revision);
-      const record = view.snapshot.isAged
+      const record = view.snapshot.isIteratorBacked
         ? await fetchCurrent(this.#engine, sweeps, key, view.snapshot)
         : readCurrent(this.#engine, sweeps, key, view.snapshot);
       const current = record?.keyValue;

@@ -28,7 +28,9 @@ export interface Walk {
 /** Whether one engine iterator holds all pairs, and can run backward (S64). */
 export function canReverse({ view, revision }: Walk): boolean {
   const isLatest = revision === 0 || revision === view.revision;
-  return isLatest && !view.snapshot.isAged && view.sweeps.asOf(revision).sweeps.length === 0;
+  return (
+    isLatest && !view.snapshot.isIteratorBacked && view.sweeps.asOf(revision).sweeps.length === 0
+  );
 }
 
 /** Caps `chunkSize`. Enough for a page of 500 and the extra pair that determines `more`. */

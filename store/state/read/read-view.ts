@@ -125,7 +125,7 @@ export class ReadViews {
   }
 
   #shared(): SharedView {
-    if (!this.#isWriting && this.#current?.shared.snapshot.isAged === true) this.close();
+    if (!this.#isWriting && this.#current?.shared.snapshot.isIteratorBacked === true) this.close();
     if (this.#current === undefined) {
       assert(!this.#isWriting, 'a view is made before the write begins');
       const shared = new SharedView(this.#engine.snapshot(), this.#visible(), () => {

@@ -23,7 +23,8 @@ export class StateExport {
   readonly #swept: SweptView;
   /**
    * One iterator covers each part, since LevelDB reports an unreadable block only at its end. They
-   * are made before the view ages, after which finding a first record would block the event loop.
+   * are made before the view is iterator-backed, when finding a first record would block the event
+   * loop.
    */
   readonly #parts: readonly (readonly [SnapshotPart, EngineIterator])[];
   readonly #stream = this.#encode();

@@ -41,7 +41,7 @@ export class WatchTable implements WatchClient {
   readonly #unlisten = new Map<ClientWatch, () => void>();
   #opened = 0;
   /** The connection that carries the watches. It may already be draining. */
-  #home: ClientConnection | undefined;
+  #connection: ClientConnection | undefined;
   #isClosed = false;
   #failure: StoreError | undefined;
 
@@ -117,8 +117,8 @@ export class WatchTable implements WatchClient {
 
   /** Resumes all watches on `connection`, each from its own next revision. */
   moveTo(connection: ClientConnection): void {
-    const before = this.#home;
-    this.#home = connection;
+    const before = this.#connection;
+    this.#connection = connection;
     for (const watch of [...this.#watches]) {
       if (watch.wireId !== 0 && before?.isReady === true) {
         before.write(watch.wireId, { kind: 'cancelWatch' });
@@ -130,15 +130,15 @@ export class WatchTable implements WatchClient {
 
   /** A connection is gone; its watches wait for the next one. */
   lost(connection: ClientConnection): void {
-    if (this.#home !== connection) return;
-    this.#home = undefined;
+    if (this.#connection !== connection) return;
+    this.#connection = undefined;
     for (const watch of [...this.#watches]) this.#detach(watch);
     if (this.#watches.size > 0) this.#host.want();
   }
 
   /** A message for a watch, or for several. */
   receive(connection: ClientConnection, id: number, body: WatchBody): void {
-    if (connection !== this.#home) return;
+    if (connection !== this.#connection) return;
     if (body.kind === 'progress') {
       for (const watchId of body.watchIds) this.#byWireId.get(watchId)?.progress(id, body.revision);
       return;
@@ -165,7 +165,7 @@ export class WatchTable implements WatchClient {
 
   /** Adds the pending progress request to the frame that is about to leave. */
   writeDue(connection: ClientConnection): void {
-    if (this.#due.size === 0 || connection !== this.#home) return;
+    if (this.#due.size === 0 || connection !== this.#connection) return;
     const requestId = this.#host.nextId();
     const watches: ClientWatch[] = [];
     for (const watch of this.#due) {
@@ -202,12 +202,12 @@ export class WatchTable implements WatchClient {
 
   sendCredit(watch: ClientWatch, bytes: number): void {
     if (watch.wireId === 0) return;
-    this.#home?.write(watch.wireId, { kind: 'credit', bytes });
+    this.#connection?.write(watch.wireId, { kind: 'credit', bytes });
   }
 
   askProgress(watch: ClientWatch): void {
     this.#due.add(watch);
-    if (this.#home?.isReady === true) this.#home.touch();
+    if (this.#connection?.isReady === true) this.#connection.touch();
     else this.#host.want();
   }
 
@@ -219,12 +219,13 @@ export class WatchTable implements WatchClient {
     if (this.#unstarted.delete(watch)) this.#host.onStarted();
     if (watch.wireId === 0) return;
     this.#byWireId.delete(watch.wireId);
-    if (this.#home?.isReady === true) this.#home.write(watch.wireId, { kind: 'cancelWatch' });
+    if (this.#connection?.isReady === true)
+      this.#connection.write(watch.wireId, { kind: 'cancelWatch' });
     watch.wireId = 0;
   }
 
   #attach(watch: ClientWatch, connection: ClientConnection): void {
-    this.#home = connection;
+    this.#connection = connection;
     watch.wireId = this.#host.nextId();
     this.#byWireId.set(watch.wireId, watch);
     connection.write(watch.wireId, {

@@ -14,7 +14,7 @@ import {
 import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
-import { LevelHome } from '../../../../store/engine/level-home';
+import { LevelEngineSet } from '../../../../store/engine/level-engine-set';
 import type { Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
 import {
@@ -28,7 +28,7 @@ import { ClusterLog } from '../../../replica/cluster-log';
 import { observeCluster } from '../../../replica/observe-cluster';
 import { startService, type Defer, type RunningService } from '../../../service';
 import {
-  hearPeers,
+  checkWithPeers,
   otherClusterError,
   requireNotRejected,
   type PeerVerdict,
@@ -87,8 +87,8 @@ export class MemberHost {
     const disk = await takeDirectory(plan, defer);
     const connections = new ConnectionLimit({ clock, logger });
     const network = (this.#network = new MemberNetwork(plan, connections));
-    const createHome = (): LevelHome =>
-      new LevelHome({
+    const createEngines = (): LevelEngineSet =>
+      new LevelEngineSet({
         clock,
         disk,
         root,
@@ -100,7 +100,12 @@ export class MemberHost {
     const [{ random }, { random: logRandom }] = [systemRandom(), systemRandom()];
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
     const parts = { config, clock, random, logRandom, disk, directory: root, logger };
-    const replica = await openOnFullDisk({ ...parts, ...access, createHome, waitsForSpace: false });
+    const replica = await openOnFullDisk({
+      ...parts,
+      ...access,
+      createEngines,
+      waitsForSpace: false,
+    });
     network.rejectsClients = true;
     defer(() => replica.close());
     defer(disk.waitForDescriptors({ clock, logger }));
@@ -109,30 +114,30 @@ export class MemberHost {
     const log = new ClusterLog(logger, config.peers);
     defer(observeCluster(replica, clock, (view) => log.observe(view)));
     const running = replica.run();
-    const { heard, refused } = this.#hearPeers(plan, replica, network, running);
+    const { checked, refused } = this.#checkWithPeers(plan, replica, network, running);
     const failed = refused.then((error) => {
       network.rejectsClients = true;
       throw error;
     });
     const ended = Promise.race([running, failed]);
-    const refusal = await Promise.race([ended, heard]);
+    const refusal = await Promise.race([ended, checked]);
     if (refusal instanceof Error) throw refusal;
     network.rejectsClients = false;
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
   }
 
-  #hearPeers(
+  #checkWithPeers(
     plan: MemberPlan,
     replica: Replica,
     { peers }: MemberNetwork,
     ended: Promise<void>,
   ): PeerVerdict {
     if (plan.network === undefined) {
-      return { heard: Promise.resolve(undefined), refused: new Promise(() => undefined) };
+      return { checked: Promise.resolve(undefined), refused: new Promise(() => undefined) };
     }
     const { directory, config } = plan;
     const hasData = (): boolean => replica.kv.localRevision() > 1;
-    const { heard, refused } = hearPeers({
+    const { checked, refused } = checkWithPeers({
       directory,
       network: peers,
       clock: this.#clock,
@@ -156,7 +161,7 @@ export class MemberHost {
       peers.stranger !== undefined && (isNew || !hasData() || replica.voters.length === 1)
         ? otherClusterError(directory, peers.stranger)
         : undefined;
-    return { heard: heard.then((error) => error ?? strangerError()), refused };
+    return { checked: checked.then((error) => error ?? strangerError()), refused };
   }
 
   async #checkMembers({ directory, config, network }: MemberPlan, replica: Replica): Promise<void> {

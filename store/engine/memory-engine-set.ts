@@ -1,13 +1,13 @@
 /**
- * An in-memory home for the simulator and tests, with the crash semantics of the one on disk.
+ * An in-memory engine set for the simulator and tests, with the crash semantics of the one on disk.
  * Synced data survives the process (`memory-engine.ts`), a power cut may undo an unsynced pointer
  * switch, and engines that were not removed are still there at the next start. `killed` and
- * `powerCut` return the home that the next process finds, and disable this one.
+ * `powerCut` return the engine set that the next process finds, and disable this one.
  */
 import { assert } from '../../base/assert';
 import type { Random } from '../../base/ports/random';
 import type { KvEngine } from './engine';
-import type { EngineHome, OpenOptions } from './engine-home';
+import type { EngineSet, OpenOptions } from './engine-set';
 import { MemoryEngine, type MemoryEngineOptions } from './memory-engine';
 
 /** What outlives a process. */
@@ -19,9 +19,9 @@ interface Remains {
 const FIRST_GENERATION = 1;
 
 /** Engines by generation, and a pointer. */
-export class MemoryHome implements EngineHome {
+export class MemoryEngineSet implements EngineSet {
   readonly location: string;
-  /** Called before each operation that changes the home; may kill the process. */
+  /** Called before each operation that changes the engine set; may kill the process. */
   beforeChange: (operation: string, location: string) => void = () => undefined;
   readonly #options: MemoryEngineOptions;
   readonly #engines: Map<number, MemoryEngine>;
@@ -55,12 +55,12 @@ export class MemoryHome implements EngineHome {
   }
 
   /** What the next process finds after a kill: the operating system has kept every write. */
-  killed(): MemoryHome {
+  killed(): MemoryEngineSet {
     return this.#remains(this.#pointer, (engine) => engine.unsyncedBatches);
   }
 
   /** What the next process finds after a power cut: a random prefix of the unsynced writes. */
-  powerCut(random: Random): MemoryHome {
+  powerCut(random: Random): MemoryEngineSet {
     const pointer = random.below(2) === 0 ? this.#durablePointer : this.#pointer;
     return this.#remains(pointer, (engine) => random.below(engine.unsyncedBatches + 1));
   }
@@ -129,16 +129,16 @@ export class MemoryHome implements EngineHome {
     for (const engine of this.#engines.values()) await engine.close();
   }
 
-  #remains(pointer: number, keptBatches: (engine: MemoryEngine) => number): MemoryHome {
+  #remains(pointer: number, keptBatches: (engine: MemoryEngine) => number): MemoryEngineSet {
     this.#isDead = true;
     const engines = new Map<number, MemoryEngine>();
     for (const [generation, engine] of this.#engines) {
       engines.set(generation, engine.crash(keptBatches(engine), { ...this.#options }));
     }
     const { beforeChange } = this;
-    const home = new MemoryHome(this.#options, { engines, pointer });
-    home.beforeChange = beforeChange;
-    return home;
+    const next = new MemoryEngineSet(this.#options, { engines, pointer });
+    next.beforeChange = beforeChange;
+    return next;
   }
 
   /** Yields, as a disk operation would. Never resolves once the process is dead. */
@@ -154,7 +154,7 @@ export class MemoryHome implements EngineHome {
 
   #generationOf(engine: KvEngine): number {
     const found = [...this.#engines].find(([, each]) => each === engine);
-    assert(found !== undefined, 'an engine belongs to the home it came from');
+    assert(found !== undefined, 'an engine belongs to the set it came from');
     return found[0];
   }
 

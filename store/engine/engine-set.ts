@@ -1,7 +1,8 @@
 /**
  * Holds a replica's engines (R43, R46): the active one, named by a durable pointer, and any that
- * are receiving a snapshot, which a restart ignores. Production uses directories (`level-home.ts`),
- * and the simulator a model of them (`memory-home.ts`). Both must pass `home-conformance.ts`.
+ * are receiving a snapshot, which a restart ignores. Production uses directories
+ * (`level-engine-set.ts`), and the simulator a model of them (`memory-engine-set.ts`). Both must
+ * pass `engine-set-conformance.ts`.
  *
  *   open() ── in use ──(create, write, flush)── beside it ──switchTo── in use ──dropOthers── alone
  */
@@ -24,7 +25,7 @@ export interface ShortageHandler {
 }
 
 /** The storage of a replica's state. It closes every engine that it has opened. */
-export interface EngineHome {
+export interface EngineSet {
   /** For messages: the directory, or a name. */
   readonly location: string;
   /**

@@ -1,5 +1,5 @@
 /**
- * A home of LevelDB directories (R43, R46), one for each generation of the state:
+ * A set of LevelDB directories (R43, R46), one for each generation of the state:
  *
  *   state/CURRENT-STATE    "<generation> <crc32, 8 hex digits>\n": which directory is in use
  *   state/<generation>/    LevelDB
@@ -18,7 +18,7 @@ import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import type { KvEngine } from './engine';
-import type { EngineHome, OpenOptions, ShortageHandler } from './engine-home';
+import type { EngineSet, OpenOptions, ShortageHandler } from './engine-set';
 import { cacheTables } from './level-cache';
 import { openLevelEngine, type LevelEngineOptions, type OpenedLevel } from './level-engine';
 import { isShortage } from './level-errors';
@@ -33,20 +33,20 @@ const FIRST_GENERATION = 1;
 const DAMAGED = 'damaged';
 const POINTER_RETRY_MS = 250;
 
-/** The location of a home, and the options of its engines. */
-export interface LevelHomeOptions extends Omit<LevelEngineOptions, 'directory' | 'files'> {
+/** The location of an engine set, and the options of its engines. */
+export interface LevelEngineSetOptions extends Omit<LevelEngineOptions, 'directory' | 'files'> {
   /** The disk of the data directory. */
   readonly disk: Disk;
   /** The real path of the root of `disk`, because LevelDB opens its files itself. */
   readonly root: string;
-  /** The home's directory on `disk`. Default `state`. */
+  /** The engine set's directory on `disk`. Default `state`. */
   readonly directory?: string;
 }
 
 /** Directories of LevelDB, and a pointer file. */
-export class LevelHome implements EngineHome {
+export class LevelEngineSet implements EngineSet {
   readonly location: string;
-  readonly #options: LevelHomeOptions;
+  readonly #options: LevelEngineSetOptions;
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #engines = new Map<number, PatientEngine>();
@@ -58,7 +58,7 @@ export class LevelHome implements EngineHome {
   /** The newest generation that this process created. */
   #newest = 0;
 
-  constructor(options: LevelHomeOptions) {
+  constructor(options: LevelEngineSetOptions) {
     const { disk, root, directory = 'state' } = options;
     this.#options = options;
     this.#disk = disk;
@@ -67,7 +67,7 @@ export class LevelHome implements EngineHome {
   }
 
   async open({ isSuspect = false }: OpenOptions = {}): Promise<KvEngine> {
-    assert(this.#pointer === 0, 'a home is opened once');
+    assert(this.#pointer === 0, 'an engine set is opened once');
     await this.#disk.makeDirectory(this.#directory);
     this.#pointer = (await this.#readPointer()) ?? (await this.#begin());
     const generations = await this.#generations();
@@ -93,7 +93,7 @@ export class LevelHome implements EngineHome {
   }
 
   async create(): Promise<KvEngine> {
-    assert(this.#pointer > 0, 'a home is open before something is created in it');
+    assert(this.#pointer > 0, 'an engine set is open before something is created in it');
     return this.#open(this.#nextGeneration());
   }
 
@@ -230,7 +230,7 @@ export class LevelHome implements EngineHome {
     await this.#disk.syncDirectory(this.#directory);
   }
 
-  /** Initializes the home at the first start. Fails if the directory holds anything else. */
+  /** Initializes the engine set at the first start. Fails if the directory holds anything else. */
   async #begin(): Promise<number> {
     const names = await this.#disk.list(this.#directory);
     const found = names.filter((name) => !name.startsWith(POINTER_FILE));
@@ -273,7 +273,7 @@ export class LevelHome implements EngineHome {
 
   #generationOf(engine: KvEngine): number {
     const found = [...this.#engines].find(([, each]) => each === engine);
-    assert(found !== undefined, 'an engine belongs to the home it came from');
+    assert(found !== undefined, 'an engine belongs to the set it came from');
     return found[0];
   }
 

@@ -1,65 +1,65 @@
-/** Gives each engine of a home an overlay, and drains it before the home closes the engine. */
+/** Gives each engine of a set an overlay, and drains it before the set closes the engine. */
 import { assert } from '../../../base/assert';
 import type { KvEngine } from '../engine';
-import type { EngineHome, OpenOptions } from '../engine-home';
+import type { EngineSet, OpenOptions } from '../engine-set';
 import { OverlayEngine, type OverlayOptions } from './overlay-engine';
 
-/** A home whose engines are {@link OverlayEngine}s. */
-export class OverlayHome implements EngineHome {
-  readonly #home: EngineHome;
+/** An engine set whose engines are {@link OverlayEngine}s. */
+export class OverlayEngineSet implements EngineSet {
+  readonly #base: EngineSet;
   readonly #options: OverlayOptions;
   /** In the order of their creation. */
   #engines: OverlayEngine[] = [];
   #inUse: OverlayEngine | undefined;
 
-  constructor(home: EngineHome, options: OverlayOptions) {
-    this.#home = home;
+  constructor(base: EngineSet, options: OverlayOptions) {
+    this.#base = base;
     this.#options = options;
   }
 
   get location(): string {
-    return this.#home.location;
+    return this.#base.location;
   }
 
   async open(options?: OpenOptions): Promise<KvEngine> {
-    this.#inUse = this.#add(await this.#home.open(options));
+    this.#inUse = this.#add(await this.#base.open(options));
     return this.#inUse;
   }
 
   async replaceDamaged(): Promise<KvEngine> {
     await this.#remove(this.#engines);
-    return this.#add(await this.#home.replaceDamaged());
+    return this.#add(await this.#base.replaceDamaged());
   }
 
   async create(): Promise<KvEngine> {
-    return this.#add(await this.#home.create());
+    return this.#add(await this.#base.create());
   }
 
   async discard(engine: KvEngine): Promise<void> {
     const overlay = asOverlay(engine);
     await this.#remove([overlay]);
-    await this.#home.discard(overlay.base);
+    await this.#base.discard(overlay.base);
   }
 
   async switchTo(engine: KvEngine): Promise<void> {
     const overlay = asOverlay(engine);
-    await this.#home.switchTo(overlay.base);
+    await this.#base.switchTo(overlay.base);
     this.#inUse = overlay;
   }
 
   async dropOthers(): Promise<void> {
     await this.#remove(this.#replaced());
-    await this.#home.dropOthers();
+    await this.#base.dropOthers();
   }
 
   async putAside(): Promise<void> {
     await this.#remove(this.#replaced());
-    await this.#home.putAside();
+    await this.#base.putAside();
   }
 
   async close(): Promise<void> {
     await this.#remove(this.#engines);
-    await this.#home.close();
+    await this.#base.close();
   }
 
   #add(base: KvEngine): OverlayEngine {
@@ -84,6 +84,6 @@ export class OverlayHome implements EngineHome {
 }
 
 function asOverlay(engine: KvEngine): OverlayEngine {
-  assert(engine instanceof OverlayEngine, 'an engine belongs to the home it came from');
+  assert(engine instanceof OverlayEngine, 'an engine belongs to the set it came from');
   return engine;
 }
