@@ -68,12 +68,17 @@ export class KindCluster {
 
   /** Not before its creation is complete: a suite that finds it trusts the current context. */
   async isRunning(): Promise<boolean> {
-    if (!existsSync(this.#createdFile)) return false;
+    return (await this.state()) === 'running';
+  }
+
+  /** `ended` if it was created, and its server has ended without a deletion. */
+  async state(): Promise<'absent' | 'running' | 'ended'> {
+    if (!existsSync(this.#createdFile)) return 'absent';
     // Testing the server's lock may take it for a moment, which another test must not see.
-    return this.#alone(
-      'testing',
-      async () => existsSync(this.#createdFile) && (await holderOf(this.paths.root)) !== undefined,
-    );
+    return this.#alone('testing', async () => {
+      if (!existsSync(this.#createdFile)) return 'absent';
+      return (await holderOf(this.paths.root)) === undefined ? 'ended' : 'running';
+    });
   }
 
   /** None unless it is running. */

@@ -21,6 +21,7 @@ import { loadFromTool } from './load';
 /** A server that hangs must not hold up its deletion. */
 const FINDINGS_TIMEOUT_MS = 5_000;
 const FAILED = 'the cluster is deleted, but its findings fail the run (--fail-on-findings)';
+const LOST = 'lost its server before its deletion, and with it its findings.';
 
 /** Resolves when the Nodes are Ready, so `--wait` has nothing to wait for. */
 export async function createCluster(call: Call): Promise<void> {
@@ -90,8 +91,7 @@ export async function deleteClusters(call: Call): Promise<void> {
  */
 async function remove({ cluster, kubeconfig, settings, say }: Call): Promise<boolean> {
   const nodes = await cluster.nodeNames();
-  const { text = '', hasFailed = false } =
-    nodes.length === 0 ? {} : await findingsOf(cluster, settings);
+  const { text = '', hasFailed = false } = await findingsOf(cluster, settings);
   // `--quiet` must not hide why the run fails.
   if (hasFailed) process.stderr.write(`keelson: findings\n\n${text}\n\n`);
   else if (text !== '') say(`keelson: findings\n\n${text}\n`);
@@ -102,11 +102,14 @@ async function remove({ cluster, kubeconfig, settings, say }: Call): Promise<boo
 }
 
 async function findingsOf(
-  { paths }: KindCluster,
+  cluster: KindCluster,
   flags: FindingFlags,
 ): Promise<{ text?: string; hasFailed?: boolean }> {
+  const state = await cluster.state();
+  if (state === 'absent') return {};
   try {
-    const target = findControlTarget({ dataDir: paths.root });
+    if (state === 'ended') throw new CommandError(`The cluster "${cluster.name}" ${LOST}`);
+    const target = findControlTarget({ dataDir: cluster.paths.root });
     const options = { ...flags, acrossResets: true, idleTimeoutMs: FINDINGS_TIMEOUT_MS };
     const page = await fetchFindings(target, options);
     return { text: formatFindings(page), hasFailed: isFailure(page, flags) };

@@ -110,3 +110,14 @@ t.test('a name is taken once, and is free again when its server has died', async
   await kind('delete cluster');
   t.notMatch(kubeconfig(), 'kind-kind');
 });
+
+t.test('a server that has died fails --fail-on-findings', async (t) => {
+  const flags = '--image-level shared --fail-on-findings=false-pass';
+  const { kind, attempt, serverPid } = await install(t, flags);
+  await kind('create cluster');
+  process.kill(serverPid('kind'), 'SIGKILL');
+  await waitFor('its end', async () => strictEqual((await kind('get clusters')).stdout, ''));
+  const stderr = /"kind" lost its server.*the cluster is deleted, but/s;
+  t.match(await attempt('delete cluster -q'), { code: 1, stderr });
+  t.same(await attempt('delete cluster -q'), { code: 0, stdout: '', stderr: '' });
+});
