@@ -63,6 +63,8 @@ export interface PodIdentity {
   readonly highestId?: number;
   /** Whether one of its containers is a mapped command. */
   readonly hasMappedImage?: boolean;
+  /** Whether it has a claim or a `hostPath`, which other Pods may mount too. */
+  readonly sharesVolumes?: boolean;
   readonly sharesProcesses?: boolean | undefined;
   readonly sysctls?: readonly { readonly name: string; readonly value: string }[] | undefined;
   /** `status.podIP`. */

@@ -55,6 +55,11 @@ export class Catalog implements ImageStore {
     }
   }
 
+  /** Whether it has an image that is no mapped command, or is set up to get one. */
+  expectsImages(): boolean {
+    return this.#options.expectsArchives || this.pull !== undefined || this.#loaded.size > 0;
+  }
+
   loadedNames(): readonly string[] {
     return [...new Set([...this.#current().values()].map(({ name }) => name))];
   }

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { ContainerEntry, ContainerLaunch, PodIdentity } from '../../workloads';
 import type { RunningCommand } from '../command/start-command';
-import type { Origin } from './catalog';
+import type { Catalog, Origin } from './catalog';
 import type { Mount } from './volumes';
 
 /** What a level knows of a Pod. */
@@ -13,6 +13,7 @@ export interface PodSetting {
   readonly folder: string;
   /** The folder of all Pods of the server. */
   readonly serverFolder: string;
+  readonly images: Catalog;
   /** `host:port`. */
   readonly apiAddress: () => string;
   /** The processes of all its containers. */

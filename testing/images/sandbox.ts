@@ -13,7 +13,7 @@ import type {
 import type { NodePath } from '../../workloads/node-options';
 import { sendSignal } from '../command/process-tree';
 import { discardFolder } from '../command/remove-folder';
-import type { Catalog, Origin } from './catalog';
+import type { Origin } from './catalog';
 import { podArguments } from './entry-point';
 import type { Container, PodLevel, PodSetting, Started } from './level';
 import { NodeVolume } from './node-folder';
@@ -32,7 +32,6 @@ export interface RunningContainer extends ContainerProcess {
 
 /** What a Pod gets from its runtime. */
 export interface SandboxOptions extends Omit<PodSetting, 'processIds' | 'hostname'> {
-  readonly images: Catalog;
   readonly openLevel: (pod: PodSetting) => PodLevel;
   readonly onClosed: () => void;
 }

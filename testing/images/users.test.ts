@@ -55,7 +55,7 @@ async function openDb(t: Test, identity: Partial<PodIdentity> = {}, env = proces
     await container.printed(/up/);
     return container;
   };
-  return { pod, sh, serve };
+  return { openPod, pod, sh, serve };
 }
 
 async function exec(entry: ContainerEntry | undefined, script: string, hasTerminal = false) {
@@ -65,6 +65,15 @@ async function exec(entry: ContainerEntry | undefined, script: string, hasTermin
   const terminal = hasTerminal ? { onResize: () => undefined } : {};
   await entry!.exec(['sh', '-c', script], { ...client, ...terminal });
   return output.trim();
+}
+
+/** Runs a Pod, and resolves with the exit code of its first container. */
+async function exitCodeOf(k: Awaited<ReturnType<typeof startKeelson>>, name: string, own: object) {
+  const spec = { ...own, restartPolicy: 'Never' };
+  await k.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec });
+  const codeOf = ({ status }: Pod) => status.containerStatuses?.[0]?.state?.terminated?.exitCode;
+  const ended = (pod: Pod) => codeOf(pod) !== undefined;
+  return codeOf(await k.waitFor({ resource: 'pods', name }, ended, { timeoutMs: 60_000 }));
 }
 
 async function testContainers(t: Test) {
@@ -150,11 +159,28 @@ async function testContainers(t: Test) {
     t.equal(await exec(own.entry, 'setpriv --reuid 5 id -u; cat /proc/1/comm'), '5\nsleep');
   });
 
-  await t.test("a mapped command is told of real users' files", async (t) => {
-    const { pod, sh, serve } = await openDb(t);
-    await pod.writeVolume('data');
+  await t.test('a mapped command keeps the files of its caller beside a claim', async (t) => {
+    const { pod, serve } = await openDb(t, { hasMappedImage: true, sharesVolumes: true });
+    pod.shareVolume('data', 'claim');
+    await pod.writeVolume('secret', [{ ...files({ key: 'S' })[0]!, mode: 0o400 }]);
+    const mounts = [mount('data', '/d'), mount('data', '/e', 'e'), mount('secret', '/s')];
+    const launch = { mounts, security: { runAsUser: 999 } };
+    const probe = `fs.writeFileSync(os.homedir() + '/f', ''); fs.accessSync('/s/key', 4);
+      [process.getuid(), ...['/d', '/e'].map((at) => fs.statSync(at).uid)].join()`;
+    const node = await start(pod, { ...launch, image: 'node', command: ['node', '-p', probe] });
+    t.same(await node.ended, { code: 0, output: '999,999,999' });
+    const { entry, warnings } = await serve(':', { ...launch, image: 'sh' });
+    t.equal(await exec(entry, 'id -u; cat /s/key'), '999\nS');
+    t.match(warnings, [/In a cluster, user 999 could not read key/]);
+  });
+
+  await t.test("a container with one user is told of real users' files", async (t) => {
+    const { openPod, pod, sh } = await openDb(t);
+    const other = await openPod('other', { highestId: 1_000_000 });
+    for (const each of [pod, other]) each.shareVolume('data', 'claim');
     const mounts = [mount('data', '/d')];
-    const warnings = async () => (await serve(':', { image: 'sh', mounts })).warnings.join();
+    const warnings = async () =>
+      (await start(other, { command: ['sh', '-c', ':'], mounts })).warnings.join();
     t.equal(await warnings(), '');
     await sh(': > /d/f', { mounts, security: { runAsUser: 999 } });
     t.match(await warnings(), /denied the files of real users at \/d/);
@@ -165,6 +191,8 @@ async function testContainers(t: Test) {
       (await (await openDb(t, ...args)).serve(':', { security: ROOT })).warnings.join();
     t.equal(await warnings({}), '');
     t.match(await warnings({ hasMappedImage: true }), /gosu fails.*runAsUser.*mapped/);
+    const peers = { hasMappedImage: true, sharesVolumes: true, sharesProcesses: true };
+    t.match(await warnings(peers), /gosu fails.*mapped/);
     t.match(await warnings({ highestId: 1_000_000 }), /1000000 needs a larger range/);
     t.match(await warnings({}, { ...process.env, KEELSON_SUBORDINATE_IDS: 'off' }), /is off/);
   });
@@ -175,21 +203,16 @@ async function testServers(t: Test) {
     const k = await startKeelson({ imageArchives: [archive], images: { sh: 'sh' } });
     t.teardown(() => k.stop());
     const script = 'cat /s/name /var/run/secrets/kubernetes.io/serviceaccount/token > /dev/null';
-    const exitCode = async (name: string, securityContext: object, images = ['db:1']) => {
+    const exitCode = (name: string, securityContext: object, images = ['db:1']) => {
       const volumeMounts = [{ name: 's', mountPath: '/s' }];
       const items = [{ path: 'name', fieldRef: { fieldPath: 'metadata.name' } }];
-      const spec = {
-        ...{ securityContext, restartPolicy: 'Never' },
+      return exitCodeOf(k, name, {
+        securityContext,
         volumes: [{ name: 's', downwardAPI: { items, defaultMode: 0o400 } }],
         containers: images.map((image, index) => ({
           ...{ name: `c${index}`, image, command: ['sh', '-c', script], volumeMounts },
         })),
-      };
-      await k.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec });
-      const codeOf = ({ status }: Pod) =>
-        status.containerStatuses?.[0]?.state?.terminated?.exitCode;
-      const ended = (pod: Pod) => codeOf(pod) !== undefined;
-      return codeOf(await k.waitFor({ resource: 'pods', name }, ended, { timeoutMs: 60_000 }));
+      });
     };
     t.equal(await exitCode('denied', { runAsUser: 999 }), 1);
     t.equal(await exitCode('grouped', { runAsUser: 999, fsGroup: 7 }), 0);
@@ -198,6 +221,37 @@ async function testServers(t: Test) {
     t.equal(await exitCode('mixed', { runAsUser: 999 }, ['db:1', 'sh']), 0);
     const names = (await k.findings({ differences: true })).map((each) => each.kind + each.name);
     t.same(names, ['false-passhigh', 'false-passmixed']);
+  });
+
+  await t.test('mapped commands and loaded images share private files in a claim', async (t) => {
+    const k = await startKeelson({ imageArchives: [archive], images: { sh: 'sh' } });
+    t.teardown(() => k.stop());
+    await k.apply({
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: 'data' },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
+    });
+    let count = 0;
+    const exitCode = (image: string, securityContext: object, script: string) =>
+      exitCodeOf(k, `pod-${++count}`, {
+        securityContext,
+        volumes: [{ name: 'd', persistentVolumeClaim: { claimName: 'data' } }],
+        containers: [
+          {
+            name: 'main',
+            image,
+            command: ['sh', '-ec', `umask 077; cd /d; ${script}`],
+            volumeMounts: [{ name: 'd', mountPath: '/d' }],
+          },
+        ],
+      });
+    const db = { runAsUser: 999 };
+    t.equal(await exitCode('db:1', db, 'mkdir a; echo > a/f'), 0);
+    t.equal(await exitCode('sh', db, 'cat a/f; mkdir a/b; echo > a/b/f'), 0);
+    t.equal(await exitCode('db:1', db, 'cat a/b/f; echo > a/b/g'), 0);
+    t.equal(await exitCode('sh', { runAsUser: 0 }, 'cat a/b/g'), 0);
+    t.equal(await exitCode('sh', {}, 'rm -r a'), 0);
   });
 
   for (const ending of ['close', 'kill']) {

@@ -26,7 +26,7 @@ export function containerEntry(
   });
   return {
     isMapped: origin.kind === 'mapped',
-    hasRealUsers: parts.plan.asUser !== undefined,
+    hasRealUsers: parts.plan.asUser !== undefined && origin.kind === 'loaded',
     attach,
     exec: (...args) => execIn(target, ...args),
   };

@@ -19,6 +19,7 @@ import { mappedRecipe } from './mapped-recipe';
 import { enterWords, PodNamespaces, runWords, type Bubblewrap } from './pod-namespaces';
 import { ProcessPlanner } from './process-plan';
 import { openRealUsers, type RealUsers } from './real-users';
+import type { Recipe } from './recipe';
 import { restrictionRemedy } from './restrictions';
 import { ENTER_ROOT, stageOptions } from './stage';
 import { NO_TERMINAL } from './terminal';
@@ -96,12 +97,16 @@ async function tryLevel(
 
 /** Containers share volumes, so all of a Pod have real users or none has. */
 function usersOfPod(
-  { identity: { hasMappedImage, highestId = 0 } }: PodSetting,
+  { identity, images }: PodSetting,
   { users, whyOneUser = '' }: Bubblewrap,
 ): RealUsers | string {
   if (users === undefined) return whyOneUser;
-  // A mapped command needs the caller's files, and so its id.
-  if (hasMappedImage === true) return 'the Pod also has an image that is mapped to a command';
+  const { hasMappedImage, sharesVolumes, sharesProcesses, highestId = 0 } = identity;
+  // A mapped command keeps the caller's id, unless it may have to share files with real users. As
+  // the peer of a process that sees it, it would show this machine's files in /proc.
+  const needsUsers = sharesVolumes === true && images.expectsImages() && sharesProcesses !== true;
+  if (hasMappedImage === true && !needsUsers)
+    return 'the Pod also has an image that is mapped to a command';
   return users.lackOf(highestId) ?? users;
 }
 
@@ -141,6 +146,7 @@ export class IsolatedPod implements PodLevel {
         origin.kind === 'loaded'
           ? await loadedRecipe(origin.image, parts)
           : mappedRecipe(origin.mapping, this.#caller, parts);
+      if (recipe.actsAsCaller === true) await giveVolumes(recipe, container, enter);
       const plan = planner.plan(recipe, container, enter);
       const started = await startContainer(plan, container, killOrphans);
       const lacks = container.console?.tty === true && !plan.hasTerminal ? [NO_TERMINAL] : [];
@@ -158,7 +164,7 @@ export class IsolatedPod implements PodLevel {
           ...lacks,
           ...planner.warnings,
           ...(recipe.warnings ?? []),
-          ...(recipe.users ? [] : unreadableFiles(container, recipe.user)),
+          ...(recipe.users && !recipe.actsAsCaller ? [] : unreadableFiles(container, recipe.user)),
           ...(recipe.users || !this.#programs.users ? [] : filesOfOthers(container)),
         ],
       };
@@ -259,12 +265,25 @@ export class IsolatedPod implements PodLevel {
   }
 }
 
+/** A database must own its folder, and a mapped one lacks the entry point that would chown it. */
+async function giveVolumes(
+  { users, user }: Recipe,
+  { mounts }: Container,
+  enter: readonly string[],
+): Promise<void> {
+  const folders = mounts.flatMap(({ ownVolume, source }) =>
+    ownVolume === undefined ? [] : isWithin(source, ownVolume) ? source : ownVolume,
+  );
+  if (folders.length > 0) await users?.giveIfUnused(user.uid, folders, enter);
+}
+
 /** In a cluster, root owns the files of a Secret. A container with one user does itself. */
 function unreadableFiles({ mounts, security, origin }: Container, user: User): readonly string[] {
+  const onCluster = user.uid === 0 ? user : { ...user, capabilities: [] };
   const isKnown = origin.kind === 'loaded' || (security?.runAsUser ?? security?.runAsNonRoot);
   return mounts.flatMap(({ target, files = [] }) => {
     const file = files.find(
-      ({ mode, uid = 0, gid = 0 }) => accessOf(user, { mode, uid, gid }) < 0o4,
+      ({ mode, uid = 0, gid = 0 }) => accessOf(onCluster, { mode, uid, gid }) < 0o4,
     );
     if (file === undefined || !isKnown) return [];
     return (
@@ -290,6 +309,6 @@ function filesOfOthers({ mounts }: Container): readonly string[] {
     .map(
       ({ target }) =>
         `The container has only one user, who may be denied the files of real users at ${target}. ` +
-        'Load all images of its Pod, or set KEELSON_SUBORDINATE_IDS=off',
+        'Set KEELSON_SUBORDINATE_IDS=off',
     );
 }

@@ -2,24 +2,32 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { environmentOf, homeOf, type Caller } from '../environment';
-import type { Mapping } from '../mappings';
+import { findOnPath, type Mapping } from '../mappings';
 import { createBelow, isWithin, readInRoot } from '../paths';
 import { fileSystemOptions } from './file-system';
+import type { RealUsers } from './real-users';
 import { WITH_UMASK, type Recipe, type RecipeParts } from './recipe';
 import { userOf } from './user';
 
 /** The user of distroless images, on which most operators are built. */
 const NON_ROOT = '65532:65532';
 const PASSWD = '/etc/passwd';
+/** With these, another user can do to the caller's files what the caller can. */
+const OF_CALLER = ['DAC_OVERRIDE', 'FOWNER'];
+/** `access(2)` would ignore them, and so deny that a file exists which the command can open. */
+const ALSO_IN_ACCESS = ['--securebits', '+no_setuid_fixup', '--inh-caps', '-setpcap', '--'];
 
 /** Without `runAsUser` it has the caller's ids, since the image's are unknown. */
 export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipeParts): Recipe {
   const { container, serverFolder, bind } = parts;
   const { env, folder, security = {} } = container;
-  const own = `${process.getuid?.() ?? 0}:${process.getgid?.() ?? 0}`;
+  const users = typeof parts.users === 'string' ? undefined : parts.users;
+  const [uid, gid] = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
   const passwd = readInRoot('', PASSWD);
-  const named = security.runAsNonRoot === true && own.startsWith('0:') ? NON_ROOT : own;
-  const user = userOf(named, { passwd, group: '' }, security);
+  const isUnfit =
+    (security.runAsNonRoot === true && uid === 0) ||
+    users?.lackOf(Math.max(uid, gid)) !== undefined;
+  const user = userOf(isUnfit ? NON_ROOT : `${uid}:${gid}`, { passwd, group: '' }, security);
   const [HOME, workingDir] = [homeOf(env), resolve('/', container.workingDir ?? '')];
   const mounts = [...container.mounts];
   // The image may well have an entry for its user, and some programs fail without one.
@@ -33,7 +41,7 @@ export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipePart
     const source = createBelow(folder, 'home', 'folder');
     mounts.push({ target: HOME, source, isFile: false, isReadOnly: false });
   }
-  return {
+  const recipe = {
     wrapper: WITH_UMASK,
     fileOptions: fileSystemOptions({
       mounts,
@@ -48,5 +56,21 @@ export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipePart
     command: [...mapping.words, ...container.args],
     env: environmentOf(caller, { ...env, HOME }),
     workingDir,
+  };
+  return users === undefined ? recipe : withRealUser(recipe, users, caller);
+}
+
+/** Its files in a volume belong to its id, as real users expect, and it can use theirs. */
+function withRealUser(recipe: Recipe, users: RealUsers, caller: Caller): Recipe {
+  const real = { ...recipe, users, actsAsCaller: true, feigned: [] };
+  if (recipe.user.uid === 0) return real;
+  const setpriv = findOnPath('setpriv', {
+    ...caller,
+    searchPath: ['/usr/bin', '/bin', ...caller.searchPath],
+  });
+  return {
+    ...real,
+    user: { ...recipe.user, capabilities: [...OF_CALLER, 'SETPCAP'] },
+    command: [setpriv ?? 'setpriv', ...ALSO_IN_ACCESS, ...recipe.command],
   };
 }

@@ -51,7 +51,7 @@ export class ProcessPlanner {
   /** `enter` is the words that enter the Pod's namespaces. */
   plan(recipe: Recipe, container: Container, enter: readonly string[]): ProcessPlan {
     const { hostname, identity } = this.#pod;
-    const { uid, gid, capabilities } = recipe.user;
+    const { uid, gid, groups, capabilities } = recipe.user;
     const hasOwnPids = identity.sharesProcesses !== true;
     const hasInit = hasOwnPids && container.origin.kind === 'mapped';
     const variables = Object.entries(recipe.env);
@@ -78,7 +78,7 @@ export class ProcessPlanner {
     // A shell's own job would not be process 1, which only another shell does not mind.
     const isShell = hasTerminal && /^(\S*\/)?(da)?sh$/.test(recipe.command.join(' '));
     const asUser = recipe.users && {
-      words: recipe.users.launcher(recipe.user),
+      words: recipe.users.launcher(recipe.user, recipe.actsAsCaller ? undefined : groups),
       descriptors: recipe.users.descriptors,
     };
     const inStage = [

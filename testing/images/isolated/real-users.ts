@@ -78,17 +78,21 @@ export class RealUsers {
     return `the id ${id} needs a larger range in /etc/subuid and /etc/subgid`;
   }
 
-  /** The words, in a stage, before the bubblewrap that starts a process of this user. */
-  launcher({ uid, gid, groups }: Pick<User, 'uid' | 'gid' | 'groups'>): readonly string[] {
+  /**
+   * The words, in a stage, before the bubblewrap that starts a process of this user. Without
+   * `groups`, it keeps the caller's.
+   */
+  launcher({ uid, gid }: Pick<User, 'uid' | 'gid'>, groups?: User['groups']): readonly string[] {
+    const joined = groups ? ['--groups', [...new Set(groups)].join()] : ['--keep-groups'];
     return [
       ...(uid === 0 ? [] : ['/bin/sh', '-c', GIVE_STREAMS, String(uid)]),
-      ...[...AS_OWNER, '--regid', String(gid), '--groups', [...new Set(groups)].join(), '--'],
+      ...[...AS_OWNER, '--regid', String(gid), ...joined, '--'],
     ];
   }
 
   /** Rejects unless bubblewrap, with its further `words`, can start a user's process in a stage. */
   tryUser(stage: readonly string[], bwrap: string, words: readonly string[]): Promise<void> {
-    const launcher = this.launcher({ uid: 0, gid: 2, groups: [3] });
+    const launcher = this.launcher({ uid: 0, gid: 2 }, [3]);
     const asUser = [bwrap, '--userns', '3', '--userns2', '4', '--uid', '2', '--gid', '2'];
     return runProgram([...stage, ...launcher, ...asUser, ...words], {
       descriptors: this.descriptors,
@@ -103,6 +107,13 @@ export class RealUsers {
   /** `enter` is the words that enter the Pod, where a folder may be a tmpfs. */
   giveToGroup(gid: number, folders: readonly string[], enter: readonly string[]): Promise<void> {
     return runProgram([...enter, '/bin/sh', '-c', GIVE_GROUP, String(gid), ...folders]);
+  }
+
+  /** Skips a folder whose owner or mode a container has set. `enter` is as for `giveToGroup`. */
+  giveIfUnused(uid: number, folders: readonly string[], enter: readonly string[]): Promise<void> {
+    const unused = ['-maxdepth', '0', '-type', 'd', '-uid', '0', '-perm', '-777'];
+    const give = ['-exec', 'chown', '-h', String(uid), '{}', '+'];
+    return runProgram([...enter, 'find', ...folders, ...unused, ...give]);
   }
 
   /**

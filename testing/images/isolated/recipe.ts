@@ -26,6 +26,8 @@ export interface Recipe {
   readonly user: User;
   /** Undefined if the container has only that user. */
   readonly users?: RealUsers | undefined;
+  /** Whether a real user needs the caller's groups, and has its power over files. */
+  readonly actsAsCaller?: boolean;
   readonly warnings?: readonly string[];
   /** The capabilities whose calls succeed without effect; see `root-calls.ts`. */
   readonly feigned: readonly string[];

@@ -13,7 +13,7 @@ export interface User {
   readonly groups: readonly number[];
   /** Undefined for a user who is not in /etc/passwd. */
   readonly home: string | undefined;
-  /** Without `CAP_`. Only root has any. */
+  /** Without `CAP_`. On a cluster, only root has any. */
   readonly capabilities: readonly string[];
 }
 

@@ -236,13 +236,16 @@ export class PodProcesses {
 
   async #open(): Promise<{ readonly sandbox: PodSandbox; readonly volumes: PodVolumes }> {
     const { runtime, onChange } = this.#parts;
-    const { initContainers = [], containers } = this.pod.spec;
+    const { initContainers = [], containers, volumes = [] } = this.pod.spec;
     const sandbox = await runtime.openPod({
       ...identityOf(this.pod),
       highestId: highestIdOf(this.pod),
       hasMappedImage: [...initContainers, ...containers].some(
         ({ image = '', command }) =>
           runtime.runs(image) && !runtime.images?.inspect(image, command?.[0]),
+      ),
+      sharesVolumes: volumes.some(
+        (each) => (each.persistentVolumeClaim ?? each.hostPath) !== undefined,
       ),
       networking: networkingOf(this.pod),
     });
