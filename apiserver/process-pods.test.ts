@@ -215,6 +215,7 @@ t.test('proxy', async (t) => {
     const page = (prefix: string) =>
       `<A title="> href=/a" HREF = '${prefix}/ü?b'>é</A><img ismap src=${prefix}/c>` +
       `<script src="${prefix}/d">'<a href="/e">'</script><!-- <a href="/f"> -->` +
+      `<a/href="${prefix}/k?a&amp;b"><!--><a href="${prefix}/l"><xmp><a href="/m"></xmp>` +
       `<a href="g"><a href="//example.com/h"><p href="/i"><a href="${base}/j"><a href="`;
     t.equal(await served(page('')), page(base));
     t.equal(await served(page(`https://${PROCESS_IP}:9443`)), page(base));

@@ -2,6 +2,7 @@
 import { unzipSync } from 'node:zlib';
 import { wholeIfShort } from '../http';
 import type { ApiResponse } from '../machinery/api-handler';
+import { replaceAttributes } from './html-attributes';
 
 /** Where the Pod's paths appear on the API server. */
 export interface ProxyMount {
@@ -33,17 +34,6 @@ const LINK_ATTRIBUTES = new Map([
   ['usemap', ['img', 'input', 'object']],
 ]);
 
-// Each closing delimiter is optional, or an unclosed one would make the search quadratic.
-const COMMENT = /<!--.*?(?:-->|$)/;
-const START_TAG = /<[a-z](?:=\s*"[^"]*"?|=\s*'[^']*'?|[^>])*/;
-const RAW_TEXT_ELEMENT = /(?=<(script|style|textarea|title)[\s>]).*?(?:<\/\1|$)/;
-const MARKUP = new RegExp(
-  `${COMMENT.source}|${RAW_TEXT_ELEMENT.source}|${START_TAG.source}`,
-  'gis',
-);
-const FIRST_TAG = new RegExp(`^${START_TAG.source}`, 'i');
-const ATTRIBUTE = /([^\s=]+)(?:(\s*=\s*)("[^"]*"?|'[^']*'?|\S*))?/g;
-
 /** Rewrites the `Location` of a redirect, or else the links of an HTML page. */
 export async function withLinksBelow(
   mount: ProxyMount,
@@ -59,9 +49,9 @@ export async function withLinksBelow(
   const page = body instanceof Uint8Array ? decoded(body, encoding !== undefined) : undefined;
   if (page === undefined) return { ...response, body };
   // Latin-1 keeps every byte, whatever the page's charset.
-  const html = page
-    .toString('latin1')
-    .replace(MARKUP, (markup) => markup.replace(FIRST_TAG, (tag) => tagBelow(mount, tag)));
+  const html = replaceAttributes(page.toString('latin1'), ({ element, name, value }) =>
+    LINK_ATTRIBUTES.get(name)?.includes(element) === true ? urlBelow(mount, value) : value,
+  );
   return { ...response, headers, body: Buffer.from(html, 'latin1') };
 }
 
@@ -72,15 +62,6 @@ function decoded(body: Uint8Array, isCompressed: boolean): Buffer | undefined {
   } catch {
     return undefined;
   }
-}
-
-function tagBelow(mount: ProxyMount, tag: string): string {
-  const [element = ''] = tag.slice(1).toLowerCase().split(/\s/, 1);
-  return tag.replace(ATTRIBUTE, (attribute, name: string, equals?: string, value?: string) => {
-    const isLink = LINK_ATTRIBUTES.get(name.toLowerCase())?.includes(element) === true;
-    if (!isLink || equals === undefined || value === undefined) return attribute;
-    return name + equals + value.replace(/[^"']+/, (url) => urlBelow(mount, url));
-  });
 }
 
 function urlBelow({ prefix, authority }: ProxyMount, url: string): string {

@@ -15,6 +15,7 @@ const ENTRY_POINTS = {
   'bin/main': 'cli/main.ts',
   'bin/worker': 'testing/worker/main.ts',
   // In place of the compiled modules.
+  'base/esm/html-tokenizer': 'base/esm/html-tokenizer.ts',
   'base/esm/jose': 'base/esm/jose.ts',
   'base/esm/salsa': 'base/esm/salsa.ts',
   'runtime/library/store/open-in-memory': 'runtime/library/store/open-in-memory.ts',

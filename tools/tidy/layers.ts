@@ -129,6 +129,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^fs-native-extensions$/, /^base\/node\/file-lock\.ts$/],
   [/^bytes-iec$/, /^cli\//],
   [/^commander$/, /^cli\//],
+  [/^htmlparser2$/, /^base\/esm\/html-tokenizer\.ts$/],
   [/^jose$/, /^base\/esm\/jose\.ts$/],
   [/^js-yaml$/, /^apiserver\/machinery\/yaml\/|^ui\/model\/object-yaml\.ts$/],
   [/^(preact|uplot)/, /^ui\/page\//],
