@@ -1,6 +1,7 @@
 /** Progress of a long-running command. */
 import { RealClock } from '../../base/node';
 import { withExtendedTimeout } from '../../runtime/etcd/member/systemd';
+import { collectBuffersYoung } from '../../runtime/replica/heap-growth';
 import { describeProgress, loggedProgress, type OnProgress } from '../../store/backup/progress';
 
 /** A line on stderr that is updated in place. Prints nothing unless stderr is a terminal. */
@@ -33,6 +34,8 @@ export class ProgressLine {
 export function withProgress<T>(
   run: (onProgress: OnProgress, clear: () => void) => Promise<T>,
 ): Promise<T> {
+  // These commands stream a whole store through buffers.
+  collectBuffersYoung();
   const [line, clock] = [new ProgressLine(), new RealClock()];
   const onProgress: OnProgress = process.stderr.isTTY
     ? (step, bytes) => line.showBytes(step, bytes)

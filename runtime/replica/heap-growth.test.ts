@@ -46,6 +46,21 @@ t.test('the young generation of a thread stops at the same size', async (t) => {
   t.ok(size >= 12 && size < 24, `${size} MiB`);
 });
 
+t.test('scavenges free short-lived buffers', async (t) => {
+  // Without the setting, Node.js 24 frees them only in full collections.
+  const program = `${MODULE}.limitHeapGrowth();
+    (async () => {
+      for (let turn = 0; turn < 1000; turn++) {
+        Buffer.allocUnsafeSlow(${MIB});
+        await new Promise(setImmediate);
+      }
+    })()`;
+  const args = ['--trace-gc', '--single-threaded-gc', '-e', program];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: {} });
+  const count = (kind: RegExp): number => stdout.match(kind)?.length ?? 0;
+  t.ok(count(/Scavenge.*external memory pressure/g) > count(/Mark-Compact/g), stdout);
+});
+
 t.test('a thread gets no limits above those of its program', async (t) => {
   const print = `JSON.stringify(${MODULE}.replicaThreadLimits())`;
   const args = ['--max-old-space-size=256', '-p', print];

@@ -6,7 +6,7 @@
  * A running process cannot set a maximum size, but V8 reads its growth factors each time it grows.
  * They change only under load, because any V8 flag invalidates the code caches that a start uses.
  */
-import { PerformanceObserver } from 'node:perf_hooks';
+import { constants, PerformanceObserver, type NodeGCPerformanceDetail } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
 
@@ -36,9 +36,8 @@ export function replicaThreadLimits(): ResourceLimits {
  * user has sized with a flag of Node.js is left alone.
  */
 export function limitHeapGrowth(oldGrowthPercent = OLD_GROWTH_PERCENT): void {
-  const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
-  const limitsYoung = !/semi[-_]space|new[-_]space|max[-_]heap[-_]size/.test(given);
-  const limitsOld = !/heap[-_]growing/.test(given);
+  const limitsYoung = mayLimitYoung();
+  const limitsOld = !/heap[-_]growing/.test(givenFlags());
   let wasGrown = false;
   new PerformanceObserver(() => {
     // V8 shrinks the semi-space of an idle process, and it must then be able to grow again.
@@ -48,6 +47,36 @@ export function limitHeapGrowth(oldGrowthPercent = OLD_GROWTH_PERCENT): void {
     if (limitsYoung) setFlagsFromString(`--semi-space-growth-factor=${isGrown ? 1 : 2}`);
     if (limitsOld) setFlagsFromString(`--heap-growing-percent=${oldGrowthPercent}`);
   }).observe({ type: 'gc' });
+  collectBuffersYoung();
+}
+
+/**
+ * Lets scavenges free short-lived buffers, in a process that is not a user's program. V8 starts a
+ * full collection after 64 MiB of new buffers, and a scavenge after twice its default semi-space.
+ * In V8 13 (Node.js 24) that is 64 MiB too, so the full one comes first, and took almost half of a
+ * backup's CPU. After the first such collection, this starts scavenges at 16 MiB instead.
+ */
+export function collectBuffersYoung(): void {
+  if (!process.versions.v8.startsWith('13.') || !mayLimitYoung()) return;
+  const observer = new PerformanceObserver((list) => {
+    if (!list.getEntries().some(isForBuffers)) return;
+    observer.disconnect();
+    setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
+  });
+  observer.observe({ type: 'gc' });
+}
+
+function isForBuffers(collection: object): boolean {
+  const { flags } = (collection as { readonly detail: NodeGCPerformanceDetail }).detail;
+  return (flags & constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY) !== 0;
+}
+
+function mayLimitYoung(): boolean {
+  return !/semi[-_]space|new[-_]space|max[-_]heap[-_]size/.test(givenFlags());
+}
+
+function givenFlags(): string {
+  return [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
 }
 
 /** The current capacity of one of the young generation's two halves. */
