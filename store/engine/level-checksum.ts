@@ -1,4 +1,4 @@
-/** LevelDB's checksum of a block or a record, and the only importer of `@node-rs/crc32`. */
+/** LevelDB's checksum of a block or a record. */
 import { crc32c } from '@node-rs/crc32';
 
 export { crc32c };
