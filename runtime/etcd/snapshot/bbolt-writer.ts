@@ -5,8 +5,11 @@
 import { BRANCH, BUCKET_BYTES, ELEMENT_BYTES, fnv1a, FREELIST, HEADER_BYTES } from './bbolt-format';
 import { IS_BUCKET, LEAF, MAGIC, META, VERSION, type BboltEntry } from './bbolt-format';
 
+/** Why entries are read. To `measure`, a value may be any bytes of the right length. */
+export type Purpose = 'measure' | 'write';
+
 /** Gives a bucket's entries in key order, the same at each call. */
-export type BucketSource = () => AsyncIterable<BboltEntry> | Iterable<BboltEntry>;
+export type BucketSource = (purpose: Purpose) => AsyncIterable<BboltEntry> | Iterable<BboltEntry>;
 
 /** The content of a file whose size is known in advance. */
 export interface SizedStream {
@@ -42,7 +45,7 @@ type Buckets = Readonly<Record<string, BucketSource>>;
 /** Encodes top-level buckets, with `note` at {@link NOTE_OFFSET}. */
 export async function encodeBbolt(buckets: Buckets, note: Uint8Array): Promise<SizedStream> {
   let root = { id: 0, pages: 0 };
-  for await (const node of layOut(buckets)) root = node;
+  for await (const node of layOut(buckets, 'measure')) root = node;
   const pages = root.id + root.pages;
   async function* pieces(): AsyncGenerator<Uint8Array> {
     const first = encodeMeta(0, root.id, pages);
@@ -50,7 +53,7 @@ export async function encodeBbolt(buckets: Buckets, note: Uint8Array): Promise<S
     yield first;
     yield encodeMeta(1, root.id, pages);
     const nodes: TreeNode[] = [{ id: FREELIST_PAGE, pages: 1, type: FREELIST, elements: [] }];
-    for await (const node of layOut(buckets)) {
+    for await (const node of layOut(buckets, 'write')) {
       const pendingBytes = (node.id - (nodes[0] as TreeNode).id) * PAGE_BYTES;
       if (pendingBytes >= PIECE_BYTES) yield encodeNodes(nodes.splice(0));
       nodes.push(node);
@@ -61,7 +64,7 @@ export async function encodeBbolt(buckets: Buckets, note: Uint8Array): Promise<S
 }
 
 /** All nodes in the order of their pages. The last one lists the buckets. */
-async function* layOut(buckets: Buckets): AsyncGenerator<TreeNode> {
+async function* layOut(buckets: Buckets, purpose: Purpose): AsyncGenerator<TreeNode> {
   let nextId = FREELIST_PAGE + 1;
   const place: Place = (type, elements) => {
     const pages = pagesFor(elements.reduce((sum, each) => sum + sizeOf(each), HEADER_BYTES));
@@ -71,7 +74,8 @@ async function* layOut(buckets: Buckets): AsyncGenerator<TreeNode> {
   const headers = [];
   for (const name of Object.keys(buckets).sort()) {
     const value = Buffer.alloc(BUCKET_BYTES);
-    value.writeBigUInt64LE(BigInt(yield* layOutTree(buckets[name] as BucketSource, place)));
+    const entries = (buckets[name] as BucketSource)(purpose);
+    value.writeBigUInt64LE(BigInt(yield* layOutTree(entries, place)));
     headers.push({ key: Buffer.from(name), value, flags: IS_BUCKET });
   }
   yield place(LEAF, headers);
@@ -81,7 +85,10 @@ async function* layOut(buckets: Buckets): AsyncGenerator<TreeNode> {
 type Place = (type: number, elements: TreeNode['elements']) => TreeNode;
 
 /** Yields the nodes of one bucket, and returns its root page. */
-async function* layOutTree(source: BucketSource, place: Place): AsyncGenerator<TreeNode, number> {
+async function* layOutTree(
+  entries: ReturnType<BucketSource>,
+  place: Place,
+): AsyncGenerator<TreeNode, number> {
   /** The nodes that have no parent yet, by height. */
   const levels: Child[][] = [];
   function* add(height: number, elements: TreeNode['elements']): Generator<TreeNode> {
@@ -94,7 +101,7 @@ async function* layOutTree(source: BucketSource, place: Place): AsyncGenerator<T
   }
   const leaf: BboltEntry[] = [];
   let bytes = HEADER_BYTES;
-  for await (const entry of source()) {
+  for await (const entry of entries) {
     const room = pagesFor(bytes) * PAGE_BYTES;
     if (bytes + sizeOf(entry) > room && bytes >= FILL_MIN * room) {
       yield* add(0, leaf.splice(0));

@@ -1,7 +1,8 @@
 /**
  * Sorts more entries than fit in memory: sorted runs go to a temporary file, and are merged.
  *
- *   entry   u8 keyLength · u32 valueLength · key · value
+ *   run     the heads of its entries · their values
+ *   head    u8 keyLength · u32 valueLength · key
  */
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
@@ -9,6 +10,7 @@ import { Heap } from 'heap-js';
 import { CommandError } from '../../../base/failure';
 import type { Disk, DiskFile } from '../../../base/ports/disk';
 import type { BboltEntry } from './bbolt-format';
+import type { Purpose } from './bbolt-writer';
 
 /** Where the temporary file goes. */
 export type ScratchDisk = Pick<Disk, 'open' | 'remove' | 'freeBytes'>;
@@ -16,13 +18,20 @@ export type ScratchDisk = Pick<Disk, 'open' | 'remove' | 'freeBytes'>;
 /** The disk is too full for the temporary file, or cannot be written. */
 export class NoScratchSpace extends CommandError {}
 
+const EMPTY = Buffer.alloc(0);
 const HEAD_BYTES = 5;
+const HEAD_BYTES_MAX = HEAD_BYTES + 255;
 /** Above the largest entry. */
 const RUN_BYTES = 16 * 1024 * 1024;
 /** Sorting a run blocks the event loop. */
 const RUN_ENTRIES = 50_000;
 /** The runs share `all`. Each read costs two thread switches, so small ones are slow. */
-const READ_BYTES = { min: 64 * 1024, max: 1024 * 1024, all: 16 * 1024 * 1024 } as const;
+const READ_BYTES = {
+  min: 64 * 1024,
+  max: 1024 * 1024,
+  all: 16 * 1024 * 1024,
+  heads: 16 * 1024,
+} as const;
 const TURN_BYTES = 256 * 1024;
 /** A member's log must not run out of space because of a backup. */
 const RESERVE_BYTES = 512 * 1024 * 1024;
@@ -30,6 +39,12 @@ const RESERVE_BYTES = 512 * 1024 * 1024;
 interface Ordered {
   /** The key in Latin-1, which compares faster than bytes. */
   readonly order: string;
+}
+
+interface SortedRun {
+  readonly bytes: Buffer;
+  /** Where the values begin. */
+  readonly middle: number;
 }
 
 const byOrder = (a: Ordered, b: Ordered): number => (a.order < b.order ? -1 : 1);
@@ -41,17 +56,17 @@ export class EntrySorter {
   readonly #unsorted = Buffer.allocUnsafe(RUN_BYTES);
   readonly #sorted = Buffer.allocUnsafe(RUN_BYTES);
   readonly #pending: (Ordered & { readonly start: number; readonly end: number })[] = [];
-  readonly #runs: { readonly start: number; readonly end: number }[] = [];
+  readonly #runs: { readonly start: number; readonly middle: number; readonly end: number }[] = [];
   #file: DiskFile | undefined;
   /** The pending entries in order, until the next is added. */
-  #lastRun: Buffer | undefined;
+  #lastRun: SortedRun | undefined;
 
   constructor(disk: ScratchDisk, signal?: AbortSignal) {
     this.#disk = disk;
     this.#signal = signal;
   }
 
-  /** One call at a time. */
+  /** Copies the entry. One call at a time. */
   async add(key: Buffer, value: Uint8Array): Promise<void> {
     const length = HEAD_BYTES + key.length + value.length;
     let start = this.#pending.at(-1)?.end ?? 0;
@@ -67,24 +82,33 @@ export class EntrySorter {
     this.#pending.push({ order: key.toString('latin1'), start, end: start + length });
   }
 
-  /** All entries in key order. May be called again. */
-  async *entries(): AsyncGenerator<BboltEntry> {
+  /** All entries in key order. May be called again. To `measure`, it reads no value. */
+  async *entries(purpose: Purpose): AsyncGenerator<BboltEntry> {
     const heap = new Heap<RunReader>(byOrder);
-    // Only the heap refers to a reader, so that a finished one frees its last value.
-    const enqueue = async (reader: RunReader): Promise<void> => {
-      if (await reader.advance()) heap.push(reader);
-    };
     const share = Math.floor(READ_BYTES.all / this.#runs.length);
     const readBytes = Math.min(Math.max(share, READ_BYTES.min), READ_BYTES.max);
-    for (const run of this.#runs)
-      await enqueue(new RunReader(Buffer.alloc(0), this.#file, { ...run, readBytes }));
-    await enqueue(new RunReader((this.#lastRun ??= this.#sortPending())));
+    for (const { start, middle, end } of this.#runs) {
+      const heads = new PartReader(EMPTY, this.#file, start, middle, READ_BYTES.heads);
+      await heads.fill(HEAD_BYTES_MAX);
+      heap.push(new RunReader(heads, new PartReader(EMPTY, this.#file, middle, end, readBytes)));
+    }
+    const { bytes: last, middle } = (this.#lastRun ??= this.#sortPending());
+    if (last.length > 0) {
+      const heads = new PartReader(last.subarray(0, middle));
+      heap.push(new RunReader(heads, new PartReader(last.subarray(middle))));
+    }
     let bytes = 0;
+    // Only the heap refers to a reader, so that a finished one frees its last value.
     for (let reader = heap.pop(); reader !== undefined; reader = heap.pop()) {
-      const entry = await reader.entry();
-      yield entry;
-      await enqueue(reader);
-      bytes += entry.key.length + entry.value.length;
+      const { heads, values, key, valueBytes } = reader;
+      const isRead = purpose === 'write';
+      // Not earlier, or the merge could hold a large value of every run.
+      if (isRead && values.lacks(valueBytes)) await values.fill(valueBytes);
+      const value = isRead ? values.take(valueBytes) : this.#unsorted.subarray(0, valueBytes);
+      yield { key, value };
+      if (heads.lacks(HEAD_BYTES_MAX)) await heads.fill(HEAD_BYTES_MAX);
+      if (reader.advance()) heap.push(reader);
+      bytes += key.length + valueBytes;
       if (bytes < TURN_BYTES) continue;
       bytes = 0;
       await setImmediate();
@@ -99,23 +123,26 @@ export class EntrySorter {
     await file?.close();
   }
 
-  #sortPending(): Buffer {
-    let at = 0;
-    for (const { start, end } of this.#pending.toSorted(byOrder)) {
-      at += this.#unsorted.copy(this.#sorted, at, start, end);
+  #sortPending(): SortedRun {
+    const middle = this.#pending.reduce((sum, { order }) => sum + HEAD_BYTES + order.length, 0);
+    let [headAt, valueAt] = [0, middle];
+    for (const { order, start, end } of this.#pending.toSorted(byOrder)) {
+      const keyEnd = start + HEAD_BYTES + order.length;
+      headAt += this.#unsorted.copy(this.#sorted, headAt, start, keyEnd);
+      valueAt += this.#unsorted.copy(this.#sorted, valueAt, keyEnd, end);
     }
-    return this.#sorted.subarray(0, at);
+    return { bytes: this.#sorted.subarray(0, valueAt), middle };
   }
 
   async #spill(): Promise<void> {
-    const run = this.#sortPending();
+    const { bytes: run, middle } = this.#sortPending();
     const start = this.#runs.at(-1)?.end ?? 0;
     const end = start + run.length;
     await this.#write(start, run).catch((error: unknown) => {
       const reason = (error as Error).message;
       throw new NoScratchSpace(`Cannot write a temporary file for etcd's format: ${reason}.`);
     });
-    this.#runs.push({ start, end });
+    this.#runs.push({ start, middle: start + middle, end });
     this.#pending.length = 0;
   }
 
@@ -135,21 +162,43 @@ export class EntrySorter {
   }
 }
 
-/** Reads a value only when it is due, or the merge could hold a large one of every run. */
+/** A position in a run: the key and the value's length of its next entry. */
 class RunReader implements Ordered {
+  readonly heads: PartReader;
+  readonly values: PartReader;
   order = '';
+  key: Buffer = EMPTY;
+  valueBytes = 0;
+
+  /** The first head must be in memory. */
+  constructor(heads: PartReader, values: PartReader) {
+    this.heads = heads;
+    this.values = values;
+    this.advance();
+  }
+
+  /** Takes the next head, which must be in memory. False at the end. */
+  advance(): boolean {
+    const lengths = this.heads.take(HEAD_BYTES);
+    if (lengths.length === 0) return false;
+    this.key = this.heads.take(lengths.readUInt8());
+    this.order = this.key.toString('latin1');
+    this.valueBytes = lengths.readUInt32LE(1);
+    return true;
+  }
+}
+
+/** Reads the heads or the values of a run. */
+class PartReader {
   readonly #file: DiskFile | undefined;
   readonly #end: number;
   readonly #readBytes: number;
   #position: number;
   #block: Buffer;
+  #taken = 0;
 
-  /** The run is `block`, followed by a range of `file`. */
-  constructor(
-    block: Buffer,
-    file?: DiskFile,
-    { start, end, readBytes } = { start: 0, end: 0, readBytes: 0 },
-  ) {
+  /** The part is `block`, followed by a range of `file`. */
+  constructor(block: Buffer, file?: DiskFile, start = 0, end = 0, readBytes = 0) {
     this.#block = block;
     this.#file = file;
     this.#position = start;
@@ -157,29 +206,22 @@ class RunReader implements Ordered {
     this.#readBytes = readBytes;
   }
 
-  /** Reads the next key. False at the end. */
-  async advance(): Promise<boolean> {
-    if (this.#block.length < HEAD_BYTES + 255) await this.#refill(this.#readBytes);
-    if (this.#block.length === 0) return false;
-    this.order = this.#block.toString('latin1', HEAD_BYTES, HEAD_BYTES + this.#block.readUInt8());
-    return true;
+  /** Whether some of the next `length` bytes are still in the file. */
+  lacks(length: number): boolean {
+    return this.#taken + length > this.#block.length && this.#position < this.#end;
   }
 
-  /** Consumes the entry of that key. */
-  async entry(): Promise<BboltEntry> {
-    const keyEnd = HEAD_BYTES + this.order.length;
-    const end = keyEnd + this.#block.readUInt32LE(1);
-    if (this.#block.length < end) await this.#refill(Math.max(end, this.#readBytes));
-    const block = this.#block;
-    this.#block = block.subarray(end);
-    return { key: block.subarray(HEAD_BYTES, keyEnd), value: block.subarray(keyEnd, end) };
-  }
-
-  async #refill(length: number): Promise<void> {
-    if (this.#file === undefined || this.#position === this.#end) return;
-    const start = this.#position - this.#block.length;
-    this.#position = Math.min(start + length, this.#end);
+  /** Loads at least the next `length` bytes, or all that are left. */
+  async fill(length: number): Promise<void> {
+    if (this.#file === undefined) return;
+    const start = this.#position - (this.#block.length - this.#taken);
+    this.#position = Math.min(start + Math.max(length, this.#readBytes), this.#end);
     const bytes = await this.#file.readAt(start, this.#position - start);
     this.#block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#taken = 0;
+  }
+
+  take(length: number): Buffer {
+    return this.#block.subarray(this.#taken, (this.#taken += length));
   }
 }

@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { hexIdToBytes } from '../../../base/encoding/hex-id';
 import { shownAlarms, type Alarm as StoreAlarm } from '../../../store/alarm';
 import type { EngineEntry } from '../../../store/engine';
-import { ALARM_TYPES, KeyValue } from '../../../store/etcd/proto';
+import { ALARM_TYPES, KeyValue, type Given } from '../../../store/etcd/proto';
 import { toMessage } from '../../../store/etcd/services/auth-calls';
 import { decodeAlarm, decodeAuth, decodeCurrent, decodeHistory } from '../../../store/mvcc';
 import { decodeLease, decodeMember, decodeRevisionLog, NAMESPACE } from '../../../store/mvcc';
@@ -24,6 +24,7 @@ export class EtcdBuckets {
   readonly #alarms: StoreAlarm[] = [];
   readonly #auth: EngineEntry[] = [];
   #lastMain = 0;
+  #encoded = new Uint8Array(0);
 
   constructor(sorter: EntrySorter, compactRevision: number) {
     this.#sorter = sorter;
@@ -35,12 +36,12 @@ export class EtcdBuckets {
     switch (key[0] as number) {
       case NAMESPACE.current: {
         const { keyValue, modSub } = decodeCurrent(LOCATION, key, value);
-        return this.#addChange(keyValue.modRevision, modSub, '', KeyValue.encode(keyValue));
+        return this.#addChange(keyValue.modRevision, modSub, '', this.#encode(keyValue));
       }
       case NAMESPACE.history: {
         const { keyValue, sub, supersededMain } = decodeHistory(LOCATION, key, value);
         if (supersededMain < this.#compactRevision) return;
-        return this.#addChange(keyValue.modRevision, sub, '', KeyValue.encode(keyValue));
+        return this.#addChange(keyValue.modRevision, sub, '', this.#encode(keyValue));
       }
       case NAMESPACE.revisionLog: {
         const change = decodeRevisionLog(LOCATION, key, value);
@@ -75,7 +76,7 @@ export class EtcdBuckets {
     if (this.#lastMain < compacted) await this.#addChange(compacted, 0, 't', EMPTY_BYTES);
     const compactions = compacted > 0 ? ['scheduledCompactRev', 'finishedCompactRev'] : [];
     return {
-      key: () => this.#sorter.entries(),
+      key: (purpose) => this.#sorter.entries(purpose),
       meta: bucketOf(compactions.map((name) => [name, revisionKey(compacted, 0, '')])),
       lease: bucketOf(this.#leases),
       alarm: bucketOf(shownAlarms(this.#alarms, this.#members).map(alarmPair)),
@@ -84,6 +85,14 @@ export class EtcdBuckets {
       members: bucketOf([]),
       members_removed: bucketOf([]),
     };
+  }
+
+  /** Valid until the next call. The sorter copies it, and new memory costs more than encoding. */
+  #encode(pair: Given<KeyValue>): Uint8Array {
+    return KeyValue.encodePooled(pair, 0, (size) => {
+      if (size > this.#encoded.length) this.#encoded = new Uint8Array(2 * size);
+      return this.#encoded.subarray(0, size);
+    });
   }
 
   #addChange(main: number, sub: number, mark: '' | 't', value: Uint8Array): Promise<void> {
