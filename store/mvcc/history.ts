@@ -26,7 +26,7 @@ export interface HistoryRecord {
 export function putSuperseded(
   writer: RecordWriter,
   sink: RecordSink,
-  old: CurrentRecord,
+  old: Pick<CurrentRecord, 'keyValue' | 'modSub'>,
   main: number,
   sub: number,
 ): void {

@@ -9,6 +9,15 @@ export interface BboltFile {
   read(offset: number, length: number): Buffer;
 }
 
+/** An entry of a file. */
+export interface StoredEntry extends BboltEntry {
+  /** Where the value begins in the file. */
+  readonly offset: number;
+}
+
+/** A page, or the value that stands for a bucket. */
+type Part = Pick<StoredEntry, 'value' | 'offset'>;
+
 /** A branch has at least two children, so no file is large enough for a deeper tree. */
 const DEPTH_MAX = 64;
 /** A leaf holds only a few large values. A larger length must not be allocated. */
@@ -20,7 +29,7 @@ export class Bbolt {
   readonly #pageSize: number;
   /** A byte for each page. A page has one parent, so a second visit is a cycle or an overlap. */
   readonly #visited: Uint8Array;
-  readonly #buckets = new Map<string, Buffer>();
+  readonly #buckets = new Map<string, Part>();
 
   constructor(file: BboltFile) {
     // bbolt falls back to the other meta page, which would silently drop the last transaction.
@@ -33,8 +42,8 @@ export class Bbolt {
     this.#file = file;
     this.#pageSize = pageSize;
     this.#visited = new Uint8Array(pages);
-    for (const { key, value } of this.#walk(root, IS_BUCKET)) {
-      this.#buckets.set(key.toString('latin1'), value);
+    for (const bucket of this.#walk(root, IS_BUCKET)) {
+      this.#buckets.set(bucket.key.toString('latin1'), bucket);
     }
   }
 
@@ -43,15 +52,21 @@ export class Bbolt {
   }
 
   /** The entries of a top-level bucket in key order; none if it does not exist. */
-  entries(bucket: string): Iterable<BboltEntry> {
+  entries(bucket: string): Iterable<StoredEntry> {
     const header = this.#buckets.get(bucket);
     return header === undefined ? [] : this.#walk(header, 0);
   }
 
-  *#walk(bucket: Buffer, flags: number): Generator<BboltEntry> {
+  /** Reads the value of an entry again. */
+  valueAt(offset: number, length: number): Buffer {
+    return this.#file.read(offset, length);
+  }
+
+  *#walk({ value: bucket, offset }: Part, flags: number): Generator<StoredEntry> {
     if (bucket.length < BUCKET_BYTES) throw new RangeError('a bucket header is too short');
     const root = readU64(bucket, 0);
-    const page = root === 0 ? bucket.subarray(BUCKET_BYTES) : this.#readPage(root);
+    const inline = { value: bucket.subarray(BUCKET_BYTES), offset: offset + BUCKET_BYTES };
+    const page = root === 0 ? inline : this.#readPage(root);
     let last: Buffer | undefined;
     for (const entry of this.#descend(page, flags, 0)) {
       if (last !== undefined && last.compare(entry.key) >= 0) {
@@ -62,7 +77,7 @@ export class Bbolt {
     }
   }
 
-  *#descend(page: Buffer, flags: number, depth: number): Generator<BboltEntry> {
+  *#descend({ value: page, offset }: Part, flags: number, depth: number): Generator<StoredEntry> {
     if (page.length < HEADER_BYTES) throw new RangeError('an inline bucket is too short');
     const invalid = (what: string): RangeError =>
       new RangeError(`page ${readU64(page, 0)} has ${what}`);
@@ -84,11 +99,14 @@ export class Bbolt {
       if (type === BRANCH) {
         yield* this.#descend(this.#readPage(readU64(page, at + 8)), flags, depth + 1);
       } else if (page.readUInt32LE(at) !== flags) throw invalid('an element of the wrong kind');
-      else yield { key: page.subarray(start, keyEnd), value: page.subarray(keyEnd, valueEnd) };
+      else {
+        const [key, value] = [page.subarray(start, keyEnd), page.subarray(keyEnd, valueEnd)];
+        yield { key, value, offset: offset + keyEnd };
+      }
     }
   }
 
-  #readPage(id: number): Buffer {
+  #readPage(id: number): Part {
     const [size, visited] = [this.#pageSize, this.#visited];
     if (id < 2 || id >= visited.length) throw new RangeError(`page ${id} is out of range`);
     const page = this.#file.read(id * size, size);
@@ -101,13 +119,14 @@ export class Bbolt {
       throw new RangeError(`page ${id} is referenced twice`);
     }
     visited.fill(1, id, id + count);
-    return count === 1 ? page : this.#file.read(id * size, count * size);
+    const offset = id * size;
+    return { value: count === 1 ? page : this.#file.read(offset, count * size), offset };
   }
 }
 
 interface Meta {
   readonly pageSize: number;
-  readonly root: Buffer;
+  readonly root: Part;
   readonly pages: number;
   readonly transaction: bigint;
 }
@@ -122,7 +141,7 @@ function readMeta(file: BboltFile, id: number, offset: number): Meta {
     throw new RangeError(`meta page ${id} is invalid`);
   }
   if (version !== VERSION) throw new RangeError(`bbolt version ${version} is not supported`);
-  const root = meta.subarray(16, 16 + BUCKET_BYTES);
+  const root = { value: meta.subarray(16, 16 + BUCKET_BYTES), offset: offset + HEADER_BYTES + 16 };
   return { pageSize, root, pages: readU64(meta, 40), transaction: meta.readBigUInt64LE(48) };
 }
 

@@ -9,7 +9,7 @@ import { CommandError } from '../../../base/failure';
 import type { OnProgress } from '../../../store/backup/progress';
 import { isEtcdSnapshot, writeSnapshotFile } from '../../../store/backup/snapshot-file';
 import { openLevelEngine } from '../../../store/engine/level-engine';
-import { buildSnapshot } from '../../../store/state';
+import { buildSnapshot, type ForeignChange } from '../../../store/state';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import { Bbolt, type BboltFile } from './bbolt';
 import { checkOrigin, HASH_BYTES, hasRightChecksum } from './etcd-file-check';
@@ -106,12 +106,12 @@ async function convert(
   const engine = await openLevelEngine({ directory: join(scratch, 'state'), isCompressed: false });
   const descriptor = openSync(path, 'r');
   try {
-    const database = new Bbolt(fileOf(descriptor, statSync(path).size, onProgress));
+    const database = new Bbolt(fileOf(descriptor, statSync(path).size));
     const state = readEtcdState(database, isUnverified || keepsHistory, tokenSeed);
     // Once etcd has run on a database, what keelson noted about its leases is out of date.
     const exact = origin && { revision: origin.revision, elapsedSeconds: state.notedSeconds };
     const { header, pieces, missingLeases, largeKeys, keys } = await buildSnapshot(
-      { ...state, ...exact },
+      { ...state, ...exact, changes: countedChanges(state.changes, onProgress) },
       engine,
       keepsHistory,
       requestBytesMax,
@@ -141,6 +141,17 @@ async function convert(
   }
 }
 
+function* countedChanges(
+  changes: Iterable<ForeignChange>,
+  onProgress?: OnProgress,
+): Generator<ForeignChange> {
+  let bytes = 0;
+  for (const change of changes) {
+    onProgress?.('converting', (bytes += change.key.length + (change.pair?.value.length ?? 0)));
+    yield change;
+  }
+}
+
 async function* counted(
   pieces: AsyncIterable<Uint8Array>,
   onProgress?: OnProgress,
@@ -153,13 +164,11 @@ async function* counted(
 }
 
 /** An open database, for `Bbolt`. */
-export function fileOf(descriptor: number, size: number, onProgress?: OnProgress): BboltFile {
-  let total = 0;
+export function fileOf(descriptor: number, size: number): BboltFile {
   const read = (offset: number, length: number): Buffer => {
     const bytes = Buffer.allocUnsafe(length);
     const found = readSync(descriptor, bytes, 0, length, offset);
     if (found < length) throw new RangeError('it is truncated');
-    onProgress?.('converting', (total += length));
     return bytes;
   };
   return { size, read };

@@ -11,6 +11,7 @@
  * Numbers are big-endian. Corruption throws a `RangeError`.
  */
 import { createHash } from 'node:crypto';
+import { viewOf } from '../../../base/encoding/bytes';
 import { hexIdToBytes } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../../store/auth';
 import { ALARM_TYPES, KeyValue, PERMISSION_TYPES } from '../../../store/etcd/proto';
@@ -18,7 +19,7 @@ import { fromMessage } from '../../../store/etcd/services/auth-calls';
 import type { Revision } from '../../../store/kv';
 import { STORE_LIMITS } from '../../../store/limits';
 import type { ForeignChange, ForeignState } from '../../../store/state';
-import type { Bbolt } from './bbolt';
+import type { Bbolt, StoredEntry } from './bbolt';
 import { Alarm, Lease, Role, User } from './generated/records';
 
 /** What a database holds. */
@@ -47,6 +48,7 @@ export function readEtcdState(database: Bbolt, isStrict: boolean, tokenSeed: str
   return {
     compactRevision: compactRevision as Revision,
     changes: readChanges(database, compactRevision, isStrict),
+    readValue: (address) => KeyValue.decode(recordAt(database, address)).value,
     ...readLeases(database),
     auth: readAuth(database, isStrict, tokenSeed),
     alarms: [...database.entries('alarm')].map(({ key }) => {
@@ -63,7 +65,8 @@ function* readChanges(
   isStrict: boolean,
 ): Generator<ForeignChange> {
   let last = { main: Math.max(1, compactRevision), sub: 0 };
-  for (const { key: revision, value } of database.entries('key')) {
+  for (const entry of database.entries('key')) {
+    const { key: revision, value } = entry;
     const [main, sub] = [mainOf(revision), counterAt(revision, 9)];
     // etcdutl's --bump-revision and keelson leave an empty record at the compact revision.
     if (value.length === 0 && main <= compactRevision) continue;
@@ -81,8 +84,20 @@ function* readChanges(
     if (key.length === 0 || (isDelete ? version !== 0 : !isPut)) {
       throw new RangeError(`the record of revision ${main} is invalid`);
     }
-    yield { main, key, pair: isDelete ? undefined : pair };
+    yield { main, key, pair: isDelete ? undefined : pair, address: addressOf(entry) };
   }
+}
+
+/** f64 offset · u32 length */
+function addressOf({ offset, value }: StoredEntry): Uint8Array {
+  const address = Buffer.allocUnsafe(12);
+  address.writeUInt32BE(value.length, address.writeDoubleBE(offset));
+  return address;
+}
+
+function recordAt(database: Bbolt, address: Uint8Array): Buffer {
+  const view = viewOf(address);
+  return database.valueAt(view.getFloat64(0), view.getUint32(8));
 }
 
 function readLeases(database: Bbolt): Pick<EtcdState, 'leases' | 'notedSeconds'> {

@@ -1,8 +1,10 @@
 /**
  * Replays another store's changes into an empty engine: its current column, and from a given
  * revision on its revision log and history. Memory does not grow with the keys or with a revision.
+ * The records have references in place of their values (`foreign-values.ts`).
  */
 import { bytesId } from '../../../base/encoding/bytes';
+import { crc32 } from '../../../base/encoding/crc32';
 import { chunksOf, type KvEngine } from '../../engine';
 import type { KeyValue, Revision } from '../../kv';
 import {
@@ -23,12 +25,15 @@ import {
   type RevisionLogRecord,
 } from '../../mvcc';
 import type { BulkWriter } from './bulk-writer';
+import { referenceTo } from './foreign-values';
 
 /** A put, or without `pair` a deletion. */
 export interface ForeignChange {
   readonly main: Revision;
   readonly key: Uint8Array;
   readonly pair: KeyValue | undefined;
+  /** Where the other store can read the value again, in a form of its choice. */
+  readonly address: Uint8Array;
 }
 
 /** The extent of a replay. A revision is 0 if there is no such change. */
@@ -55,18 +60,19 @@ export async function replayChanges(
   let [firstLogged, lastRevision, count] = [0, 0, 0];
   /** The first change of a revision is written last, since it holds their count. */
   let head: ReturnType<typeof loggedChange> | undefined;
-  for (const { main, key, pair } of changes) {
+  for (const { main, key, pair, address } of changes) {
     if (main !== lastRevision) {
       if (head !== undefined) putChange(writer, bulk, head, count);
       [lastRevision, count] = [main, 0];
     }
     const sub = count++;
-    const record = pair && maker.make(pair, sub);
+    const valueCrc = pair === undefined ? 0 : crc32(pair.value);
+    const record = pair && maker.make({ ...pair, value: referenceTo(valueCrc, address) }, sub);
     if (main >= logFrom) {
       firstLogged ||= main;
       const previous = find(key);
       if (previous !== undefined) putSuperseded(writer, bulk, previous, main, sub);
-      const change = loggedChange({ main, sub, key, previous, record });
+      const change = { ...loggedChange({ main, sub, key, previous, record }), valueCrc };
       if (sub === 0) head = change;
       else putChange(writer, bulk, change, 0);
     }

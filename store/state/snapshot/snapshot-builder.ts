@@ -2,7 +2,7 @@
 import { emptyHash128, type Hash128 } from '../../../base/encoding/hash128';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../auth';
-import { chunksOf, type KvEngine } from '../../engine';
+import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { KeyValue, Revision } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
@@ -28,6 +28,7 @@ import {
 } from '../../mvcc';
 import { BulkWriter } from './bulk-writer';
 import { replayChanges, type ForeignChange } from './foreign-replay';
+import { ForeignValues, type ReadValue } from './foreign-values';
 import {
   encodeEnd,
   encodeRecords,
@@ -36,6 +37,8 @@ import {
   valueBytesMaxOf,
 } from './snapshot-format';
 
+const PIECE_BYTES = 1024 * 1024;
+
 /** The content of another store. */
 export interface ForeignState {
   /** Default: that of the last change or compaction. */
@@ -43,6 +46,8 @@ export interface ForeignState {
   readonly compactRevision: Revision;
   /** In order: all above the compact revision, and at least those that are visible at it. */
   readonly changes: Iterable<ForeignChange>;
+  /** Must work until the snapshot's pieces are consumed. */
+  readonly readValue: ReadValue;
   /** TTLs in seconds by lease id. */
   readonly leases: ReadonlyMap<string, number>;
   /** How much of those TTLs is used up. Default: nothing. */
@@ -77,7 +82,9 @@ export async function buildSnapshot(
     state.revision ?? state.compactRevision,
     replayed.lastRevision,
   ) as Revision;
-  const { stateHash, leaseIds, largeKeys, keys } = await indexKeys(engine, bulk, requestBytesMax);
+  const values = new ForeignValues(engine.location, state.readValue);
+  const indexed = await indexKeys(engine, values, bulk, requestBytesMax);
+  const { stateHash, leaseIds, largeKeys, keys } = indexed;
   const missingLeases = [...leaseIds].filter((id) => !state.leases.has(id));
   for (const leaseId of [...state.leases.keys(), ...missingLeases]) {
     const ttlSeconds = state.leases.get(leaseId) ?? STORE_LIMITS.leaseTtlSecondsMax;
@@ -104,12 +111,13 @@ export async function buildSnapshot(
   await bulk.write();
   const appliedValue = engine.getSync(META_KEYS.applied) as Uint8Array;
   const header = encodeSnapshotHeader({ schema: SCHEMA_VERSION, clusterId: NO_ID, appliedValue });
-  return { header, pieces: encodeStream(engine), missingLeases, largeKeys, keys };
+  return { header, pieces: encodeStream(engine, values), missingLeases, largeKeys, keys };
 }
 
 /** Hashes the current keys, and attaches them to their leases. */
 async function indexKeys(
   engine: KvEngine,
+  values: ForeignValues,
   bulk: BulkWriter,
   requestBytesMax: number,
 ): Promise<{
@@ -123,8 +131,8 @@ async function indexKeys(
   const [writer, stateHash, leaseIds] = [new RecordWriter(), emptyHash128(), new Set<string>()];
   for await (const chunk of chunksOf(engine.iterate(namespaceBounds(NAMESPACE.current)))) {
     keys += chunk.length;
-    for (const { key, value } of chunk) {
-      const record = decodeCurrent(engine.location, key, value);
+    for (const entry of chunk) {
+      const record = values.current(entry);
       addToStateHash(stateHash, record);
       const { leaseId } = record.keyValue;
       const bytes = record.keyValue.key.length + record.keyValue.value.length;
@@ -138,18 +146,26 @@ async function indexKeys(
   return { stateHash, leaseIds, largeKeys, keys };
 }
 
-async function* encodeStream(engine: KvEngine): AsyncGenerator<Uint8Array> {
+async function* encodeStream(engine: KvEngine, values: ForeignValues): AsyncGenerator<Uint8Array> {
   const counted = snapshotParts().filter(({ isOptional }) => !isOptional);
   const counts = new Map(counted.map(({ namespace }) => [namespace, 0]));
   const tooLarge: string[] = [];
-  for await (const records of chunksOf(engine.iterate({ start: Uint8Array.of(NAMESPACE.meta) }))) {
-    for (const { key, value } of records) {
+  const records: EngineEntry[] = [];
+  let bytes = 0;
+  for await (const chunk of chunksOf(engine.iterate({ start: Uint8Array.of(NAMESPACE.meta) }))) {
+    for (const entry of chunk) {
+      const { key, value } = values.complete(entry);
       if (isTooLarge(key, value)) tooLarge.push(describeRecord(engine.location, key, value));
       const namespace = key[0] as number;
       counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
+      records.push({ key, value });
+      bytes += key.length + value.length;
+      if (bytes < PIECE_BYTES) continue;
+      bytes = 0;
+      yield encodeRecords(records.splice(0));
     }
-    yield encodeRecords(records);
   }
+  if (records.length > 0) yield encodeRecords(records);
   if (tooLarge.length > 0) {
     throw storeError(
       'STORE_TOO_LARGE',
