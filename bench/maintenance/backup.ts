@@ -36,17 +36,18 @@ export async function benchBackup(gib: number, runtimes: readonly Runtime[]): Pr
   try {
     const restore = ['snapshot', 'restore', pathOf('etcd.db'), '--name=default', '--data-dir'];
     const backups = [await backUp({ command: 'etcd' }, gib, pathOf('etcd.db'))];
-    const restores = [await secondsOf(restorer, [...restore, pathOf('etcd')])];
+    const restores = [await timed(restorer, [...restore, pathOf('etcd')])];
     for (const [index, { execPath }] of runtimes.entries()) {
       const launch = { command: execPath, leadingArgs: [KEELSON, 'etcd'] };
       backups.push(await backUp(launch, gib, pathOf(`${index}.db`)));
-      restores.push(await secondsOf(execPath, [KEELSON, ...restore, pathOf(String(index))]));
+      restores.push(await timed(execPath, [KEELSON, ...restore, pathOf(String(index))]));
     }
     printHead(`etcd ${version}`, runtimes);
     const rows = {
       backup: backups,
       "backup: the member's CPU": backups.map(({ cpu = 0 }) => ({ value: cpu })),
-      "restore of etcd's backup": restores.map((value) => ({ value })),
+      "restore of etcd's backup": restores,
+      "restore of etcd's backup: CPU": restores.map(({ cpu = 0 }) => ({ value: cpu })),
     };
     for (const [title, results] of Object.entries(rows)) {
       printComparison({ title, unit: ' s', better: 'lower', results });
@@ -68,15 +69,21 @@ async function backUp(launch: EtcdOptions, gib: number, file: string): Promise<R
     const cpuSeconds = (): number => processUsage(member.process.pid).cpuSeconds;
     const before = cpuSeconds();
     const save = [`--endpoints=${member.url}`, '--command-timeout=1h', 'snapshot', 'save', file];
-    return { value: await secondsOf('etcdctl', save), cpu: cpuSeconds() - before };
+    const { value } = await timed('etcdctl', save);
+    return { value, cpu: cpuSeconds() - before };
   } finally {
     client.close();
     await member.close();
   }
 }
 
-async function secondsOf(command: string, args: readonly string[]): Promise<number> {
+/** A command's wall-clock and CPU seconds. */
+async function timed(command: string, args: readonly string[]): Promise<Result> {
   const startMs = performance.now();
-  await promisify(execFile)(command, args);
-  return (performance.now() - startMs) / 1000;
+  // `times` prints the user and system time of the shell, and then those of its children.
+  const script = '"$@" >/dev/null && times';
+  const { stdout } = await promisify(execFile)('sh', ['-c', script, 'sh', command, ...args]);
+  const children = [...stdout.matchAll(/(\d+)m([\d.]+)s/g)].slice(2);
+  const cpu = children.reduce((sum, [, min, s]) => sum + 60 * Number(min) + Number(s), 0);
+  return { value: (performance.now() - startMs) / 1000, cpu };
 }
