@@ -1,7 +1,10 @@
 /** The command line, without starting a cluster. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { CommanderError, type Command } from 'commander';
 import t from 'tap';
 import { InvariantError } from '../base/assert';
+import { packageRoot } from '../base/node/package-info';
 import { storeError } from '../store';
 import { advertisedAddress } from '../runtime/apiserver/advertised';
 import { byteSize } from './flags/parsers';
@@ -222,7 +225,8 @@ t.test('tables line up', (t) => {
 t.test('help lists each command on one line of at most 80 columns', (t) => {
   const program = buildProgram();
   for (const group of [program, ...program.commands].filter((each) => each.commands.length > 0)) {
-    const lines = group.helpInformation().split('Commands:\n')[1]!.trimEnd().split('\n');
+    const sections = group.helpInformation().split('\nOptions:\n')[1]!.trimEnd().split('\n\n');
+    const lines = sections.slice(1).flatMap((section) => section.split('\n').slice(1));
     t.same(
       lines.map((line) => line.split(' ')[2]),
       [
@@ -236,6 +240,16 @@ t.test('help lists each command on one line of at most 80 columns', (t) => {
       group.name(),
     );
   }
+  t.end();
+});
+
+t.test('help describes the product as package.json does, and groups the commands', (t) => {
+  const program = buildProgram();
+  const manifest = readFileSync(join(packageRoot(), 'package.json'), 'utf8');
+  const { description } = JSON.parse(manifest) as { description: string };
+  t.equal(program.description(), `${description}.`);
+  t.match(program.helpInformation(), /^Use the store:\n {2}kv .*\n {2}lease /m);
+  t.notMatch(program.helpInformation(), /^Commands:/m, 'each command has a group');
   t.end();
 });
 

@@ -43,12 +43,50 @@ import { VersionedProgram } from './flags/version-flag';
 import { HELP_LAYOUT } from './output/help';
 import { print } from './output/print';
 
+/** By their heading in the help. `help` joins the last group. */
+const COMMAND_GROUPS = {
+  'Run a cluster on this machine': [registerUp, registerDown, registerStatus, registerDemo],
+  'Use the store': [registerKv, registerLease],
+  'Test against the Kubernetes API': [
+    registerRun,
+    registerEnvtest,
+    registerKind,
+    registerExplore,
+    registerFeatureGates,
+  ],
+  'Control a test server': [
+    registerFault,
+    registerPodRule,
+    registerNode,
+    registerClock,
+    registerLoad,
+    registerReset,
+  ],
+  'Inspect Kubernetes objects and clients': [registerUi, registerHistory, registerFindings],
+  'Deploy on several machines': [
+    registerInit,
+    registerServe,
+    registerEtcd,
+    registerReplica,
+    registerApiServer,
+  ],
+  'Maintain a cluster': [
+    registerSnapshot,
+    registerMember,
+    registerTransfer,
+    registerCerts,
+    registerMigrate,
+    registerVerify,
+    registerWal,
+  ],
+  Other: [registerClusterTest, registerVersion],
+};
+
 /** The whole command line, ready to parse. */
 export function buildProgram(): Command {
   const program = new VersionedProgram('keelson')
     .description(
-      'A Kubernetes-compatible API server on its own replicated store.\n' +
-        'Only an in-memory server runs containers, for tests.',
+      'A replicated, etcd-compatible key-value store, and a Kubernetes API server on top of it.',
     )
     .version(packageVersion(), '-V, --version', 'print the version')
     .configureHelp(HELP_LAYOUT)
@@ -61,44 +99,18 @@ export function buildProgram(): Command {
       'after',
       '\nGet started with `keelson up`. Run `keelson <command> --help` for details.',
     );
-  registerUp(program);
-  registerDown(program);
-  registerRun(program);
-  registerLoad(program);
-  registerDemo(program);
-  registerExplore(program);
-  registerEnvtest(program);
-  registerKind(program);
-  registerFeatureGates(program);
-  registerInit(program);
-  registerServe(program);
-  registerCerts(program);
-  registerStatus(program);
-  registerUi(program);
-  registerHistory(program);
-  registerFindings(program);
-  registerFault(program);
-  registerPodRule(program);
-  registerNode(program);
-  registerReset(program);
-  registerClock(program);
-  registerTransfer(program);
-  registerMember(program);
-  registerKv(program);
-  registerLease(program);
-  registerReplica(program);
-  registerEtcd(program);
-  registerApiServer(program);
-  registerWal(program);
-  registerSnapshot(program);
-  registerVerify(program);
-  registerClusterTest(program);
-  registerMigrate(program);
+  for (const [heading, commands] of Object.entries(COMMAND_GROUPS)) {
+    program.commandsGroup(`${heading}:`);
+    for (const register of commands) register(program);
+  }
+  return program.helpCommand(true);
+}
+
+function registerVersion(program: Command): void {
   program
     .command('version')
     .description('Print the version.')
     .action(() => print(packageVersion()));
-  return program;
 }
 
 /** Applies to all clients of the store, except a server, which waits for it, and `status`. */
