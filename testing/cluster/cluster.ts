@@ -27,6 +27,7 @@ export interface Cluster extends ApiAccess, ControlApi {
   restart(member: string, options?: { readonly timeoutMs?: number }): Promise<void>;
   /** Sends SIGSTOP. Its connections stay open. */
   pause(member: string): Promise<void>;
+  /** Continues a member that `pause` stopped. */
   resume(member: string): Promise<void>;
   /** Silently cuts these members off from all others. Partitions add up. */
   partition(members: string | readonly string[]): Promise<void>;

@@ -62,10 +62,15 @@ export interface FindingsOptions {
 
 /** See docs/kubernetes/faults.md. No fault affects these calls, and the request log omits them. */
 export interface ControlApi {
+  /** Injects faults into API requests and watches. */
   readonly faults: Faults;
+  /** Makes simulated Pods crash, hang or fail to start. */
   readonly pods: Pods;
+  /** Makes a simulated Node fail or recover. */
   readonly nodes: Nodes;
+  /** Reads and advances an in-memory server's time. */
   readonly clock: ClusterTime;
+  /** Waits until an object, or a list of objects, meets a condition. */
   readonly waitFor: WaitFor;
   /** The matching ones of the last 5000 requests since the last reset, oldest first. */
   requests(filter?: RequestFilter): Promise<LoggedRequest[]>;

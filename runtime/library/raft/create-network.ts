@@ -27,6 +27,7 @@ export interface RaftTls {
 export interface NetworkOptions {
   /** The cluster's name, which with TLS must be a DNS name of every certificate. Default `raft`. */
   readonly cluster?: string | undefined;
+  /** Encrypts and authenticates the connections between members. */
   readonly tls?: RaftTls | undefined;
   /** Allows plaintext beyond loopback. Any host that can connect can then act as a member. */
   readonly insecurePlaintext?: boolean | undefined;

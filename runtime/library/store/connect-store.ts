@@ -12,16 +12,21 @@ import { openStoreAccess } from '../../client/store-access';
  */
 export interface ConnectStoreOptions {
   // Not derived from `StoreOptions`, whose declarations need `@types/ws`.
+  /** The data directory of a local cluster, which has its endpoints and certificates. */
   readonly dataDir?: string;
   /** Each is `host:port`. */
   readonly endpoints?: readonly string[];
+  /** The path of the CA certificate that verifies the replicas. */
   readonly ca?: string;
+  /** The path of the client's certificate. */
   readonly cert?: string;
+  /** The path of the private key for `cert`. */
   readonly key?: string;
   /** The name to verify in the replicas' certificates. Default: the host that is dialled. */
   readonly peerName?: string;
   /** With authentication enabled. Without them, the certificate's common name is the user. */
   readonly user?: string;
+  /** The password of `user`. */
   readonly password?: string;
   /** For replicas that run without TLS. */
   readonly insecurePlaintext?: boolean;
