@@ -26,3 +26,11 @@ export function addOptionGroups(
     for (const option of options) command.addOption(option.helpGroup(`${heading}:`));
   }
 }
+
+/** Terms with their descriptions, aligned like the options above them. */
+export function termList(descriptions: Readonly<Record<string, string>>): string {
+  const width = Math.max(...Object.keys(descriptions).map((term) => term.length));
+  return Object.entries(descriptions)
+    .map(([term, description]) => `  ${term.padEnd(width)}  ${description}`)
+    .join('\n');
+}

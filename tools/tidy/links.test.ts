@@ -17,18 +17,27 @@ const pages = [
   'examples/README.md',
 ].filter((path) => path.endsWith('.md'));
 
-/** The anchors that GitHub derives from the headings of a page. */
+/** The anchors that GitHub derives from the headings of a page. It numbers repeated ones. */
 function anchorsOf(page: string): string[] {
-  return (proseOf(page).match(/(?<=^#+ ).+/gm) ?? []).map((heading) =>
+  const slugs = (proseOf(page).match(/(?<=^#+ ).+/gm) ?? []).map((heading) =>
     heading
       .toLowerCase()
       .replace(/[^\w -]/g, '')
       .replaceAll(' ', '-'),
   );
+  return slugs.map((slug, i) => {
+    const earlier = slugs.slice(0, i).filter((each) => each === slug).length;
+    return earlier === 0 ? slug : `${slug}-${earlier}`;
+  });
 }
 
+const anchors = new Map<string, readonly string[]>();
+
 function resolves(path: string, anchor: string | undefined): boolean {
-  return existsSync(join(root, path)) && (anchor === undefined || anchorsOf(path).includes(anchor));
+  if (!existsSync(join(root, path))) return false;
+  if (anchor === undefined) return true;
+  if (!anchors.has(path)) anchors.set(path, anchorsOf(path));
+  return anchors.get(path)!.includes(anchor);
 }
 
 t.test('links between pages resolve', (t) => {

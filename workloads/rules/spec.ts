@@ -88,7 +88,8 @@ function textUpTo(bytesMax: number): OptionType {
   };
 }
 
-const OPTIONS = {
+/** The values that each option takes. */
+export const POD_RULE_OPTION_TYPES = {
   exitCode: integerOption(1, 255),
   ms: integerOption(0),
   times: integerOption(1),
@@ -96,7 +97,10 @@ const OPTIONS = {
   message: textUpTo(MESSAGE_BYTES_MAX),
 };
 
-const ACTIONS: Readonly<Record<PodRuleSpec['action'], ActionOptions<keyof typeof OPTIONS>>> = {
+/** The options that each action takes. */
+export const POD_RULE_ACTIONS: Readonly<
+  Record<PodRuleSpec['action'], ActionOptions<keyof typeof POD_RULE_OPTION_TYPES>>
+> = {
   crash: { options: ['exitCode', 'ms', 'times', 'logs', 'message'] },
   'out-of-memory': { options: ['ms', 'times', 'logs', 'message'] },
   'pull-error': { options: ['message'] },
@@ -113,8 +117,12 @@ const MATCH_FIELDS = ['image', 'namespace', 'name', 'container', 'labels'] as co
 
 /** Validates a rule. Throws a 400. */
 export function parsePodRule(body: JsonObject): PodRuleSpec {
-  const action = oneOf('action', body['action'], Object.keys(ACTIONS) as PodRuleSpec['action'][]);
-  checkOptions(body, { action, ...ACTIONS[action] }, OPTIONS);
+  const action = oneOf(
+    'action',
+    body['action'],
+    Object.keys(POD_RULE_ACTIONS) as PodRuleSpec['action'][],
+  );
+  checkOptions(body, { action, ...POD_RULE_ACTIONS[action] }, POD_RULE_OPTION_TYPES);
   const { match = {} } = body;
   if (!isJsonObject(match)) throw badRequest('match must be an object');
   for (const [name, value] of Object.entries(match)) {

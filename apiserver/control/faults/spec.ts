@@ -71,7 +71,8 @@ export type FaultSpec = (RuleSpec | ChaosSpec) & { readonly match?: RequestMatch
 
 const TEXT: OptionType = { expected: 'a string', accepts: (value) => typeof value === 'string' };
 
-const OPTIONS = {
+/** The values that each option takes. */
+export const FAULT_OPTION_TYPES = {
   times: integerOption(1),
   after: integerOption(0),
   probability: {
@@ -98,9 +99,9 @@ const OPTIONS = {
 } satisfies Record<string, OptionType>;
 
 /** The fields of a fault besides `action` and `match`. */
-export const FAULT_OPTIONS: readonly string[] = Object.keys(OPTIONS);
+export const FAULT_OPTIONS: readonly string[] = Object.keys(FAULT_OPTION_TYPES);
 
-interface ActionType extends ActionOptions<keyof typeof OPTIONS> {
+interface ActionType extends ActionOptions<keyof typeof FAULT_OPTION_TYPES> {
   /** The verbs it can affect; all by default. */
   readonly verbs?: readonly string[];
 }
@@ -110,7 +111,8 @@ const TIMED = ['ms', 'jitterMs', ...SCHEDULE] as const;
 const SELECTIVE = ['changes', ...SCHEDULE] as const;
 const EDIT_VERBS = WRITE_VERBS.filter((verb) => verb !== 'create');
 
-const ACTIONS: Readonly<Record<FaultSpec['action'], ActionType>> = {
+/** The options that each action takes, and the verbs that it affects. */
+export const FAULT_ACTIONS: Readonly<Record<FaultSpec['action'], ActionType>> = {
   error: {
     options: ['code', 'reason', 'message', 'retryAfterSeconds', ...SELECTIVE],
     required: 'code',
@@ -133,10 +135,14 @@ const ACTIONS: Readonly<Record<FaultSpec['action'], ActionType>> = {
 
 /** Validates a fault whose `match`, with these verbs, is already checked. Throws a 400. */
 export function parseFaultSpec(body: JsonObject, matchedVerbs: readonly string[] = []): FaultSpec {
-  const action = oneOf('action', body['action'], Object.keys(ACTIONS) as FaultSpec['action'][]);
+  const action = oneOf(
+    'action',
+    body['action'],
+    Object.keys(FAULT_ACTIONS) as FaultSpec['action'][],
+  );
   const usualVerbs: readonly string[] = 'changes' in body ? WRITE_VERBS : matchedVerbs;
-  const { verbs = usualVerbs } = ACTIONS[action];
-  checkOptions(body, { action, ...ACTIONS[action] }, OPTIONS);
+  const { verbs = usualVerbs } = FAULT_ACTIONS[action];
+  checkOptions(body, { action, ...FAULT_ACTIONS[action] }, FAULT_OPTION_TYPES);
   if (body['jitterMs'] !== undefined && body['ms'] === undefined) {
     throw badRequest('jitterMs requires the option "ms"');
   }

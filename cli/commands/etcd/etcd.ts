@@ -21,6 +21,9 @@ as ETCD_DATA_DIR for --data-dir. With --config-file, other flags and variables a
 check reports what would fail or differ if the etcd member with these settings moved to keelson.
 BACKUP is a file from etcdctl snapshot save. It changes nothing, and etcd keeps running.`;
 
+/** The output of `--help`. */
+export const ETCD_HELP: string = helpText(MEMBER_FLAGS, HEADING);
+
 /** Runs until it is stopped or its member is removed. `args` are flags of etcd. */
 export async function runEtcd(args: readonly string[]): Promise<void> {
   const [first, backup = '-', ...flags] = args;
@@ -33,7 +36,7 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
     throw new CommandError('The backup comes first: keelson etcd check BACKUP [flags].');
   }
   const settings = readOrFail(first === 'check' ? ['--help'] : args);
-  if (settings.flags.bool('help') === true) print(helpText(MEMBER_FLAGS, HEADING));
+  if (settings.flags.bool('help') === true) print(ETCD_HELP);
   else if (settings.flags.bool('version') === true) print(packageVersion());
   else await runMember(settings);
 }

@@ -1,27 +1,34 @@
 /** `keelson fault …`: its commands, flags and help. */
 import { InvalidArgumentError, type Command } from 'commander';
+import type { FaultSpec } from '../../../apiserver/control';
 import { controlOptions } from '../../flags/control-flags';
 import { outputOption } from '../../flags/flags';
 import { commaList, wholeNumber } from '../../flags/parsers';
+import { termList } from '../../output/help';
 import type { ControlFlags } from '../control-output';
+
+/** What each action does, for the help and the reference. */
+export const FAULT_EFFECTS: Readonly<Record<FaultSpec['action'], string>> = {
+  error: 'respond with --code instead of serving the request',
+  delay: 'serve the request after --ms',
+  'connection-reset': 'reset the TCP connection',
+  'commit-then-timeout': 'commit a write, then respond with 504',
+  'commit-then-hold': 'commit a write, then hold its response',
+  conflict: 'write the object first, so that a conditional write gets 409',
+  hold: 'hold the request until `keelson fault release`',
+  'watch-close': 'end watches cleanly',
+  'watch-expire': 'end watches with 410',
+  'watch-silence': 'withhold events, for --ms or until the fault is removed',
+  'watch-lag': 'deliver each event --ms late',
+  'stale-read': 'serve old state to reads that allow it',
+  compact: 'drop all history now',
+  unreachable: 'reset all requests and watches for --ms',
+  chaos: 'a seeded mix of what a real cluster may do',
+};
 
 const ACTIONS_HELP = `
 Actions:
-  error                respond with --code instead of serving the request
-  delay                serve the request after --ms
-  connection-reset     reset the TCP connection
-  commit-then-timeout  commit a write, then respond with 504
-  commit-then-hold     commit a write, then hold its response
-  conflict             write the object first, so that a conditional write gets 409
-  hold                 hold the request until \`keelson fault release\`
-  watch-close          end watches cleanly
-  watch-expire         end watches with 410
-  watch-silence        withhold events, for --ms or until the fault is removed
-  watch-lag            deliver each event --ms late
-  stale-read           serve old state to reads that allow it
-  compact              drop all history now
-  unreachable          reset all requests and watches for --ms
-  chaos                a seeded mix of what a real cluster may do
+${termList(FAULT_EFFECTS)}
 
 Examples:
   keelson fault add error --code 503 --verb get --resource configmaps --times 1

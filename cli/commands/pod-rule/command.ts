@@ -1,22 +1,29 @@
 /** `keelson pod-rule …`: its commands, flags and help. */
 import type { Command } from 'commander';
+import type { PodRuleSpec } from '../../../workloads';
 import { controlOptions } from '../../flags/control-flags';
 import { outputOption } from '../../flags/flags';
 import { commaList, wholeNumber } from '../../flags/parsers';
+import { termList } from '../../output/help';
 import type { ControlFlags } from '../control-output';
+
+/** What each action does, for the help and the reference. */
+export const POD_RULE_EFFECTS: Readonly<Record<PodRuleSpec['action'], string>> = {
+  crash: 'exit with --exit-code after --ms',
+  'out-of-memory': 'be killed as OOMKilled after --ms',
+  'pull-error': 'fail to pull the image',
+  'never-ready': 'run, but never become ready',
+  'slow-start': 'become ready after --ms',
+  'slow-stop': 'take --ms to exit when the Pod is deleted',
+  succeed: 'exit with 0 after --ms',
+  run: 'keep running, even in a Job',
+  manual: "leave the Pod's status to you",
+  'ignore-missing': 'start although a Secret, ConfigMap or key is missing',
+};
 
 const ACTIONS_HELP = `
 Actions:
-  crash          exit with --exit-code after --ms
-  out-of-memory  be killed as OOMKilled after --ms
-  pull-error     fail to pull the image
-  never-ready    run, but never become ready
-  slow-start     become ready after --ms
-  slow-stop      take --ms to exit when the Pod is deleted
-  succeed        exit with 0 after --ms
-  run            keep running, even in a Job
-  manual         leave the Pod's status to you
-  ignore-missing start although a Secret, ConfigMap or key is missing
+${termList(POD_RULE_EFFECTS)}
 
 Examples:
   keelson pod-rule add crash --image 'shop/web:2.*' --logs 'panic: no database'

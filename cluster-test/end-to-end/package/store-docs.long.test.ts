@@ -1,9 +1,8 @@
 /**
  * The samples of store-client.md and values.md, also those of each release, compile against the
- * built declarations. `upgrade/samples.long.test.ts` runs them. The API reference is generated from
- * the same declarations.
+ * built declarations. `upgrade/samples.long.test.ts` runs them.
  */
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
@@ -63,16 +62,4 @@ t.test('the samples compile', async (t) => {
   npm(packageRoot(), 'run', 'build');
   const tsc = await run(process.execPath, [require.resolve('typescript/bin/tsc'), '-p', project]);
   t.equal(tsc.exitCode, 0, tsc.stdout);
-});
-
-t.test('the API reference covers the four exports', async (t) => {
-  const file = join(t.testdir(), 'reference.json');
-  const args = ['node_modules/typedoc/bin/typedoc', '--tsconfig', 'docs', '--json', file];
-  const typedoc = await run(process.execPath, args, { cwd: packageRoot(), ms: 600_000 });
-  t.equal(typedoc.exitCode, 0, typedoc.stderr);
-  const { children } = JSON.parse(readFileSync(file, 'utf8')) as { children: { name: string }[] };
-  t.strictSame(
-    children.map(({ name }) => name),
-    ['keelson', 'keelson/raft', 'keelson/store', 'keelson/testing'],
-  );
 });

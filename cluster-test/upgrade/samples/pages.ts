@@ -41,7 +41,8 @@ export function distinct<T>(
 
 function pagesOf(version: string, root: string): Page[] {
   const names = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' });
-  const docs = names.filter((name) => name.endsWith('.md'));
+  // The generated reference quotes comments, whose samples are fragments.
+  const docs = names.filter((name) => name.endsWith('.md') && !name.startsWith('reference/'));
   return ['README.md', ...docs.map((name) => `docs/${name}`)].map((path) => {
     const blocks = [...readFileSync(join(root, path), 'utf8').matchAll(/^```(\w*)\n([^]*?)^```/gm)];
     const written = (...languages: string[]): string[] =>

@@ -1,0 +1,134 @@
+/** The page of the command line, from the definitions that `--help` shows. */
+import type { Command, Option } from 'commander';
+import { ETCD_HELP } from '../../cli/commands/etcd/etcd';
+import { USAGE as KIND_HELP } from '../../cli/commands/kind/command-line';
+import { controlOptions } from '../../cli/flags/control-flags';
+import { storeOptions, storeUserOptions } from '../../cli/flags/flags';
+import { code, fromHelp, page, preformatted, table } from './markdown';
+
+/** Flags that many commands take, and that the page lists once. */
+function sharedFlags(): Readonly<Record<string, readonly Option[]>> {
+  return {
+    'Flags that select a store': storeOptions(),
+    'Flags that log in to a store': storeUserOptions().slice(storeOptions().length),
+    'Flags that select an API server': controlOptions(),
+  };
+}
+
+/** The help of the command lines that commander does not parse, by the command that has them. */
+const FOREIGN_HELP: Readonly<Record<string, string>> = { etcd: ETCD_HELP, kind: KIND_HELP };
+
+/** Where each group of flags first appeared, by its table. */
+type Listed = Map<string, string>;
+
+/** Every visible command, with its arguments and flags. */
+export function commandsPage(program: Command): string {
+  const commands = subcommandsOf(program);
+  const listed: Listed = new Map();
+  return page('Commands', [
+    '`keelson COMMAND --help` prints the same text as this page, and `keelson --version` prints ' +
+      'the version. [The index](../reference.md#commands) names the guide for each command.',
+    ...[...groupBy(commands, (each) => each.helpGroup())].flatMap(([heading, group]) => [
+      `**${heading}**`,
+      commandTable(group),
+    ]),
+    ...commands.flatMap((command) => commandBlocks(command, '##', listed)),
+    ...Object.entries(sharedFlags()).flatMap(([heading, options]) => [
+      `## ${heading}`,
+      flagTable(program, options),
+    ]),
+  ]);
+}
+
+function commandBlocks(command: Command, level: string, listed: Listed): string[] {
+  const help = command.createHelp();
+  const paragraphs = command.description().split('\n\n');
+  const described = help.visibleArguments(command);
+  const subcommands = subcommandsOf(command);
+  return [
+    `${level} ${titleOf(command)}`,
+    code(help.commandUsage(command)),
+    ...paragraphs.map((text) => (text.startsWith(' ') ? preformatted(text) : fromHelp(text))),
+    commandTable(subcommands),
+    table(
+      ['argument', 'description'],
+      described.map((each) => [code(each.name()), fromHelp(help.argumentDescription(each))]),
+    ),
+    ...flagBlocks(command, listed),
+    preformatted(closingHelp(command)),
+    preformatted(FOREIGN_HELP[command.name()] ?? ''),
+    ...subcommands.flatMap((each) => commandBlocks(each, `${level}#`, listed)),
+  ];
+}
+
+function flagBlocks(command: Command, listed: Listed): string[] {
+  const textOf = (option: Option): string => flagTable(command, [option]);
+  const options = command.options.filter(({ hidden }) => !hidden);
+  const texts = options.map(textOf);
+  const shared = Object.entries(sharedFlags()).filter(([, set]) =>
+    set.every((option) => texts.includes(textOf(option))),
+  );
+  const elsewhere = shared.flatMap(([, set]) => set.map(textOf));
+  const own = options.filter((option) => !elsewhere.includes(textOf(option)));
+  const groups = groupBy(own, ({ helpGroupHeading = 'Options:' }) => helpGroupHeading);
+  const links = shared.map(([heading]) => linkTo(heading, heading.replace('Flags', 'flags')));
+  return [
+    ...[...groups].flatMap(([heading, group]) => {
+      const flags = flagTable(command, group);
+      if (groups.size === 1) return [flags];
+      const first = group.length > 2 ? listed.get(flags) : undefined;
+      if (first === undefined) listed.set(flags, titleOf(command));
+      const label = `**${fromHelp(heading)}**`;
+      return first === undefined ? [label, flags] : [`${label} as for ${linkTo(first)}.`];
+    }),
+    links.length === 0 ? '' : `It takes the ${links.join(' and the ')}.`,
+  ];
+}
+
+function flagTable(command: Command, options: readonly Option[]): string {
+  const help = command.createHelp();
+  return table(
+    ['flag', 'description'],
+    options.map((option) => [
+      code(option.flags),
+      fromHelp(help.optionDescription(option)) + (option.mandatory ? ' (required)' : ''),
+    ]),
+  );
+}
+
+function commandTable(commands: readonly Command[]): string {
+  return table(
+    ['command', 'purpose'],
+    commands.map((each) => [
+      linkTo(titleOf(each), code(each.name())),
+      fromHelp(each.createHelp().subcommandDescription(each)),
+    ]),
+  );
+}
+
+/** What `addHelpText` appends, which commander only prints. */
+function closingHelp(command: Command): string {
+  let printed = '';
+  command.configureOutput({ writeOut: (text) => (printed += text), getOutHasColors: () => false });
+  command.outputHelp();
+  return printed.slice(command.helpInformation().length);
+}
+
+function subcommandsOf(command: Command): Command[] {
+  const visible = command.createHelp().visibleCommands(command);
+  return visible.filter((each) => each.name() !== 'help');
+}
+
+function titleOf(command: Command): string {
+  return command.parent === null ? command.name() : `${titleOf(command.parent)} ${command.name()}`;
+}
+
+function linkTo(heading: string, text = code(heading)): string {
+  return `[${text}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
+}
+
+/** `Map.groupBy`, which Node.js 20 lacks. */
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const keys = new Set(items.map(keyOf));
+  return new Map([...keys].map((key) => [key, items.filter((item) => keyOf(item) === key)]));
+}

@@ -1,0 +1,112 @@
+/** The pages of the API reference, and what each shows first. */
+
+/** One page about one export of the package. */
+export interface Outline {
+  /** The file's name, without `.md`. */
+  readonly name: string;
+  readonly title: string;
+  /** What a program imports. */
+  readonly entry: string;
+  readonly introduction: string;
+  /** The declarations that most readers need, in the order in which they need them. */
+  readonly first: readonly string[];
+  /** Leaves the exports that `first` does not lead to for a later page about the same entry. */
+  readonly isPartial?: boolean;
+  /** How many links away from an export a type that is not exported still gets a section. */
+  readonly depthMax: number;
+}
+
+/** A type that is not exported goes to the first page that needs it. */
+export const OUTLINES: readonly Outline[] = [
+  {
+    name: 'store',
+    title: '`keelson/store`',
+    entry: 'keelson/store',
+    introduction:
+      '`openStore` runs a store inside your program, and `connectStore` connects to a cluster. ' +
+      '[The store client](../store/store-client.md) has examples. An id such as S24 names one ' +
+      'of the [store rules](../internals/store-rules.md).',
+    first: [
+      'openStore',
+      'OpenStoreOptions',
+      'OpenedStore',
+      'connectStore',
+      'ConnectStoreOptions',
+      'StoreClient',
+      'Values',
+    ],
+    depthMax: Infinity,
+  },
+  {
+    name: 'raft',
+    title: '`keelson/raft`',
+    entry: 'keelson/raft',
+    introduction:
+      '`startRaftNode` replicates a state machine of your own. ' +
+      '[The Raft library](../store/raft.md) has examples. The parts that it is built from are ' +
+      'on [a separate page](raft-low-level.md). An id such as R30 names one of the ' +
+      '[Raft rules](../internals/raft-rules.md).',
+    first: [
+      'startRaftNode',
+      'StartRaftNodeOptions',
+      'RaftMember',
+      'isRaftError',
+      'RAFT_ERRORS',
+      'RAFT_LIMITS',
+    ],
+    isPartial: true,
+    depthMax: Infinity,
+  },
+  {
+    name: 'raft-low-level',
+    title: '`keelson/raft`: low-level exports',
+    entry: 'keelson/raft',
+    introduction:
+      'Most programs need only [`startRaftNode`](raft.md). These are the parts that it is built ' +
+      'from: the pure core (`RawNode`), the log (`openWal`), the transport (`PeerTransport`) and ' +
+      'the driver that joins them (`RaftNode`). An id such as R30 names one of the ' +
+      '[Raft rules](../internals/raft-rules.md).',
+    first: ['RaftNode', 'RawNode', 'openWal', 'PeerTransport', 'createNetwork'],
+    depthMax: 1,
+  },
+  {
+    name: 'testing',
+    title: '`keelson/testing`',
+    entry: 'keelson/testing',
+    introduction:
+      '`startKeelson` runs an [in-memory Kubernetes API](../kubernetes/test-kit.md) for a test, ' +
+      '`startCluster` runs a [replicated one](../kubernetes/test-cluster.md), and `explore` ' +
+      "[searches for an operator's bugs](../kubernetes/explore.md). " +
+      '[Fault actions and Pod rules](actions.md) have a page of their own.',
+    first: [
+      'startKeelson',
+      'KeelsonOptions',
+      'Keelson',
+      'ApiAccess',
+      'startCluster',
+      'ClusterOptions',
+      'Cluster',
+      'explore',
+      'ExploreOptions',
+    ],
+    depthMax: Infinity,
+  },
+  {
+    name: 'api-server',
+    title: '`keelson`',
+    entry: 'keelson',
+    introduction:
+      '`createApiServer` runs the Kubernetes API server inside your program. ' +
+      '[Embedding the API server](../kubernetes/embedding.md) has examples. A type without a ' +
+      'link is an inner part of the server, which only your editor describes. An id such as K67 ' +
+      'names one of the [API rules](../internals/api-rules.md).',
+    first: [
+      'createApiServer',
+      'CreateApiServerOptions',
+      'ApiServerOptions',
+      'ListeningApiServer',
+      'openMemoryStore',
+    ],
+    depthMax: 1,
+  },
+];

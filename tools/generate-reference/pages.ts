@@ -1,0 +1,31 @@
+/** All pages of docs/reference/, and whether a folder holds them. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildProgram } from '../../cli/program';
+import { DATA_DIR_VARIABLE } from '../../runtime/cluster-settings';
+import { actionsPage } from './actions';
+import { apiPages } from './api';
+import { commandsPage } from './commands';
+
+/** From the package's root. */
+export const REFERENCE_FOLDER = 'docs/reference';
+
+/** The text of each page, by its file name. */
+export type Pages = ReadonlyMap<string, string>;
+
+/** The working directory must be the package's root, with built declarations. */
+export async function generatePages(): Promise<Pages> {
+  // It would replace the default of --data-dir.
+  Reflect.deleteProperty(process.env, DATA_DIR_VARIABLE);
+  const program = buildProgram();
+  const pages = { 'commands.md': commandsPage(program), 'actions.md': actionsPage(program) };
+  return new Map(Object.entries({ ...pages, ...(await apiPages()) }));
+}
+
+/** The files that `folder` lacks, that have another text there, or that are no page. */
+export function staleFiles(pages: Pages, folder: string): string[] {
+  const present = existsSync(folder) ? readdirSync(folder) : [];
+  const isCurrent = (name: string): boolean =>
+    present.includes(name) && readFileSync(join(folder, name), 'utf8') === pages.get(name);
+  return [...new Set([...pages.keys(), ...present])].filter((name) => !isCurrent(name));
+}
