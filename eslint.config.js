@@ -13,6 +13,18 @@ const restrictedGlobals = [
   'process',
 ].map((name) => ({ name, message: 'Inject it: Clock, Random, Logger of base/ (layers 0 to 8).' }));
 
+// A block that sets `no-restricted-syntax` replaces the list, so each repeats this entry.
+const literalSpread = {
+  selector: [
+    'ObjectExpression > SpreadElement > ObjectExpression',
+    ':not(ObjectExpression) > SpreadElement > ArrayExpression',
+    'SpreadElement > TSAsExpression[typeAnnotation.typeName.name="const"] > ' +
+      ':matches(ObjectExpression, ArrayExpression)',
+  ].join(),
+  message:
+    'Write the items out. Spreading a literal only defeats the formatter and hides excess properties.',
+};
+
 module.exports = tseslint.config(
   { ignores: ['dist/', '**/generated/', 'node_modules/', '.tap/', '.cache/'] },
   ...tseslint.configs.strictTypeChecked,
@@ -57,6 +69,7 @@ module.exports = tseslint.config(
         'error',
         { object: 'Math', property: 'random', message: 'Inject a Random (base/ports/random.ts).' },
       ],
+      'no-restricted-syntax': ['error', literalSpread],
     },
   },
   {
@@ -111,6 +124,7 @@ module.exports = tseslint.config(
       ],
       'no-restricted-syntax': [
         'error',
+        literalSpread,
         {
           selector: 'CallExpression[callee.name=/^open(Sync)?$/][arguments.1.value=/^[wa]/]',
           message: 'Use base/files/durable.ts or a Disk.',
@@ -123,6 +137,7 @@ module.exports = tseslint.config(
     rules: {
       'no-restricted-syntax': [
         'error',
+        literalSpread,
         {
           selector: '[name=/^(dangerouslySetInner|inner|outer|insertAdjacent)HTML$/]',
           message: 'The page shows untrusted data: render it as text.',

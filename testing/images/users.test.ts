@@ -210,7 +210,10 @@ async function testServers(t: Test) {
         securityContext,
         volumes: [{ name: 's', downwardAPI: { items, defaultMode: 0o400 } }],
         containers: images.map((image, index) => ({
-          ...{ name: `c${index}`, image, command: ['sh', '-c', script], volumeMounts },
+          name: `c${index}`,
+          image,
+          command: ['sh', '-c', script],
+          volumeMounts,
         })),
       });
     };

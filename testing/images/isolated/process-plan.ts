@@ -61,15 +61,19 @@ export class ProcessPlanner {
     const hasTerminal = container.console?.tty === true && hasScript(this.#programs);
     const readOnly = container.security?.isRootReadOnly === true ? ['--remount-ro', '/'] : [];
     const processOptions = [
-      ...['--uid', String(uid), '--gid', String(gid), '--die-with-parent'],
-      ...['--cap-drop', 'ALL', ...capabilities.flatMap((each) => ['--cap-add', `CAP_${each}`])],
+      ['--uid', String(uid)],
+      ['--gid', String(gid)],
+      '--die-with-parent',
+      ['--cap-drop', 'ALL'],
+      ...capabilities.flatMap((each) => ['--cap-add', `CAP_${each}`]),
       ...(filterPath === undefined ? [] : ['--seccomp', '5']),
-      ...[...ENTER_ROOT, '--chdir', recipe.workingDir],
+      ...ENTER_ROOT,
+      ['--chdir', recipe.workingDir],
       ...(hasTerminal ? TERMINAL_OPTIONS : []),
       ...OF_SHELL.flatMap((name) => ['--unsetenv', name]),
       // As options, so that `LD_PRELOAD` cannot act on the launcher.
       ...variables.flatMap((each) => (isInherited(each) ? [] : ['--setenv', ...each])),
-    ];
+    ].flat();
     // The image has its say too, as through the home folder in its /etc/passwd.
     if ([...processOptions, ...recipe.fileOptions].some((each) => each.includes('\0'))) {
       throw new Error('A variable or a path of the container has a NUL byte.');
@@ -91,14 +95,19 @@ export class ProcessPlanner {
       words: [
         ...enter,
         ...recipe.wrapper,
-        ...[bwrap, '--args', '6', '--'],
+        bwrap,
+        '--args',
+        '6',
+        '--',
         ...(hasTerminal ? onTerminal(inStage) : inStage),
       ],
       env: { ...this.#programs.env, ...Object.fromEntries(variables.filter(isInherited)) },
       stageOptions: stageOptions([...recipe.fileOptions, ...readOnly]),
       firstOptions: [
         ...this.#userOptions(recipe),
-        ...['--unshare-uts', '--hostname', hostname],
+        '--unshare-uts',
+        '--hostname',
+        hostname,
         ...(hasOwnPids ? ['--unshare-pid', ...(hasInit ? [] : ['--as-pid-1'])] : []),
       ],
       processOptions,

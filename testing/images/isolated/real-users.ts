@@ -86,7 +86,11 @@ export class RealUsers {
     const joined = groups ? ['--groups', [...new Set(groups)].join()] : ['--keep-groups'];
     return [
       ...(uid === 0 ? [] : ['/bin/sh', '-c', GIVE_STREAMS, String(uid)]),
-      ...[...AS_OWNER, '--regid', String(gid), ...joined, '--'],
+      ...AS_OWNER,
+      '--regid',
+      String(gid),
+      ...joined,
+      '--',
     ];
   }
 
