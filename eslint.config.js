@@ -105,6 +105,7 @@ module.exports = tseslint.config(
       // Locks, caches, logs, reports and the list of running processes need not survive.
       'base/node/{compiled-code,directory-lock,file-lock}.ts',
       'cli/commands/{explore/explore,up/detach}.ts',
+      'runtime/library/store/shared/{deadline-file,lock-owners,shared-directory}.ts',
       'runtime/{apiserver/audit-log,cluster/up-file,cluster/supervisor/child-process}.ts',
     ],
     rules: {

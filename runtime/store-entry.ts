@@ -29,6 +29,9 @@ export type {
   Target,
   TxnInput,
   Watch,
+  WebLock,
+  WebLockOptions,
+  WebLocks,
 } from '../store/client';
 export type {
   EntryQuery,
@@ -47,6 +50,7 @@ export type {
   ValueSchema,
   ValuesOptions,
 } from '../store/client';
+export type { WebLockInfo, WebLockMode, WebLockSnapshot } from '../store/lock';
 export type { EndpointStatus, KvClient } from '../store/wire';
 export type { ConnectStoreOptions } from './library/store/connect-store';
 export type { OpenStoreOptions } from './library/store/open-options';

@@ -9,7 +9,7 @@
  * replaced, which two processes starting in the same millisecond could both do.
  */
 import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, ftruncateSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, ftruncateSync, writeFileSync } from 'node:fs';
 import { readFile, rename, rm, stat } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -101,8 +101,13 @@ function lockHolderFile(path: string): DirectoryLock | undefined {
       throw error;
     }
   }
+  const remove = async (): Promise<void> => {
+    // The directory may have been replaced by one that has another holder.
+    const found = await stat(path).catch(() => undefined);
+    if (found?.ino === fstatSync(fd).ino) await rm(path, { force: true });
+  };
   let releasing: Promise<void> | undefined;
-  return { release: () => (releasing ??= rm(path, { force: true }).finally(() => closeSync(fd))) };
+  return { release: () => (releasing ??= remove().finally(() => closeSync(fd))) };
 }
 
 function describeSelf(): string {
@@ -127,7 +132,8 @@ function bind(path: string): Promise<Server | undefined> {
       if (systemCode(error) === 'EADDRINUSE') resolve(undefined);
       else reject(error);
     });
-    server.listen(path, () => {
+    // Without `exclusive`, all workers of node:cluster would share the primary's socket.
+    server.listen({ path, exclusive: true }, () => {
       server.unref();
       resolve(server);
     });

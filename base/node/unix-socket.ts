@@ -6,7 +6,7 @@ import { systemCode } from './errors';
 
 const PREFIX = 'unix://';
 /** libuv would cut a longer path short, and listen there. macOS has the lower limit. */
-const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;
+export const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;
 
 /** The path of an address `unix://PATH`; undefined for `host:port`. */
 export function socketPathOf(address: string): string | undefined {

@@ -9,7 +9,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { ClientRequest, IncomingMessage, Server } from 'node:http';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import {
   checkServerIdentity,
   createSecureContext,
@@ -50,6 +50,8 @@ export interface WsNetworkOptions {
   readonly limits?: Partial<WsNetworkLimits>;
   /** Addresses to dial in place of others. */
   readonly redirects?: ReadonlyMap<string, string> | undefined;
+  /** A Unix socket to dial in place of every address. Only for plaintext. */
+  readonly socketPath?: string;
   /** Returns why an address must not be dialled now, if so. */
   readonly checkDial?: ((address: string) => string | undefined) | undefined;
   /** The address to bind in place of the advertised one that `listen` is given. */
@@ -78,6 +80,7 @@ const PROTOCOLS = new Map(
 export class WsNetwork implements Network {
   #security: WsNetworkOptions['security'];
   readonly #redirects: WsNetworkOptions['redirects'];
+  readonly #socketPath: string | undefined;
   readonly #checkDial: WsNetworkOptions['checkDial'];
   readonly #listenAddress: string | undefined;
   readonly #web: WebHandler | undefined;
@@ -99,6 +102,7 @@ export class WsNetwork implements Network {
     this.#connections = options.connections;
     this.#side = options.side;
     this.#redirects = options.redirects;
+    this.#socketPath = options.socketPath;
     this.#checkDial = options.checkDial;
     this.#listenAddress = options.listenAddress;
     this.#limits = { ...WS_NETWORK_LIMITS, ...options.limits };
@@ -205,7 +209,10 @@ export class WsNetwork implements Network {
 
   #connect(address: string, protocol: Protocol): WebSocket {
     const scheme = this.#security.kind === 'plaintext' ? 'ws' : 'wss';
-    return new WebSocket(`${scheme}://${address}/`, [SUBPROTOCOLS[protocol]], {
+    const path = this.#socketPath;
+    const host = path === undefined ? address : 'localhost';
+    return new WebSocket(`${scheme}://${host}/`, [SUBPROTOCOLS[protocol]], {
+      ...(path !== undefined && { createConnection: () => connect({ path }) }),
       perMessageDeflate: false,
       maxPayload: this.#limits.frameBytesMax,
       handshakeTimeout: this.#limits.handshakeTimeoutMs,

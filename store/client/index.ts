@@ -1,7 +1,7 @@
 /** The client that `keelson/store` gives to programs, as a layer over `KvClient`. */
 export type { BytesInput, RangeInput, Target } from './keys';
 export type { Election, Leadership } from './election';
-export type { Lease } from './lease';
+export type { Lease, LockTracker } from './lease';
 export type { Lock, LockOptions } from './lock';
 export type {
   DeleteOptions,
@@ -17,3 +17,4 @@ export type { CompareInput, OperationInput, TxnInput } from './txn';
 export type * from './values/contract';
 export type { Transaction, Values } from './values/values';
 export type { Watch } from './watch';
+export type { WebLock, WebLockOptions, WebLocks } from './web-locks';

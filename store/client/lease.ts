@@ -32,6 +32,9 @@ export interface Lease {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
+/** Is told the lease of each lock, and returns what to call once the client is done with it. */
+export type LockTracker = (leaseId: string) => () => void;
+
 type LeaseStore = Pick<TxnKv, 'grantLease' | 'keepAliveLease' | 'revokeLease'>;
 
 /** The leases of one client. */
@@ -48,14 +51,21 @@ export class Leases {
   }
 
   /** Grants a lease and starts to renew it. An abandoned grant has no keys, and expires. */
-  async grant(ttlSeconds: number, signal?: AbortSignal): Promise<RenewedLease> {
+  async grant(
+    ttlSeconds: number,
+    signal?: AbortSignal,
+    track?: LockTracker,
+  ): Promise<RenewedLease> {
     signal?.throwIfAborted();
     const { grant, sentMs } = await abortable(this.#grant(ttlSeconds), signal);
     if (this.#closedBy !== undefined) throw this.#closedBy;
+    const untrack = track?.(grant.leaseId);
     const lease: RenewedLease = new RenewedLease(grant, sentMs, {
       kv: this.#kv,
       clock: this.#clock,
-      onDone: () => this.#open.delete(lease),
+      onDone: () => {
+        if (this.#open.delete(lease)) untrack?.();
+      },
     });
     this.#open.add(lease);
     return lease;

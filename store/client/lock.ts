@@ -21,7 +21,7 @@ import {
 import type { AbortableKvClient } from '../wire';
 import { asBuffer } from './buffers';
 import { toBytes } from './keys';
-import type { Leases, RenewedLease } from './lease';
+import type { Leases, LockTracker, RenewedLease } from './lease';
 import { INTEGER } from './options';
 import { retryUntilAborted } from './retry';
 
@@ -65,6 +65,7 @@ export interface LockHost {
   readonly kv: AbortableKvClient;
   readonly clock: Clock;
   readonly leases: Leases;
+  readonly trackLock?: LockTracker | undefined;
 }
 
 /** An entry and the lease that keeps it. */
@@ -95,12 +96,7 @@ export function toLockRequest(caller: string, name: unknown, given: LockOptions)
 
 /** Waits for the lock. */
 export function acquire(host: LockHost, request: LockRequest): Promise<Claim> {
-  return enter(host, request, async (claim) => {
-    const { entry, lease } = claim;
-    await awaitTurn(host.kv, request.name, entry, lease.signal);
-    if (await isQueued(host.kv, entry)) return claim;
-    throw deleted(entry);
-  });
+  return enter(host, request, (claim) => awaitGrant(host, request.name, claim));
 }
 
 /** Takes the lock if no other client holds it or waits for it. */
@@ -137,25 +133,18 @@ export function deleted({ key }: QueueEntry): StoreError {
   return storeError('STORE_KEY_NOT_FOUND', message);
 }
 
-/** Joins the queue and runs `decide`, through failovers. On a failure it leaves the queue. */
-async function enter<T>(
-  { kv, clock, leases }: LockHost,
-  { name, value, ttlSeconds = TTL_SECONDS, signal }: LockRequest,
-  decide: (claim: Claim) => Promise<T>,
+/** Runs `wait` on a new lease, which the signal aborts meanwhile. A failure revokes the lease. */
+export async function onLockLease<T>(
+  { clock, leases, trackLock }: LockHost,
+  { ttlSeconds = TTL_SECONDS, signal }: LockOptions,
+  wait: (lease: RenewedLease) => Promise<T>,
 ): Promise<T> {
-  const lease = await leases.grant(ttlSeconds, signal);
+  const lease = await leases.grant(ttlSeconds, signal, trackLock);
   const stopListening = onAbort(signal, (reason) => lease.abort(reason));
-  const retry = <R>(request: () => Promise<R>): Promise<R> =>
-    retryUntilAborted(clock, lease.signal, request);
   try {
-    const entry = await retry(() => enqueue(kv, { name, value, leaseId: lease.leaseId }));
-    retry(() => awaitRemoval(kv, entry, lease.signal)).then(
-      () => lease.lose(deleted(entry)),
-      (error: unknown) => lease.lose(error),
-    );
-    const decision = await retry(() => decide({ entry, lease }));
+    const result = await wait(lease);
     lease.signal.throwIfAborted();
-    return decision;
+    return result;
   } catch (error) {
     const cleanup = new AbortController();
     await Promise.race([lease[Symbol.asyncDispose](), delay(clock, CLEANUP_MS, cleanup.signal)]);
@@ -164,4 +153,36 @@ async function enter<T>(
   } finally {
     stopListening();
   }
+}
+
+/** Aborts the claim's signal when its entry is deleted. */
+export function watchClaim({ kv, clock }: LockHost, { entry, lease }: Claim): void {
+  retryUntilAborted(clock, lease.signal, () => awaitRemoval(kv, entry, lease.signal)).then(
+    () => lease.lose(deleted(entry)),
+    (error: unknown) => lease.lose(error),
+  );
+}
+
+/** Resolves when the claim holds the lock: the queue `name` has no older entry. */
+export async function awaitGrant({ kv }: LockHost, name: Uint8Array, claim: Claim): Promise<Claim> {
+  const { entry, lease } = claim;
+  await awaitTurn(kv, name, entry, lease.signal);
+  if (await isQueued(kv, entry)) return claim;
+  throw deleted(entry);
+}
+
+/** Joins the queue and runs `decide`, through failovers. On a failure it leaves the queue. */
+function enter<T>(
+  host: LockHost,
+  request: LockRequest,
+  decide: (claim: Claim) => Promise<T>,
+): Promise<T> {
+  const { name, value } = request;
+  return onLockLease(host, request, async (lease) => {
+    const retry = <R>(send: () => Promise<R>): Promise<R> =>
+      retryUntilAborted(host.clock, lease.signal, send);
+    const entry = await retry(() => enqueue(host.kv, { name, value, leaseId: lease.leaseId }));
+    watchClaim(host, { entry, lease });
+    return retry(() => decide({ entry, lease }));
+  });
 }

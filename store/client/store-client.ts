@@ -38,7 +38,7 @@ import {
   type RangeInput,
   type Target,
 } from './keys';
-import { Leases, type Lease } from './lease';
+import { Leases, type Lease, type LockTracker } from './lease';
 import {
   acquire,
   lockOf,
@@ -75,6 +75,7 @@ import { Transactions } from './values/transactions';
 import type { TransactionOptions, ValuesOptions } from './values/contract';
 import { transact, Values, type Transaction, type ValuesHost } from './values/values';
 import { watchOf, type Watch } from './watch';
+import { webLocksOf, type WebLocks } from './web-locks';
 
 /** A connection to a cluster's store. See docs/store/store-client.md. */
 export class StoreClient extends MemberCalls implements KvClient {
@@ -84,6 +85,8 @@ export class StoreClient extends MemberCalls implements KvClient {
     leaseTimeToLive: (leaseId, options) => timeToLive(this.#kv.atLeader, leaseId, options),
     leaseList: () => this.#kv.atLeader.leaseList(),
   };
+  /** The Web Locks API, across all clients of the store. */
+  readonly locks: WebLocks;
   readonly #kv: AbortableKvClient;
   readonly #host: LockHost;
   readonly #values: ValuesHost;
@@ -94,11 +97,12 @@ export class StoreClient extends MemberCalls implements KvClient {
     allowAsCallbacks(this.prototype, ['grantLease', 'leaseTimeToLive']);
   }
 
-  constructor(kv: AbortableKvClient, clock: Clock, cluster = kv) {
+  constructor(kv: AbortableKvClient, clock: Clock, cluster = kv, trackLock?: LockTracker) {
     super(kv, cluster);
     allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
-    this.#host = { kv, clock, leases: new Leases(kv, clock) };
+    this.#host = { kv, clock, leases: new Leases(kv, clock), trackLock };
+    this.locks = webLocksOf(this.#host);
     const transactions = new Transactions(kv, clock);
     this.#values = { kv, clock, closing: this.#closing.signal, transactions };
   }

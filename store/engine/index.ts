@@ -16,7 +16,7 @@ export {
   type Flush,
   type KvEngine,
 } from './engine';
-export type { EngineSet, EngineSet as EngineHome } from './engine-set';
+export type { EngineSet } from './engine-set';
 export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memory-engine';
 export { MemoryEngineSet } from './memory-engine-set';
 export { OverlayEngine } from './overlay/overlay-engine';

@@ -75,16 +75,18 @@ export class Lessor {
   /**
    * Starts all timers. Call it after the leader has applied the first entry of its term, so that
    * all earlier revokes and expiries are known. Each lease gets its checkpointed time (its full TTL
-   * without a checkpoint), plus an election timeout for the period without a leader (S41).
+   * without a checkpoint), plus an election timeout for the period without a leader (S41). A lease
+   * in `leftMs` is known to have been promised no more than that.
    */
-  promote(nowMs: number, leases: Iterable<Lease>): void {
+  promote(nowMs: number, leases: Iterable<Lease>, leftMs?: ReadonlyMap<string, number>): void {
     this.demote();
     this.#isPromoted = true;
     for (const lease of leases) {
       const isShortened = lease.remainingSeconds < lease.ttlSeconds;
       mark(isShortened ? 'remaining TTL used' : 'lease extended by new leader');
       const atMs = nowMs + lease.remainingSeconds * 1000 + this.#electionTimeoutMs;
-      this.#run(nowMs, lease, atMs, isShortened);
+      const promisedMs = nowMs + (leftMs?.get(lease.leaseId) ?? Infinity);
+      this.#run(nowMs, lease, Math.min(atMs, promisedMs), isShortened);
     }
   }
 
@@ -220,6 +222,12 @@ export class Lessor {
     const leftMs = (this.#queue.deadline(leaseId) ?? nowMs) - nowMs;
     const remainingSeconds = isEnding(lease) ? 0 : Math.max(0, Math.floor(leftMs / 1000));
     return { ttlSeconds: lease.ttlSeconds, remainingSeconds };
+  }
+
+  /** The milliseconds until the deadline of each lease. */
+  leftMs(nowMs: number): ReadonlyMap<string, number> {
+    const leftOf = (leaseId: string): number => (this.#queue.deadline(leaseId) ?? nowMs) - nowMs;
+    return new Map([...this.#leases.keys()].map((leaseId) => [leaseId, leftOf(leaseId)]));
   }
 
   /** All lease IDs, earliest expiry first. */

@@ -12,3 +12,12 @@ export {
   type QueueEntry,
   type QueueStore,
 } from './queue';
+export {
+  blockersOf,
+  enqueueWebLock,
+  snapshotOf,
+  WEB_LOCKS_RANGE,
+  type WebLockInfo,
+  type WebLockMode,
+  type WebLockSnapshot,
+} from './web-queue';

@@ -43,6 +43,11 @@ export function queueRange(name: Uint8Array): KeyRange {
   return { start, end: prefixRangeEnd(start) };
 }
 
+/** The key of a lease's entry. */
+export function entryKey(name: Uint8Array, leaseId: string): Uint8Array {
+  return concatBytes(name, utf8(`/${leaseId.replace(/^0+/, '')}`));
+}
+
 /** A comparison that holds as long as the entry exists. */
 export function fenceOf({ key, createRevision: number }: QueueEntry): Compare {
   return { range: { key }, operator: 'equal', target: 'createRevision', number };
@@ -54,7 +59,7 @@ export async function enqueue(
   wanted: { readonly name: Uint8Array; readonly leaseId: string; readonly value?: Uint8Array },
 ): Promise<QueueEntry> {
   const { name, leaseId, value = EMPTY_BYTES } = wanted;
-  const key = concatBytes(name, utf8(`/${leaseId.replace(/^0+/, '')}`));
+  const key = entryKey(name, leaseId);
   const { succeeded, revision, results } = await store.txn({
     compare: [{ range: { key }, operator: 'equal', target: 'createRevision', number: 0 }],
     success: [put(key, value, leaseId)],
@@ -182,6 +187,7 @@ export async function* eventsAfter(
   }
 }
 
-function put(key: Uint8Array, value: Uint8Array, leaseId: string): Operation {
+/** The write of an entry. */
+export function put(key: Uint8Array, value: Uint8Array, leaseId: string): Operation {
   return { kind: 'put', key, value, leaseId, withPrevious: false };
 }

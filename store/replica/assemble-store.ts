@@ -15,6 +15,7 @@ import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
 import { Scheduler } from './maintenance/scheduler';
 import { stateJobs } from './maintenance/state-jobs';
+import type { LeaseJournal } from './leases/lease-journal';
 import { LeaseKeeper } from './leases/lease-keeper';
 import { createError } from './proposals/create-error';
 import { PendingProposals } from './proposals/pending-proposals';
@@ -53,6 +54,7 @@ export interface AssemblyOptions {
   readonly watchProgressMs?: number;
   /** Interval between checkpoints of long leases (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
+  readonly leaseJournal?: LeaseJournal | undefined;
   /** Awaited before each slice of compaction, by a store that shares its thread with a server. */
   readonly maintenanceTurn?: (() => Promise<void> | undefined) | undefined;
   /** By default every format is accepted. */
@@ -216,6 +218,7 @@ function makeLeases(
     checkpointMs: options.leaseCheckpointMs ?? LEASE_CHECKPOINT_MS,
     deadlineMs,
     leases: () => state.current.leases(),
+    journal: options.leaseJournal,
     revision: () => state.current.revision(),
     confirm: () => reads.confirm(),
     submit: (body, onlyInTerm) => proposals.submit(body, { onlyInTerm }),

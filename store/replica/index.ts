@@ -1,6 +1,7 @@
 /** One replica of the store: the only folder that joins raft and store. */
 export { joinDenied } from './membership/peer-admission';
 export { Applier } from './applier';
+export type { LeaseJournal } from './leases/lease-journal';
 export { openLocalStore, type LocalStore } from './local/local-store';
 export { requestLimitsOf } from './proposals/request-limits';
 export { Replica } from './replica';

@@ -12,10 +12,11 @@ import type {
   RaftSettings,
   SnapshotStreamSettings,
 } from '../../raft';
-import type { EngineHome } from '../engine';
+import type { EngineSet } from '../engine';
 import type { RequestLimits } from '../limits';
 import type { BatchLimits } from '../state';
 import type { OriginOf } from '../wire';
+import type { LeaseJournal } from './leases/lease-journal';
 
 /** A member of the cluster, this one included. */
 export interface ReplicaPeer {
@@ -112,12 +113,14 @@ export interface ReplicaOptions {
   /** With separate ports: the URLs at which `network` dials an address of the member table. */
   readonly peerUrlsOf?: ((address: string) => readonly string[]) | undefined;
   /** Where the state lies; opened and closed by the replica. */
-  readonly engines: EngineHome;
+  readonly engines: EngineSet;
   /**
    * Whether `Replica.kv` is in use, as by the etcd API. A follower without any client applies
    * entries later, in batches (R16). Default: always.
    */
   readonly hasDirectClients?: () => boolean;
+  /** Only for a member without peers. */
+  readonly leaseJournal?: LeaseJournal | undefined;
   readonly logger?: Logger;
   /** Steps of log, driver and state that tests interrupt. */
   readonly faults?: FaultPoint;

@@ -10,6 +10,7 @@ export const SLOW: readonly string[] = [
   'cluster-test/simulator/',
   'runtime/library/lost-directory.test.ts',
   'runtime/library/store/open-store.test.ts',
+  'runtime/library/store/shared/',
   'testing/cluster/',
   'cluster-test/differential/',
   'runtime/etcd/member/start-member.test.ts',

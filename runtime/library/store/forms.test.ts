@@ -23,6 +23,10 @@ const twice = (store: StoreClient): Clients => [store, store];
 const FORMS: Record<string, (directory: string, own: Own) => Promise<Clients>> = {
   'in memory': async (_, own) => twice(own(await openStore())),
   'in a directory': async (directory, own) => twice(own(await openStore({ directory }))),
+  shared: async (directory, own) => {
+    const open = async () => own(await openStore({ directory, shared: true }));
+    return [await open(), await open()];
+  },
   replicated: async (root, own) => {
     const { stores } = await openMembers(root, own, 'a', 'b', 'c');
     return [stores[0]!, stores[1]!];

@@ -15,6 +15,11 @@ export interface CommonOptions {
 export interface DurableOptions extends CommonOptions, NetworkOptions {
   /** Holds the WAL and the state. It is created if missing, and locked. */
   readonly directory: string;
+  /**
+   * Lets any number of processes on this machine open the directory. One hosts the store, and
+   * another takes over when it ends. It cannot be combined with `members`.
+   */
+  readonly shared?: boolean | undefined;
   /** This member's key in `members`. */
   readonly id?: string | undefined;
   /**

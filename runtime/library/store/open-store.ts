@@ -4,17 +4,21 @@ import type * as Member from './member/open-member';
 import type * as InMemory from './open-in-memory';
 import { COMMON_RULES, type DurableOptions, type OpenStoreOptions } from './open-options';
 import type { OpenedStore } from './opened-store';
+import type * as Shared from './shared/open-shared';
 
 /**
  * A store in this process, with the client of `connectStore`: in memory, durable in a `directory`,
- * or replicated among `members`. It does not wait for a quorum; `ready` does. Close it when done,
- * or declare it with `await using`.
+ * `shared` with other processes, or replicated among `members`. It does not wait for a quorum;
+ * `ready` does. Close it when done, or declare it with `await using`.
  */
 export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedStore> {
   // Even an undefined `directory`, as from a variable that is not set, must not mean memory.
   const hasNoDirectory = isOptions(options) && !('directory' in options);
   if (hasNoDirectory && Object.keys(options).every((name) => name in COMMON_RULES)) {
     return (require('./open-in-memory') as typeof InMemory).openInMemory(options);
+  }
+  if ((options as Partial<DurableOptions> | null)?.shared === true) {
+    return (require('./shared/open-shared') as typeof Shared).openShared(options as DurableOptions);
   }
   return (require('./member/open-member') as typeof Member).openMember(options as DurableOptions);
 }

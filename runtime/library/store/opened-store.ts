@@ -3,7 +3,7 @@ import { delay, type Clock } from '../../../base/ports/clock';
 import { KeelsonError } from '../../../base/error';
 import { describeWithCauses } from '../../../base/thrown';
 import { isStoreError, type StoreError } from '../../../store';
-import { StoreClient, type RequestOptions } from '../../../store/client';
+import { StoreClient, type LockTracker, type RequestOptions } from '../../../store/client';
 import type { AbortableKvClient } from '../../../store/wire';
 
 /** Without a quorum no lease can be revoked, and `close` must not wait for one. */
@@ -17,6 +17,7 @@ export interface RunningStore {
   readonly kv: AbortableKvClient;
   /** Connects to any member. */
   readonly cluster: AbortableKvClient;
+  readonly trackLock?: LockTracker;
   /** Resolves with the cause if the store stops by itself. */
   readonly failed: Promise<unknown>;
   /** Releases all that the store holds, also after a failure. It is called once. */
@@ -36,7 +37,7 @@ export class OpenedStore extends StoreClient {
 
   constructor(running: RunningStore) {
     const { kv, cluster, clock } = running;
-    super(kv, clock, cluster);
+    super(kv, clock, cluster, running.trackLock);
     this.#running = running;
     const ending = new Promise<StoreError | undefined>((resolve) => (this.#end = resolve));
     this.ended = ending.then(async (failure) => {

@@ -11,6 +11,7 @@ import type { Command, CommandBody, CommandResult } from '../../command';
 import { isStoreError, storeError } from '../../errors';
 import type { LeaseRenewal, Revision } from '../../kv';
 import { Lessor, type Lease, type TimeLeft } from '../../lease';
+import type { LeaseJournal } from './lease-journal';
 import { LeaseRecorder } from './lease-recorder';
 
 /** Rate limit for expiries: at most this many leases per command, and one command per second. */
@@ -28,6 +29,7 @@ export interface LeaseKeeperOptions {
   /** How long a renewal waits at most. */
   readonly deadlineMs: number;
   readonly leases: () => Iterable<Lease>;
+  readonly journal?: LeaseJournal | undefined;
   readonly revision: () => Revision;
   /** Linearizable: resolves when leadership was confirmed and its index is applied. */
   readonly confirm: () => Promise<unknown>;
@@ -86,6 +88,7 @@ export class LeaseKeeper {
     if (result.kind === 'leaseGrant') {
       const { leaseId, ttlSeconds } = result;
       this.#lessor.granted(nowMs, { leaseId, ttlSeconds, remainingSeconds: ttlSeconds });
+      this.#options.journal?.extend(leaseId, ttlSeconds * 1000);
       this.#schedule();
     } else if (result.kind === 'leaseExpire') {
       if (command.kind === 'leaseExpire') for (const id of command.leaseIds) this.#lessor.ended(id);
@@ -99,6 +102,7 @@ export class LeaseKeeper {
    * call once if the revoke definitely failed.
    */
   revoking(leaseId: string): () => void {
+    this.#options.journal?.forget(leaseId);
     return this.#lessor.revoking(leaseId);
   }
 
@@ -115,6 +119,7 @@ export class LeaseKeeper {
       const header = revision();
       const renewal = this.#lessor.renew(clock.monotonicMs(), leaseId);
       if (renewal.kind === 'renewed') {
+        this.#options.journal?.extend(leaseId, renewal.ttlSeconds * 1000);
         this.#schedule();
         return { revision: header, ttlSeconds: renewal.ttlSeconds };
       }
@@ -173,7 +178,12 @@ export class LeaseKeeper {
     if (this.#term !== undefined && (!isLeader || this.#term !== term)) this.#demote();
     if (!isLeader || this.#term !== undefined || this.#appliedTerm !== term) return;
     this.#term = term;
-    this.#lessor.promote(this.#options.clock.monotonicMs(), this.#options.leases());
+    const { clock, leases, journal } = this.#options;
+    // The clock is read second, so that no deadline comes earlier.
+    const leftMs = journal?.recover(term);
+    const nowMs = clock.monotonicMs();
+    this.#lessor.promote(nowMs, leases(), leftMs);
+    journal?.begin(term, this.#lessor.leftMs(nowMs));
     this.#recorder.follow(term);
     this.#schedule();
   }
@@ -203,7 +213,7 @@ export class LeaseKeeper {
   }
 
   #expire(): void {
-    const { clock, submit, logger, fail } = this.#options;
+    const { clock, submit, logger, fail, journal } = this.#options;
     const term = this.#term;
     if (term === undefined) return;
     const nowMs = clock.monotonicMs();
@@ -216,6 +226,7 @@ export class LeaseKeeper {
     }
     this.#isExpiring = true;
     this.#lastExpiryMs = nowMs;
+    for (const leaseId of taken) journal?.forget(leaseId);
     const proposed = submit({ kind: 'leaseExpire', leaseIds, term }, term);
     void proposed
       .catch((error: unknown) => {
@@ -232,6 +243,7 @@ export class LeaseKeeper {
       })
       .then(() => {
         this.#isExpiring = false;
+        journal?.onExpiry();
         if (this.#term !== undefined) this.#schedule();
       });
   }

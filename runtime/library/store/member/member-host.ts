@@ -11,6 +11,7 @@ import {
   systemCode,
   systemRandom,
 } from '../../../../base/node';
+import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
@@ -33,8 +34,12 @@ import {
   requireNotRejected,
   type PeerVerdict,
 } from '../../raft/peer-verdict';
+import { takeSharedFolder } from '../shared/shared-directory';
 import { MemberNetwork } from './member-network';
 import type { MemberPlan } from './plan';
+
+/** On a full disk nothing can expire, and the store must open nevertheless. */
+const EXPIRY_WAIT_MS = 5_000;
 
 /** An error as data, since a copy between threads loses the class and the code. */
 export interface Failure {
@@ -82,9 +87,10 @@ export class MemberHost {
   }
 
   async #start(plan: MemberPlan, defer: Defer): Promise<Omit<RunningService, 'close'>> {
-    const { directory: root, config } = plan;
+    const { directory: root, config, sharedFolder } = plan;
     const [clock, logger] = [this.#clock, this.#logger];
     const disk = await takeDirectory(plan, defer);
+    const shared = sharedFolder === undefined ? undefined : await takeSharedFolder(sharedFolder);
     const connections = new ConnectionLimit({ clock, logger });
     const network = (this.#network = new MemberNetwork(plan, connections));
     const createEngines = (): LevelEngineSet =>
@@ -100,12 +106,8 @@ export class MemberHost {
     const [{ random }, { random: logRandom }] = [systemRandom(), systemRandom()];
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
     const parts = { config, clock, random, logRandom, disk, directory: root, logger };
-    const replica = await openOnFullDisk({
-      ...parts,
-      ...access,
-      createEngines,
-      waitsForSpace: false,
-    });
+    const storage = { createEngines, waitsForSpace: false, leaseJournal: shared?.deadlines };
+    const replica = await openOnFullDisk({ ...parts, ...access, ...storage });
     network.rejectsClients = true;
     defer(() => replica.close());
     defer(disk.waitForDescriptors({ clock, logger }));
@@ -123,6 +125,13 @@ export class MemberHost {
     const refusal = await Promise.race([ended, checked]);
     if (refusal instanceof Error) throw refusal;
     network.rejectsClients = false;
+    if (shared !== undefined) {
+      // A process that opens the store only to read a key must not find one that is overdue.
+      const waited = new AbortController();
+      const limit = delay(clock, EXPIRY_WAIT_MS, waited.signal);
+      await Promise.race([ended, shared.deadlines.caughtUp, limit]).finally(() => waited.abort());
+      defer(await network.share(shared.socketPath));
+    }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
   }
 
@@ -184,13 +193,16 @@ export class MemberHost {
   }
 }
 
-async function takeDirectory({ directory, config }: MemberPlan, defer: Defer): Promise<RealDisk> {
+async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> {
+  const { directory, config } = plan;
   const disk = new RealDisk(directory);
   await disk.makeDirectory('');
   // Before the lock, which would overwrite a foreign file of its name.
   checkMemberDirectory(directory);
-  const lock = await lockMemberDirectory(disk, directory, 'open');
-  defer(() => lock.release());
+  if (plan.sharedFolder === undefined) {
+    const lock = await lockMemberDirectory(disk, directory, 'open');
+    defer(() => lock.release());
+  }
   defer(() => disk.close());
   checkMemberFile(directory, config, false);
   requireNotRejected(directory);

@@ -1,9 +1,9 @@
 /**
  * The network of a member in a worker thread: its peers', if it has any, plus the links of its own
- * program.
+ * program, and of the processes that share its directory.
  */
 import type { MessagePort } from 'node:worker_threads';
-import type { ConnectionLimit } from '../../../../base/node';
+import { WsNetwork, type ConnectionLimit } from '../../../../base/node';
 import { acceptPort } from '../../../../base/node/port-link';
 import type {
   Acceptor,
@@ -52,9 +52,20 @@ export class MemberNetwork implements Network {
 
   /** Takes a link of the member's own program. */
   connect(port: MessagePort): void {
-    acceptPort(port, (link) => {
-      this.#ownLinks.add(link);
-      return this.#accept?.(link, 'kv');
-    });
+    acceptPort(port, (link) => this.#acceptOwn(link));
+  }
+
+  /** Takes the links of the owner's other processes. Resolves with how to end them. */
+  async share(socketPath: string): Promise<() => Promise<void>> {
+    const network = new WsNetwork({ security: { kind: 'plaintext' } });
+    const listener = await network.listen(`unix://${socketPath}`, (link, protocol) =>
+      protocol === 'kv' ? this.#acceptOwn(link) : undefined,
+    );
+    return () => listener.close();
+  }
+
+  #acceptOwn(link: Link): LinkHandler | undefined {
+    this.#ownLinks.add(link);
+    return this.#accept?.(link, 'kv');
   }
 }

@@ -26,6 +26,8 @@ export interface MemberPlan {
   readonly config: ReplicaConfig & { readonly raft: RaftSettings };
   /** Undefined for a store without `members`, which opens no socket. */
   readonly network: PeerOptions | undefined;
+  /** The folder for the socket of a shared store. The program then holds the directory's lock. */
+  readonly sharedFolder?: string;
 }
 
 type PeerOptions = NetworkOptions & { readonly id: string };
@@ -45,6 +47,7 @@ const IF_LEFT_OUT = {
 
 const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   directory: STRING,
+  shared: BOOLEAN,
   id: NAME,
   members: { ...MEMBER_RULES.members, isRequired: false },
   join: BOOLEAN,
@@ -155,6 +158,9 @@ export function checkOptions(options: DurableOptions): void {
     throw new TypeError(`${CALLER}: "${stray}" requires "directory"`);
   }
   if (members !== undefined) {
+    if (options.shared === true) {
+      throw new TypeError(`${CALLER}: "shared" cannot be combined with "members"`);
+    }
     checkArgument(CALLER, 'id', id, NAME);
     checkMembers(CALLER, { ...options, id: id ?? '', members });
     return;

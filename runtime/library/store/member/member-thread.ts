@@ -1,0 +1,67 @@
+/** The program's handle on the worker thread that runs its member. */
+import type { MessagePort } from 'node:worker_threads';
+import { KeelsonError } from '../../../../base/error';
+import { builtPath, requireNative } from '../../../../base/node/package-info';
+import { CallThread } from '../../../../base/node/thread/call-thread';
+import type { LogFields, Logger } from '../../../../base/ports/logger';
+import { replicaThreadLimits } from '../../../replica/heap-growth';
+import type { RaftLogger } from '../../raft/options';
+import type { Failure, MemberHost } from './member-host';
+import type { MemberPlan } from './plan';
+
+/** A member that listens. */
+export interface MemberThread {
+  /** Resolves with the cause if the member stops by itself. */
+  readonly failed: Promise<unknown>;
+  /** Hands it one end of a link, for `dialPort`. */
+  readonly connect: (port: MessagePort) => void;
+  /** With it, the other members take the program's calls for this member's. */
+  readonly password: () => Promise<string>;
+  /** Closes the member, unless it has failed, and ends the thread. */
+  readonly stop: () => Promise<void>;
+}
+
+/** Starts the member. If that fails, its thread has ended. */
+export async function startMemberThread(plan: MemberPlan, logger: Logger): Promise<MemberThread> {
+  // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
+  requireNative('level');
+  const thread = new CallThread<MemberHost>(
+    builtPath('runtime/library/store/member/worker.ts'),
+    (_id, line) => {
+      const [level, message, fields] = JSON.parse(line) as [keyof RaftLogger, string, LogFields?];
+      logger[level](message, fields ?? {});
+    },
+    replicaThreadLimits(),
+  );
+  const exit = (): Promise<void> => thread.exit();
+  const refusal = await errorOf(thread.call('open', plan));
+  if (refusal !== undefined) {
+    await exit();
+    throw refusal;
+  }
+  let hasEnded = false;
+  const failed = new Promise((resolve) => {
+    void errorOf(thread.call('ended')).then((error) => {
+      hasEnded = true;
+      if (error === undefined) return;
+      logger.error('the store has stopped', { error: error.message });
+      resolve(error);
+    });
+  });
+  return {
+    failed,
+    connect: (port) => void thread.call('connect', port).catch(() => port.close()),
+    password: () => thread.call('password'),
+    stop: () => (hasEnded ? exit() : thread.call('close').finally(exit)),
+  };
+}
+
+/** The failure that a call reports, or that of the thread itself. */
+async function errorOf(call: Promise<Failure | undefined>): Promise<Error | undefined> {
+  try {
+    const failure = await call;
+    return failure && new KeelsonError(failure.code, failure.message, failure);
+  } catch (error) {
+    return error as Error;
+  }
+}

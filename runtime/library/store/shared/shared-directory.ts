@@ -1,0 +1,108 @@
+/**
+ * The directory of a shared store, as one process sees it. Its folder `shared` has the host's
+ * socket and the files of `lock-owners.ts` and `deadline-file.ts`, none of which need to survive.
+ */
+import { closeSync, existsSync, fstatSync, openSync, statfsSync, statSync } from 'node:fs';
+import { chmod, mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { makeDirectory } from '../../../../base/files/durable';
+import { PATH_BYTES_MAX } from '../../../../base/node/unix-socket';
+import { describeWithCauses } from '../../../../base/thrown';
+import { raftError } from '../../../../raft';
+import { checkMemberDirectory } from '../../../data-dir/member-file';
+import { DeadlineFile } from './deadline-file';
+
+const FOLDER = 'shared';
+const SOCKET = 'socket';
+const DESCRIPTORS = '/proc/self/fd';
+
+/** By the type that Linux's statfs reports. */
+const NETWORK_FILE_SYSTEMS = new Map([
+  [0x6969, 'NFS'],
+  [0x517b, 'SMB'],
+  [0xff534d42, 'SMB'],
+  [0xfe534d42, 'SMB'],
+  [0x00c36400, 'Ceph'],
+  [0x5346414f, 'AFS'],
+  [0x6b414653, 'AFS'],
+  [0x0bd00bd0, 'Lustre'],
+]);
+
+/** An open directory. */
+export interface SharedDirectory {
+  readonly path: string;
+  readonly folder: string;
+  /** The folder, by a path that is valid in all threads of this process until `close`. */
+  readonly pinnedFolder: string;
+  readonly socketPath: string;
+  /** Whether `path` no longer leads to it. */
+  isGone(): boolean;
+  close(): void;
+}
+
+/** Creates the directory if it is missing, and rejects one that cannot be shared. */
+export async function openSharedDirectory(path: string): Promise<SharedDirectory> {
+  const hasProc = process.platform === 'linux' && existsSync(DESCRIPTORS);
+  if (process.platform === 'win32') throw unshareable(path, 'Windows is not supported');
+  if (!hasProc && Buffer.byteLength(join(path, FOLDER, SOCKET)) > PATH_BYTES_MAX) {
+    throw unshareable(path, 'its path is too long for a socket. Pass a symbolic link to it');
+  }
+  await makeDirectory(path);
+  if (process.platform === 'linux') checkFileSystem(path, statfsSync(path).type);
+  const owner = statSync(join(path, FOLDER), { throwIfNoEntry: false })?.uid;
+  // As the host, root would leave files that the owner cannot open.
+  if (owner !== undefined && owner !== process.geteuid?.()) {
+    throw unshareable(path, `it belongs to user ${owner}. Run all its processes as that user`);
+  }
+  try {
+    // Before the lock, which would overwrite a foreign file of its name.
+    checkMemberDirectory(path);
+  } catch (error) {
+    throw raftError('RAFT_DIRECTORY_UNUSABLE', describeWithCauses(error));
+  }
+  // While it is open, no other directory gets its inode.
+  const fd = openSync(path, 'r');
+  const { dev, ino } = fstatSync(fd);
+  // This path is short enough for a socket, and never leads to a directory that replaces this one.
+  const pinnedFolder = join(hasProc ? `${DESCRIPTORS}/${fd}` : path, FOLDER);
+  return {
+    path,
+    folder: join(path, FOLDER),
+    pinnedFolder,
+    socketPath: join(pinnedFolder, SOCKET),
+    isGone: () => {
+      try {
+        const found = statSync(path);
+        return found.dev !== dev || found.ino !== ino;
+      } catch {
+        // Whatever hides the directory would also fail a connection or a takeover.
+        return true;
+      }
+    },
+    close: () => closeSync(fd),
+  };
+}
+
+/** Prepares the folder for a new host, which has the directory's lock. */
+export async function takeSharedFolder(
+  folder: string,
+): Promise<{ readonly socketPath: string; readonly deadlines: DeadlineFile }> {
+  // A socket is created with the mode of the umask, so its folder must keep others out.
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await chmod(folder, 0o700);
+  return {
+    socketPath: join(folder, SOCKET),
+    deadlines: new DeadlineFile(join(folder, 'deadlines')),
+  };
+}
+
+/** Throws for a network file system, which may ignore the lock and so allow two hosts. */
+export function checkFileSystem(path: string, type: number): void {
+  const name = NETWORK_FILE_SYSTEMS.get(type);
+  if (name === undefined) return;
+  throw unshareable(path, `it is on ${name}. Use a local disk, or "members" for several machines`);
+}
+
+function unshareable(path: string, why: string): Error {
+  return raftError('RAFT_DIRECTORY_UNUSABLE', `Cannot share ${path}: ${why}.`);
+}

@@ -1,0 +1,166 @@
+/** Clients of one directory in this process. The first to open it is the host. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import t from 'tap';
+import { nullLogger } from '../../../../base/ports/logger';
+import { openStore, type OpenedStore } from '../../../store-entry';
+import type { DurableOptions } from '../open-options';
+import { checkFileSystem } from './shared-directory';
+
+const open = (directory: string, options: Partial<DurableOptions> = {}) =>
+  openStore({ directory, shared: true, requestTimeoutMs: 60_000, ...options });
+
+const valueOf = async (store: OpenedStore, key: string) =>
+  (await store.get(key)).keyValue?.value.toString();
+
+t.test('clients that open a new directory at once get one store', async (t) => {
+  const directory = join(t.testdir(), 'new');
+  const stores = await Promise.all([1, 2, 3, 4, 5].map(() => open(directory)));
+  const puts = await Promise.all(stores.map((store) => store.put('key', '')));
+  t.equal(new Set(puts.map(({ revision }) => revision)).size, 5);
+  await Promise.all(stores.map((store) => store.close()));
+  await using plain = await openStore({ directory });
+  t.equal((await plain.get('key')).keyValue?.version, 5, 'it also opens without the option');
+});
+
+t.test('when the host closes, writes, watches and locks continue', async (t) => {
+  // Too long for the address of a socket.
+  const directory = join(t.testdir(), process.platform === 'linux' ? 'a:b?'.repeat(30) : 'a');
+  const host = await open(directory);
+  await using guest = await open(directory);
+  await using other = await open(directory);
+  const lock = await guest.lock('lock');
+  const watch = other.watch('key', { startRevision: lock.fencingRevision });
+  let isClosed = false;
+  const closing = host.close().finally(() => (isClosed = true));
+  let count = 0;
+  do await guest.put('key', String(++count));
+  while (!(isClosed as boolean));
+  await closing;
+  await other.put('key', String(++count));
+  let seen = 0;
+  for await (const { keyValue } of watch.events()) {
+    t.same([Number(keyValue.value), keyValue.version], [++seen, seen]);
+    if (seen === count) break;
+  }
+  t.equal(await other.tryLock('lock'), undefined);
+  t.ok((await guest.txn({ compare: [lock.fence] })).succeeded);
+});
+
+t.test('only the owner can reach the socket, in a directory that all may read', async (t) => {
+  const directory = t.testdir();
+  await (await open(directory)).close();
+  for (const path of [directory, join(directory, 'shared')]) fs.chmodSync(path, 0o755);
+  await using store = await open(directory);
+  t.ok(fs.statSync(join(directory, 'shared/socket')).isSocket());
+  t.equal(fs.statSync(join(directory, 'shared')).mode & 0o777, 0o700);
+
+  await store.withLock('lock', () => undefined);
+  t.notMatch(fs.readdirSync(join(directory, 'shared')).join(), '.', 'a lock leaves no file');
+});
+
+t.test(
+  'another user is rejected',
+  { skip: process.geteuid?.() !== 0 && 'needs root' },
+  async (t) => {
+    const directory = t.testdir();
+    await (await open(directory)).close();
+    fs.chownSync(join(directory, 'shared'), 1234, 1234);
+    await t.rejects(open(directory), /belongs to user 1234/);
+  },
+);
+
+t.test('leases expire on time, although no host lives for their TTL', async (t) => {
+  const directory = t.testdir();
+  const visit = async <T>(work: (store: OpenedStore) => Promise<T>) => {
+    await using store = await open(directory);
+    return await work(store);
+  };
+  const renewal = await visit(async (store) => {
+    await store.values('').set('long', 1, { ttlSeconds: 600 });
+    for (;;) {
+      const { leaseId } = await store.grantLease(2);
+      await store.put('short', '', { leaseId }).catch(() => undefined);
+      await sleep(1_000);
+      const sentMs = performance.now();
+      // On a busy machine the renewal can be too late.
+      if ((await store.keepAliveLease(leaseId)).ttlSeconds === 0) continue;
+      return { sentMs, receivedMs: performance.now() };
+    }
+  });
+  for (let isStored = true; isStored;) {
+    const isOverdue = performance.now() > renewal.receivedMs + 2_010;
+    isStored = (await visit((store) => valueOf(store, 'short'))) !== undefined;
+    if (isStored && isOverdue) throw new Error('The first read finds an overdue key');
+  }
+  t.ok(performance.now() >= renewal.sentMs + 2_000, 'not before the TTL of the renewal');
+
+  const secondsUsed = async (store: OpenedStore) => {
+    const { leaseId } = (await store.get('long')).keyValue!;
+    const { ttlSeconds, remainingSeconds } = await store.leaseTimeToLive(leaseId);
+    return ttlSeconds - remainingSeconds;
+  };
+  t.ok((await visit(secondsUsed)) >= 3, 'a long lease has lost the time too');
+});
+
+t.test('a directory that is open without the option is reported with its holder', async (t) => {
+  const directory = t.testdir();
+  const plain = await openStore({ directory });
+  await plain.put('key', 'kept');
+  await t.rejects(open(directory, { requestTimeoutMs: 300 }), {
+    code: 'STORE_UNREACHABLE',
+    message: new RegExp(`locked by process ${process.pid}.*without "shared: true"`),
+  });
+  await t.rejects(open(directory, { signal: AbortSignal.timeout(50) }), { name: 'TimeoutError' });
+  const opening = open(directory, { requestTimeoutMs: 60_000 });
+  await plain.close();
+  await using store = await opening;
+  t.equal(await valueOf(store, 'key'), 'kept');
+  await t.rejects(openStore({ directory }), { code: 'RAFT_DIRECTORY_UNUSABLE' });
+});
+
+t.test('a client never continues on another store at the same path', async (t) => {
+  const directory = join(t.testdir(), 'store');
+  const host = await open(directory);
+  await using guest = await open(directory);
+  fs.renameSync(directory, `${directory}-moved`);
+  // Another host's files, which must be there before the old host notices.
+  const files = [join(directory, 'lock'), join(directory, 'shared/socket')];
+  fs.mkdirSync(join(directory, 'shared'), { recursive: true });
+  for (const file of files) fs.writeFileSync(file, '');
+  await t.rejects(host.ended, /was deleted or replaced/);
+  await t.rejects(guest.ended, { message: /was deleted or replaced/, retriable: false });
+  await t.rejects(guest.put('key', ''), /was deleted or replaced/);
+  t.ok(files.every((file) => fs.existsSync(file)));
+});
+
+t.test('a client that fails to take over says why, and recovers', async (t) => {
+  const directory = t.testdir();
+  const host = await open(directory);
+  await host.put('key', 'kept');
+  let report: (fields: unknown) => void = () => undefined;
+  const reported = new Promise((resolve) => (report = resolve));
+  const logger = { ...nullLogger, error: (_: string, fields?: unknown) => report(fields) };
+  await using guest = await open(directory, { logger });
+  const file = join(directory, 'member.json');
+  const text = fs.readFileSync(file);
+  fs.writeFileSync(file, 'damaged');
+  await host.close();
+  const reading = valueOf(guest, 'key');
+  t.match(await reported, { error: /member.json is corrupt/ });
+  fs.writeFileSync(file, text);
+  t.equal(await reading, 'kept');
+});
+
+t.test('what cannot be shared is rejected, and nothing is changed', async (t) => {
+  const directory = t.testdir({ lock: 'mine', 'notes.txt': '' });
+  await t.rejects(open(directory), { code: 'RAFT_DIRECTORY_UNUSABLE', message: /not empty/ });
+  await t.rejects(open(join(directory, 'new'), { bootstrap: false }), /holds no store/);
+  await t.rejects(open(directory, { id: 'a', members: { a: '127.0.0.1:1' } }), /be combined/);
+  await t.rejects(open(directory, { shared: 'yes' as never }), /"shared" must be true or false/);
+  await t.rejects(openStore({ shared: true } as never), /"shared" requires "directory"/);
+  t.same(fs.readdirSync(directory).sort(), ['lock', 'notes.txt']);
+  t.equal(fs.readFileSync(join(directory, 'lock'), 'utf8'), 'mine');
+  t.throws(() => checkFileSystem('/mnt', 0x6969), /Cannot share \/mnt: it is on NFS/);
+});
