@@ -1,6 +1,6 @@
 /**
- * Bundles the `keelson` command, the test kit's worker thread and the in-memory store, each into
- * one file. They would spend most of their start opening hundreds of modules. The modules stay in
+ * Bundles the `keelson` command, the worker threads and the in-memory store, each into one
+ * file. They would spend most of their start opening hundreds of modules. The modules stay in
  * `dist/` for tests, and for programs that import the package.
  */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -19,6 +19,7 @@ const ENTRY_POINTS = {
   'base/esm/jose': 'base/esm/jose.ts',
   'base/esm/salsa': 'base/esm/salsa.ts',
   'runtime/library/store/open-in-memory': 'runtime/library/store/open-in-memory.ts',
+  'runtime/library/store/member/worker': 'runtime/library/store/member/worker.ts',
 };
 
 /** Packages with native code, which cannot be bundled. */
