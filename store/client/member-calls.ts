@@ -1,6 +1,7 @@
 /** The part of the client that inspects and changes the cluster's members. */
 import { allowAsCallbacks } from '../../base/arguments/callbacks';
 import { checkArgument, checkFields, isOptions, STRING } from '../../base/arguments/check-fields';
+import { warnOfUnknown } from '../../base/arguments/read-fields';
 import { abortable } from '../../base/async/abortable';
 import type { TransferResult } from '../kv';
 import type { MemberAddress, MemberList } from '../membership';
@@ -52,6 +53,7 @@ export class MemberCalls {
     checkArgument('memberAdd', 'memberId', member.memberId, ID);
     checkArgument('memberAdd', 'name', member.name, STRING);
     checkArgument('memberAdd', 'address', member.address, STRING);
+    warnOfUnknown('memberAdd', member, ['memberId', 'name', 'address']);
     return this.#cluster.withSignal(soleSignalOf('memberAdd', options)).memberAdd(member);
   }
 

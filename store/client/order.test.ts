@@ -66,6 +66,7 @@ withStore('pages in reverse are of one revision, also if cut by size', async (t,
 
 withStore('the last key is found without a scan of its range', async (t, store) => {
   await Promise.all(Array.from({ length: 300 }, (_, i) => store.put(`k${1000 + i}`, '')));
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- `capture` passes `this` on
   const scans = t.capture(MemoryEngine.prototype, 'iterate', MemoryEngine.prototype.iterate);
   const last = await store.list({ prefix: 'k' }, { reverse: true, limit: 1 });
   t.strictSame([keysOf(last.keyValues), last.more], [['k1299'], true]);
@@ -112,6 +113,8 @@ withStore('every ignored option gets a warning, and no other', async (t, store) 
   await store.currentRevision(odd);
   await store.currentRevision(odd);
   await store.election('e').leader(odd);
+  const voter = { memberId: '0000000000000002', name: 'b', address: 'b:1', isLearner: false };
+  await t.rejects(store.memberAdd(voter));
   t.strictSame(warned(), [
     'list: unknown option "offset"',
     'list: unknown option "descending"',
@@ -123,5 +126,6 @@ withStore('every ignored option gets a warning, and no other', async (t, store) 
     'lease: unknown option "odd"',
     'currentRevision: unknown option "odd"',
     'leader: unknown option "odd"',
+    'memberAdd: unknown option "isLearner"',
   ]);
 });

@@ -160,6 +160,9 @@ function feedOf<Item>(
     // Not the generator itself, whose `return` would wait for a pending `next`.
     [Symbol.asyncIterator]: () => ({ next, return: () => Promise.resolve(end()) }),
     close,
-    [Symbol.asyncDispose]: () => Promise.resolve(close()),
+    [Symbol.asyncDispose]: () => {
+      close();
+      return Promise.resolve();
+    },
   };
 }
