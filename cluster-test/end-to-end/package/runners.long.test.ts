@@ -44,7 +44,7 @@ const app = join(root, 'app');
 const env = { MEMBER: '', FREE: '', NO_COLOR: '1' };
 
 function install(): void {
-  npm(packageRoot(), 'pack', '--pack-destination', root);
+  npm(packageRoot(), 'pack', '--ignore-scripts', '--pack-destination', root);
   const installed = join(app, 'node_modules', 'keelson');
   fs.mkdirSync(installed, { recursive: true });
   const tarball = join(root, `keelson-${packageVersion()}.tgz`);

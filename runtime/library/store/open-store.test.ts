@@ -72,6 +72,16 @@ t.test('a caller may overwrite the bytes of results and events', async (t) => {
   }
 });
 
+t.test('in memory, an idle watch gets progress unasked, as with a directory', async (t) => {
+  await using store = await openStore();
+  const { revision } = await store.put('other', '');
+  const batches = store.watch('idle', { signal: AbortSignal.timeout(60_000) });
+  t.strictSame((await batches[Symbol.asyncIterator]().next()).value, {
+    kind: 'progress',
+    revision,
+  });
+});
+
 t.test('stores in memory are independent, and have locks and elections', async (t) => {
   await using one = await openStore();
   await using other = await openStore({ historyKeptMs: Infinity });
