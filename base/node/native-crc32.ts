@@ -25,7 +25,7 @@ export function installNativeCrc32(): boolean {
 /** `startRaftNode` needs no addon, so it must work where none can be loaded. */
 function loadAddon(): Crc32 | undefined {
   try {
-    return (requireNative('@node-rs/crc32') as typeof import('@node-rs/crc32')).crc32 as Crc32;
+    return (requireNative('@node-rs/crc32') as typeof import('@node-rs/crc32')).crc32;
   } catch {
     return undefined;
   }

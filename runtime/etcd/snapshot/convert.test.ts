@@ -5,9 +5,8 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync } from 'node
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import t from 'tap';
-import { EMPTY_BYTES, fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import { RealClock, realCredentials, systemRandom } from '../../../base/node';
@@ -19,10 +18,9 @@ import { startEtcd } from '../../../cluster-test/launch/etcd-process';
 import { run } from '../../../cluster-test/launch/kubectl';
 import { KEELSON } from '../../../cluster-test/launch/process-cluster';
 import type { KeyValue, Revision } from '../../../store';
-import { EMPTY_AUTH_TABLE } from '../../../store/auth';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
 import { MemoryEngine } from '../../../store/engine';
-import { buildSnapshot, SnapshotCheck, StateStore, type ForeignState } from '../../../store/state';
+import { buildSnapshot, SnapshotCheck, StateStore } from '../../../store/state';
 import { withStoppedMember } from '../../admin/offline-member';
 import { restoreCluster, restoreMember } from '../../admin/restore';
 import { requireMemberFile } from '../../data-dir/member-file';
@@ -367,36 +365,4 @@ t.test('a full etcd with 64 KiB pages', { skip: whyUnusable('etcd') ?? false }, 
   const { stdout, stderr } = await restore(file, '--replicas=1');
   t.match(stdout, 'with 1 keys at revision 1000000002.\nAuthentication is off.');
   t.match(stderr, /^Warning: etcd had the alarm NOSPACE on member \w+.*browse a Kubernetes/s);
-});
-
-/** A store without leases, in which `values` were put under one key. Each is its own address. */
-function stateOf(leaseId: string, ...values: readonly string[]): ForeignState {
-  const [key, createRevision] = [utf8('a'), 2 as Revision];
-  const changes = values.map(utf8).map((value, i) => {
-    const main = (createRevision + i) as Revision;
-    const pair = { key, value, createRevision, modRevision: main, version: 1 + i, leaseId };
-    return { main, key, pair, address: value };
-  });
-  const rest = { compactRevision: createRevision, leases: new Map(), auth: EMPTY_AUTH_TABLE };
-  return { ...rest, changes, readValue: (address) => address };
-}
-
-t.test('a value that changes during a conversion is rejected', async (t) => {
-  for (const changed of ['old', 'new']) {
-    const readValue = (at: Uint8Array) => (fromUtf8(at) === changed ? utf8('bad') : at);
-    const state = { ...stateOf(NO_ID, 'old', 'new'), readValue };
-    const built = buildSnapshot(state, new MemoryEngine(), true);
-    const read = built.then(({ pieces }) => buffer(pieces));
-    await t.rejects(read, /changed while it was read/, changed);
-  }
-});
-
-t.test('keys outlive a lease that is missing, as in etcd', async (t) => {
-  const leaseId = '00000000000000aa';
-  const state = stateOf(leaseId, 'a');
-  const { header, pieces, missingLeases } = await buildSnapshot(state, new MemoryEngine(), false);
-  const check = new SnapshotCheck(header);
-  for await (const piece of pieces) check.look(piece);
-  check.finish();
-  t.same([check.keys, missingLeases], [1, [leaseId]]);
 });

@@ -1,0 +1,42 @@
+/** Snapshots of another store's changes, in cases that a real etcd does not produce on demand. */
+import { buffer } from 'node:stream/consumers';
+import t from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { EMPTY_AUTH_TABLE } from '../../auth';
+import { MemoryEngine } from '../../engine';
+import type { Revision } from '../../kv';
+import { buildSnapshot, type ForeignState } from './snapshot-builder';
+import { SnapshotCheck } from './snapshot-check';
+
+/** A store without leases, in which `values` were put under one key. Each is its own address. */
+function stateOf(leaseId: string, ...values: readonly string[]): ForeignState {
+  const [key, createRevision] = [utf8('a'), 2 as Revision];
+  const changes = values.map(utf8).map((value, i) => {
+    const main = (createRevision + i) as Revision;
+    const pair = { key, value, createRevision, modRevision: main, version: 1 + i, leaseId };
+    return { main, key, pair, address: value };
+  });
+  const rest = { compactRevision: createRevision, leases: new Map(), auth: EMPTY_AUTH_TABLE };
+  return { ...rest, changes, readValue: (address) => address };
+}
+
+t.test('a value that changes during a conversion is rejected', async (t) => {
+  for (const changed of ['old', 'new']) {
+    const readValue = (at: Uint8Array) => (fromUtf8(at) === changed ? utf8('bad') : at);
+    const state = { ...stateOf(NO_ID, 'old', 'new'), readValue };
+    const built = buildSnapshot(state, new MemoryEngine(), true);
+    const read = built.then(({ pieces }) => buffer(pieces));
+    await t.rejects(read, /changed while it was read/, changed);
+  }
+});
+
+t.test('keys outlive a lease that is missing, as in etcd', async (t) => {
+  const leaseId = '00000000000000aa';
+  const state = stateOf(leaseId, 'a');
+  const { header, pieces, missingLeases } = await buildSnapshot(state, new MemoryEngine(), false);
+  const check = new SnapshotCheck(header);
+  for await (const piece of pieces) check.look(piece);
+  check.finish();
+  t.same([check.keys, missingLeases], [1, [leaseId]]);
+});
