@@ -100,6 +100,11 @@ testAt(t, 'isolated', 'clients enter a container', async (t) => {
     run('sharing', container, { shareProcessNamespace: true }),
   ]);
 
+  await t.test("a command survives the late exit of bubblewrap's first child", async (t) => {
+    const { output } = await kubectl('exec p', ['setpriv', '--dump']);
+    t.match(output, 'Parent death signal: [none]');
+  });
+
   await t.test('a command gets what its container has, and no more', async (t) => {
     for (const pod of ['p', 'sharing']) {
       const { code, output } = await kubectl(`exec ${pod}`, sh(`(${self}) | diff /tmp/self -`));

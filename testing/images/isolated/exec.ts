@@ -60,7 +60,7 @@ export async function execIn(
   const { plan, programs } = target;
   const [options, status] = child.stdio.slice(3) as [Duplex, Duplex];
   const terminal = client.onResize ? TERMINAL_OPTIONS : [];
-  sendOptions(options, [...namespaceOptions(plan), ...terminal, ...plan.processOptions]);
+  sendOptions(options, [...namespaceOptions(plan), ...terminal, ...processOptions(plan)]);
   // Not nsenter itself: it must collect its child, or the Pod's PID namespace could not end.
   const family = (): readonly number[] =>
     (child.exitCode ?? child.signalCode) === null ? familyOf(child.pid as number).slice(1) : [];
@@ -95,6 +95,15 @@ function namespaceOptions({ asUser, hasOwnPids }: ProcessPlan): readonly string[
   const pids = hasOwnPids ? ['--pidns', '6'] : [];
   if (asUser !== undefined) return [...pids, '--userns', '7', '--userns2', '8'];
   return hasOwnPids ? [...pids, '--userns', '7'] : ['--unshare-user'];
+}
+
+/**
+ * To join a PID namespace, bubblewrap forks and lets the parent exit. On a busy machine that can be
+ * so late that `--die-with-parent` would kill the command. The namespace's end does so anyway.
+ */
+function processOptions({ processOptions: options, hasOwnPids }: ProcessPlan): readonly string[] {
+  const at = options.indexOf('--die-with-parent');
+  return options.filter((_, index) => !hasOwnPids || index !== at);
 }
 
 async function wordsOf(
