@@ -27,6 +27,9 @@ import {
 import type { BulkWriter } from './bulk-writer';
 import { referenceTo } from './foreign-values';
 
+/** Reading blocks the event loop until the next write, and references alone fill a batch late. */
+const TURN_BYTES = 16 * 1024 * 1024;
+
 /** A put, or without `pair` a deletion. */
 export interface ForeignChange {
   readonly main: Revision;
@@ -57,7 +60,7 @@ export async function replayChanges(
     const value = engine.getSync(currentKey(key));
     return value && decodeCurrent(engine.location, currentKey(key), value);
   };
-  let [firstLogged, lastRevision, count] = [0, 0, 0];
+  let [firstLogged, lastRevision, count, readBytes] = [0, 0, 0, 0];
   /** The first change of a revision is written last, since it holds their count. */
   let head: ReturnType<typeof loggedChange> | undefined;
   for (const { main, key, pair, address } of changes) {
@@ -79,7 +82,9 @@ export async function replayChanges(
     if (record === undefined) bulk.delete(currentKey(key));
     else bulk.put(record.engineKey, record.engineValue);
     unwritten.set(bytesId(key), record);
-    if (!bulk.isDue) continue;
+    readBytes += pair?.value.length ?? 0;
+    if (!bulk.isDue && readBytes < TURN_BYTES) continue;
+    readBytes = 0;
     await bulk.write();
     unwritten.clear();
   }
