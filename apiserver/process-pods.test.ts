@@ -219,6 +219,10 @@ t.test('proxy', async (t) => {
       `<a href="g"><a href="//example.com/h"><p href="/i"><a href="${base}/j"><a href="`;
     t.equal(await served(page('')), page(base));
     t.equal(await served(page(`https://${PROCESS_IP}:9443`)), page(base));
+    const escaped = `https&#x3A;&#x2F;&#47;${PROCESS_IP}&#x3a;9443`;
+    t.equal(await served(page(escaped)), page(base));
+    const links = (start: string) => `<a href="${start}a?b&amp;c"><a href="d&#x2F;e">`;
+    t.equal(await served(links('&#x2F;')), links(`${base}/`));
     t.equal(await served(gzipSync(page('')), { 'content-encoding': 'gzip' }), page(base));
     t.equal(await served(page(''), { 'content-encoding': 'br' }), page(''));
     t.equal(await served(page(''), { 'content-type': 'text/plain' }), page(''));

@@ -50,7 +50,7 @@ export async function withLinksBelow(
   if (page === undefined) return { ...response, body };
   // Latin-1 keeps every byte, whatever the page's charset.
   const html = replaceAttributes(page.toString('latin1'), ({ element, name, value }) =>
-    LINK_ATTRIBUTES.get(name)?.includes(element) === true ? urlBelow(mount, value) : value,
+    LINK_ATTRIBUTES.get(name)?.includes(element) === true ? linkBelow(mount, value) : value,
   );
   return { ...response, headers, body: Buffer.from(html, 'latin1') };
 }
@@ -62,6 +62,13 @@ function decoded(body: Uint8Array, isCompressed: boolean): Buffer | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Template engines such as Mustache and Twig escape the slashes and colons of a link. */
+function linkBelow(mount: ProxyMount, link: string): string {
+  const url = link.replace(/&(#x0*2f|#0*47|sol);/gi, '/').replace(/&(#x0*3a|#0*58|colon);/gi, ':');
+  const below = urlBelow(mount, url);
+  return below === url ? link : below;
 }
 
 function urlBelow({ prefix, authority }: ProxyMount, url: string): string {
