@@ -19,6 +19,9 @@ export interface UserNamespace {
 export interface SubordinateIds extends UserNamespace {
   /** It has the users and groups from 0 to this. */
   readonly idMax: number;
+  /** This machine's ids of its user 1 and its group 1. */
+  readonly firstUid: number;
+  readonly firstGid: number;
 }
 
 /** Images use ids up to 65534. */
@@ -52,7 +55,7 @@ async function openSubordinateIds(): Promise<SubordinateIds> {
     await runProgram(['newuidmap', ...[pid, 0, uid, 1, 1, firstUid, idMax].map(String)]);
     await runProgram(['newgidmap', ...[pid, 0, gid, 1, 1, firstGid, idMax].map(String)]);
   });
-  return (opened = { ...namespace, idMax });
+  return (opened = { ...namespace, idMax, firstUid, firstGid });
 }
 
 /**

@@ -18,6 +18,7 @@ import { discardFolder } from '../command/remove-folder';
 import { subordinateIds } from '../command/user-namespace';
 import { startKeelson } from '../index';
 import { programsLayer, savedEntries, tarOf } from './archive/test-support';
+import { openRealUsers } from './isolated/real-users';
 import { files, mount, openRuntime, run, start } from './test-support';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'keelson-test-'));
@@ -198,6 +199,47 @@ async function testContainers(t: Test) {
   });
 }
 
+async function testMapped(t: Test) {
+  await t.test('a mapped command that joins a Pod does not show it this machine', async (t) => {
+    const { sh, serve } = await openDb(t, { sharesProcesses: true });
+    await serve(':', { image: 'sh', security: ROOT });
+    const script = 'for at in /proc/*/root/usr/bin/env; do [ ! -e $at ] || echo $at; done';
+    t.equal(await sh(script), '');
+  });
+
+  await t.test("a mapped command is told that a cluster denies another's files", async (t) => {
+    const { pod, sh, serve } = await openDb(t, { hasMappedImage: true, sharesVolumes: true });
+    pod.shareVolume('data', 'claim');
+    const mounts = [mount('data', '/d')];
+    await sh('umask 027; : > /d/f', { mounts, security: { runAsUser: 999 } });
+    const warnings = async (security: { runAsUser: number; groups?: number[] }) =>
+      (await serve('cat /d/f', { image: 'sh', mounts, security })).warnings;
+    t.same(await warnings({ runAsUser: 999 }), []);
+    t.same(await warnings({ runAsUser: 7, groups: [998] }), []);
+    t.match((await warnings({ runAsUser: 7 })).join(), /user 7 could not read the private .* \/d/);
+  });
+
+  await t.test('a subPath that has become a link gives no folder away', async (t) => {
+    const [ownVolume, outside] = [join(folder, 'volume'), join(folder, 'outside')];
+    const folders = [join(ownVolume, 'own'), join(outside, 'open')];
+    for (const each of folders) {
+      fs.mkdirSync(each, { recursive: true });
+      fs.chmodSync(each, 0o777);
+    }
+    fs.symlinkSync(outside, join(ownVolume, 'link'));
+    const mounts = ['link/open', 'absent', 'own'].map((subPath) => {
+      const source = join(ownVolume, subPath);
+      return { target: '/d', source, ownVolume, isFile: false, isReadOnly: false };
+    });
+    const users = await openRealUsers();
+    await users.giveIfUnused(999, mounts, users.enter);
+    t.same(
+      folders.map((each) => users.ownerOf(fs.statSync(each)).uid),
+      [999, 0],
+    );
+  });
+}
+
 async function testServers(t: Test) {
   await t.test("a Pod's spec decides", async (t) => {
     const k = await startKeelson({ imageArchives: [archive], images: { sh: 'sh' } });
@@ -297,6 +339,7 @@ if (process.getuid?.() === 0 && fs.existsSync('/usr/bin/newuidmap')) {
     process.umask(0o077);
     writeImage();
     await testContainers(t);
+    await testMapped(t);
     await testServers(t);
   });
 }

@@ -141,12 +141,16 @@ export class IsolatedPod implements PodLevel {
       const { origin } = container;
       await this.#applyFsGroup(container, enter);
       const { serverFolder } = this.#pod;
-      const parts = { container, serverFolder, bind: planner.bind, users: this.#users };
+      // It must be no peer either if it comes later, as an ephemeral container or by a new image.
+      const isSeen = origin.kind === 'mapped' && this.#pod.identity.sharesProcesses === true;
+      const users = isSeen ? 'other containers see its processes' : this.#users;
+      const parts = { container, serverFolder, bind: planner.bind, users };
       const recipe =
         origin.kind === 'loaded'
           ? await loadedRecipe(origin.image, parts)
           : mappedRecipe(origin.mapping, this.#caller, parts);
-      if (recipe.actsAsCaller === true) await giveVolumes(recipe, container, enter);
+      if (recipe.actsAsCaller === true)
+        await recipe.users?.giveIfUnused(recipe.user.uid, container.mounts, enter);
       const plan = planner.plan(recipe, container, enter);
       const started = await startContainer(plan, container, killOrphans);
       const lacks = container.console?.tty === true && !plan.hasTerminal ? [NO_TERMINAL] : [];
@@ -166,6 +170,7 @@ export class IsolatedPod implements PodLevel {
           ...(recipe.warnings ?? []),
           ...(recipe.users && !recipe.actsAsCaller ? [] : unreadableFiles(container, recipe.user)),
           ...(recipe.users || !this.#programs.users ? [] : filesOfOthers(container)),
+          ...(recipe.actsAsCaller === true ? overriddenModes(container, recipe) : []),
         ],
       };
     } finally {
@@ -265,18 +270,6 @@ export class IsolatedPod implements PodLevel {
   }
 }
 
-/** A database must own its folder, and a mapped one lacks the entry point that would chown it. */
-async function giveVolumes(
-  { users, user }: Recipe,
-  { mounts }: Container,
-  enter: readonly string[],
-): Promise<void> {
-  const folders = mounts.flatMap(({ ownVolume, source }) =>
-    ownVolume === undefined ? [] : isWithin(source, ownVolume) ? source : ownVolume,
-  );
-  if (folders.length > 0) await users?.giveIfUnused(user.uid, folders, enter);
-}
-
 /** In a cluster, root owns the files of a Secret. A container with one user does itself. */
 function unreadableFiles({ mounts, security, origin }: Container, user: User): readonly string[] {
   const onCluster = user.uid === 0 ? user : { ...user, capabilities: [] };
@@ -293,19 +286,42 @@ function unreadableFiles({ mounts, security, origin }: Container, user: User): r
   });
 }
 
+/** A mapped command's power over the caller's files also opens those of real users. */
+function overriddenModes(
+  { mounts, security }: Container,
+  { user, users }: Recipe,
+): readonly string[] {
+  if (users === undefined || user.uid === 0 || security?.runAsUser === undefined) return [];
+  const isDenied = (path: string): boolean => {
+    const stats = lstatSync(path);
+    const file = { ...users.ownerOf(stats), mode: stats.mode };
+    // Root's file may be that of any container with one user.
+    return file.uid !== 0 && accessOf({ ...user, capabilities: [] }, file) < 0o4;
+  };
+  return mounts
+    .filter(({ ownVolume, source }) => ownVolume !== undefined && hasEntry(source, isDenied))
+    .map(
+      ({ target }) =>
+        `In a cluster, user ${user.uid} could not read the private files of another user in the ` +
+        `mount at ${target}. A mapped command can. Set fsGroup or the same runAsUser`,
+    );
+}
+
+/** Whether the folder or one of its entries passes the test. */
+function hasEntry(folder: string, test: (path: string) => boolean): boolean {
+  try {
+    return test(folder) || readdirSync(folder).some((name) => test(join(folder, name)));
+  } catch {
+    // Another container may remove a file or close the folder at any time.
+    return false;
+  }
+}
+
 /** A container with one user is not root to the files that real users have left in a claim. */
 function filesOfOthers({ mounts }: Container): readonly string[] {
   const isForeign = (path: string): boolean => lstatSync(path).uid !== process.getuid?.();
-  const hasForeign = (folder: string): boolean => {
-    try {
-      return isForeign(folder) || readdirSync(folder).some((name) => isForeign(join(folder, name)));
-    } catch {
-      // Another container may remove a file or close the folder at any time.
-      return false;
-    }
-  };
   return mounts
-    .filter(({ ownVolume }) => ownVolume !== undefined && hasForeign(ownVolume))
+    .filter(({ ownVolume }) => ownVolume !== undefined && hasEntry(ownVolume, isForeign))
     .map(
       ({ target }) =>
         `The container has only one user, who may be denied the files of real users at ${target}. ` +

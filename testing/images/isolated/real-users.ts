@@ -9,7 +9,7 @@
  * bubblewrap must. It starts as the owner of `launchers`, who is not root: that gives it every
  * capability there, and unlike root it keeps them for its mounts when it takes the user's id.
  */
-import { constants } from 'node:fs';
+import { constants, type Stats } from 'node:fs';
 import { chmod, copyFile, mkdir, stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { discardFolder } from '../../command/remove-folder';
@@ -22,6 +22,8 @@ import {
   type UserNamespace,
 } from '../../command/user-namespace';
 import { readOwners, type LoadedImage } from '../archive/image-cache';
+import { isWithin } from '../paths';
+import type { Mount } from '../volumes';
 import type { User } from './user';
 
 type Nested = Readonly<Record<'launchers' | 'containers', UserNamespace>>;
@@ -35,6 +37,17 @@ const GIVE_STREAMS = `for at in 0 1 2; do
 const GIVE_GROUP = `for at; do
     [ -g "$at" ] && [ "$(stat -c %g "$at")" = "$0" ] && continue
     chgrp -hR "$0" "$at" && chmod -R g+rwX "$at" && find "$at" -type d -exec chmod g+s {} + || exit
+  done`;
+/**
+ * Another container may replace a part of a `subPath` with a link at any time, so this enters the
+ * folder first, and then checks that it is in its volume.
+ */
+const GIVE_UNUSED = `while [ $# -gt 0 ]; do
+    cd -P "$1" || exit; volume=$PWD
+    if cd -P "$2" 2> /dev/null; then case $PWD/ in "$volume"/*)
+      find . -maxdepth 0 -uid 0 -perm -777 -exec chown "$0" {} + || exit
+    esac; fi
+    shift 2
   done`;
 
 let nested: Nested | undefined;
@@ -64,11 +77,13 @@ export class RealUsers {
   /** For bubblewrap's `--userns` and `--userns2`. */
   readonly descriptors: readonly [number, number];
   readonly #idMax: number;
+  readonly #first: Pick<SubordinateIds, 'firstUid' | 'firstGid'>;
   readonly #layers = new Map<string, Promise<void>>();
 
-  constructor({ enter, idMax }: SubordinateIds, { launchers, containers }: Nested) {
+  constructor({ enter, idMax, ...first }: SubordinateIds, { launchers, containers }: Nested) {
     this.enter = enter;
     this.#idMax = idMax;
+    this.#first = first;
     this.descriptors = [launchers.descriptor, containers.descriptor];
   }
 
@@ -113,11 +128,28 @@ export class RealUsers {
     return runProgram([...enter, '/bin/sh', '-c', GIVE_GROUP, String(gid), ...folders]);
   }
 
-  /** Skips a folder whose owner or mode a container has set. `enter` is as for `giveToGroup`. */
-  giveIfUnused(uid: number, folders: readonly string[], enter: readonly string[]): Promise<void> {
-    const unused = ['-maxdepth', '0', '-type', 'd', '-uid', '0', '-perm', '-777'];
-    const give = ['-exec', 'chown', '-h', String(uid), '{}', '+'];
-    return runProgram([...enter, 'find', ...folders, ...unused, ...give]);
+  /**
+   * Gives a user the folders of these mounts, except one whose owner or mode a container has set. A
+   * database must own its folder, and a mapped one lacks the entry point that would chown it.
+   * `enter` is as for `giveToGroup`.
+   */
+  async giveIfUnused(
+    uid: number,
+    mounts: readonly Mount[],
+    enter: readonly string[],
+  ): Promise<void> {
+    const pairs = mounts.flatMap(({ ownVolume, source }) =>
+      ownVolume === undefined ? [] : [ownVolume, isWithin(source, ownVolume) ? source : ownVolume],
+    );
+    if (pairs.length > 0)
+      await runProgram([...enter, '/bin/sh', '-c', GIVE_UNUSED, String(uid), ...pairs]);
+  }
+
+  /** The owner that containers see. An id that is no subordinate one counts as root. */
+  ownerOf({ uid, gid }: Stats): Pick<User, 'uid' | 'gid'> {
+    const inner = (id: number, first: number): number =>
+      id >= first && id < first + this.#idMax ? id - first + 1 : 0;
+    return { uid: inner(uid, this.#first.firstUid), gid: inner(gid, this.#first.firstGid) };
   }
 
   /**
