@@ -25,7 +25,8 @@ export function findingOptions(): readonly Option[] {
   return [
     new Option(
       '--fail-on-findings [kinds]',
-      `exit with 1 if there are findings about clients, or of these kinds: ${ALL.join(', ')}, all of those as all, ${DIFFERENCE_KINDS.join(', ')}`,
+      'exit with 1 if there are findings about clients, or of the given kinds; all means ' +
+        `${ALL.join(', ')}; other kinds: ${DIFFERENCE_KINDS.join(', ')}`,
     ).argParser(findingKinds),
     new Option(
       '--finalizer-timeout <time>',

@@ -15,8 +15,11 @@ function sharedFlags(): Readonly<Record<string, readonly Option[]>> {
   };
 }
 
-/** The help of the command lines that commander does not parse, by the command that has them. */
-const FOREIGN_HELP: Readonly<Record<string, string>> = { etcd: ETCD_HELP, kind: KIND_HELP };
+/** The command lines that commander does not parse, and the guides that explain their flags. */
+const FOREIGN: Readonly<Record<string, { readonly help: string; readonly guide: string }>> = {
+  etcd: { help: ETCD_HELP, guide: '../store/replacing-etcd.md#settings' },
+  kind: { help: KIND_HELP, guide: '../kubernetes/kind.md#options' },
+};
 
 /** Where each group of flags first appeared, by its table. */
 type Listed = Map<string, string>;
@@ -45,6 +48,7 @@ function commandBlocks(command: Command, level: string, listed: Listed): string[
   const paragraphs = command.description().split('\n\n');
   const described = help.visibleArguments(command);
   const subcommands = subcommandsOf(command);
+  const foreign = FOREIGN[command.name()];
   return [
     `${level} ${titleOf(command)}`,
     code(help.commandUsage(command)),
@@ -55,8 +59,8 @@ function commandBlocks(command: Command, level: string, listed: Listed): string[
       described.map((each) => [code(each.name()), fromHelp(help.argumentDescription(each))]),
     ),
     ...flagBlocks(command, listed),
-    preformatted(closingHelp(command)),
-    preformatted(FOREIGN_HELP[command.name()] ?? ''),
+    foreign === undefined ? '' : `[The guide](${foreign.guide}) says what the flags do.`,
+    preformatted(foreign?.help ?? closingHelp(command)),
     ...subcommands.flatMap((each) => commandBlocks(each, `${level}#`, listed)),
   ];
 }

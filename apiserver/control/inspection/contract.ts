@@ -317,7 +317,7 @@ export interface LoggedRequest extends RequestSubject, Partial<Failure> {
   readonly servedFrom?: 'cache' | 'store' | undefined;
   /** Of the last change that it stored; absent if it changed nothing. */
   readonly revision?: number | undefined;
-  /** Set if its body names a resourceVersion, so that it can meet a conflict. */
+  /** Set if its body was read and names a resourceVersion, so that it can meet a conflict. */
   readonly conditional?: true | undefined;
   /** The authenticated user, if that impersonated `user`. */
   readonly impersonator?: string | undefined;
