@@ -14,10 +14,11 @@ let addon: Crc32 | undefined;
 export function installNativeCrc32(): boolean {
   const native = (zlib as { readonly crc32?: Crc32 }).crc32;
   if (native === undefined) return false;
+  // Loaded here, so that a checksum never reads a file.
+  const large = (addon ??= loadAddon() ?? native);
   useNativeCrc32((bytes, start = 0) => {
     if (bytes.length < NATIVE_BYTES_MIN) return pureCrc32(bytes, start);
-    if (bytes.length < ADDON_BYTES_MIN) return native(bytes, start);
-    return (addon ??= loadAddon() ?? native)(bytes, start);
+    return (bytes.length < ADDON_BYTES_MIN ? native : large)(bytes, start);
   });
   return true;
 }
