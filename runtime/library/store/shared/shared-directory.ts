@@ -49,7 +49,9 @@ export async function openSharedDirectory(path: string): Promise<SharedDirectory
   }
   await makeDirectory(path);
   if (process.platform === 'linux') checkFileSystem(path, statfsSync(path).type);
-  const owner = statSync(join(path, FOLDER), { throwIfNoEntry: false })?.uid;
+  const ownerOf = (name: string): number | undefined =>
+    statSync(join(path, name), { throwIfNoEntry: false })?.uid;
+  const owner = ownerOf(FOLDER) ?? ownerOf('member.json');
   // As the host, root would leave files that the owner cannot open.
   if (owner !== undefined && owner !== process.geteuid?.()) {
     throw unshareable(path, `it belongs to user ${owner}. Run all its processes as that user`);

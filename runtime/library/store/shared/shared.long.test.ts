@@ -79,13 +79,15 @@ t.test('a frozen host keeps the directory, and all continue when it resumes', as
   const host = await start(t, directory);
   await using store = await openStore({ directory, shared: true, requestTimeoutMs: 3_000 });
   host.signal('SIGSTOP');
-  await Promise.all([
-    t.rejects(store.get('key'), { code: /STORE_(TIMEOUT|UNREACHABLE)/ }),
-    t.rejects(openStore({ directory, shared: true, requestTimeoutMs: 500 }), {
-      code: 'STORE_UNREACHABLE',
-      message: new RegExp(`locked by process ${host.pid}.* frozen`),
-    }),
-  ]);
+  // The member's thread serves requests until the main thread has received the signal.
+  const readUntilStopped = async () => {
+    for (;;) await store.get('key');
+  };
+  await t.rejects(readUntilStopped(), { code: /STORE_(TIMEOUT|UNREACHABLE)/ });
+  await t.rejects(openStore({ directory, shared: true, requestTimeoutMs: 500 }), {
+    code: 'STORE_UNREACHABLE',
+    message: new RegExp(`locked by process ${host.pid}.* frozen`),
+  });
   host.signal('SIGCONT');
   await host.ask('store.put("key", "")');
   await store.ready();

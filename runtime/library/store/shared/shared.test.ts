@@ -1,7 +1,6 @@
 /** Clients of one directory in this process. The first to open it is the host. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { nullLogger } from '../../../../base/ports/logger';
 import { openStore, type OpenedStore } from '../../../store-entry';
@@ -68,40 +67,49 @@ t.test(
     await (await open(directory)).close();
     fs.chownSync(join(directory, 'shared'), 1234, 1234);
     await t.rejects(open(directory), /belongs to user 1234/);
+    fs.rmSync(join(directory, 'shared'), { recursive: true });
+    fs.chownSync(join(directory, 'member.json'), 1234, 1234);
+    await t.rejects(open(directory), /belongs to user 1234/, 'also if it was never shared');
   },
 );
 
 t.test('leases expire on time, although no host lives for their TTL', async (t) => {
   const directory = t.testdir();
-  const visit = async <T>(work: (store: OpenedStore) => Promise<T>) => {
+  const file = join(directory, 'shared/deadlines');
+  /** Time passes without a host, and then one runs `work`. */
+  const after = async <T>(seconds: number, work: (store: OpenedStore) => Promise<T>) => {
+    const earlier = (ms: string) => ` ${Math.max(0, Number(ms) - seconds * 1_000)}`;
+    const text = fs.readFileSync(file, 'utf8');
+    fs.writeFileSync(file, text.replace(/ \d+(?=\s)/g, earlier));
     await using store = await open(directory);
     return await work(store);
   };
-  const renewal = await visit(async (store) => {
-    await store.values('').set('long', 1, { ttlSeconds: 600 });
-    for (;;) {
-      const { leaseId } = await store.grantLease(2);
-      await store.put('short', '', { leaseId }).catch(() => undefined);
-      await sleep(1_000);
-      const sentMs = performance.now();
-      // On a busy machine the renewal can be too late.
-      if ((await store.keepAliveLease(leaseId)).ttlSeconds === 0) continue;
-      return { sentMs, receivedMs: performance.now() };
-    }
-  });
-  for (let isStored = true; isStored;) {
-    const isOverdue = performance.now() > renewal.receivedMs + 2_010;
-    isStored = (await visit((store) => valueOf(store, 'short'))) !== undefined;
-    if (isStored && isOverdue) throw new Error('The first read finds an overdue key');
-  }
-  t.ok(performance.now() >= renewal.sentMs + 2_000, 'not before the TTL of the renewal');
-
-  const secondsUsed = async (store: OpenedStore) => {
-    const { leaseId } = (await store.get('long')).keyValue!;
-    const { ttlSeconds, remainingSeconds } = await store.leaseTimeToLive(leaseId);
-    return ttlSeconds - remainingSeconds;
+  const first = await open(directory);
+  const grant = async (key: string) => {
+    const { leaseId } = await first.grantLease(10_000);
+    await first.put(key, '', { leaseId });
+    return leaseId;
   };
-  t.ok((await visit(secondsUsed)) >= 3, 'a long lease has lost the time too');
+  const [, renewed, revoked] = await Promise.all([grant('left'), grant('renewed'), grant('x')]);
+  await first.revokeLease(revoked);
+  await first.close();
+  t.match(fs.readFileSync(file, 'utf8'), `\n${revoked}\n`, 'a revoked id is free for reuse');
+
+  await after(6_000, async (store) => {
+    t.equal(await valueOf(store, 'left'), '');
+    await store.keepAliveLease(renewed);
+  });
+  await after(6_000, async (store) => {
+    t.equal(await valueOf(store, 'left'), undefined, 'the first read finds no overdue key');
+    const { remainingSeconds } = await store.leaseTimeToLive(renewed);
+    t.ok(remainingSeconds > 3_000 && remainingSeconds <= 4_000, 'a renewal counts');
+  });
+  {
+    await using plain = await openStore({ directory, requestTimeoutMs: 60_000 });
+    await plain.keepAliveLease(renewed);
+  }
+  const kept = await after(6_000, (store) => valueOf(store, 'renewed'));
+  t.equal(kept, '', 'so does a renewal by a process without the option');
 });
 
 t.test('a directory that is open without the option is reported with its holder', async (t) => {
