@@ -162,8 +162,10 @@ withClients('concurrent updates lose nothing, with few attempts', async (t, { st
     results.map((_, i) => i + 1),
   );
   t.ok(attempts > 100 && attempts <= 200, `${attempts} attempts`);
-  t.equal(await store.values('/').update('n', () => undefined), undefined);
-  t.equal((await store.count({ prefix: '/' })).count, 0);
+  const forgetful = (key: string) => store.values('/').update(key, () => undefined);
+  await t.rejects(forgetful('n'), { name: 'TypeError', message: /returned undefined/ });
+  t.equal(await forgetful('absent'), undefined);
+  t.match(await store.values('/').list(), { length: 1, 0: { value: 100 } });
 });
 
 withClients('an update that fails or is aborted holds up no other', async (t, { store, pass }) => {

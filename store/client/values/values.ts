@@ -35,6 +35,10 @@ import type {
   ValuesOptions,
 } from './contract';
 
+const NO_RESULT =
+  'update: "change" returned undefined. Return the new value. To remove the key, call delete, ' +
+  'or tx.delete in a transaction.';
+
 /** The reads of `getMany` that are in flight together. */
 const READS_AT_ONCE = 256;
 
@@ -128,7 +132,8 @@ export class Values<Value, Input = Value> {
 
   /**
    * Replaces a value with what `change` returns, and resolves with the new value. After a conflict,
-   * `change` runs again. Undefined stands for no key. The key keeps its expiry by default.
+   * `change` runs again. It gets undefined if there is no key, and may return that only then. The
+   * key keeps its expiry by default.
    */
   update(
     key: string,
@@ -152,6 +157,7 @@ export class Values<Value, Input = Value> {
     const work = async (attempt: Attempt): Promise<Value | undefined> => {
       const current = await attempt.get(path);
       const next = await change(current && (await format.decode(path, current)));
+      if (next === undefined && current !== undefined) throw new TypeError(NO_RESULT);
       const bytes = next === undefined ? undefined : format.encode(path, next);
       attempt.write(path, bytes, expiry ?? { ignoreLease: current !== undefined });
       return read(attempt, format, path);
