@@ -45,6 +45,9 @@ t.test('a cluster is written once and read back; members keep their ports', asyn
   const paths = temporaryPaths(t);
   t.equal(readClusterFile(paths), undefined);
   t.throws(() => requireClusterFile(paths), /no cluster.json.*Run `keelson up` first/);
+  const ofLibrary = temporaryPaths(t);
+  writeFileSync(join(ofLibrary.root, 'member.json'), '{}');
+  t.throws(() => requireClusterFile(ofLibrary), /directory of one member.*snapshot restore/);
   const made = await cluster();
   writeClusterFile(paths, made);
   updateClusterFile(paths, (current) => {

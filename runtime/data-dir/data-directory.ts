@@ -160,6 +160,12 @@ export function requireClusterFile(paths: DataPaths): ClusterFile {
         'needs a durable cluster.',
     );
   }
+  if (existsSync(join(paths.root, 'member.json'))) {
+    throw new CommandError(
+      `${paths.root} is the directory of one member, as of openStore, and not of \`keelson up\`. ` +
+        'To copy it into a cluster, close it, and pass it to `keelson snapshot restore`.',
+    );
+  }
   throw new CommandError(
     `No cluster found in ${paths.root} (no cluster.json). Run \`keelson up\` first, or set ` +
       '--data-dir.',

@@ -88,12 +88,13 @@ export async function lockMemberDirectory(
   disk: RealDisk,
   directory: string,
   verb: string,
+  remedy = 'Stop the replica first.',
 ): Promise<DirectoryLock> {
   const lock = await disk.lock('');
   if ('release' in lock) return lock;
   throw new CommandError(
     `Cannot ${verb} ${directory}: it is locked by a running replica ` +
-      `(${lock.heldBy ?? 'unknown process'}). Stop the replica first.`,
+      `(${lock.heldBy ?? 'unknown process'}). ${remedy}`,
   );
 }
 

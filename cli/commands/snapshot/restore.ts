@@ -10,6 +10,7 @@ import { printBundles } from '../../output/bundles';
 import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 
+const STORE_NOTE = 'It has no Kubernetes objects. For the store alone, add --apiservers 0.';
 const KUBERNETES_NOTE =
   'Note: To browse a Kubernetes backup without garbage collection or calls to its admission ' +
   'webhooks, start it with:\n' +
@@ -24,7 +25,10 @@ export async function runSnapshotRestore(path: string, flags: RestoreOptions): P
   const what = `cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length})`;
   printRestored(what, restored, flags);
   if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster, hasKubernetesObjects);
-  else print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
+  else {
+    print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
+    if (!hasKubernetesObjects) print(STORE_NOTE);
+  }
   if (isFromEtcd && hasKubernetesObjects) process.stderr.write(KUBERNETES_NOTE);
 }
 

@@ -147,7 +147,7 @@ t.test('a directory has one opener, keeps its data, and passes keelson verify', 
   const first = await openStore({ directory });
   await first.put('key', 'kept');
   await first.lock('lock');
-  const locked = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /is locked by .*process \d+/ };
+  const locked = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /by .*process \d+.*shared: true/ };
   await t.rejects(openStore({ directory }), locked);
   await first.close();
   if (process.platform === 'linux') {
