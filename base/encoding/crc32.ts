@@ -21,12 +21,22 @@ export const pureCrc32: Crc32 = (bytes, start = 0) => {
   return ~crc >>> 0;
 };
 
+/** From this size on, an addon that uses the processor's instructions is 2 to 4 times faster. */
+const LARGE_BYTES = 2048;
+
 let current: Crc32 = pureCrc32;
+let large: Crc32 | undefined;
 
 /** The checksum, using the native function if one is installed. */
-export const crc32: Crc32 = (bytes, start = 0) => current(bytes, start);
+export const crc32: Crc32 = (bytes, start = 0) =>
+  large !== undefined && bytes.length >= LARGE_BYTES ? large(bytes, start) : current(bytes, start);
 
 /** Sets the native function once per process; it must agree with {@link pureCrc32}. */
 export function useNativeCrc32(native: Crc32): void {
   current = native;
+}
+
+/** Sets the function for large inputs, in a process that has loaded an addon anyway. */
+export function useLargeCrc32(addon: Crc32): void {
+  large = addon;
 }

@@ -24,6 +24,7 @@ import type {
   KvEngine,
   ReclaimOptions,
 } from './engine';
+import { shareChecksumAddon } from './level-checksum';
 import { CacheCoverage } from './level-cache';
 import { LevelCursor } from './level-cursor';
 import { noNewLog, openError, readError } from './level-errors';
@@ -100,6 +101,7 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<Open
     writeBufferBytes = WRITE_BUFFER_BYTES,
     cacheBytes = 8 * 1024 * 1024,
   } = options;
+  shareChecksumAddon();
   const split = await prepareLevelFiles(options);
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',

@@ -121,7 +121,7 @@ export const SIDE_DOORS: readonly string[] = [
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^ws$/, /^base\/node\/ws-(network|link|messages)\.ts$/],
   [/^level$|^classic-level$/, /^store\/engine\/level-(engine|prepare|snapshots|cursor)\.ts$/],
-  [/^@node-rs\/crc32$/, /^(store\/engine\/level-checksum|base\/node\/native-crc32)\.ts$/],
+  [/^@node-rs\/crc32$/, /^store\/engine\/level-checksum\.ts$/],
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/esm\/salsa\.ts$/],
   [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],
