@@ -11,6 +11,7 @@ import { rejectUnfinishedRestore } from '../data-dir/build-directory';
 import {
   newCluster,
   probePort,
+  holdsOneMember,
   readClusterFile,
   updateClusterFile,
   writeClusterFile,
@@ -80,7 +81,11 @@ function isRunning(pid: number): boolean {
 export async function ensureClusterFile(
   options: ClusterOptions,
   paths: DataPaths,
+  log?: (line: string) => void,
 ): Promise<ClusterFile> {
+  if (holdsOneMember(paths)) {
+    log?.(`warning: ${paths.root} also holds a single member's data, which this cluster lacks`);
+  }
   const existing = readClusterFile(paths);
   const isInEtcd = options.storage === 'etcd';
   if (existing === undefined) {

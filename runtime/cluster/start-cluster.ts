@@ -155,7 +155,7 @@ class SupervisedCluster implements Cluster {
     if (this.#kubeconfig !== this.#paths.kubeconfig) checkKubeconfigPath(this.#kubeconfig);
     // A busy port must not leave a new cluster behind.
     if (readClusterFile(this.#paths) === undefined) await checkPorts(this.#options);
-    const cluster = await ensureClusterFile(this.#options, this.#paths);
+    const cluster = await ensureClusterFile(this.#options, this.#paths, this.#log);
     ensureGitIgnore(this.#paths, cluster);
     const [paths, log, hasReplicas] = [this.#paths, this.#log, this.#etcd === undefined];
     if (hasReplicas) this.#claims.push(await claimIdentity(paths, cluster, log));

@@ -150,6 +150,11 @@ export function readClusterFile(paths: DataPaths): ClusterFile | undefined {
   return cluster;
 }
 
+/** Whether it is a member's own directory, mistaken for that of a cluster. */
+export function holdsOneMember(paths: DataPaths): boolean {
+  return existsSync(join(paths.root, 'member.json'));
+}
+
 /** Reads `cluster.json` of a directory that must have one. */
 export function requireClusterFile(paths: DataPaths): ClusterFile {
   const cluster = readClusterFile(paths);
@@ -160,9 +165,9 @@ export function requireClusterFile(paths: DataPaths): ClusterFile {
         'needs a durable cluster.',
     );
   }
-  if (existsSync(join(paths.root, 'member.json'))) {
+  if (holdsOneMember(paths)) {
     throw new CommandError(
-      `${paths.root} is the directory of one member, as of openStore, and not of \`keelson up\`. ` +
+      `${paths.root} is the directory of one member, such as openStore creates. ` +
         'To copy it into a cluster, close it, and pass it to `keelson snapshot restore`.',
     );
   }

@@ -200,7 +200,8 @@ async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> 
   // Before the lock, which would overwrite a foreign file of its name.
   checkMemberDirectory(directory);
   if (plan.sharedFolder === undefined) {
-    const remedy = 'Close the store there first, or pass shared: true wherever you open it.';
+    const sharing = plan.network === undefined ? ', or pass shared: true in every call' : '';
+    const remedy = `Close the store there first${sharing}.`;
     const lock = await lockMemberDirectory(disk, directory, 'open', remedy);
     defer(() => lock.release());
   }
