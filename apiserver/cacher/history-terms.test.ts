@@ -66,3 +66,22 @@ t.test('K14: the index does not keep events that the ring has dropped', (t) => {
   t.equal(history.since(history.oldestDeliverable, term)?.length, 7);
   t.end();
 });
+
+t.test('K14: a past that exceeds the count or the bytes is not added', (t) => {
+  const past = { after: 1 as Revision, until: 2 as Revision };
+  const full = new WatchHistory(LIMITS, past.until, TERMS);
+  for (let at = 3; at < 11; at++) full.append(changeAt(at, 0, 'ns/a'));
+  t.notOk(full.prepend({ ...past, events: [changeAt(2, 0, 'ns/a')] }));
+  t.match(full, { size: 8, oldestDeliverable: 2 });
+  const small = new WatchHistory({ ...LIMITS, historyBytesMax: 1 }, past.until, TERMS);
+  const deletion = new ChangeEvent({
+    path: 'ns/a',
+    revision: past.until,
+    previous: entryOf('ns/a', 1, {}),
+    current: undefined,
+    atMs: 0,
+  });
+  t.notOk(small.prepend({ ...past, events: [deletion] }));
+  t.match(small, { size: 0, oldestDeliverable: 2 });
+  t.end();
+});
