@@ -15,7 +15,7 @@ export function registerMigrate(program: Command): void {
     )
     .requiredOption('--from <store>', 'source: keelson:DIR, or etcd URLs (http://host:port,...)')
     .requiredOption('--to <store>', 'target, in the same format; must contain no objects')
-    .option('--begin-anew', 'first delete what an interrupted migration left in the target')
+    .option('--begin-anew', 'delete the keys that an interrupted migration wrote, then migrate')
     .addHelpText(
       'after',
       '\nDIR is the data directory of a cluster running without API servers:\n' +
