@@ -138,6 +138,16 @@ t.test('S41 long leases are checkpointed periodically, and short ones are not', 
   t.end();
 });
 
+t.test('S41 a lease that is being revoked gets no checkpoint', (t) => {
+  const lessor = leader();
+  lessor.granted(0, lease(A, 600));
+  const failed = lessor.revoking(A);
+  t.same(lessor.takeCheckpoints(60_000, 10), []);
+  failed();
+  t.same(lessor.takeCheckpoints(120_000, 10), [{ leaseId: A, remainingSeconds: 480 }]);
+  t.end();
+});
+
 t.test('S41 the checkpoint of an overdue lease is 0, never negative', (t) => {
   const lessor = leader();
   lessor.granted(0, lease(A, 600));

@@ -192,6 +192,8 @@ export class Lessor {
       // Rounded up: a lease may live longer, never shorter.
       const remainingSeconds = Math.max(0, Math.ceil((deadlineMs - nowMs) / 1000));
       if (lease.isRecording || remainingSeconds >= lease.ttlSeconds) continue;
+      // After a revoke, the checkpoint could shorten a new lease under the same id.
+      if (isEnding(lease)) continue;
       lease.isShortened = true;
       lease.isRecording = true;
       taken.push({ leaseId, remainingSeconds });

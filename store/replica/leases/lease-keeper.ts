@@ -55,6 +55,8 @@ export class LeaseKeeper {
   #isStopped = false;
   /** Leases whose expiry was proposed with an unknown outcome. */
   #doubtful: readonly string[] = [];
+  /** With a journal, the number of revokes that may still end each lease. */
+  readonly #revokes = new Map<string, number>();
 
   constructor(options: LeaseKeeperOptions) {
     this.#options = options;
@@ -88,7 +90,7 @@ export class LeaseKeeper {
     if (result.kind === 'leaseGrant') {
       const { leaseId, ttlSeconds } = result;
       this.#lessor.granted(nowMs, { leaseId, ttlSeconds, remainingSeconds: ttlSeconds });
-      this.#options.journal?.extend(leaseId, ttlSeconds * 1000);
+      this.#recordDeadline(leaseId, ttlSeconds);
       this.#schedule();
     } else if (result.kind === 'leaseExpire') {
       if (command.kind === 'leaseExpire') for (const id of command.leaseIds) this.#lessor.ended(id);
@@ -99,11 +101,18 @@ export class LeaseKeeper {
 
   /**
    * Makes renewals wait for a client's revoke that is being proposed (S43). Returns a function to
-   * call once if the revoke definitely failed.
+   * call once if the revoke was applied or definitely failed.
    */
   revoking(leaseId: string): () => void {
-    this.#options.journal?.forget(leaseId);
-    return this.#lessor.revoking(leaseId);
+    const { journal } = this.#options;
+    const settled = this.#lessor.revoking(leaseId);
+    if (journal === undefined) return settled;
+    journal.forget(leaseId);
+    this.#countRevokes(leaseId, 1);
+    return () => {
+      settled();
+      this.#countRevokes(leaseId, -1);
+    };
   }
 
   /** Renews a lease, on the leader alone. `authorize` sees the confirmed state, and may throw. */
@@ -119,7 +128,7 @@ export class LeaseKeeper {
       const header = revision();
       const renewal = this.#lessor.renew(clock.monotonicMs(), leaseId);
       if (renewal.kind === 'renewed') {
-        this.#options.journal?.extend(leaseId, renewal.ttlSeconds * 1000);
+        this.#recordDeadline(leaseId, renewal.ttlSeconds);
         this.#schedule();
         return { revision: header, ttlSeconds: renewal.ttlSeconds };
       }
@@ -172,6 +181,25 @@ export class LeaseKeeper {
     }
   }
 
+  /**
+   * A revoke in flight frees the id. If the process then crashed, a lease that is granted under it
+   * next would inherit this deadline.
+   */
+  #recordDeadline(leaseId: string, ttlSeconds: number): void {
+    if (!this.#revokes.has(leaseId)) this.#options.journal?.extend(leaseId, ttlSeconds * 1000);
+  }
+
+  #deadlinesToRecord(nowMs: number): ReadonlyMap<string, number> {
+    const leftMs = [...this.#lessor.leftMs(nowMs)];
+    return new Map(leftMs.filter(([leaseId]) => !this.#revokes.has(leaseId)));
+  }
+
+  #countRevokes(leaseId: string, change: number): void {
+    const count = (this.#revokes.get(leaseId) ?? 0) + change;
+    if (count === 0) this.#revokes.delete(leaseId);
+    else this.#revokes.set(leaseId, count);
+  }
+
   #follow(): void {
     if (this.#isStopped) return;
     const { isLeader, term } = this.#options.proposer.leadership();
@@ -183,7 +211,7 @@ export class LeaseKeeper {
     const leftMs = journal?.recover(term);
     const nowMs = clock.monotonicMs();
     this.#lessor.promote(nowMs, leases(), leftMs);
-    journal?.begin(term, this.#lessor.leftMs(nowMs));
+    journal?.begin(term, this.#deadlinesToRecord(nowMs));
     this.#recorder.follow(term);
     this.#schedule();
   }
@@ -217,18 +245,24 @@ export class LeaseKeeper {
     const term = this.#term;
     if (term === undefined) return;
     const nowMs = clock.monotonicMs();
-    const taken = this.#lessor.takeExpired(nowMs, EXPIRE_BATCH_MAX - this.#doubtful.length);
-    const leaseIds = [...this.#doubtful, ...taken];
-    this.#doubtful = [];
-    if (leaseIds.length === 0) {
+    const leaseIds = this.#lessor.takeExpired(nowMs, EXPIRE_BATCH_MAX);
+    const doubtful = this.#doubtful;
+    if (leaseIds.length === 0 && doubtful.length === 0) {
       this.#schedule();
       return;
     }
     this.#isExpiring = true;
     this.#lastExpiryMs = nowMs;
-    for (const leaseId of taken) journal?.forget(leaseId);
+    for (const leaseId of leaseIds) journal?.forget(leaseId);
+    // The doubtful leases are left out, because a second expiry could end a new lease under the
+    // same id (S40). Once this command is applied, even an empty one, their outcome is known.
     const proposed = submit({ kind: 'leaseExpire', leaseIds, term }, term);
     void proposed
+      .then(() => {
+        if (this.#term !== term) return;
+        this.#doubtful = [];
+        this.#lessor.giveBack(doubtful);
+      })
       .catch((error: unknown) => {
         if (!isStoreError(error)) {
           fail(error);
@@ -236,9 +270,8 @@ export class LeaseKeeper {
         }
         logger.warn('failed to expire leases', { leases: leaseIds.length, error: error.message });
         if (this.#term !== term) return;
-        // While the outcome is unknown, no renewal may succeed (S43). Proposing the expiry again is
-        // harmless, because apply skips leases that are already gone.
-        if (error.outcome === 'unknown') this.#doubtful = leaseIds;
+        // While the outcome is unknown, no renewal may succeed (S43).
+        if (error.outcome === 'unknown') this.#doubtful = [...doubtful, ...leaseIds];
         else this.#lessor.giveBack(leaseIds);
       })
       .then(() => {

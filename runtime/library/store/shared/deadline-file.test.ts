@@ -49,6 +49,13 @@ t.test('a deadline counts only where it cannot be too early', (t) => {
   t.end();
 });
 
+t.test('without a boot id no deadline counts, since a power cut may have lost a renewal', (t) => {
+  const { open, left } = start(t);
+  open('').begin(1, new Map([['a', 10_000]]));
+  t.strictSame(left(open('')), {});
+  t.end();
+});
+
 t.test('the file stays small, and goes if it cannot be written', (t) => {
   const { path, host, left } = start(t);
   for (let i = 0; i < 10_010; i++) host.extend('b', 1_000);

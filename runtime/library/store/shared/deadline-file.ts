@@ -7,6 +7,7 @@
  * the next term, since a leader without `shared` renews leases without recording that. A lease
  * that it does not know restarts its TTL, which is always safe.
  */
+import { spawnSync } from 'node:child_process';
 import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { systemCode } from '../../../../base/node';
 import type { LeaseJournal } from '../../../../store/replica';
@@ -23,6 +24,7 @@ interface Moment {
 
 /** The machine that all hosts run on. */
 export interface Machine {
+  /** Empty if the system has none. */
   readonly bootId: string;
   now(): Moment;
 }
@@ -56,7 +58,7 @@ export class DeadlineFile implements LeaseJournal {
 
   recover(term: number): ReadonlyMap<string, number> {
     const leftMs = new Map<string, number>();
-    if (this.#header !== this.#headerOf(term - 1)) return leftMs;
+    if (this.#machine.bootId === '' || this.#header !== this.#headerOf(term - 1)) return leftMs;
     const now = this.#machine.now();
     for (const [leaseId, { monotonicMs, wallMs }] of this.#deadlines) {
       leftMs.set(leaseId, Math.max(0, monotonicMs - now.monotonicMs, wallMs - now.wallMs));
@@ -123,13 +125,19 @@ function later({ monotonicMs, wallMs }: Moment, ms: number): Moment {
   return { monotonicMs: Math.ceil(monotonicMs + ms), wallMs: Math.ceil(wallMs + ms) + 1 };
 }
 
-/** Only Linux has a boot id. Elsewhere the monotonic clock restarts, which postpones a deadline. */
 function realMachine(): Machine {
   return {
-    bootId: readIfPossible('/proc/sys/kernel/random/boot_id').trim(),
+    bootId: readBootId().trim(),
     // Unlike `performance.now`, it has the same origin in all processes.
     now: () => ({ monotonicMs: Number(process.hrtime.bigint()) / 1e6, wallMs: Date.now() }),
   };
+}
+
+function readBootId(): string {
+  if (process.platform !== 'darwin') return readIfPossible('/proc/sys/kernel/random/boot_id');
+  const args = ['-n', 'kern.bootsessionuuid'];
+  const { status, stdout } = spawnSync('/usr/sbin/sysctl', args, { encoding: 'utf8' });
+  return status === 0 ? stdout : '';
 }
 
 function readIfPossible(path: string): string {
