@@ -28,6 +28,10 @@ export async function createCluster(call: Call): Promise<void> {
   try {
     const record = await recordOf(call);
     const cluster = new KindCluster(record.name);
+    if ((await cluster.state()) === 'ended') {
+      // Not through `say`: `--quiet` must not hide that findings were lost.
+      process.stderr.write(`keelson: warning: The previous cluster "${cluster.name}" ${LOST}\n`);
+    }
     await cluster.create(record, () => start({ ...call, cluster }));
   } catch (cause) {
     throw new CommandError(`failed to create cluster: ${(cause as Error).message}`, { cause });

@@ -99,9 +99,9 @@ t.test('a name is taken once, and is free again when its server has died', async
   process.kill(serverPid('kind'), 'SIGKILL');
   await waitFor('its end', async () => strictEqual((await kind('get clusters')).stdout, ''));
   writeFileSync(join(home, 'broken'), 'users: 7');
-  t.match(await attempt('create cluster --kubeconfig broken'), {
+  t.match(await attempt('create cluster -q --kubeconfig broken'), {
     code: 1,
-    stderr: 'users must be a list',
+    stderr: /previous cluster "kind" lost its server.*users must be a list/s,
   });
   t.notOk(
     existsSync(join(home, '.local/state/keelson/kind/kind-kind')),
