@@ -90,6 +90,7 @@ const bodies: CommandBody[] = [
   { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 9_000_000_000 },
   { kind: 'leaseRevoke', leaseId: LEASE },
   { kind: 'leaseExpire', leaseIds: [LEASE, '0000000000000001'], term: 4 },
+  { kind: 'leaseExpire', leaseIds: [], term: 4 },
   { kind: 'leaseCheckpoint', checkpoints: [{ leaseId: LEASE, remainingSeconds: 0 }], term: 4 },
   { kind: 'memberChange', members: [] },
   {

@@ -56,13 +56,13 @@ function newLeader(...leases: readonly Lease[]) {
     const command = { kind: 'leaseRevoke', leaseId } as Command;
     keeper.applied(command, { kind: 'leaseRevoke', revision, deleted: 0 });
   };
-  /** Lets a second pass, and settles the proposals of that time. Returns the ids that they end. */
+  /** Lets a second pass, and settles the proposals of that time. Returns the ids of each. */
   const expire = async (error?: StoreError) => {
     clock.advance(1_000);
     const made = proposals.splice(0);
     for (const proposal of made) proposal.settle(error);
     await setImmediate();
-    return made.flatMap(({ body }) => (body.kind === 'leaseExpire' ? body.leaseIds : []));
+    return made.map(({ body }) => (body.kind === 'leaseExpire' ? body.leaseIds : body.kind));
   };
   const recordedMs = () => recorded.get(leaseId);
   return { keeper, applyGrant, applyRevoke, expire, recordedMs };
@@ -77,12 +77,13 @@ function startLeader() {
 t.test('an expiry with an unknown outcome does not end the next lease (S40)', async (t) => {
   const { keeper, applyGrant, expire } = startLeader();
   applyGrant(1);
-  t.strictSame(await expire(timeout), [leaseId]);
-  t.strictSame(await expire(timeout), [], 'while the log may hold the expiry and then a grant');
+  t.strictSame(await expire(timeout), [[leaseId]]);
+  t.strictSame(await expire(timeout), [[]], 'while the log may hold the expiry and then a grant');
   const command = { kind: 'leaseExpire', leaseIds: [leaseId], term: 1 } as const;
   keeper.applied(command as unknown as Command, { ...command, revision, expired: [leaseId] });
   applyGrant(60);
-  t.strictSame([await expire(), await expire()], [[], []]);
+  t.strictSame(await expire(), [[]]);
+  t.strictSame(await expire(), [], 'nothing is proposed once the outcome is known');
   t.equal((await keeper.renew(leaseId)).ttlSeconds, 60);
 });
 
@@ -90,8 +91,10 @@ t.test('an expiry that turns out to be lost is proposed again', async (t) => {
   const { applyGrant, expire } = startLeader();
   applyGrant(1);
   await expire(timeout);
+  await expire(timeout);
   await expire(storeError('STORE_OVERLOADED', 'not proposed'));
-  t.strictSame([await expire(), await expire()], [[], [leaseId]]);
+  t.strictSame(await expire(), [[]]);
+  t.strictSame(await expire(), [[leaseId]]);
 });
 
 t.test('a term records no deadline for a lease that is being revoked', (t) => {
