@@ -1,4 +1,4 @@
-/** Runs the API server's storage tests on a real etcd; `npm run test:etcd` runs all its tests. */
+/** Runs the API server's storage tests on a real etcd; `npm run test:etcd` runs more of them. */
 import { join } from 'node:path';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
