@@ -99,6 +99,26 @@ t.test('a long list takes turns, but no write can come between the pages of a re
   t.ok(turns > 0);
 });
 
+t.test('a watch takes turns to catch up, unless it missed only a few events', async (t) => {
+  const store = await MemoryStore.open(context);
+  t.teardown(() => store.close());
+  const entry = { value: new Uint8Array(1), ttlSeconds: undefined };
+  await store.write([], new Map(Array.from({ length: 900 }, (_, i) => [`/${i}`, entry])));
+  const turnsToReplay = async (missed: number) => {
+    let [turns, received] = [0, 0];
+    store.flow = { ...AT_ONCE, turn: () => void (turns += 1) };
+    const startRevision = (store.revision - missed + 1) as Revision;
+    const range = { start: utf8('/'), end: undefined };
+    for await (const batch of store.kv.watch(range, { startRevision })) {
+      if (batch.kind === 'events') received += batch.events.length;
+      if (received === missed) break;
+    }
+    return turns;
+  };
+  t.equal(await turnsToReplay(10), 0);
+  t.ok((await turnsToReplay(900)) >= 900 / 50, 'at least one for 50 events');
+});
+
 t.test('a large state is read whole, and trimming keeps the last 1,000 revisions', async (t) => {
   const store = await MemoryStore.open(context);
   t.teardown(() => store.close());

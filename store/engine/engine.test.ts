@@ -83,6 +83,17 @@ t.test('a long scan of the memory engine takes turns, and a short one does not',
   t.same(turnsAfterChunks, [0, 0, 1, 2, 3]);
 });
 
+t.test('a lookup of many keys in memory takes a turn, but only from a snapshot', async (t) => {
+  let turns = 0;
+  const engine = new MemoryEngine({ turn: () => void (turns += 1) });
+  const keys = Array.from({ length: 32 }, (_, key) => utf8(String(key)));
+  await engine.getMany(keys);
+  await engine.getMany(keys.slice(0, 1), { snapshot: engine.snapshot() });
+  t.equal(turns, 0);
+  await engine.getMany(keys, { snapshot: engine.snapshot() });
+  t.equal(turns, 1);
+});
+
 t.test('opening a locked LevelDB directory fails with a clear message', async (t) => {
   const directory = freshDirectory();
   const engine = await openLevelEngine({ directory });

@@ -33,6 +33,9 @@ const CHANGE_OVERHEAD_BYTES = 48;
 /** More than a page of a list, so that only long scans wait. */
 const PAIRS_BEFORE_TURNS = 2_000;
 
+/** A watch reads past events in groups that grow, so only a long catch-up waits. */
+const KEYS_FOR_TURN = 16;
+
 /** Called before each batch becomes visible. A throw simulates a crash at that point. */
 export type WriteObserver = (batch: { readonly length: number; readonly sync: boolean }) => void;
 
@@ -47,7 +50,7 @@ export interface MemoryEngineOptions {
   readonly location?: string;
   readonly gate?: EngineGate;
   readonly onWrite?: WriteObserver;
-  /** Awaited between the chunks of a long scan, which would otherwise hold the event loop. */
+  /** Awaited between the chunks of a long read, which would otherwise hold the event loop. */
   readonly turn?: () => Promise<void> | undefined;
 }
 
@@ -163,7 +166,9 @@ export class MemoryEngine implements KvEngine {
   ): Promise<readonly (Uint8Array | undefined)[]> {
     // A real engine reads in another thread, so callers must not expect a result in the same turn.
     const pairs = options.snapshot === undefined ? this.#pairs.snapshot() : this.#pairsOf(options);
-    await Promise.resolve();
+    // Apply and compaction read without a snapshot, and every write would wait with them.
+    const isLong = options.snapshot !== undefined && keys.length >= KEYS_FOR_TURN;
+    await (isLong ? this.#turn?.() : undefined);
     return keys.map((key) => pairs.get(key));
   }
 
