@@ -4,6 +4,7 @@
  * origin, which would let a webhook point the API server at any address (CVE-2020-8561).
  */
 import { onAbort } from '../../base/async/abortable';
+import type { Flow } from '../../base/async/scheduler';
 import { ABORTED } from '../../base/async/shared-abort';
 import { delay, type Clock } from '../../base/ports/clock';
 import { HttpsError, type HttpsClient } from '../../base/ports/https-client';
@@ -29,6 +30,8 @@ interface Call {
   readonly timeoutSeconds: number;
   readonly responseBytesMax: number;
   readonly signal?: AbortSignal | undefined;
+  /** For large responses, of which several that arrive together would hold the event loop. */
+  readonly flow?: Flow | undefined;
 }
 
 interface Dependencies {
@@ -92,6 +95,7 @@ export class WebhookClient {
         responseBytesMax: call.responseBytesMax,
         signal: controller.signal,
       });
+      await call.flow?.turn();
       return decodeResponse(response);
     } finally {
       this.#inFlight.delete(controller);

@@ -108,7 +108,7 @@ export class ConversionWebhooks {
     }
   }
 
-  async #post({ crd, signal }: ConversionRequest, review: Review): Promise<JsonObject> {
+  async #post({ crd, signal, flow }: ConversionRequest, review: Review): Promise<JsonObject> {
     const body = encodeJson(reviewBody(review));
     try {
       return await this.#dependencies.webhooks.post({
@@ -117,6 +117,7 @@ export class ConversionWebhooks {
         timeoutSeconds: TIMEOUT_SECONDS,
         responseBytesMax: body.length * RESPONSE_GROWTH_MAX + RESPONSE_EXTRA_BYTES,
         signal,
+        flow,
       });
     } catch (error) {
       if (!(error instanceof WebhookError)) throw error;

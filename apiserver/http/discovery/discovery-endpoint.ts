@@ -26,6 +26,8 @@ export interface DiscoveryRequest {
 interface Document {
   readonly bytes: Uint8Array;
   readonly etag: string;
+  /** Encoded at the first request for it. */
+  yaml?: Uint8Array;
 }
 
 /** The discovery documents of one API server. */
@@ -104,8 +106,8 @@ export class DiscoveryEndpoint {
       return { status: 304, headers, body: new Uint8Array(0) };
     }
     if (mediaType === 'application/json') return { status: 200, headers, body: document.bytes };
-    const text = stringifyYaml(parseTrustedJson(document.bytes), 'kubernetes');
-    return { status: 200, headers, body: utf8(text) };
+    document.yaml ??= utf8(stringifyYaml(parseTrustedJson(document.bytes), 'kubernetes'));
+    return { status: 200, headers, body: document.yaml };
   }
 
   #answerLegacy(path: string, make: () => JsonObject | undefined): ApiResponse | undefined {
