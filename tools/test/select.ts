@@ -2,9 +2,16 @@
 import { relative } from 'node:path';
 import { isAmong, isLongFile, SLOW, slowestFirst } from './slow-files';
 
-/** Whether a file fills gigabytes and checks that no election occurs, so that it must run alone. */
+const ALONE: readonly string[] = [
+  // These fill gigabytes, and check that no election occurs.
+  'cluster-test/end-to-end/full-store/',
+  // These limit CPU time, which for cold code can double on a busy machine.
+  'cluster-test/long-turns/',
+];
+
+/** Whether a file must run with no other beside it. */
 export function needsWholeMachine(file: string): boolean {
-  return file.startsWith('cluster-test/end-to-end/full-store/');
+  return isAmong(file, ALONE);
 }
 
 /** A path on the command line that selects nothing. */

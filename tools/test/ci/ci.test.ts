@@ -36,9 +36,9 @@ const detach = (code: string) => `require('node:child_process')
   .spawn(process.execPath, ['-e', '${code}'], { detached: true, stdio: 'ignore' }).unref()`;
 
 t.test('each test file runs once, or is long and listed with a reason', (t) => {
-  const { sensitive, others } = planTests(tests, []);
+  const { sensitive, others, alone } = planTests(tests, []);
   const listed = tests.filter((file) => isLongFile(file) && isAmong(file, Object.keys(NOT_IN_CI)));
-  t.strictSame([...sensitive, ...others, ...listed].sort(), tests);
+  t.strictSame([...sensitive, ...others, ...alone, ...listed].sort(), tests);
   t.end();
 });
 

@@ -1,6 +1,6 @@
 /** Which files CI runs, on which Node.js and beside what, and which of their skips are failures. */
 import type { FileResult } from '../run-file';
-import { selectTests } from '../select';
+import { needsWholeMachine, selectTests } from '../select';
 import { isAmong, isLongFile } from '../slow-files';
 import { ALLOWED_SKIPS, NOT_IN_CI } from './exceptions';
 
@@ -36,6 +36,8 @@ export interface Plan {
   /** One at a time, with only one other file beside them. */
   readonly sensitive: readonly string[];
   readonly others: readonly string[];
+  /** One at a time, after all the rest. */
+  readonly alone: readonly string[];
 }
 
 /** Plans all tests at or below `paths`, or everywhere, except those of `NOT_IN_CI`. */
@@ -44,7 +46,9 @@ export function planTests(sources: readonly string[], paths: readonly string[]):
     .filter((file) => !isAmong(file, Object.keys(NOT_IN_CI)))
     .sort((a, b) => Number(b === FIRST) - Number(a === FIRST));
   const sensitive = files.filter((file) => isLongFile(file) && isAmong(file, SENSITIVE_TO_LOAD));
-  return { sensitive, others: files.filter((file) => !sensitive.includes(file)) };
+  const alone = files.filter(needsWholeMachine);
+  const others = files.filter((file) => !sensitive.includes(file) && !alone.includes(file));
+  return { sensitive, others, alone };
 }
 
 /** The versions on which a file runs. */

@@ -30,7 +30,7 @@ async function runStrictly(file: string, { newNode, grace }: CiFlags): Promise<F
 
 /** Runs CI's tests at or below `paths`, and prints each file's result as it ends. */
 export async function runCiTests(paths: readonly string[], flags: CiFlags): Promise<FileResult[]> {
-  const { sensitive, others } = planTests(listSources(), paths);
+  const { sensitive, others, alone } = planTests(listSources(), paths);
   const results: FileResult[] = [];
   const run = async (file: string): Promise<void> => {
     for (const version of versionsFor(file)) {
@@ -46,5 +46,6 @@ export async function runCiTests(paths: readonly string[], flags: CiFlags): Prom
     inParallel(queue, 1, run),
     inParallel(sensitive, 1, run).then(() => inParallel(queue, flags.jobs - 1, run)),
   ]);
+  await inParallel(alone, 1, run);
   return results;
 }
