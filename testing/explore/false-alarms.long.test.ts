@@ -114,9 +114,10 @@ t.test('what a timer changes during the long wait of a replay is no finding', as
   t.same(report.findings, [], formatReport(report));
 });
 
-t.test('an operator with a fixed port runs alone', async (t) => {
+t.test('an operator with a fixed port runs alone, even if one run starts late', async (t) => {
   const PORT = String(await freePort('127.0.0.1'));
-  const report = await search('port', writeScenario(t, APPLY), { env: { ...env, PORT } });
+  const options = { command: untidyOperator('port', 'laggard'), env: { ...env, PORT } };
+  const report = await search('', writeScenario(t, APPLY), options);
   allPassed(t, report, 2);
   t.match(report.warnings, [/runs did not overlap/]);
 });

@@ -3,6 +3,7 @@ import { CommandError } from '../../base/failure';
 import { learnBaseline, type Baseline } from './model/baseline';
 import type { Recording } from './model/recording';
 import { givenImages } from './model/operator-objects';
+import type { RunRequest } from './model/run-request';
 import type { Scenario } from './model/scenario';
 import { unknownKindProblems } from './read/ignore';
 import { symptomLines } from './report/text';
@@ -39,14 +40,12 @@ export async function recordBaseline(
   if (problems.length > 0) throw new CommandError(problems.join('\n'));
   // From a single run, every name would be learned as a generated one.
   const baseline = learnBaseline(scenario, [first, first]);
-  const recordOthers = (): Promise<Recording[]> =>
-    Promise.all(
-      Array.from({ length: CLEAN_RUNS - 1 }, (_, index) =>
-        pool.use('check', (run) =>
-          run({ scenario, baseline, onStep: (step) => onStep(index + 2, step) }),
-        ),
-      ),
-    );
+  const requests = Array.from({ length: CLEAN_RUNS - 1 }, (_, index) => ({
+    scenario,
+    baseline,
+    onStep: (step: number) => onStep(index + 2, step),
+  }));
+  const recordOthers = (): Promise<Recording[]> => runTogether(pool, requests);
   let others = await recordOthers();
   if (others.some(hasFailed) && maySerialize && pool.size > 1) {
     pool.serialize();
@@ -64,6 +63,27 @@ export async function recordBaseline(
     return learnBaseline(scenario, runs);
   }
   throw idleOperatorError(first);
+}
+
+/**
+ * No operator stops while another run is under way. Otherwise a run that starts late would miss the
+ * others, and a clash such as a fixed port would show only among the plans.
+ */
+function runTogether(pool: RunPool, requests: readonly RunRequest[]): Promise<Recording[]> {
+  const ends: Promise<void>[] = [];
+  return Promise.all(
+    requests.map((request) =>
+      pool.use('check', (run) => {
+        let end: () => void = () => undefined;
+        ends.push(new Promise((resolve) => (end = resolve)));
+        const beforeStop = (): Promise<unknown> => {
+          end();
+          return Promise.all(ends);
+        };
+        return run({ ...request, beforeStop }).finally(end);
+      }),
+    ),
+  );
 }
 
 /** The advice to wait longer comes last, and only if the server saw no cause. */

@@ -21,6 +21,8 @@ export interface RunRequest {
   readonly lingerStep?: number;
   /** Called as each step begins, with 0 for the start. */
   readonly onStep?: (step: number) => void;
+  /** Called when the recording is over. The operator runs until it resolves. */
+  readonly beforeStop?: () => Promise<unknown>;
 }
 
 /** Runs a scenario once, on one job's server. */

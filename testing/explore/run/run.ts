@@ -92,6 +92,7 @@ class Run {
     } finally {
       this.#recorder.close();
       await this.#monitor.running?.process?.kill();
+      await this.#options.beforeStop?.();
       await this.#operator.stop();
     }
   }

@@ -10,10 +10,11 @@
  * - `eager` says that it is ready before it works.
  * - `install` creates a ConfigMap with a random value at its first start.
  * - `port` listens on the port in the variable `PORT`.
+ * - `laggard` is busy for 6 s at its first start as job 2, as on an overloaded machine.
  *
  * With `forgetful` it has a bug: only the process that created the ConfigMap sets the condition.
  */
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { createServer as createPlainServer, type RequestListener } from 'node:http';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
@@ -74,6 +75,10 @@ function serve(): void {
 }
 
 async function main(): Promise<void> {
+  if (has('laggard') && env['KEELSON_JOB'] === '2' && !existsSync('lagged')) {
+    appendFileSync('lagged', '');
+    while (performance.now() < 6000);
+  }
   if (has('race')) {
     appendFileSync('starts', '.');
     const { length } = readFileSync('starts');
