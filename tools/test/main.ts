@@ -27,9 +27,10 @@ async function runTests(paths: readonly string[], flags: Flags): Promise<FileRes
     results.push(result);
     console.log(formatFile(result));
   };
-  const sharing = files.filter((file) => !needsWholeMachine(file));
+  const alone = files.filter((file) => needsWholeMachine(file, { isLong }));
+  const sharing = files.filter((file) => !alone.includes(file));
   await inParallel(sharing, flags.jobs, run);
-  await inParallel(files.filter(needsWholeMachine), 1, run);
+  await inParallel(alone, 1, run);
   return results;
 }
 

@@ -9,9 +9,16 @@ const ALONE: readonly string[] = [
   'cluster-test/long-turns/',
 ];
 
+const ALONE_AT_FULL_SIZE: readonly string[] = [
+  // It checks the delays of the real controllers, which are late on a busy machine.
+  'cluster-test/differential/controllers/',
+  // It keeps two cores busy, and has a deadline.
+  'cluster-test/fault-injection/power/power-cuts',
+];
+
 /** Whether a file must run with no other beside it. */
-export function needsWholeMachine(file: string): boolean {
-  return isAmong(file, ALONE);
+export function needsWholeMachine(file: string, { isLong }: { readonly isLong: boolean }): boolean {
+  return isAmong(file, ALONE) || (isLong && isAmong(file, ALONE_AT_FULL_SIZE));
 }
 
 /** A path on the command line that selects nothing. */

@@ -46,7 +46,7 @@ export function planTests(sources: readonly string[], paths: readonly string[]):
     .filter((file) => !isAmong(file, Object.keys(NOT_IN_CI)))
     .sort((a, b) => Number(b === FIRST) - Number(a === FIRST));
   const sensitive = files.filter((file) => isLongFile(file) && isAmong(file, SENSITIVE_TO_LOAD));
-  const alone = files.filter(needsWholeMachine);
+  const alone = files.filter((file) => needsWholeMachine(file, { isLong: false }));
   const others = files.filter((file) => !sensitive.includes(file) && !alone.includes(file));
   return { sensitive, others, alone };
 }
