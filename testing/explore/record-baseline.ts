@@ -66,8 +66,8 @@ export async function recordBaseline(
 }
 
 /**
- * No operator stops while another run is under way. Otherwise a run that starts late would miss the
- * others, and a clash such as a fixed port would show only among the plans.
+ * No operator stops while another run is in progress. Otherwise a run that starts late would miss
+ * the others, and a clash such as a fixed port would show only among the plans.
  */
 function runTogether(pool: RunPool, requests: readonly RunRequest[]): Promise<Recording[]> {
   const ends: Promise<void>[] = [];
