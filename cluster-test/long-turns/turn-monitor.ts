@@ -1,7 +1,7 @@
 /**
  * Finds long turns of this thread's event loop. A timer ticks between turns, and the CPU time of
  * the thread from one tick to the next, less the garbage collections in it, is the length of a
- * turn. Other processes therefore do not lengthen it. A profiler runs all the time to name the
+ * turn. Waiting for a CPU therefore does not lengthen it. A profiler runs all the time to name the
  * culprit.
  */
 import { existsSync, openSync, readSync } from 'node:fs';
