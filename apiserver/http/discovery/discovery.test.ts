@@ -225,6 +225,17 @@ t.test('discovery follows the list of resources', (t) => {
   t.end();
 });
 
+t.test('discovery in YAML follows a change of the resources', (t) => {
+  const own = new DiscoveryEndpoint(resources);
+  const accept = aggregated.replace('application/json', 'application/yaml');
+  const request = { path: '/apis', accept, ifNoneMatch: undefined, serverAddress: '' };
+  const text = () => new TextDecoder().decode(own.answer(request)?.body as Uint8Array);
+  t.match(text(), /^ +name: apps$/m);
+  own.replaceResources(resources.filter((each) => each.group !== 'apps'));
+  t.notMatch(text(), /^ +name: apps$/m);
+  t.end();
+});
+
 interface OpenapiSchema {
   readonly 'x-kubernetes-group-version-kind'?: readonly Kind[];
   readonly properties?: Readonly<Record<string, unknown>>;
