@@ -80,6 +80,15 @@ t.test('no turn is long, for generators, promise chains and bursts of requests',
   t.equal(thread.scheduler.waiting, 0);
 });
 
+t.test('work that begins at once has no second budget in the same turn', async (t) => {
+  const thread = new Thread();
+  const work = thread.scheduler.flow(LEVEL, 'a').run(thread.work('a', 20));
+  t.equal(thread.nowMs, 5);
+  await setImmediate();
+  t.equal(thread.nowMs, 5, 'as after the callback of a socket');
+  t.equal(await work, 'a');
+});
+
 t.test('short steps share slots', async (t) => {
   const thread = new Thread();
   const flow = thread.scheduler.flow(LEVEL, 'watchers');

@@ -103,6 +103,8 @@ export class Scheduler {
   #waiting = 0;
   /** Undefined until the budget of this turn is first used. */
   #turnEndMs: number | undefined;
+  /** Whether work that ran at once began this turn's budget, and not a slot. */
+  #isBegunAtOnce = false;
   #nextSlots: Slots | undefined;
   #slice: (Served<Waiter> & { readonly startMs: number }) | undefined;
   #untimedSteps = 0;
@@ -201,7 +203,9 @@ export class Scheduler {
   #endMs(name: FlowName): number {
     const slice = this.#slice;
     if (slice !== undefined && isSame(slice.value, name)) return slice.startMs + SLICE_MS;
-    return this.#waiting > 0 ? -Infinity : this.#useTurn();
+    if (this.#waiting > 0) return -Infinity;
+    this.#isBegunAtOnce ||= this.#turnEndMs === undefined;
+    return this.#useTurn();
   }
 
   /** Returns the end of this turn's budget, which begins with its first use. */
@@ -216,12 +220,17 @@ export class Scheduler {
   #slotsOfNextTurn(): Slots {
     if (this.#nextSlots === undefined) {
       this.#nextSlots = { count: 0 };
-      this.#clock.after(0, () => {
-        this.#nextSlots = undefined;
-        this.#turnEndMs = undefined;
-      });
+      this.#clock.after(0, () => this.#renewBudget());
     }
     return this.#nextSlots;
+  }
+
+  /** The slots that follow a socket's callback are in its turn, so they share its budget. */
+  #renewBudget(): void {
+    this.#nextSlots = undefined;
+    if (this.#isBegunAtOnce && this.#waiting > 0) this.#slotsOfNextTurn();
+    else this.#turnEndMs = undefined;
+    this.#isBegunAtOnce = false;
   }
 
   #slot({ level, flow }: FlowName, isOwn = level.isOwn === true): Promise<void> {
