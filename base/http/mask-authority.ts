@@ -8,13 +8,11 @@
  * Anything unexpected passes unchanged, and nghttp2 still validates all of it.
  */
 import type { Duplex } from 'node:stream';
+import { FRAME_HEAD_BYTES, HEADERS_FRAME, PREFACE_BYTES } from './frames';
 import type { ReadGate } from './read-pacer';
 import { wrapSocket } from './wrap-socket';
 
-const PREFACE_BYTES = 24;
-const HEAD_BYTES = 9;
 const PAYLOAD_BYTES_MAX = 16_384;
-const HEADERS_FRAME = 1;
 /** Go sets neither flag. */
 const PADDED_OR_PRIORITY = 0x28;
 /** The index of `:authority` in HPACK's static table. */
@@ -43,9 +41,9 @@ export class AuthorityMasker {
     const output: Buffer[] = [];
     let copied = 0;
     let at = this.#skip;
-    while (at + HEAD_BYTES <= bytes.length) {
+    while (at + FRAME_HEAD_BYTES <= bytes.length) {
       const length = bytes.readUIntBE(at, 3);
-      const end = at + HEAD_BYTES + length;
+      const end = at + FRAME_HEAD_BYTES + length;
       const isPlain = (bytes.readUInt8(at + 4) & PADDED_OR_PRIORITY) === 0;
       if (bytes[at + 3] === HEADERS_FRAME && isPlain && length <= PAYLOAD_BYTES_MAX) {
         if (end > bytes.length) break;
@@ -66,7 +64,7 @@ export class AuthorityMasker {
 
 /** Returns the frame with its literal `:authority` masked; undefined if it has none. */
 function maskFrame(frame: Buffer): Buffer | undefined {
-  let at = HEAD_BYTES;
+  let at = FRAME_HEAD_BYTES;
   for (let field = 0; field < PSEUDO_HEADERS && at < frame.length; field++) {
     // The first bits give the representation: indexed, or literal with indexing (RFC 7541 6).
     const first = frame.readUInt8(at);
@@ -80,7 +78,7 @@ function maskFrame(frame: Buffer): Buffer | undefined {
     at = length.end + length.value;
     if (name.value === AUTHORITY && length.value > 0 && at <= frame.length) {
       const masked = Buffer.concat([frame.subarray(0, name.end), MASK, frame.subarray(at)]);
-      masked.writeUIntBE(masked.length - HEAD_BYTES, 0, 3);
+      masked.writeUIntBE(masked.length - FRAME_HEAD_BYTES, 0, 3);
       return masked;
     }
   }

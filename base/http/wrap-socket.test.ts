@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { createServer, type AddressInfo } from 'node:net';
 import { Duplex } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import t from 'tap';
 import { RealClock } from '../node';
@@ -152,4 +153,27 @@ t.test('any header block stays one frame, and never grows', (t) => {
   });
   t.doesNotThrow(() => fc.assert(property, { numRuns: 2_000 }));
   t.end();
+});
+
+t.test('a burst of requests takes several turns, wherever the chunks end', async (t) => {
+  const lookAlike = frame(FRAME.data, 0, 1, request('00').toString('hex').repeat(20));
+  const pair = Buffer.concat([request('00'), lookAlike]);
+  const sent = Buffer.concat([PREFACE, ...Array<Buffer>(10).fill(pair)]);
+  /** Up to the type of that request's frame. */
+  const bytesUpTo = (requests: number) => PREFACE.length + (requests - 1) * pair.length + 4;
+  for (const size of [1, 2, 3, 5, 100, sent.length]) {
+    const socket = recordingSocket();
+    const relay = new SocketRelay(socket, { requestsPerTurnMax: 4 });
+    let received = Buffer.alloc(0);
+    relay.on('data', (chunk: Buffer) => (received = Buffer.concat([received, chunk]))).resume();
+    for (let at = 0; at < sent.length; at += size) socket.push(sent.subarray(at, at + size));
+    socket.push(null);
+    const turns: number[] = [];
+    do {
+      await setImmediate();
+      turns.push(received.length);
+    } while (!relay.destroyed);
+    t.same(turns, [bytesUpTo(4), bytesUpTo(8), sent.length], `chunks of ${size}`);
+    t.ok(received.equals(sent));
+  }
 });

@@ -9,6 +9,7 @@
 /* eslint-disable no-restricted-globals -- counts turns of the event loop, as Node's writes do */
 import { Duplex } from 'node:stream';
 import type { ReadGate } from './read-pacer';
+import { RequestBursts } from './request-bursts';
 
 /** Chunks that are smaller on average are cheaper to copy into one than to write one by one. */
 const SMALL_CHUNK_BYTES = 2 * 1024;
@@ -31,6 +32,8 @@ export interface RelayOptions {
   readonly transform?: (chunk: Buffer) => Buffer;
   /** May postpone them. */
   readonly gate?: ReadGate | undefined;
+  /** Reading waits for the next turn each time so many requests have come. Default: never. */
+  readonly requestsPerTurnMax?: number;
 }
 
 /**
@@ -40,6 +43,7 @@ export interface RelayOptions {
 export class SocketRelay extends Duplex {
   readonly #socket: Duplex;
   #isPaused = true;
+  #awaitsTurn = false;
   #isCorked = false;
   #expectsTrailers = false;
   /** Chunks that the socket has not got yet, their size, and their writers' callbacks. */
@@ -49,13 +53,20 @@ export class SocketRelay extends Duplex {
   #holdTimer: NodeJS.Immediate | undefined;
   #probeTimer: NodeJS.Timeout | undefined;
 
-  constructor(socket: Duplex, { transform, gate }: RelayOptions = {}) {
+  constructor(socket: Duplex, { transform, gate, requestsPerTurnMax }: RelayOptions = {}) {
     super();
     this.#socket = socket;
     const retry = (): void => void socket.resume();
+    const bursts =
+      requestsPerTurnMax === undefined ? undefined : new RequestBursts(requestsPerTurnMax);
     socket.on('data', (chunk: Buffer) => {
-      if (this.#isPaused || gate?.mayRead(retry) === false) socket.pause().unshift(chunk);
-      else this.emit('data', transform?.(chunk) ?? chunk);
+      if (this.#isPaused || this.#awaitsTurn || gate?.mayRead(retry) === false) {
+        socket.pause().unshift(chunk);
+        return;
+      }
+      const end = bursts?.pauseIn(chunk);
+      const passed = end === undefined ? chunk : this.#postponeFrom(end, chunk);
+      this.emit('data', transform?.(passed) ?? passed);
     });
     socket.on('drain', () => this.#acknowledge());
     for (const event of ['end', 'error', 'close']) socket.on(event, () => this.destroy());
@@ -111,6 +122,17 @@ export class SocketRelay extends Duplex {
     this.#send();
     this.#socket.destroy();
     done(null);
+  }
+
+  /** Returns the bytes before `end`. The others are read again in the next turn. */
+  #postponeFrom(end: number, chunk: Buffer): Buffer {
+    this.#awaitsTurn = true;
+    this.#socket.pause().unshift(chunk.subarray(end));
+    setImmediate(() => {
+      this.#awaitsTurn = false;
+      this.#socket.resume();
+    });
+    return chunk.subarray(0, end);
   }
 
   #acknowledge(): void {

@@ -237,7 +237,9 @@ async function crds(): Promise<void> {
     await untilText('/apis/new.example.com/v1', /"kind":"Widget"/);
   });
   await measure('OpenAPI and discovery after that', async () => {
-    for (const path of ['/apis', '/openapi/v3', '/openapi/v2']) await send('GET', path);
+    // Without the text, which this thread would have to parse as a message.
+    for (const path of ['/apis', '/openapi/v3', '/openapi/v2'])
+      await cluster.client.send({ origin, path });
   });
   await measure('CRD change that rebuilds its cache', async () => {
     const selectableFields = [{ jsonPath: '.spec.color' }];

@@ -25,6 +25,8 @@ export interface RemoteRequest {
   readonly keepsText?: boolean;
   /** Whether a status from 400 up is a result, and not a failure. */
   readonly mayFail?: boolean;
+  /** How many to send together. The result is the worst of theirs. Default 1. */
+  readonly copies?: number;
 }
 
 /** What was read of a response. */

@@ -151,9 +151,7 @@ async function lists(): Promise<void> {
       token = /"continue":"([^"]+)"/.exec(text)?.[1];
     }
   });
-  await monitor.repeating('list, 30 at once', () =>
-    Promise.all(Array.from({ length: 30 }, () => cluster.client.send({ path: PODS, until: 1 }))),
-  );
+  await measure('list, 30 at once', PODS, { until: 1, copies: 30 });
 }
 
 async function watches(): Promise<void> {
@@ -238,6 +236,8 @@ async function controlRoutes(): Promise<void> {
 }
 
 async function writes(): Promise<void> {
+  const create = { method: 'POST', query: 'dryRun=All', body: COPIED_POD };
+  await measure('create', PODS, create);
   const patch = (path: string, body: JsonObject) =>
     measure(`patch ${path}`, path, {
       method: 'PATCH',
@@ -248,10 +248,7 @@ async function writes(): Promise<void> {
   // PodSecurity checks the Pods that exist.
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
   await patch(`/api/v1/namespaces/${NAMESPACE}?dryRun=All`, { metadata: { labels } });
-  const create = { method: 'POST', path: `${PODS}?dryRun=All`, body: COPIED_POD };
-  await monitor.repeating('create, 500 at once', () =>
-    Promise.all(Array.from({ length: 500 }, () => cluster.client.send(create))),
-  );
+  await measure('create, 500 at once', PODS, { ...create, copies: 500 });
 }
 
 async function deletions(): Promise<void> {

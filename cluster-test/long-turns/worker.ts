@@ -53,6 +53,13 @@ function send(request: RemoteRequest & Target): Promise<RemoteResponse> {
   });
 }
 
+async function sendCopies(request: RemoteRequest & Target): Promise<RemoteResponse> {
+  const copies = Array.from({ length: request.copies ?? 1 }, () => send(request));
+  const rank = ({ status }: RemoteResponse): number => (status === 0 ? Infinity : status);
+  const responses = await Promise.all(copies);
+  return responses.reduce((worst, each) => (rank(each) > rank(worst) ? each : worst));
+}
+
 async function serveConversion(): Promise<object> {
   const server = await WebhookServer.start();
   return server.handle('/convert', ({ json }) => {
@@ -62,7 +69,7 @@ async function serveConversion(): Promise<object> {
 }
 
 process.on('message', (command: Command) => {
-  const done = command.kind === 'send' ? send(command.request) : serveConversion();
+  const done = command.kind === 'send' ? sendCopies(command.request) : serveConversion();
   // A failure ends this process, and so fails the test.
   void done.then((result) => process.send?.({ id: command.id, result }));
 });

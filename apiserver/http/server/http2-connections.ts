@@ -28,6 +28,8 @@ export interface Http2ConnectionsOptions {
 
 /** Flow control window: body bytes accepted before the handler reads, as in Node's own server. */
 const WINDOW_BYTES = 64 * 1024;
+/** A request runs up to flow control before it can wait for the scheduler. These take a few ms. */
+const REQUESTS_PER_TURN_MAX = 32;
 
 /** The HTTP/2 connections of one server. */
 export class Http2Connections {
@@ -52,7 +54,8 @@ export class Http2Connections {
     const budget = new ResponseBudget();
     const shared = { handle, unread, budget, resetConnection };
     const peerAt = peerOf(socket);
-    const connection: Http2Connection = new Http2Connection(wrapSocket(socket), {
+    const relay = wrapSocket(socket, { requestsPerTurnMax: REQUESTS_PER_TURN_MAX });
+    const connection: Http2Connection = new Http2Connection(relay, {
       clock,
       streamsMax: limits.http2StreamsMax,
       idleMs: limits.idleConnectionMsMax,
