@@ -5,7 +5,6 @@
  */
 import type { Flow } from '../../base/async/scheduler';
 import type { Cancel, Clock } from '../../base/ports/clock';
-import type { Revision } from '../../store/index';
 import { LAST_BOOKMARK_MS } from '../storage/index';
 import type { CacheWatcher } from './cache-watcher';
 import type { FreshnessGate } from './freshness';
@@ -23,33 +22,33 @@ export function startBookmarks(options: {
   readonly clock: Clock;
   readonly periodMs: number;
   readonly freshness: Pick<FreshnessGate, 'consistent' | 'recent'>;
-  /** The cache's. It is read as the bookmark is queued, or later events could get ahead of it. */
-  readonly revision: () => Revision;
+  /** Queues a bookmark. It must read the revision then, or later events could get ahead of it. */
+  readonly send: () => void;
 }): Cancel {
-  const { watcher, flow, clock, periodMs, freshness, revision } = options;
+  const { watcher, flow, clock, periodMs, freshness, send } = options;
   const { bookmarks, timeoutMs } = watcher.request;
   if (!bookmarks) return () => undefined;
   let isOver = false;
   let cancelNext: Cancel = () => undefined;
-  const send = (refresh: Promise<boolean>): void => {
+  const sendAfter = (refresh: Promise<boolean>): void => {
     // `refresh` never fails: if the store is unreachable, the revision stays unchanged.
     void refresh.then(async () => {
       // Watches that resumed together after a failover keep their timers in step.
       await flow.shortTurn();
-      if (!isOver) watcher.bookmark(revision());
+      if (!isOver) send();
     });
   };
   const arm = (): void => {
     cancelNext = clock.after(periodMs, () => {
       // With a request each, 5,000 watches would ask the store 83 times a second.
-      send(freshness.recent());
+      sendAfter(freshness.recent());
       arm();
     });
   };
   arm();
   const lastMs = timeoutMs === undefined ? 0 : timeoutMs - LAST_BOOKMARK_MS;
   const cancelLast =
-    lastMs > 0 ? clock.after(lastMs, () => send(freshness.consistent())) : () => undefined;
+    lastMs > 0 ? clock.after(lastMs, () => sendAfter(freshness.consistent())) : () => undefined;
   return () => {
     isOver = true;
     cancelNext();

@@ -78,7 +78,7 @@ export class CacheWatcher {
     return true;
   }
 
-  /** Queues a bookmark of a revision that was dispatched completely (K15, K19). */
+  /** Queues a bookmark of a revision whose events were all offered to this watcher (K15, K19). */
   bookmark(revision: Revision): void {
     // A watch of a future revision stays silent until that is passed (T29).
     if (revision < this.#after || this.#hasEnded) return;

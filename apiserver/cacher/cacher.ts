@@ -7,7 +7,7 @@
  * one list and one watch on a shared connection, and the server is ready only when all caches are
  * (K64). Lazy filling would save little, and would delay or reject the first `kubectl get` (K21).
  */
-import { finish, startNow, type Work } from '../../base/async/scheduler';
+import { finish, startNow, type Flow, type Work } from '../../base/async/scheduler';
 import { andThen, type Eventual } from '../../base/async/eventual';
 import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
@@ -49,7 +49,7 @@ import { Readiness } from './readiness';
 import { CACHE_LEVEL, Reflector } from './reflector';
 import type { Found } from './store-snapshot';
 import { leaveRevision, TokenAges } from './token-ages';
-import { WatchCache, type DecodeFailure } from './watch-cache';
+import { WatchCache, type DecodeFailure, type Processed } from './watch-cache';
 import { WatchStreams } from './watch-streams';
 
 /** The backing storage and dependencies of a cacher. */
@@ -100,7 +100,8 @@ export class Cacher implements Storage {
         this.#loader.close();
         this.#streams.endAll();
       },
-      changed: this.#changed.bind(this),
+      changed: (processed: Processed, revision: Revision) =>
+        this.#changed(processed, revision, flow),
     };
     const flow = resource.scheduler.flow(CACHE_LEVEL, groupResourceName(this.resource));
     this.#reflector = new Reflector({ resource, target, flow, clock, limits, logger, faultPoint });
@@ -310,19 +311,21 @@ export class Cacher implements Storage {
     });
   }
 
-  #changed(processed: ReturnType<WatchCache['process']>, revision: Revision): number {
+  #changed(processed: Processed, revision: Revision, flow: Flow): Eventual<number> {
     const { metrics } = this.#storage.parts;
     const labels = [this.resource.resource];
-    const delivered = this.#streams.dispatch(processed);
-    // Advance after dispatch, so waiters for this revision find all its events queued (K19).
+    const delivered = this.#streams.dispatch(processed, flow);
+    // If dispatch has paused, a watcher still gets the event before a bookmark of it (K19).
     this.#cache.advance(revision);
     this.#changedAt = processed.events.at(-1)?.revision ?? this.#changedAt;
     metrics?.eventsReceived.increment(labels, processed.events.length);
-    metrics?.eventsDispatched.increment(labels, delivered);
     metrics?.objects.set([this.resource.group, ...labels], this.#cache.size);
     metrics?.cacheRevision.set(labels, this.#cache.revision);
     metrics?.historyCapacity.set(labels, this.#cache.history.capacity);
-    return delivered;
+    return andThen(delivered, (count) => {
+      metrics?.eventsDispatched.increment(labels, count);
+      return count;
+    });
   }
 
   #countList(index: string, fetched: number, returned: number): void {

@@ -4,6 +4,7 @@
  * change looks up only the terms of the object's old and new states, so ten thousand watchers of
  * one node's pods each add no cost to changes on other nodes.
  */
+import type { Work } from '../../base/async/scheduler';
 import { namespaceOfPath, scopePrefix } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
 import type { CacheWatcher } from './cache-watcher';
@@ -19,6 +20,7 @@ interface Place {
 }
 
 const NAMESPACE = 'namespace';
+const WATCHERS_PER_STEP = 256;
 
 /** All watchers of one resource. */
 export class Dispatcher {
@@ -29,6 +31,9 @@ export class Dispatcher {
   readonly #byTerm = new ValueIndex<CacheWatcher>();
   readonly #all = new Set<CacheWatcher>();
   #dispatches = 0;
+  /** The change that has yet to reach some of its watchers. */
+  #current: ChangeEvent | undefined;
+  #delivered = 0;
 
   constructor(terms: ExactTerms) {
     this.#terms = terms;
@@ -42,7 +47,9 @@ export class Dispatcher {
     return [...this.#all];
   }
 
+  /** The watcher must begin with all changes whose dispatch has begun. */
   add(watcher: CacheWatcher): void {
+    watcher.lastDispatch = this.#dispatches;
     this.#all.add(watcher);
     const place = this.#placeOf(watcher);
     if (place === undefined) this.#everything.add(watcher);
@@ -59,23 +66,40 @@ export class Dispatcher {
   /** Removes all watchers, and returns them. */
   clear(): readonly CacheWatcher[] {
     const all = this.watchers();
+    this.#current = undefined;
     for (const each of [this.#all, this.#everything, this.#byScope, this.#byLabel, this.#byTerm])
       each.clear();
     return all;
   }
 
-  /** Offers each change to the candidate watchers, and returns the number of deliveries. */
-  dispatch(changes: readonly ChangeEvent[]): number {
-    let delivered = 0;
+  /**
+   * Offers each change to the candidate watchers, and returns the number of deliveries. Only a
+   * single change pauses: a watch that ended between two of one revision would resume after both.
+   */
+  *dispatch(changes: readonly ChangeEvent[]): Work<number> {
+    let visited = 0;
+    this.#delivered = 0;
     for (const change of changes) {
       this.#dispatches += 1;
+      this.#current = change;
       for (const watcher of this.#candidates(change)) {
-        if (watcher.lastDispatch === this.#dispatches) continue;
-        watcher.lastDispatch = this.#dispatches;
-        if (watcher.offer(change)) delivered += 1;
+        this.#offer(watcher);
+        if (changes.length === 1 && ++visited % WATCHERS_PER_STEP === 0) yield;
       }
     }
-    return delivered;
+    this.#current = undefined;
+    return this.#delivered;
+  }
+
+  /** Lets a paused dispatch reach one watcher now. */
+  catchUp(watcher: CacheWatcher): void {
+    if (this.#all.has(watcher)) this.#offer(watcher);
+  }
+
+  #offer(watcher: CacheWatcher): void {
+    if (this.#current === undefined || watcher.lastDispatch === this.#dispatches) return;
+    watcher.lastDispatch = this.#dispatches;
+    if (watcher.offer(this.#current)) this.#delivered += 1;
   }
 
   *#candidates(change: ChangeEvent): IterableIterator<CacheWatcher> {

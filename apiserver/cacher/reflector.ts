@@ -4,9 +4,10 @@
  * resumes from the last known revision. It relists if that revision is compacted or the watch
  * stalls, and the cache is not ready in the meantime (K21).
  *
- * Lists and bursts run in slices. A pause falls only between two revisions, so a reader always sees
- * a state that the store has had.
+ * Lists and bursts run in slices. The objects change a whole revision at a time, so a reader always
+ * sees a state that the store has had. Dispatch may pause between watchers.
  */
+import type { Eventual } from '../../base/async/eventual';
 import { isAborted } from '../../base/async/is-aborted';
 import type { Flow, Level } from '../../base/async/scheduler';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
@@ -30,7 +31,7 @@ export interface ReflectorTarget {
   /** The cache must be reloaded, so its watchers must restart. */
   lost(): void;
   /** Sends changes to watchers, and counts the deliveries. `revision` is then known completely. */
-  changed(processed: Processed, revision: Revision): number;
+  changed(processed: Processed, revision: Revision): Eventual<number>;
 }
 
 /** Above any client's share: consistent reads, admission and authorization wait for the caches. */
@@ -124,12 +125,14 @@ export class Reflector {
   }
 
   #startWatchdog(): Cancel {
-    const { target, clock, limits, logger, resource } = this.#options;
+    const { target, flow, clock, limits, logger, resource } = this.#options;
     return startWatchdog({
       clock,
       limits,
       cache: target.cache,
-      requestProgress: () => this.requestProgress(),
+      // Hundreds of caches check at once.
+      requestProgress: () =>
+        flow.turn()?.then(() => this.requestProgress()) ?? this.requestProgress(),
       onFresh: () => (this.#isStale = false),
       onStale: () => {
         logger.warn('watch cache failed its freshness check, reloading', {
@@ -171,7 +174,8 @@ export class Reflector {
         for (const part of byRevision(events, batch.revision)) {
           // The watchers that were woken have used their time only after the pause below.
           if (this.#hasWokenMany) await flow.turn(signal);
-          this.#apply(part);
+          const delivered = target.changed(target.cache.process(part.events), part.revision);
+          this.#count(part, delivered instanceof Promise ? await delivered : delivered);
           if (this.#unpausedBytes < UNPAUSED_BYTES_MAX) continue;
           this.#unpausedBytes = 0;
           await flow.turn(signal);
@@ -184,9 +188,7 @@ export class Reflector {
     }
   }
 
-  #apply({ events, revision }: Part): void {
-    const { target } = this.#options;
-    const delivered = target.changed(target.cache.process(events), revision);
+  #count({ events }: Part, delivered: number): void {
     this.#hasWokenMany = delivered * DELIVERY_BYTES >= UNPAUSED_BYTES_MAX;
     this.#unpausedBytes += delivered * DELIVERY_BYTES;
     for (const { keyValue } of events) this.#unpausedBytes += EVENT_BYTES + keyValue.value.length;

@@ -195,7 +195,7 @@ export class WatchCache {
     return { events: changes, failures };
   }
 
-  /** Records that everything up to `revision` was dispatched, and wakes its waiters. */
+  /** Records that dispatch has begun for everything up to `revision`, and wakes its waiters. */
   advance(revision: Revision): void {
     if (revision > this.#revision) this.#advance(revision);
   }

@@ -3,7 +3,8 @@
  * events that dispatch queues. Nothing is awaited between taking a snapshot of the first and
  * registering for the second, so no change is missed or delivered twice.
  */
-import { startNow, type Work } from '../../base/async/scheduler';
+import type { Eventual } from '../../base/async/eventual';
+import { finish, startNow, type Flow, type Work } from '../../base/async/scheduler';
 import { isAborted } from '../../base/async/is-aborted';
 import type { Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
@@ -64,9 +65,11 @@ export class WatchStreams {
     this.#dispatcher = new Dispatcher(parts.cache.terms);
   }
 
-  /** Sends changes to the watchers; returns how many deliveries that made. */
-  dispatch({ events, failures }: Processed): number {
-    const delivered = this.#dispatcher.dispatch(events);
+  /** Sends changes to the watchers, and counts the deliveries. The next call must wait for it. */
+  dispatch({ events, failures }: Processed, flow: Flow): Eventual<number> {
+    const work = this.#dispatcher.dispatch(events);
+    if (failures.length === 0) return startNow(flow, work);
+    const delivered = finish(work);
     for (const { path, error } of failures) this.#fail(path, error);
     return delivered;
   }
@@ -154,7 +157,10 @@ export class WatchStreams {
       clock,
       periodMs: limits.bookmarkPeriodMs,
       freshness,
-      revision: () => cache.revision,
+      send: () => {
+        this.#dispatcher.catchUp(watcher);
+        watcher.bookmark(cache.revision);
+      },
     });
     return watcher;
   }

@@ -27,7 +27,7 @@ export function startWatchdog(options: WatchdogOptions): Cancel {
 async function run(options: WatchdogOptions, signal: AbortSignal): Promise<void> {
   const { clock, limits } = options;
   for (;;) {
-    // All caches check at the same instant, so they share a wake-up and a round trip.
+    // All caches check at the same instant, so they share a wake-up.
     const waitMs = limits.idleProgressMs - (clock.monotonicMs() % limits.idleProgressMs);
     await delay(clock, waitMs, signal);
     const isFresh = await check(options, signal);

@@ -1,5 +1,5 @@
 /** A cacher of pods over a model of the store, running and ready, for tests. */
-import { Scheduler } from '../../../base/async/scheduler';
+import { Scheduler, type SliceClock } from '../../../base/async/scheduler';
 import { STILL_CLOCK } from '../../../base/test-support/still-clock';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import { MetricsRegistry } from '../../../base/metrics';
@@ -27,6 +27,7 @@ export async function makeCached(
     readonly limits?: Partial<CacherLimits>;
     readonly start?: boolean;
     readonly faultPoint?: FaultPoint;
+    readonly sliceClock?: SliceClock;
   } = {},
 ): Promise<CachedSubject> {
   const clock = new ManualClock();
@@ -38,7 +39,7 @@ export async function makeCached(
   const cacher: CachedSubject['cacher'] = ({ faultPoint } = {}) =>
     new Cacher({
       storage: new KvStorage({
-        scheduler: new Scheduler(STILL_CLOCK),
+        scheduler: new Scheduler(options.sliceClock ?? STILL_CLOCK),
         kv,
         clock,
         resource: { group: '', resource: 'pods' },
