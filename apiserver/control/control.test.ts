@@ -1,5 +1,6 @@
 /** The route table and the request log, on a server without fault injection. */
 import t from 'tap';
+import { finish } from '../../base/async/scheduler';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { allowAllAuthorizer, ANONYMOUS } from '../auth';
 import { requestInfoOf, type RequestContext } from '../http';
@@ -95,22 +96,36 @@ t.test('the log has no values of Secrets', async (t) => {
   const log = new RequestLog(new ManualClock());
   const message = 'admission webhook "a.test" denied the request: hunter2 is weak';
   log.add(contextOf(SECRETS, new ApiError({ code: 409, reason: '', message })), 409, 0);
-  t.match(log.read().items, [{ failure: 'webhook', message: 'admission webhook "a.test"' }]);
-  t.notMatch(JSON.stringify([items, log.read()]), 'hunter2');
+  t.match(finish(log.read()).items, [
+    { failure: 'webhook', message: 'admission webhook "a.test"' },
+  ]);
+  t.notMatch(JSON.stringify([items, finish(log.read())]), 'hunter2');
 });
 
 t.test('the log is bounded, and reports what it dropped', (t) => {
   const log = new RequestLog(new ManualClock());
   const total = REQUEST_LOG_ENTRIES_MAX + 3;
   for (let i = 1; i <= total; i++) log.add(contextOf(`/${i}`), 200, 0);
-  const { items, dropped } = log.read(1);
+  const { items, dropped } = finish(log.read(1));
   t.same([dropped, items[0]?.path, items.at(-1)?.path], [2, '/4', `/${total}`]);
   log.clear();
   log.add(contextOf(`/${'x'.repeat(100_000)}`), 200, 0);
-  t.match(log.read(), { items: [{ id: total + 1, path: /^\/x{255}\.\.\.$/ }], dropped: 0 });
-  t.equal(log.read(10 * total).items.length, 1, 'a cursor from before a restart');
+  t.match(finish(log.read()), { items: [{ id: total + 1, path: /^\/x{255}\.\.\.$/ }], dropped: 0 });
+  t.equal(finish(log.read(10 * total)).items.length, 1, 'a cursor from before a restart');
   log.add(contextOf(`${MAPS}/a%00b`), 200, 0);
-  t.match(log.read(total + 1).items, [{ resource: 'configmaps', name: 'a\ufffdb' }]);
+  t.match(finish(log.read(total + 1)).items, [{ resource: 'configmaps', name: 'a\ufffdb' }]);
+  t.end();
+});
+
+t.test('a read of the log is not changed by what happens in its pauses', (t) => {
+  const log = new RequestLog(new ManualClock());
+  for (const path of ['/1', '/2', '/3']) log.add(contextOf(path), 200, 0);
+  const reading = log.read();
+  t.equal(reading.next().done, false);
+  log.clear();
+  log.add(contextOf('/4'), 200, 0);
+  const { items, cursor } = finish(reading);
+  t.same([items.map(({ id, path }) => `${id}${path}`), cursor], [['1/1', '2/2', '3/3'], 3]);
   t.end();
 });
 

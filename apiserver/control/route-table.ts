@@ -72,7 +72,7 @@ export class RouteTable {
 
   /** Resolves with undefined for a path outside `/keelson/v1/`. */
   async serve(context: RequestContext): Promise<ApiResponse | undefined> {
-    const { info, request, user } = context;
+    const { info, request, user, flow } = context;
     if (!isControlPath(info.path)) return undefined;
     await this.#requireClusterAdmin(user, info.path);
     const path = info.path.slice(CONTROL_PREFIX.length + 1);
@@ -83,15 +83,16 @@ export class RouteTable {
     context.signal.addEventListener('abort', end, { once: true });
     if (context.signal.aborted) end();
     const params = matchPath(route.path, path) ?? {};
-    const input = { params, query: request.query, body, user, signal };
+    const input = { params, query: request.query, body, user, signal, flow };
     try {
       if ('stream' in route) {
-        const lines = encodeLines(await route.stream(input), context.flow, end);
+        const lines = encodeLines(await route.stream(input), flow, end);
         const headers = { 'content-type': 'application/x-ndjson' };
         return { status: 200, headers, body: lines, hasMessages: true };
       }
       const document = await route.handle(input);
       end();
+      await flow.turn();
       const headers = { 'content-type': 'application/json' };
       return { status: route.status ?? 200, headers, body: encodeLine(document) };
     } catch (error) {

@@ -1,4 +1,5 @@
 /** The contract of a route under `/keelson/v1/`. A route fails by throwing an `ApiError`. */
+import type { Flow } from '../../base/async/scheduler';
 import type { UserInfo } from '../auth';
 import type { JsonObject } from '../machinery/object';
 
@@ -12,6 +13,8 @@ export interface ControlRequest {
   readonly user: UserInfo;
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
+  /** The request's share of the thread. */
+  readonly flow: Flow;
 }
 
 interface RouteBase {

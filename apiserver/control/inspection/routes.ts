@@ -1,6 +1,6 @@
 /** Declares the inspection routes. The code that reads objects loads on first use. */
 import { translated } from '../../storage';
-import type { ControlRoute } from '../route';
+import type { ControlRequest, ControlRoute } from '../route';
 import type { ClusterMonitor } from './cluster-monitor';
 import type { InspectionRoutes } from './contract';
 import type { Inspector } from './inspector';
@@ -14,10 +14,13 @@ export function inspectionRoutes(
   cluster: ClusterMonitor,
 ): readonly ControlRoute[] {
   let inspector: Inspector | undefined;
-  const load = (): Inspector => {
+  const load = async ({ flow }: ControlRequest): Promise<Inspector> => {
+    if (inspector !== undefined) return inspector;
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- keeps startup short
     const loaded = require('./inspector') as typeof import('./inspector');
-    return (inspector ??= new loaded.Inspector(dependencies));
+    inspector = new loaded.Inspector(dependencies);
+    await flow.turn();
+    return inspector;
   };
   const document = <Path extends Exclude<keyof Inspector, 'changes'>>(
     path: Path,
@@ -26,7 +29,7 @@ export function inspectionRoutes(
     method: 'GET',
     path,
     query,
-    handle: (request) => translated<object>(load()[path](request)),
+    handle: async (request) => translated<object>((await load(request))[path](request)),
   });
   return [
     document('history', [...OBJECT_QUERY, 'before', 'limit', 'diff']),
@@ -38,7 +41,7 @@ export function inspectionRoutes(
       method: 'GET',
       path: 'changes',
       query: ['resource', 'exclude', 'namespace', 'labelSelector', 'after', 'recent'],
-      stream: (request) => translated(load().changes(request)),
+      stream: async (request) => translated((await load(request)).changes(request)),
     },
     { method: 'GET', path: 'cluster', handle: () => cluster.report() },
   ];

@@ -1,5 +1,7 @@
 /** The diff of two states of an object, as text. */
-import { structuredPatch, type StructuredPatchHunk } from 'diff';
+import type { StructuredPatchHunk } from 'diff';
+// The whole package takes three times as long to load, which a request would wait for.
+import { structuredPatch } from 'diff/lib/patch/create.js';
 import { objectAt, withoutFields } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
 import { stringifyYaml } from '../../machinery/yaml';

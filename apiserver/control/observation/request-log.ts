@@ -1,4 +1,5 @@
 /** The most recent requests of one API server. Always on, so adding an entry must be cheap. */
+import type { Work } from '../../../base/async/scheduler';
 import type { Clock } from '../../../base/ports/clock';
 import type { RequestContext } from '../../http';
 import { textAt } from '../../machinery/fields';
@@ -70,16 +71,21 @@ export class RequestLog {
     };
   }
 
-  /** The retained entries whose id is above `after`. */
-  read(after = 0): RequestPage {
+  /** The entries whose id is above `after`, as retained at the first step. */
+  *read(after = 0): Work<RequestPage> {
     // A cursor from the future is from before a restart.
     const wanted = Math.max(after > this.#lastId ? 0 : after, this.#baseId);
     const start = Math.max(wanted, this.#lastId - REQUEST_LOG_ENTRIES_MAX);
+    const cursor = this.#lastId;
+    const entries: Entry[] = [];
+    for (let id = start + 1; id <= cursor; id++)
+      entries.push(this.#entries[this.#slotOf(id)] as Entry);
     const items: LoggedRequest[] = [];
-    for (let id = start + 1; id <= this.#lastId; id++) {
-      items.push(decode(id, this.#entries[this.#slotOf(id)] as Entry));
+    for (const [index, entry] of entries.entries()) {
+      items.push(decode(start + 1 + index, entry));
+      yield;
     }
-    return { items, cursor: this.#lastId, dropped: start - wanted };
+    return { items, cursor, dropped: start - wanted };
   }
 
   clear(): void {

@@ -1,4 +1,5 @@
 /** The routes that report what clients did. */
+import { startNow } from '../../../base/async/scheduler';
 import { utf8 } from '../../../base/encoding/bytes';
 import { translated } from '../../storage';
 import type { ControlDependencies } from '../dependencies';
@@ -23,13 +24,13 @@ export function requestsRoute(
     path: 'requests',
     query: [...MATCH_FIELDS, 'status', 'failure', 'after', 'limit'],
     handle: async (request): Promise<RequestPage> => {
-      const { query } = request;
+      const { query, flow } = request;
       const matcher = await matcherOf(request, sources);
       const status = integerQuery(query, 'status');
       const failure = choiceQuery(query, 'failure', FAILURE_CLASSES);
       const limit = integerQuery(query, 'limit') ?? Infinity;
       const log = matcher.selectsControllers ? logs.controllers : logs.clients;
-      const page = log.read(integerQuery(query, 'after'));
+      const page = await startNow(flow, log.read(integerQuery(query, 'after')));
       const items = page.items
         .filter((entry) => matcher.matches(entry))
         .filter((entry) => status === undefined || entry.status === status)

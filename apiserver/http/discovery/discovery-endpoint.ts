@@ -2,13 +2,15 @@
  * Serves the discovery paths, with content negotiation, ETag and 304 (K57, K58). Documents are
  * built on first request and cached until the list of resources changes.
  */
+import type { Work } from '../../../base/async/scheduler';
 import { utf8 } from '../../../base/encoding/bytes';
 import { crc32 } from '../../../base/encoding/crc32';
 import { featureGatesOf } from '../../features';
 import type { ApiResponse } from '../../machinery/api-handler';
+import { objectAt } from '../../machinery/fields';
 import { encodeJson, parseTrustedJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
-import { stringifyYaml } from '../../machinery/yaml';
+import { stringifyYamlList } from '../../machinery/yaml';
 import type { ResourceDefinition } from '../../registry';
 import { aggregatedContentType, aggregatedDocument, aggregatedFormOf } from './aggregated';
 import type { Registration } from './groups';
@@ -56,12 +58,13 @@ export class DiscoveryEndpoint {
   }
 
   /** Returns undefined if the path is not a discovery path or nothing is served there (404). */
-  answer(request: DiscoveryRequest): ApiResponse | undefined {
+  *answer(request: DiscoveryRequest): Work<ApiResponse | undefined> {
     const [, root, group, version, more] = request.path.split('/');
     if (more !== undefined) return undefined;
-    if (root === 'api') return this.#answerCore(request, group, version);
+    if (root === 'api') return yield* this.#answerCore(request, group, version);
     if (root !== 'apis') return undefined;
-    if (group === undefined) return this.#answerRoot(request, 'apis', () => this.#groupList());
+    if (group === undefined)
+      return yield* this.#answerRoot(request, 'apis', () => this.#groupList());
     const resources = this.#resources;
     return this.#answerLegacy(request.path, () => {
       if (version === undefined) return groupDocument(resources, group, this.#registrations);
@@ -69,24 +72,25 @@ export class DiscoveryEndpoint {
     });
   }
 
-  #answerCore(
+  *#answerCore(
     request: DiscoveryRequest,
     version: string | undefined,
     more: string | undefined,
-  ): ApiResponse | undefined {
+  ): Work<ApiResponse | undefined> {
     if (more !== undefined) return undefined;
     const resources = this.#resources;
     if (version !== undefined) {
       return this.#answerLegacy(request.path, () => resourceList(resources, '', version));
     }
-    return this.#answerRoot(request, 'api', () => coreVersions(resources, request.serverAddress));
+    const legacy = (): JsonObject => coreVersions(resources, request.serverAddress);
+    return yield* this.#answerRoot(request, 'api', legacy);
   }
 
-  #answerRoot(
+  *#answerRoot(
     request: DiscoveryRequest,
     root: 'api' | 'apis',
     legacy: () => JsonObject,
-  ): ApiResponse {
+  ): Work<ApiResponse> {
     const vary = { vary: 'Accept' };
     const form = aggregatedFormOf(request.accept);
     // Not cached: the core document contains the address that this client used.
@@ -106,7 +110,7 @@ export class DiscoveryEndpoint {
       return { status: 304, headers, body: new Uint8Array(0) };
     }
     if (mediaType === 'application/json') return { status: 200, headers, body: document.bytes };
-    document.yaml ??= utf8(stringifyYaml(parseTrustedJson(document.bytes), 'kubernetes'));
+    document.yaml ??= utf8(yield* stringifyYamlList(objectAt(parseTrustedJson(document.bytes))));
     return { status: 200, headers, body: document.yaml };
   }
 

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { finish } from '../../../base/async/scheduler';
 import { readApiFile } from '../../../base/node';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { builtinResources } from '../../registry';
@@ -25,7 +26,9 @@ const aggregated = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDisco
 const kubectlAccept = `${aggregated},${aggregated.replace('v=v2', 'v=v2beta1')},application/json`;
 
 function discover(path: string, accept = 'application/json', ifNoneMatch?: string): ApiResponse {
-  const answer = discovery.answer({ path, accept, ifNoneMatch, serverAddress: '127.0.0.1:6443' });
+  const answer = finish(
+    discovery.answer({ path, accept, ifNoneMatch, serverAddress: '127.0.0.1:6443' }),
+  );
   if (answer === undefined) throw new Error(`nothing at ${path}`);
   return answer;
 }
@@ -204,7 +207,7 @@ t.test('legacy discovery at each level (K58)', (t) => {
   );
   for (const path of ['/api/v2', '/apis/nothing', '/apis/apps/v2', '/apis/apps/v1/x', '/other']) {
     const request = { path, accept: undefined, ifNoneMatch: undefined, serverAddress: '' };
-    t.equal(discovery.answer(request), undefined, path);
+    t.equal(finish(discovery.answer(request)), undefined, path);
   }
   t.end();
 });
@@ -217,11 +220,11 @@ t.test('discovery follows the list of resources', (t) => {
     ifNoneMatch: undefined,
     serverAddress: '',
   };
-  const before = own.answer(request);
+  const before = finish(own.answer(request));
   own.replaceResources(resources.filter((each) => each.group !== 'apps'));
-  const after = own.answer(request);
+  const after = finish(own.answer(request));
   t.not(after?.headers['etag'], before?.headers['etag']);
-  t.equal(own.answer({ ...request, path: '/apis/apps' }), undefined);
+  t.equal(finish(own.answer({ ...request, path: '/apis/apps' })), undefined);
   t.end();
 });
 
@@ -229,7 +232,7 @@ t.test('discovery in YAML follows a change of the resources', (t) => {
   const own = new DiscoveryEndpoint(resources);
   const accept = aggregated.replace('application/json', 'application/yaml');
   const request = { path: '/apis', accept, ifNoneMatch: undefined, serverAddress: '' };
-  const text = () => new TextDecoder().decode(own.answer(request)?.body as Uint8Array);
+  const text = () => new TextDecoder().decode(finish(own.answer(request))?.body as Uint8Array);
   t.match(text(), /^ +name: apps$/m);
   own.replaceResources(resources.filter((each) => each.group !== 'apps'));
   t.notMatch(text(), /^ +name: apps$/m);

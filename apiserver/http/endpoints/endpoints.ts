@@ -1,4 +1,5 @@
 /** The non-resource paths (K57 to K64), each as one endpoint of the router. */
+import { startNow } from '../../../base/async/scheduler';
 import type { MetricsRegistry } from '../../../base/metrics';
 import type { FeatureGates } from '../../features';
 import type { ApiRequest, ApiResponse } from '../../machinery/api-handler';
@@ -21,16 +22,16 @@ import { versionDocument } from './version';
 
 /** `/api`, `/apis` and what is below them (K57, K58). */
 export function discoveryEndpoint(discovery: DiscoveryEndpoint): NonResourceEndpoint {
-  return (context) => {
-    const { request, info } = context;
-    const response = discovery.answer({
+  return async (context) => {
+    const { request, info, flow, signal } = context;
+    const work = discovery.answer({
       path: info.path,
       accept: request.headers['accept'],
       ifNoneMatch: request.headers['if-none-match'],
       serverAddress: request.headers['host'] ?? '',
     });
-    if (response === undefined) return Promise.resolve(undefined);
-    return Promise.resolve(negotiated(context, onlyGet(request, response)));
+    const response = await startNow(flow, work, signal);
+    return response && negotiated(context, onlyGet(request, response));
   };
 }
 

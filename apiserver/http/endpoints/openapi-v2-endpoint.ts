@@ -78,7 +78,7 @@ class OpenapiV2 {
     const parts: EncodedPart[] = [];
     const encoded: Uint8Array[] = [];
     for (const document of custom) {
-      if (mediaType === protobufType) encoded.push(this.#encode(document));
+      if (mediaType === protobufType) encoded.push(yield* this.#encode(document));
       else parts.push(encodedPart(document.readV2()));
       yield;
     }
@@ -88,10 +88,21 @@ class OpenapiV2 {
       : joinJson(builtin, parts);
   }
 
-  #encode(document: CustomOpenapiDocument): Uint8Array {
-    const known = this.#encoded.get(document) ?? encodeOpenapiV2({ ...document.readV2() });
-    this.#encoded.set(document, known);
-    return known;
+  /** A group version can have many CRDs, so each path and each definition is a step. */
+  *#encode(document: CustomOpenapiDocument): Work<Uint8Array> {
+    const known = this.#encoded.get(document);
+    if (known !== undefined) return known;
+    const part = document.readV2();
+    const pieces: Uint8Array[] = [];
+    for (const section of ['paths', 'definitions'] as const) {
+      for (const [name, value] of Object.entries(part[section])) {
+        yield;
+        pieces.push(encodeOpenapiV2({ [section]: { [name]: value } }));
+      }
+    }
+    const encoded = Buffer.concat(pieces);
+    this.#encoded.set(document, encoded);
+    return encoded;
   }
 
   /** Generated files are text; protobuf is in base64 there. */

@@ -1,6 +1,7 @@
 /** Writes YAML that Kubernetes' parser and standard ones all read back as the same value. */
 import { DEFAULT_SCHEMA, dump, Type } from 'js-yaml';
-import { JsonNumber, type Json } from '../object';
+import type { Work } from '../../../base/async/scheduler';
+import { JsonNumber, type Json, type JsonObject } from '../object';
 import { resolvePlain } from './scalars';
 
 /** Deeper values are written in brackets: indentation would multiply the size of the response. */
@@ -29,4 +30,23 @@ export function stringifyYaml(value: Json, layout: 'asGiven' | 'kubernetes' = 'a
     noRefs: true,
     quotingType: '"',
   });
+}
+
+/** The text of a list in Kubernetes' layout, with a step for each of its `items`. */
+export function* stringifyYamlList(list: JsonObject): Work<string> {
+  const label = 'items:\n';
+  let text = '';
+  for (const name of Object.keys(list).sort()) {
+    const value = list[name];
+    if (name !== 'items' || !Array.isArray(value) || value.length === 0) {
+      text += stringifyYaml({ [name]: value }, 'kubernetes');
+      continue;
+    }
+    text += label;
+    for (const item of value) {
+      yield;
+      text += stringifyYaml({ items: [item] }, 'kubernetes').slice(label.length);
+    }
+  }
+  return text;
 }

@@ -1,10 +1,11 @@
 /** The expected values are those of kube-apiserver 1.34 for the same text. */
 import fc from 'fast-check';
 import t from 'tap';
+import { finish } from '../../../base/async/scheduler';
 import { stringifyJson } from '../json';
 import { jsonDepthMax } from '../../../base/encoding/json-parser';
 import { JsonNumber, type Json } from '../object';
-import { parseYaml, stringifyYaml, yamlBytesMax } from '.';
+import { parseYaml, stringifyYaml, stringifyYamlList, yamlBytesMax } from '.';
 
 /** The value, or the error message. */
 function yaml(input: string | Buffer): Json {
@@ -163,5 +164,14 @@ t.test('strings that a parser could misread are quoted and escaped', (t) => {
   const roundTrips = (value: Json) =>
     stringifyJson(yaml(stringifyYaml(value))) === stringifyJson(value);
   t.doesNotThrow(() => fc.assert(fc.property(fc.dictionary(text, fc.array(text)), roundTrips)));
+  t.end();
+});
+
+t.test('a list that is written in steps has the text of the whole', (t) => {
+  const group = { versions: [{ version: 'v1', verbs: ['get'] }], metadata: { name: 'on' } };
+  for (const items of [[], [group], [group, { text: 'a\nb' }, {}], null]) {
+    const list = { kind: 'List', metadata: {}, items, apiVersion: 'v1' };
+    t.equal(finish(stringifyYamlList(list)), stringifyYaml(list, 'kubernetes'));
+  }
   t.end();
 });
