@@ -133,7 +133,8 @@ t.test('a list converts each revision once, in batches, and selects afterwards',
   t.same(batches(), []);
   t.equal(names(await api.get(v2)).length, 600);
   t.equal(names(await api.get(`${v2}?labelSelector=converted`)).length, 600);
-  t.equal(batches().length, 2);
+  const sizes = batches();
+  t.same([sizes.length, sizes.reduce((sum, size) => sum + size)], [6, 600]);
 
   const red = `${v2}?fieldSelector=spec.paint=red&limit=2`;
   const first = await api.get(red);

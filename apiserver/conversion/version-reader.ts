@@ -21,8 +21,11 @@ import {
 import type { StorageConversion } from './conversion';
 import type { CachePartition } from './conversion-cache';
 
-/** A batch ends once it has this size, well below the 1 MiB that many HTTP servers accept. */
-export const BATCH_BYTES = 256 * 1024;
+/**
+ * A batch ends once it has this size. Its response is parsed without a pause, which takes a few ms.
+ * It must also stay below the 1 MiB that many HTTP servers accept.
+ */
+export const BATCH_BYTES = 64 * 1024;
 const CONCURRENT_BATCHES = 4;
 
 /** An object to convert. */

@@ -25,7 +25,7 @@ export async function deleteCollection(
   const { resourceVersion } = page;
   for (;;) {
     const gone = new Set<StoredObject>();
-    await inParallel(page.items, DELETES_AT_ONCE, async (item) => {
+    const remove = async (item: StoredObject): Promise<void> => {
       await list.flow?.turn(list.signal);
       const { name = '', namespace = '' } = item.object.metadata;
       try {
@@ -34,7 +34,11 @@ export async function deleteCollection(
         if (!isApiError(error, 'NotFound')) throw error;
         gone.add(item);
       }
-    });
+    };
+    // The first deletion may have to compile its code, and those beside it would share its turn.
+    const alone = items.length === 0 ? 1 : 0;
+    await inParallel(page.items.slice(0, alone), 1, remove);
+    await inParallel(page.items.slice(alone), DELETES_AT_ONCE, remove);
     for (const item of page.items) if (!gone.has(item)) items.push(item);
     if (page.continueToken === undefined || list.limit !== 0) {
       return { ...page, resourceVersion, items };

@@ -2,10 +2,26 @@
 import type { MetricsRegistry } from '../../../base/metrics';
 import type { GroupResource } from '../../machinery/object';
 
+/** Returns a function to call with all served resources whenever they change. */
+export function metricsPruner(
+  metrics: MetricsRegistry,
+): (served: readonly GroupResource[]) => void {
+  let known: readonly string[] = [];
+  return (served) => {
+    const qualified = new Set(served.map(({ group, resource }) => `${resource}.${group}`));
+    // Pruning reads every series, which a new or changed CRD should not wait for.
+    if (known.some((name) => !qualified.has(name))) prune(metrics, served, qualified);
+    known = [...qualified];
+  };
+}
+
 /** Removes the server's series of resources that are not in `served`. */
-export function pruneMetrics(metrics: MetricsRegistry, served: readonly GroupResource[]): void {
+function prune(
+  metrics: MetricsRegistry,
+  served: readonly GroupResource[],
+  qualified: ReadonlySet<string>,
+): void {
   const groups = new Set(served.map(({ group }) => group));
-  const qualified = new Set(served.map(({ group, resource }) => `${resource}.${group}`));
   // Node port claims have storage metrics, but are not an API resource.
   const names = new Set(['nodeports', ...served.map(({ resource }) => resource)]);
   metrics.removeSeries((name, { labels, value }) => {

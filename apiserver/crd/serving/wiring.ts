@@ -21,7 +21,7 @@ import type { WebhookClient } from '../../webhook';
 import { ConversionWebhooks } from '../registry';
 import { CustomResources } from './custom-resources';
 import { customDocuments } from './openapi-documents';
-import { pruneMetrics } from './prune-metrics';
+import { metricsPruner } from './prune-metrics';
 
 /** The parts of the server that custom resources are built from or appear in. */
 export interface Surroundings {
@@ -47,6 +47,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
   const { definitions, storages, types, forStores } = parts;
   const builtin = new Set(definitions.map(apiVersionOf));
   const shared = { kubernetesVersion: types.kubernetesVersion, schemas: sharedSchemas(parts) };
+  const pruneMetrics = metricsPruner(parts.metrics);
   return new CustomResources({
     types,
     flow: parts.scheduler.flow(CACHE_LEVEL, 'served CRDs'),
@@ -71,7 +72,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
       parts.discovery.replaceResources(all);
       parts.openapi.replaceCustom(() => customDocuments(served, shared));
       parts.resources.replace(all);
-      pruneMetrics(parts.metrics, all);
+      pruneMetrics(all);
     },
   });
 }
