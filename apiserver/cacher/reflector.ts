@@ -130,9 +130,8 @@ export class Reflector {
       clock,
       limits,
       cache: target.cache,
-      // Hundreds of caches check at once.
-      requestProgress: () =>
-        flow.turn()?.then(() => this.requestProgress()) ?? this.requestProgress(),
+      flow,
+      requestProgress: () => this.requestProgress(),
       onFresh: () => (this.#isStale = false),
       onStale: () => {
         logger.warn('watch cache failed its freshness check, reloading', {

@@ -2,6 +2,7 @@
  * Detects a watch that stalls without failing. A check requests the store's current revision and
  * passes once the cache has reached it. This also keeps an idle cache ahead of compaction.
  */
+import type { Flow } from '../../base/async/scheduler';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import type { CacherLimits } from './limits';
@@ -9,6 +10,7 @@ import type { CacherLimits } from './limits';
 export interface WatchdogOptions {
   readonly clock: Clock;
   readonly limits: CacherLimits;
+  readonly flow: Flow;
   readonly cache: { readonly revision: Revision };
   readonly requestProgress: () => Promise<Revision>;
   readonly onFresh: () => void;
@@ -25,11 +27,13 @@ export function startWatchdog(options: WatchdogOptions): Cancel {
 }
 
 async function run(options: WatchdogOptions, signal: AbortSignal): Promise<void> {
-  const { clock, limits } = options;
+  const { clock, limits, flow } = options;
   for (;;) {
     // All caches check at the same instant, so they share a wake-up.
     const waitMs = limits.idleProgressMs - (clock.monotonicMs() % limits.idleProgressMs);
     await delay(clock, waitMs, signal);
+    // There may be hundreds. This wait comes first, so that it does not count against the cache.
+    await flow.turn();
     const isFresh = await check(options, signal);
     if (signal.aborted) return;
     if (isFresh) options.onFresh();
