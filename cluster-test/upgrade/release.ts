@@ -14,7 +14,7 @@ export const RELEASES = {
   '0.3.0': 'ee17a937',
   '0.4.0': '64d42fb9',
   '0.5.0': '56e9469f',
-  '0.6.0': '852fdc14',
+  '0.6.0': '99814093',
 } as const;
 
 /** A released version. */
