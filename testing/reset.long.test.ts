@@ -25,8 +25,8 @@ setFlagsFromString('--expose-gc');
 const gc = runInNewContext('gc') as () => void;
 
 async function usedMegabytes() {
-  // Finalizers run between collections.
-  for (let i = 0; i < 3; i++) await setImmediate().then(gc);
+  // Finalizers run between collections. tap has tables of all promises, which outlast three.
+  for (let i = 0; i < 8; i++) await setImmediate().then(gc);
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return (heapUsed + arrayBuffers) / 1e6;
 }
