@@ -1,4 +1,5 @@
 /** The inspection page in Chromium, on a replicated cluster. */
+import type { Route } from 'playwright-core';
 import t from 'tap';
 import { startCluster, startKeelson } from '../../../testing';
 import { CONFIG_MAPS, send, watch } from '../../../testing/test-support';
@@ -218,14 +219,18 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await own.goto(link);
     const count = own.locator('nav a', { hasText: '1 not Ready' });
     await sees(t, count);
-    await own.route(
-      /\/findings\?/,
-      async (route) => {
-        await own.clock.fastForward(3_000);
-        await route.fulfill({ json: { items: [], truncated: [] } });
-      },
-      { times: 1 },
-    );
+    const respondAfter = (ms: number) =>
+      new Promise<void>((resolve, reject) => {
+        const respond = async (route: Route) => {
+          await own.clock.fastForward(ms);
+          await route.fulfill({ json: { items: [], truncated: [] } });
+          resolve();
+        };
+        own.route(/\/findings\?/, respond, { times: 1 }).catch(reject);
+      });
+    // On a busy machine the page's first read is slow too, so a quick one must come between.
+    await respondAfter(0);
+    await respondAfter(3_000);
     await count.waitFor({ state: 'detached' });
     await sees(t, count);
     await own.close();
