@@ -81,7 +81,7 @@ export async function startReference(
   command = ON_PATH,
   { hasFlowControl = false }: ServerOptions = {},
 ): Promise<Server> {
-  const etcd = await startEtcd('etcd');
+  const etcd = await startEtcd('etcd', progressFlags());
   const launch = await prepareKubeApiserver(USERS);
   const betas = BETAS.filter(([gate]) => featureGates.includes(gate));
   const flags = [
@@ -117,6 +117,16 @@ export async function startReference(
     await server.close();
     throw error;
   }
+}
+
+/**
+ * A watch without a resourceVersion waits for the cache to reach etcd's revision. Before 3.4.31,
+ * etcd reports that only periodically, so the watch would fail after any write to another resource.
+ */
+function progressFlags(): readonly string[] {
+  const flag = '--experimental-watch-progress-notify-interval';
+  const { stdout, stderr } = spawnSync('etcd', ['--help'], { encoding: 'utf8' });
+  return `${stdout}${stderr}`.includes(flag) ? [`${flag}=500ms`] : [];
 }
 
 /** A panic in a handler closes the connection, and the server goes on. */
