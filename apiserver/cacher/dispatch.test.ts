@@ -4,6 +4,10 @@ import { AT_ONCE } from '../../base/async/scheduler';
 import { steppingClock } from '../../base/test-support/still-clock';
 import { at, createPods, eventText, listing, settled } from '../storage/conformance/harness';
 import { everything, type WatchRequest } from '../storage/index';
+import type { CacheWatcher } from './cache-watcher';
+import type { ChangeEvent } from './change-event';
+import { Dispatcher } from './dispatch';
+import type { ExactTerms } from './exact-terms';
 import { DEFAULT_CACHER_LIMITS } from './limits';
 import { makeCached } from './test-support/cached-subject';
 
@@ -64,4 +68,16 @@ t.test('a bookmark in the pause follows the change', async (t) => {
   clock.advance(DEFAULT_CACHER_LIMITS.bookmarkPeriodMs);
   await settled();
   t.same(await sequences(watchers), [`added ns/new ${after},bookmark ${after}`]);
+});
+
+t.test('several changes of one revision do not pause, so no watch ends between them', (t) => {
+  const terms = { ofWatch: () => undefined, ofChange: () => [] } as unknown as ExactTerms;
+  const dispatcher = new Dispatcher(terms);
+  const request = { scope: { namespace: undefined, name: undefined }, predicate: everything };
+  for (let i = 0; i < WATCHERS; i++)
+    dispatcher.add({ request, offer: () => true } as unknown as CacheWatcher);
+  const change = { path: 'ns/a' } as unknown as ChangeEvent;
+  t.same(dispatcher.dispatch([change, change]).next(), { done: true, value: 2 * WATCHERS });
+  t.equal(dispatcher.dispatch([change]).next().done, false, 'a single one does');
+  t.end();
 });
