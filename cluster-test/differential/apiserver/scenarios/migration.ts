@@ -8,6 +8,7 @@ const THINGS = things('v2');
 const MIGRATED = ['applied', 'cleared', 'patched'];
 const UNREADABLE = /^500 .*request to convert CR from an invalid group\/version: \S+\/v1"/;
 const NOT_APPLIED = /^500 .*request to convert CR to an invalid group\/version: \S+\/v1"/;
+const NO_CACHE = /^429 .*invalid group\/version/;
 const UNMANAGED = /^200 (?!.*managedFields)/;
 
 const get = (path: string, ...expect: RegExp[]): Step => ({ method: 'GET', path, expect });
@@ -66,10 +67,11 @@ export const MIGRATION_SUITE: Suite = {
       get(`${THINGS}/applied`, /^200/),
       get(`${THINGS}?limit=1`, /^200/),
       post(THINGS, thing('v2', 'new'), /^201/),
-      // A plain list is a 429 too, but a 500 with an etcd too old for consistent reads from cache.
-      ...['resourceVersion=0', 'labelSelector=a&limit=1', 'watch=1&timeoutSeconds=1'].map((query) =>
-        get(`${THINGS}?${query}`, /^429 .*invalid group\/version/),
-      ),
+      // Without a resourceVersion these two lists are 429s too, but 500s with an etcd too old for
+      // consistent reads from the cache.
+      get(`${THINGS}?resourceVersion=0`, NO_CACHE),
+      get(`${THINGS}?resourceVersion=0&labelSelector=a&limit=1`, NO_CACHE),
+      get(`${THINGS}?watch=1&timeoutSeconds=1`, NO_CACHE),
     ],
     'the version comes back': [
       ...setVersions('Restored', 'v1', 'v2'),

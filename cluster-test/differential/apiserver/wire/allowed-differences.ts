@@ -43,6 +43,14 @@ export const ALLOWED_ON_THE_WIRE: readonly AllowedDifference[] = [
   },
   {
     ...inCode,
+    reason: '1.32 reports a malformed resourceVersion of a Scale as a 404; keelson sends 400',
+    caseName: /^wire-deployments: GET \S*\/scale\?/,
+    at: /^400 for 404/,
+    keelson: /^invalid resource version/,
+    reference: /^deployments\/scale\.apps /,
+  },
+  {
+    ...inCode,
     reason: 'one custom resource as PartialObjectMetadataList is a 500 there; keelson sends 406',
     at: /^406 for 500/,
     caseName: /^wire-(widgets|gadgets).*PartialObjectMetadataList/,
