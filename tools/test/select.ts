@@ -5,6 +5,8 @@ import { isAmong, isLongFile, SLOW, slowestFirst } from './slow-files';
 const ALONE: readonly string[] = [
   // These fill gigabytes, and check that no election occurs.
   'cluster-test/end-to-end/full-store/',
+  // A member must join a state of 100 MB within a deadline, and with one election at most.
+  'cluster-test/end-to-end/raft-library/large-state',
   // These limit CPU time, which for cold code can double on a busy machine.
   'cluster-test/long-turns/',
 ];

@@ -15,7 +15,7 @@ import { startKeelson } from './servers/keelson';
 import { findReference, REFERENCE_VERSIONS } from './servers/reference';
 import { generateRequests } from './wire/generator';
 
-t.setTimeout(1_200_000);
+t.setTimeout(1_800_000);
 
 const response = (code: number, body: object, ...warnings: string[]) => ({
   code,

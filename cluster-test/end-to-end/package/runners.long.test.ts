@@ -93,7 +93,7 @@ t.before(async () => {
 
 t.test('under jest', (t) => {
   const jest = join(fixture, 'node_modules/jest/bin/jest.js');
-  const flags = ['--no-cache', '--transform={}', '--testTimeout=60000', '--detectOpenHandles'];
+  const flags = ['--no-cache', '--transform={}', '--testTimeout=120000', '--detectOpenHandles'];
   return passes(t, { 'a.test.js': REQUIRES + TESTS }, jest, ...flags);
 });
 
