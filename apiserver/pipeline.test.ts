@@ -121,7 +121,9 @@ t.test('a slow request is 504, and a client may ask for a shorter timeout (K41)'
       return { isAllowed: true, reason: '' };
     },
   };
-  const api = await startTestApi(t, { authorizer: () => holding });
+  // A real store cannot respond while the clock jumps, and its silence would end a request early.
+  const limits = { storeSilenceMsMax: 120_000 };
+  const api = await startTestApi(t, { authorizer: () => holding, limits });
   isHolding = true;
   for (const [query, ms] of [
     ['', 60_000],

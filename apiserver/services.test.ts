@@ -203,8 +203,10 @@ t.test('starting servers rebuild claims from Services before they allocate', asy
   );
   for (const { json } of await Promise.all(creates)) t.match(json.message, /already allocated/);
   await Promise.all(servers.map(({ server }) => server.start()));
+  // The repairs run concurrently, so either `b` or `duplicate` may get the claim on 10.96.0.13.
+  const owners = (await claimed(api)).map((name) => (name === 'duplicate' ? 'b' : name));
   t.strictSame(
-    await claimed(api),
+    owners,
     ['a', 'b', 'absent', 'absent'],
     'the leaked claim is released, but not a recent one or one created by a user',
   );

@@ -123,6 +123,8 @@ const [TURN_MS, TURNS_MAX] = isOnEtcd ? [2, 25_000] : [10, 5_000];
  * start with a copy, because writing them takes longer than most tests.
  */
 let defaults: readonly ModelWrite[] = [];
+/** Each server has its own seed, or its objects would get the uids of those defaults. */
+let servers = 0;
 
 async function keepDefaults(kv: TestKv): Promise<void> {
   if (defaults.length > 0) return;
@@ -154,7 +156,7 @@ export class TestApi {
       kv: this.kv,
       clock: this.clock,
       sliceClock: STILL_CLOCK,
-      random: new SeededRandom('test'),
+      random: new SeededRandom(`test-${++servers}`),
       logger: nullLogger,
       readApiFile,
       // No controllers run unless a test asks for them.
