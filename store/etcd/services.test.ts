@@ -83,17 +83,17 @@ t.test(
     for (const key of keys) await caller.ask(KV.put, { key: utf8(key), value });
     const shown = ({ kvs }: { readonly kvs: readonly { readonly key: Uint8Array }[] }): string =>
       kvs.map(({ key }) => fromUtf8(key)).join('');
-    // Larger than the library's default limit, which etcd clients may raise.
-    const stream = caller.open(KV.rangeStream);
-    stream.end(ALL_KEYS);
-    let streamed = '';
-    let last: Of<typeof KV.range.response> | undefined;
-    for await (const each of stream as AsyncIterable<Of<typeof KV.rangeStream.response>>) {
-      last = each.rangeResponse;
-      streamed += shown(each.rangeResponse ?? { kvs: [] });
+    for (const limit of [0, 1, 4, 5, 6, 7]) {
+      // Larger than the library's default limit, which etcd clients may raise.
+      const stream = caller.open(KV.rangeStream);
+      stream.end({ ...ALL_KEYS, limit });
+      const parts = (await stream.toArray()) as Of<typeof KV.rangeStream.response>[];
+      const streamed = parts.map(({ rangeResponse }) => shown(rangeResponse ?? { kvs: [] }));
+      const expected = keys.slice(0, limit || undefined);
+      t.strictSame(streamed, expected, 'no part is empty, so the last keys come with the header');
+      const more = expected.length < keys.length;
+      t.match(parts.at(-1)?.rangeResponse, { count: 6, more, header: { revision: 7 } });
     }
-    t.equal(streamed, 'abcdef');
-    t.match(last, { count: 6, more: false, header: { revision: 7 } });
     const keysOnly = await caller.ask(KV.range, { ...ALL_KEYS, keysOnly: true, limit: 5 });
     t.match(keysOnly, { more: true, count: 6 });
     t.equal(shown(keysOnly), 'abcde');

@@ -1,7 +1,7 @@
 /** The service `KV`. */
 import { assertNever } from '../../../base/assert';
 import { pairBytes } from '../../answer-size';
-import type { Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
+import type { KeyValue, Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
@@ -101,7 +101,10 @@ function txnOf(operation: Operation): Txn {
   return { compare: [], success: [operation], failure: [] };
 }
 
-/** Streams a range response in parts. The last part has the header, `more` and the count. */
+/**
+ * Streams a range response in parts. The part with the last keys has the header, `more` and the
+ * count, because Kubernetes stops reading once it has `limit` keys.
+ */
 async function* streamRange(
   member: ServedMember,
   source: RangeSource,
@@ -118,15 +121,18 @@ async function* streamRange(
   }
   let first: { readonly revision: Revision; readonly count: number } | undefined;
   let more = false;
+  let kvs: readonly KeyValue[] = [];
   for await (const page of readPages(source, operation, request.serializable)) {
     first ??= { revision: page.revision, count: page.count ?? 0 };
     more = page.more;
-    for (const kvs of inParts(page.keyValues, pairBytes, PART_BYTES)) {
-      yield { rangeResponse: { kvs } };
+    if (page.keyValues.length === 0) continue;
+    for (const part of inParts(page.keyValues, pairBytes, PART_BYTES)) {
+      if (kvs.length > 0) yield { rangeResponse: { kvs } };
+      kvs = part;
     }
   }
   const { revision, count } = first ?? { revision: undefined, count: 0 };
-  yield { rangeResponse: { header: headerOf(member, revision), more, count } };
+  yield { rangeResponse: { header: headerOf(member, revision), kvs, more, count } };
 }
 
 function toRange({ keyValues, more, count }: Omit<Answer<'range'>, 'kind'>): {
