@@ -71,7 +71,8 @@ export async function mayBeHeld(directory: string): Promise<boolean> {
 }
 
 async function nameOf(directory: string): Promise<string> {
-  const { dev, ino } = await stat(directory);
+  // As numbers, inodes above 2^53 are rounded, and two directories would share a name.
+  const { dev, ino } = await stat(directory, { bigint: true });
   return `keelson-${dev}-${ino}`;
 }
 
@@ -103,8 +104,8 @@ function lockHolderFile(path: string): DirectoryLock | undefined {
   }
   const remove = async (): Promise<void> => {
     // The directory may have been replaced by one that has another holder.
-    const found = await stat(path).catch(() => undefined);
-    if (found?.ino === fstatSync(fd).ino) await rm(path, { force: true });
+    const found = await stat(path, { bigint: true }).catch(() => undefined);
+    if (found?.ino === fstatSync(fd, { bigint: true }).ino) await rm(path, { force: true });
   };
   let releasing: Promise<void> | undefined;
   return { release: () => (releasing ??= remove().finally(() => closeSync(fd))) };

@@ -23,7 +23,8 @@ export function tryLockFile(path: string): number | undefined {
     try {
       if (loadAddon()?.tryLock(fd) === false) return undefined;
       // The previous holder may have deleted the file between our open and our lock.
-      isHeld = statSync(path, { throwIfNoEntry: false })?.ino === fstatSync(fd).ino;
+      const found = statSync(path, { bigint: true, throwIfNoEntry: false });
+      isHeld = found?.ino === fstatSync(fd, { bigint: true }).ino;
       if (isHeld) return fd;
     } finally {
       if (!isHeld) closeSync(fd);

@@ -1,5 +1,5 @@
 /** Real files as a `Disk`: reads, replacement, the sync thread, and locks between processes. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   closeSync,
@@ -259,6 +259,31 @@ t.test('a lock holds without a shared socket', { skip }, async (t) => {
   const second = await lockDirectory(directory, 'file');
   t.ok('release' in second, 'the failed attempt released its socket');
   if ('release' in second) await second.release();
+});
+
+/** Runs a script in a mount namespace of its own, after `mounts` has run in an empty directory. */
+function afterMounts(t: Test, mounts: string, script: string): string | undefined {
+  const shell = ['sh', '-c', `(${mounts}) || exit 77; exec "$@"`, 'sh', process.execPath];
+  const { status, stdout, stderr } = spawnSync(
+    'unshare',
+    ['--map-root-user', '--mount', ...shell, '-e', script, __dirname],
+    { cwd: temporaryDirectory(t), encoding: 'utf8' },
+  );
+  if (status !== null && status !== 77 && !stderr.startsWith('unshare')) return stdout + stderr;
+  t.pass('mounts', { skip: 'this system does not allow them' });
+  return undefined;
+}
+
+t.test('directories whose inodes differ only beyond 53 bits have separate locks', (t) => {
+  // With xino, overlayfs puts the layer's number into the highest bits.
+  const mounts = `mkdir low up all && mount -t tmpfs none low && mount -t tmpfs none up &&
+    mkdir low/a low/b up/u up/w &&
+    mount -t overlay none -o lowerdir=low,upperdir=up/u,workdir=up/w,xino=on all`;
+  const script = `const { lockDirectory } = require(process.argv[1] + '/directory-lock');
+    lockDirectory('all/a').then(() => lockDirectory('all/b')).then((b) => console.log('release' in b))`;
+  const output = afterMounts(t, mounts, script);
+  if (output !== undefined) t.equal(output, 'true\n');
+  t.end();
 });
 
 t.test('a lock file left by a dead process does not block locking', async (t) => {

@@ -78,9 +78,9 @@ function signal(pid: number, name: NodeJS.Signals): void {
 function mayHaveOpen(pid: number, file: string): boolean {
   if (process.platform !== 'linux') return true;
   try {
-    const { dev, ino } = statSync(file);
+    const { dev, ino } = statSync(file, { bigint: true });
     return readdirSync(`/proc/${pid}/fd`).some((fd) => {
-      const open = statSync(`/proc/${pid}/fd/${fd}`, { throwIfNoEntry: false });
+      const open = statSync(`/proc/${pid}/fd/${fd}`, { bigint: true, throwIfNoEntry: false });
       return open?.dev === dev && open.ino === ino;
     });
   } catch {

@@ -137,8 +137,8 @@ function has({ members }: ClusterFile, { memberId }: ClusterMember): boolean {
 /** Changes whenever the file is replaced. */
 function stampOf(path: string): string {
   try {
-    const { ino, mtimeMs, size } = statSync(path);
-    return `${ino} ${mtimeMs} ${size}`;
+    const { ino, mtimeNs, size } = statSync(path, { bigint: true });
+    return `${ino} ${mtimeNs} ${size}`;
   } catch {
     // It is gone: the next look finds it again, or nothing to follow.
     return '';

@@ -22,8 +22,8 @@ export function findOriginal(paths: DataPaths, cluster: ClusterFile): string | u
     return undefined;
   }
   if (original === undefined || instanceId(original) !== instanceId(cluster)) return undefined;
-  const here = statSync(paths.root);
-  const there = statSync(directory);
+  const here = statSync(paths.root, { bigint: true });
+  const there = statSync(directory, { bigint: true });
   return here.dev === there.dev && here.ino === there.ino ? undefined : directory;
 }
 

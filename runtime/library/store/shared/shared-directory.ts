@@ -64,7 +64,7 @@ export async function openSharedDirectory(path: string): Promise<SharedDirectory
   }
   // While it is open, no other directory gets its inode.
   const fd = openSync(path, 'r');
-  const { dev, ino } = fstatSync(fd);
+  const { dev, ino } = fstatSync(fd, { bigint: true });
   // This path is short enough for a socket, and never leads to a directory that replaces this one.
   const pinnedFolder = join(hasProc ? `${DESCRIPTORS}/${fd}` : path, FOLDER);
   return {
@@ -74,7 +74,7 @@ export async function openSharedDirectory(path: string): Promise<SharedDirectory
     socketPath: join(pinnedFolder, SOCKET),
     isGone: () => {
       try {
-        const found = statSync(path);
+        const found = statSync(path, { bigint: true });
         return found.dev !== dev || found.ino !== ino;
       } catch {
         // Whatever hides the directory would also fail a connection or a takeover.
